@@ -13,7 +13,7 @@ import sys
 import tempfile
 import time
 
-from bench.broker.loaded_cluster import Standing, disk_rate, end_on_sigterm
+from bench.broker.loaded_cluster import LoadedCluster, disk_rate, end_on_sigterm
 from tests.harness.clusters import placements_of
 from tests.harness.servers import Apache
 from tests.harness.waiting import PATIENCE, until
@@ -23,12 +23,12 @@ KILLED, LEADERS, PARTITIONS = 3, (1, 2), 4
 GATE = 2
 
 
-def in_sync(cluster: Standing, topics: dict[int, str]) -> int:
+def in_sync(cluster: LoadedCluster, topics: dict[int, str]) -> int:
     """How many replicas of the killed broker are."""
     return sum(KILLED in place.in_sync for topic in topics.values() for place in placements_of(cluster, topic, KILLED))
 
 
-def come_back(cluster: Standing) -> dict[str, float]:
+def come_back(cluster: LoadedCluster) -> dict[str, float]:
     """Seconds from the start of the process, and from when it listened; bytes that it missed."""
     topics, whole = cluster.new_topics(LEADERS, PARTITIONS), len(LEADERS) * PARTITIONS
     until(PATIENCE, f"{cluster.name}: whole sets", lambda: in_sync(cluster, topics) == whole)
@@ -55,11 +55,11 @@ def measure_comeback(binaries: str, jars: str, rounds: int = 1, parent: str | No
     folder = tempfile.mkdtemp(prefix="highwater-comeback-", dir=parent)
     print(f"\ncomeback: a follower that missed {MISSED_BYTES / 1e9:g} GB; the disk takes {disk_rate(folder):.0f} MB/s", flush=True)
     apache = Apache(jars, ".") if jars else None
-    clusters: list[Standing] = []
+    clusters: list[LoadedCluster] = []
     rates: dict[str, float] = {}
     try:
         for name in ("highwater", "apache") if jars else ("highwater",):
-            clusters.append(Standing(name, folder, binaries, apache))
+            clusters.append(LoadedCluster(name, folder, binaries, apache))
             clusters[-1].__enter__()
         found: dict[str, list[dict[str, float]]] = {cluster.name: [] for cluster in clusters}
         for _ in range(rounds):

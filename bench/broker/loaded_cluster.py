@@ -43,7 +43,7 @@ def disk_rate(folder: str) -> float:
     return len(piece) * pieces / 1e6 / took
 
 
-class Standing(Cluster):
+class LoadedCluster(Cluster):
     def __init__(self, name: str, folder: str, binaries: str, apache: Apache | None, brokers: tuple[int, ...] = BROKERS,
                  extra: dict[str, str] | None = None) -> None:
         self.name, self.rawgen = name, os.path.join(binaries, "rawgen")
@@ -52,7 +52,7 @@ class Standing(Cluster):
         super().__init__(os.path.join(folder, name), os.path.join(binaries, "highwater"), servers,
                          dict.fromkeys((CONTROLLER, *brokers), name), SETTINGS | (extra or {}))
 
-    def __enter__(self) -> "Standing":
+    def __enter__(self) -> "LoadedCluster":
         super().__enter__()
         with Connection(self.brokers()[0].port) as connection:
             until(PATIENCE, f"{self.name}: all brokers being known", lambda: len(connection.metadata([])[0]) == len(self.brokers()))

@@ -17,7 +17,7 @@ import time
 import uuid
 from typing import Any
 
-from bench.broker.loaded_cluster import Standing, end_on_sigterm
+from bench.broker.loaded_cluster import LoadedCluster, end_on_sigterm
 from tests.harness.clusters import CONTROLLER
 from tests.harness.node import Node
 from tests.harness.servers import Apache
@@ -144,7 +144,7 @@ def is_back(node: Node, paper: PaperBrokers, topic: str) -> bool:
         return False
 
 
-def measure(cluster: Standing, partitions: int) -> dict[str, float]:
+def measure(cluster: LoadedCluster, partitions: int) -> dict[str, float]:
     """Seconds, and bytes for each partition that the broker does not host."""
     controller, watcher = cluster.nodes[CONTROLLER], cluster.nodes[WATCHER]
     with open(os.path.join(controller.data, "meta.properties"), encoding="utf-8") as file:
@@ -204,7 +204,7 @@ def measure_many_partitions(binaries: str, jars: str, partitions: int = PARTITIO
     found = {}
     try:
         for name in ("highwater", "apache") if jars else ("highwater",):
-            with Standing(name, folder, binaries, Apache(jars, ".") if jars else None, (WATCHER,), SETTINGS) as cluster:
+            with LoadedCluster(name, folder, binaries, Apache(jars, ".") if jars else None, (WATCHER,), SETTINGS) as cluster:
                 found[name] = measure(cluster, partitions)
             print(f"  {name:10} " + ", ".join(f"{key} {value * 1e3:.1f} ms" for key, value in found[name].items() if key != "memory")
                   + f", {found[name]['memory']:.0f} bytes a partition on a broker without it", flush=True)

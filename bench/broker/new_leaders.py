@@ -11,7 +11,7 @@ import sys
 import tempfile
 import time
 
-from bench.broker.loaded_cluster import BROKERS, Standing, end_on_sigterm
+from bench.broker.loaded_cluster import BROKERS, LoadedCluster, end_on_sigterm
 from tests.harness.clusters import placements_of
 from tests.harness.node import Node
 from tests.harness.servers import Apache
@@ -23,7 +23,7 @@ SECONDS_MORE = 2
 PATIENCE = 180
 
 
-def answers_for_all(cluster: Standing, leader: int, topic: str, partitions: list[int]) -> bool:
+def answers_for_all(cluster: LoadedCluster, leader: int, topic: str, partitions: list[int]) -> bool:
     """Whether that broker tells the end of each, as only a leader does."""
     wanted = b"".join(struct.pack(">iq", index, -1) for index in partitions)
     with Connection(cluster.nodes[leader].port) as connection:
@@ -32,7 +32,7 @@ def answers_for_all(cluster: Standing, leader: int, topic: str, partitions: list
     return all(answer.take("ihqq")[1] == 0 for _ in range(answer.take("i")))
 
 
-def are_led(cluster: Standing, topic: str, without: int) -> bool:
+def are_led(cluster: LoadedCluster, topic: str, without: int) -> bool:
     """By others than the broker that died."""
     partitions: dict[int, list[int]] = {}
     for index, place in enumerate(placements_of(cluster, topic, without)):
@@ -57,12 +57,12 @@ def count_logs(broker: Node) -> int:
     return count
 
 
-def are_whole(cluster: Standing, topic: str, partitions: int) -> bool:
+def are_whole(cluster: LoadedCluster, topic: str, partitions: int) -> bool:
     places = placements_of(cluster, topic)
     return len(places) == partitions and all(len(place.in_sync) == len(BROKERS) for place in places)
 
 
-def seconds_without_leader(cluster: Standing, partitions: int, rounds: int) -> float:
+def seconds_without_leader(cluster: LoadedCluster, partitions: int, rounds: int) -> float:
     """The median."""
     topics = cluster.new_topics(BROKERS[:1], partitions)
     [topic] = topics.values()
@@ -86,7 +86,7 @@ def measure_new_leaders(binaries: str, jars: str, rounds: int = 3, parent: str |
     missed = []
     try:
         for name in ("highwater", "apache") if jars else ("highwater",):
-            cluster = Standing(name, folder, binaries, Apache(jars, ".") if jars else None)
+            cluster = LoadedCluster(name, folder, binaries, Apache(jars, ".") if jars else None)
             with cluster:
                 one = seconds_without_leader(cluster, 1, rounds)
                 many = seconds_without_leader(cluster, MANY, rounds)

@@ -25,7 +25,7 @@ from dataclasses import dataclass
 from typing import Protocol
 
 from bench.broker.brokers import compiler_cpu_ns
-from bench.broker.loaded_cluster import BROKERS, Standing, end_on_sigterm
+from bench.broker.loaded_cluster import BROKERS, LoadedCluster, end_on_sigterm
 from tests.harness.apache.interop_node import Conversation
 from tests.harness.clusters import placements_on
 from tests.harness.servers import Apache
@@ -88,11 +88,11 @@ def device_writes(folder: str) -> float:
     return next((float(row[7]) for row in rows if os.makedev(int(row[0]), int(row[1])) == device), float("nan"))
 
 
-def compiler_seconds(cluster: Standing) -> float:
+def compiler_seconds(cluster: LoadedCluster) -> float:
     return float(sum(map(compiler_cpu_ns, cluster.broker_pids()))) / 1e9
 
 
-def create_topic(cluster: Standing, partitions: int) -> str:
+def create_topic(cluster: LoadedCluster, partitions: int) -> str:
     """Leaders are spread evenly."""
     topic = f"producers-{next(cluster.numbers)}"
     cluster.create_topic(topic, [[BROKERS[(index + step) % len(BROKERS)] for step in range(len(BROKERS))] for index in range(partitions)])
@@ -104,7 +104,7 @@ def create_topic(cluster: Standing, partitions: int) -> str:
     return topic
 
 
-def committed_records(cluster: Standing, topic: str) -> int:
+def committed_records(cluster: LoadedCluster, topic: str) -> int:
     """The sum of the high watermarks."""
     placements = placements_on(cluster.brokers()[0], topic)
     if any(len(one.in_sync) < len(BROKERS) for one in placements):
@@ -122,7 +122,7 @@ def committed_records(cluster: Standing, topic: str) -> int:
 
 
 @contextmanager
-def opened(cluster: Standing, load: Load) -> Iterator[str]:
+def opened(cluster: LoadedCluster, load: Load) -> Iterator[str]:
     """A new topic, and the clients on it."""
     topic = create_topic(cluster, load.partitions)
     load.client("open", ",".join(node.bootstrap for node in cluster.brokers()), topic, VALUE_BYTES, load.keys)
@@ -141,7 +141,7 @@ def steady(cluster: Metered, load: Load, seconds: float) -> Steady:
     return Steady(p50_ms, p99_ms, cpu / records * 1e6, during / copies, synced / copies)
 
 
-def flat_out(cluster: Standing, load: Load, topic: str, seconds: float) -> FlatOut:
+def flat_out(cluster: LoadedCluster, load: Load, topic: str, seconds: float) -> FlatOut:
     before, cpu, compiler = committed_records(cluster, topic), cluster.cpu_seconds(), compiler_seconds(cluster)
     records, took = map(float, load.client("flood", seconds).split())
     cpu, compiler = cluster.cpu_seconds() - cpu, compiler_seconds(cluster) - compiler
@@ -151,7 +151,7 @@ def flat_out(cluster: Standing, load: Load, topic: str, seconds: float) -> FlatO
     return FlatOut(records * VALUE_BYTES / took / 1e6, cpu / records * 1e6, compiler / cpu)
 
 
-def measure(cluster: Standing, load: Load, windows: list[str], seconds: float) -> str:
+def measure(cluster: LoadedCluster, load: Load, windows: list[str], seconds: float) -> str:
     """The figures of a row."""
     with opened(cluster, load) as topic:
         load.client("steady", RECORDS_PER_SECOND, LEAD_IN_SECONDS)
@@ -176,7 +176,7 @@ def open_clients(binaries: str, apache: Apache | None, names: Iterable[str]) -> 
                for name in names}
 
 
-def warm_up(cluster: Standing, loads: list[Load], seconds: float) -> None:
+def warm_up(cluster: LoadedCluster, loads: list[Load], seconds: float) -> None:
     """For the JIT compilers of brokers and clients."""
     end = time.monotonic() + seconds
     while loads and time.monotonic() < end:
@@ -219,7 +219,7 @@ def main() -> int:
         for system in systems:
             settings = SYSTEMS[system] | dict(setting.split("=", 1) for setting in arguments.set)
             with (tempfile.TemporaryDirectory(prefix="highwater-producers-", dir=arguments.folder) as folder,
-                  Standing("apache" if system == "apache" else "highwater", folder, arguments.bin, apache, extra=settings) as cluster):
+                  LoadedCluster("apache" if system == "apache" else "highwater", folder, arguments.bin, apache, extra=settings) as cluster):
                 if system == "apache":
                     warm_up(cluster, list(warming.values()), arguments.warm)
                 elif system == systems[0] and "java" in clients:

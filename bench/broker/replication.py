@@ -15,7 +15,7 @@ import sys
 import tempfile
 import time
 
-from bench.broker.loaded_cluster import BROKERS, Standing, disk_rate, end_on_sigterm
+from bench.broker.loaded_cluster import BROKERS, LoadedCluster, disk_rate, end_on_sigterm
 from tests.harness.servers import Apache
 
 PRODUCE = {"bytes": 65536, "window": 16}
@@ -26,7 +26,7 @@ GATES = (("mb_per_s", "at least", 2), ("cpu_s_per_gb", "at most", 1 / 4), ("p99_
 Figures = dict[str, float]
 
 
-def produce(cluster: Standing, seconds: float) -> Figures:
+def produce(cluster: LoadedCluster, seconds: float) -> Figures:
     """One client for each leader, as fast as it goes."""
     topics = cluster.new_topics(BROKERS)
     before = cluster.cpu_seconds()
@@ -36,7 +36,7 @@ def produce(cluster: Standing, seconds: float) -> Figures:
     return {"mb_per_s": sum(one["mb_per_s"] for one in results), "cpu_s_per_gb": spent / (sum(one["bytes"] for one in results) / 1e9)}
 
 
-def steady(cluster: Standing, seconds: float) -> Figures:
+def steady(cluster: LoadedCluster, seconds: float) -> Figures:
     """A producer and a consumer of one partition."""
     topics = cluster.new_topics(BROKERS[:1])
     [result] = cluster.load("steady", topics, seconds=seconds, rate=RECORDS_PER_SECOND)
@@ -44,7 +44,7 @@ def steady(cluster: Standing, seconds: float) -> Figures:
     return {"p50_ms": result["p50_us"] / 1e3, "p99_ms": result["p99_us"] / 1e3}
 
 
-def warm_up(cluster: Standing, seconds: float) -> None:
+def warm_up(cluster: LoadedCluster, seconds: float) -> None:
     end = time.monotonic() + seconds
     while time.monotonic() < end:
         produce(cluster, PRODUCE_SECONDS)
@@ -55,7 +55,7 @@ def medians(windows: list[Figures]) -> Figures:
     return {figure: statistics.median(window[figure] for window in windows) for figure in windows[0]}
 
 
-def measure(clusters: list[Standing], rounds: int) -> dict[str, Figures]:
+def measure(clusters: list[LoadedCluster], rounds: int) -> dict[str, Figures]:
     found: dict[str, Figures] = {cluster.name: {} for cluster in clusters}
     for work, seconds in ((produce, PRODUCE_SECONDS), (steady, STEADY_SECONDS)):
         windows: dict[str, list[Figures]] = {cluster.name: [] for cluster in clusters}
@@ -88,10 +88,10 @@ def measure_replication(binaries: str, jars: str, rounds: int = 3, warm: float =
     folder = tempfile.mkdtemp(prefix="highwater-replication-", dir=parent)
     print(f"\nreplication: three brokers, acks=all; the disk takes {disk_rate(folder):.0f} MB/s", flush=True)
     apache = Apache(jars, ".") if jars else None
-    clusters: list[Standing] = []
+    clusters: list[LoadedCluster] = []
     try:
         for name in ("highwater", "apache") if jars else ("highwater",):
-            cluster = Standing(name, folder, binaries, apache)
+            cluster = LoadedCluster(name, folder, binaries, apache)
             clusters.append(cluster)
             cluster.__enter__()
             warm_up(cluster, warm if name == "apache" else min(4, warm))

@@ -5,7 +5,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 
-from bench.broker.loaded_cluster import Standing
+from bench.broker.loaded_cluster import LoadedCluster
 from bench.broker.producers import RECORDS_PER_SECOND, VALUE_BYTES, Load, committed_records, opened
 from bench.broker.table_replicas import CLIENT_NAMES, shared_client
 from bench.broker.table_run import Run, head, row
@@ -20,7 +20,7 @@ LEAD_IN_SECONDS, FLOOD_SECONDS, STEADY_SECONDS, PAGE_CACHE_SECONDS = 0.5, 3.0, 3
 
 @dataclass
 class Site:
-    cluster: Standing
+    cluster: LoadedCluster
     disks: list[LimitedDisk]
 
     @contextmanager
@@ -56,7 +56,7 @@ class Flood:
 
 @contextmanager
 def open_site(folder: str, binaries: str, settings: Mapping[str, str]) -> Iterator[Site]:
-    cluster = Standing("highwater", folder, binaries, None, extra=dict(settings))
+    cluster = LoadedCluster("highwater", folder, binaries, None, extra=dict(settings))
     with ExitStack() as stack:
         disks = [stack.enter_context(LimitedDisk(node.data)) for node in cluster.brokers()]
         yield Site(stack.enter_context(cluster), disks)

@@ -8,7 +8,7 @@ from contextlib import ExitStack, closing, contextmanager
 from dataclasses import dataclass
 
 from bench.broker.brokers import process_cpu_ns
-from bench.broker.loaded_cluster import BROKERS, Standing
+from bench.broker.loaded_cluster import BROKERS, LoadedCluster
 from bench.broker.producers import RECORDS_PER_SECOND, VALUE_BYTES, Load, Metered, Steady, flat_out, open_clients, opened, steady
 from bench.broker.table_run import CLUSTER, JitMeter, Run, head, row
 from tests.harness.apache.interop_node import Conversation
@@ -56,7 +56,7 @@ def steady_windows(run: Run, cluster: Metered, load: Load) -> list[Steady]:
     return [steady(cluster, load, run.seconds(WINDOW_SECONDS)) for _ in range(1 if run.smoke else WINDOWS)]
 
 
-def warm(run: Run, cluster: Standing, loads: list[Load]) -> None:
+def warm(run: Run, cluster: LoadedCluster, loads: list[Load]) -> None:
     """On open topics, since creating one takes Apache longer than a window."""
     with ExitStack() as stack:
         for load in loads:

@@ -14,7 +14,7 @@ from contextlib import AbstractContextManager, ExitStack, contextmanager
 from typing import Any, TypeVar
 
 from bench.broker.brokers import JIT_SHARE_MAX, Apache, Broker, Highwater, compiler_cpu_ns, process_cpu_ns
-from bench.broker.loaded_cluster import Standing
+from bench.broker.loaded_cluster import LoadedCluster
 from tests.harness import servers
 from tests.harness.security.certificates import RSA, Authority
 
@@ -129,9 +129,9 @@ class Run:
 
         return self.shared(SINGLE, kind, make)
 
-    def cluster(self, kind: str) -> Standing:
+    def cluster(self, kind: str) -> LoadedCluster:
         """A controller and three brokers with their defaults. Delete the topics that you create."""
-        return self.shared(CLUSTER, kind, lambda folder: Standing(kind, folder, self.binaries, self.apache))
+        return self.shared(CLUSTER, kind, lambda folder: LoadedCluster(kind, folder, self.binaries, self.apache))
 
     def warm(self, pids: Iterable[int], load: Callable[[], object], most_seconds: float) -> None:
         """Repeats `load` until the JIT compilers of these JVMs are nearly idle, or the time is over."""

@@ -162,7 +162,7 @@ class BadInput(NodeTest):
         self.assertEqual(len([line for line in warnings if "ssl.cipher.suites" in line]), 1)
 
 
-class FormatVerbs(NodeTest):
+class FormatCommands(NodeTest):
     def test_format_twice_is_refused_and_ignoring_it_is_not(self):
         config = self.config()
         cluster = self.format(config)
@@ -207,7 +207,7 @@ class FormatVerbs(NodeTest):
         self.assertIn(f"Found log directory:\n  {self.data}\n", found.stdout)
         self.assertIn(f"Found metadata: {{cluster.id={cluster}, directory.id=", found.stdout)
 
-    def test_the_verbs_of_storage_tell_what_features_need(self):
+    def test_the_subcommands_of_storage_tell_what_features_need(self):
         self.assertEqual(run("storage", "version-mapping").stdout.splitlines()[0], "metadata.version=30 (4.3-IV0)")
         self.assertEqual(run("storage", "feature-dependencies", "-f", "eligible.leader.replicas.version=1").stdout,
                          "eligible.leader.replicas.version=1 requires:\n    metadata.version=23 (4.0-IV1)\n")

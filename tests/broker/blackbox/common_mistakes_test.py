@@ -18,7 +18,7 @@ SOON = 30  # seconds; it takes three to ten, and Apache's tools take 60 to 120
 NOWHERE = "nowhere.invalid:9092"
 
 
-class Stumbles(NodeTest):
+class CommonMistakes(NodeTest):
     def told(self, place: str, *words: str, data: str = "") -> subprocess.CompletedProcess[str]:
         begun = time.monotonic()
         done = subprocess.run([BINARY, *words, "-b", place], input=data, capture_output=True, text=True, timeout=PATIENCE)

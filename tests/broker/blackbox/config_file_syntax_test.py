@@ -9,7 +9,7 @@ from tests.harness.cases.node_case import NodeTest, run
 BAD_CONFIGURATION = 78
 
 
-class SavedFiles(NodeTest):
+class ConfigFileSyntax(NodeTest):
     def saved(self, config: str, encoding: str) -> str:
         """The same text in another encoding."""
         with open(config, encoding="utf-8") as file:

@@ -13,7 +13,7 @@ from tests.harness.waiting import PATIENCE
 from tests.harness.wire.kafka_wire import leader_of, produce_when_led
 
 
-class Surroundings(NodeTest):
+class EnvironmentLimits(NodeTest):
     def test_a_file_at_its_limit_of_size_fails_the_write_and_not_the_node(self) -> None:
         limited = ("prlimit", f"--fsize={2 << 20}")
         node = self.begin("dev", "--data", self.data, "--port", "0", before=limited).wait_ready()

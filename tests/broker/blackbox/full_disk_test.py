@@ -120,7 +120,7 @@ class FullDisk(NodeTest):
         self.node.process.wait_for(f"The disk of {self.data} is full")
         self.create("t", 8)
 
-    def test_moves_and_new_partitions_leave_room_for_a_deletion(self):
+    def test_moves_and_new_partitions_leave_space_for_a_deletion(self):
         self.start({"log.dirs": f"{self.data}/a,{self.data}/b"})
         self.create("big")
         fill(self.nodes, "big", 1, [LARGE])

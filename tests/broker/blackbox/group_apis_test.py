@@ -125,7 +125,7 @@ class GroupApis(NodeTest):
                                                            "SubscribedTopicNames": ["topic"], "TopicPartitions": []})
         self.assertEqual(beaten["ErrorCode"], INVALID_REQUEST)
 
-    def test_strangers_move_no_offset_of_a_living_group(self) -> None:
+    def test_non_members_move_no_offset_of_a_living_group(self) -> None:
         member = self.member()
         commit(self.speaker, "g", {"topic": {0: 5}}, member=member.member, epoch=member.generation)
         partitions = [{"PartitionIndex": 0, "CommittedOffset": 99, "CommittedMetadata": ""}]

@@ -23,7 +23,7 @@ FEATURES = ("metadata.version", "kraft.version", "eligible.leader.replicas.versi
             "transaction.version")
 
 
-class FalseAlarms(NodeTest):
+class FalsePositives(NodeTest):
     def start(self, *brokers):
         settings = {"highwater.cores": "1", "log.cleaner.backoff.ms": "50"}
         self.cluster = self.enterContext(contextlib.closing(Cluster(self.folder, BINARY, None, dict.fromkeys(brokers, "highwater"), settings)))

@@ -16,7 +16,7 @@ NO_ERROR, OFFSET_OUT_OF_RANGE, FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH = 0, 1,
 CONTROLLER = 100
 
 
-class Strangers(NodeTest):
+class MismatchedBrokers(NodeTest):
     def setUp(self) -> None:
         super().setUp()
         # Brokers are told its port before it runs, and its log names it.

@@ -89,7 +89,7 @@ class Leader(socketserver.ThreadingTCPServer):
         return {"Responses": [{"TopicId": request["Topics"][0]["TopicId"], "Partitions": [partition]}]}
 
 
-class LaterLeader(NodeTest):
+class NewerController(NodeTest):
     def last_words(self, record: bytes) -> str:
         """Of a broker that gets this record from its leader; what it had of the log is as it was."""
         quorum = Cluster(self.folder, BINARY, None, dict.fromkeys((CONTROLLER, NODE), "highwater"), roles={CONTROLLER: "controller", NODE: "broker"})

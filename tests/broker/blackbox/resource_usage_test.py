@@ -33,7 +33,7 @@ def rss_mib(pid):
     return int(line.split()[1]) / 1024
 
 
-class Measure(NodeTest):
+class ResourceUsage(NodeTest):
     def test_exec_to_the_first_acknowledged_record(self):
         config = self.config()
         self.format(config)

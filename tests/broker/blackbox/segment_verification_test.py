@@ -61,7 +61,7 @@ def in_full_cgroup(folder: Path, limit: int) -> list[str]:
 
 
 @unittest.skipUnless(is_available(), "needs root and loop devices")
-class SharedChecks(NodeTest):
+class SegmentVerification(NodeTest):
     def setUp(self) -> None:
         super().setUp()
         self.disk = self.enterContext(closing(Disk(self.data, 256 << 20)))

@@ -9,7 +9,7 @@ from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.kafka_wire import UNKNOWN_TOPIC, Connection, leader_of
 
 
-class Apart(NodeTest):
+class SeparateController(NodeTest):
     def test_old_requests_keep_what_newer_versions_lack(self) -> None:
         with Cluster(self.folder, BINARY, None, {1: "highwater"}) as cluster, Connection(cluster.nodes[1].port) as client:
             self.assertEqual(client.create_topic("short", 1), 0)

@@ -3,7 +3,7 @@ measured by tests/broker/interop/unhealthy_nodes.py."""
 
 import unittest
 
-from tests.broker.support.faulty_cluster import Writer, sick_cluster
+from tests.broker.support.faulty_cluster import Writer, faulty_cluster
 from tests.harness.cases.node_case import NodeTest
 from tests.harness.leader_changes import create_led_by, in_sync, wait_for_new_leader
 from tests.harness.paths import BINARY
@@ -16,9 +16,9 @@ SETTINGS = {"broker.session.timeout.ms": "3600000", "controller.quorum.fetch.tim
 NOT_LEADER_OR_FOLLOWER = 6
 
 
-class SickNodes(NodeTest):
+class UnhealthyNodes(NodeTest):
     def start(self, **settings):
-        self.cluster = self.enterContext(sick_cluster(self.folder, BINARY, {**SETTINGS, **settings}))
+        self.cluster = self.enterContext(faulty_cluster(self.folder, BINARY, {**SETTINGS, **settings}))
         self.quorum, self.nodes, self.disk = self.cluster.quorum, self.cluster.nodes, self.cluster.disk
         self.controller = self.quorum.leader()
         self.victim, self.third = self.quorum.others(self.controller)

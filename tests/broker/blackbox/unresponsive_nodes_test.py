@@ -30,7 +30,7 @@ def call_as(port, client_id, key, version, body):
         return bytes(connection.read(struct.unpack(">i", connection.read(4))[0])[4:])
 
 
-class SilentNodes(NodeTest):
+class UnresponsiveNodes(NodeTest):
     def start(self, roles=None, turned_off=None):
         self.http = {number: free_port() for number in roles or (1, 2, 3)}
         self.quorum = self.enterContext(CuttableQuorum(self.folder, BINARY, None, dict.fromkeys(self.http, "highwater"), roles))

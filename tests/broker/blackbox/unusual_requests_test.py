@@ -9,7 +9,7 @@ from tests.harness.wire.kafka_wire import leader_of, produce_when_led, record_ba
 NOT_LEADER_OR_FOLLOWER = 6
 
 
-class Manners(NodeTest):
+class UnusualRequests(NodeTest):
     def setUp(self):
         super().setUp()
         self.node = self.dev()

@@ -195,7 +195,7 @@ class GroupPlayer:
                   for node, answer in zip(self.pair.nodes(), raw, strict=True)]
         outcome.played.append((request, normal[0]))
         found = [one for one in differences({"answer": normal[0]}, {"answer": normal[1]})
-                 if not self.player.is_wanted(request, one, normal, outcome)]
+                 if not self.player.is_expected(request, one, normal, outcome)]
         outcome.differences, outcome.answers = found, tuple(normal)
         if not found:
             self.observe(generator, request, raw[0])

@@ -81,7 +81,7 @@ class MemberPlayer:
                 self.random.choice(steps)()
         except (RuntimeError, OSError) as trouble:
             outcome.trouble = str(trouble)
-        if outcome.differences and self.is_wanted_difference():
+        if outcome.differences and self.is_expected_difference():
             outcome.differences = []
         return outcome
 
@@ -183,7 +183,7 @@ class MemberPlayer:
             (69, 1, {"GroupIds": [group]}),
             (42, 2, {"GroupsNames": [group]})]))
 
-    def is_wanted_difference(self):
+    def is_expected_difference(self):
         """Apache cannot delete a share group after a request to alter the offset of a partition that does not exist."""
         refused = any(request.key == ALTER_SHARE_OFFSETS and partition["ErrorCode"] == 3 for request, response in self.outcome.played
                       for topic in response.get("Responses") or [] for partition in topic["Partitions"])

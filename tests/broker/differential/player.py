@@ -116,7 +116,7 @@ class Player:
             outcome.played.append((request, normal[0]))
             outcome.by_key[request.key] = outcome.by_key.get(request.key, 0) + 1
             found = list(differences({"answer": normal[0]}, {"answer": normal[1]}))
-            found = [one for one in found if not self.is_wanted(request, one, normal, outcome)]
+            found = [one for one in found if not self.is_expected(request, one, normal, outcome)]
             if not self.texts_stop:
                 outcome.texts += [(request, *one) for one in found if is_text(one)]
                 found = [one for one in found if not is_text(one)]
@@ -137,7 +137,7 @@ class Player:
             outcome.trouble, outcome.answers = str(trouble), outcome.answers or tuple(normal)
         return outcome
 
-    def is_wanted(self, request, difference, normal, outcome):
+    def is_expected(self, request, difference, normal, outcome):
         for entry in self.wanted:
             if entry.matches(request, difference, normal):
                 outcome.ended = outcome.ended or entry.ends

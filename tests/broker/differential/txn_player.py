@@ -76,7 +76,7 @@ class TxnPlayer:
         outcome.by_key[request.key] = outcome.by_key.get(request.key, 0) + 1
         outcome.answers = tuple(normal)
         outcome.differences = [one for one in differences({"answer": normal[0]}, {"answer": normal[1]})
-                               if not self.player.is_wanted(request, one, normal, outcome)]
+                               if not self.player.is_expected(request, one, normal, outcome)]
         if outcome.differences or not isinstance(raw[0], dict):
             return
         self.observe(generator, request, raw[0])

@@ -16,7 +16,7 @@ import re
 import sys
 import time
 
-from tests.harness.apache.interop_node import Cell, Conversation, run_alone
+from tests.harness.apache.interop_node import Conversation, InteropNode, run_alone
 from tests.harness.node import OTHER
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire import group_client
@@ -202,8 +202,8 @@ class BothWays:
 
 def run(binary, apache, folder, first, times, log, other=None, groups=True, killed=False):
     """Raises RuntimeError with what went wrong; (lines of inventories compared, sections that one side does not offer)."""
-    cell = Cell(binary, apache, folder, SETTINGS)
-    format_cell(cell, first)
+    cell = InteropNode(binary, apache, folder, SETTINGS)
+    format_node(cell, first)
     program = Conversation(apache, cell.log_path("client"), "BothWays", cell.bootstrap)
     try:
         both = BothWays(cell, program, log, groups, killed)
@@ -213,7 +213,7 @@ def run(binary, apache, folder, first, times, log, other=None, groups=True, kill
         program.close()
 
 
-def format_cell(cell, first):
+def format_node(cell, first):
     cell.kind = first
     cell.format()
 

@@ -16,9 +16,9 @@ import time
 from collections.abc import Callable
 from typing import TextIO, TypeVar
 
-from tests.broker.interop.both_ways import format_cell, read_lines
+from tests.broker.interop.both_ways import format_node, read_lines
 from tests.broker.interop.log_files import batches
-from tests.harness.apache.interop_node import Cell, Conversation, run_alone
+from tests.harness.apache.interop_node import Conversation, InteropNode, run_alone
 from tests.harness.servers import Apache
 from tests.harness.waiting import PATIENCE, until
 
@@ -67,7 +67,7 @@ def is_rewritten(root: str) -> bool:
 class Sides:
     """The same tables, compacted by one server after the other."""
 
-    def __init__(self, cell: Cell, apache: Apache, log: TextIO) -> None:
+    def __init__(self, cell: InteropNode, apache: Apache, log: TextIO) -> None:
         self.cell, self.apache, self.log = cell, apache, log
         self.more_at = int(time.time() * 1000) - 1_800_000
 
@@ -143,8 +143,8 @@ def compare(name: str, ours: tuple[list[str], dict[str, list[bytes]]], theirs: t
 
 def run(binary: str, apache: Apache, folder: str, log: TextIO) -> str:
     """Raises RuntimeError with the first difference; else what was compared."""
-    cell = Cell(binary, apache, folder, SETTINGS)
-    format_cell(cell, "apache")
+    cell = InteropNode(binary, apache, folder, SETTINGS)
+    format_node(cell, "apache")
     sides = Sides(cell, apache, log)
     sides.serve("apache", lambda program: program("fill"))
     filled, killed = cell.copy("filled"), cell.copy("killed")

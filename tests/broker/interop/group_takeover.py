@@ -7,7 +7,7 @@ import argparse
 import sys
 from contextlib import closing
 
-from tests.harness.apache.interop_node import Cell, run_alone
+from tests.harness.apache.interop_node import InteropNode, run_alone
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.access_control import fields, produce_request, succeed, topics_request
 from tests.harness.wire.group_client import COMMIT, FETCH, LIST, Speaker, find_coordinator
@@ -102,7 +102,7 @@ class Groups:
 
 
 def run(binary, apache, folder):
-    cell = Cell(binary, apache, folder, SETTINGS)
+    cell = InteropNode(binary, apache, folder, SETTINGS)
     cell.format()
     kept, topic_id = [], None
     for turn, kind in enumerate(("apache", "highwater", "apache")):

@@ -6,8 +6,8 @@ import glob
 import os
 import shutil
 
-from tests.broker.interop.both_ways import SETTINGS, format_cell, read_lines
-from tests.harness.apache.interop_node import Cell
+from tests.broker.interop.both_ways import SETTINGS, format_node, read_lines
+from tests.harness.apache.interop_node import InteropNode
 
 UNIQUE = "0123456789abcdef0123456789abcdef"
 
@@ -76,15 +76,15 @@ def leave(root):
     os.remove(f"{place}/replication-offset-checkpoint")
 
 
-def wanted_difference(line):
+def expected_difference(line):
     """Without its time index Apache's finds nothing by time until the segment is recovered; ours makes it anew."""
     return line.startswith(("offsets from-", "offsets largest-")) and "plain-snappy-0" in line
 
 
 def run(binary, apache, folder, log):
     """Raises RuntimeError with the first difference; else the number of lines that were equal."""
-    cell = Cell(binary, apache, folder, SETTINGS)
-    format_cell(cell, "apache")
+    cell = InteropNode(binary, apache, folder, SETTINGS)
+    format_node(cell, "apache")
     cell.serve("apache", lambda program: program("fill", 1, "transactions"))
     leave(cell.root)
     clean = cell.copy("clean")
@@ -99,7 +99,7 @@ def run(binary, apache, folder, log):
         def show(program, kind, marker=marker):
             path = os.path.join(cell.folder, f"inventory-{marker}-{kind}")
             program("inventory", path)
-            return [line for line in read_lines(path) if not wanted_difference(line)]
+            return [line for line in read_lines(path) if not expected_difference(line)]
 
         ours, theirs, _ = cell.each_on_its_own(show)
         if ours != theirs:

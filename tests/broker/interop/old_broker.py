@@ -11,7 +11,7 @@ import subprocess
 
 from tests.broker.interop import log_files
 from tests.broker.interop.both_ways import SETTINGS, read_lines
-from tests.harness.apache.interop_node import Cell, Conversation
+from tests.harness.apache.interop_node import Conversation, InteropNode
 from tests.harness.paths import JARS_SCRIPT
 from tests.harness.servers import Server, free_port
 
@@ -80,7 +80,7 @@ def one_way(binary, apache, folder, how, old_jars):
     os.mkdir(folder)
     old = OldBroker(old_jars, folder)
     try:
-        cell = Cell(binary, apache, folder, SETTINGS)
+        cell = InteropNode(binary, apache, folder, SETTINGS)
         program = Conversation(apache, cell.log_path("client"), "BothWays", f"127.0.0.1:{old.port}")
         for name, version in FORMATS.items():
             program("old", version, name)

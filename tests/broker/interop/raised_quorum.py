@@ -9,7 +9,7 @@ import os
 import re
 import sys
 
-from tests.harness.apache.interop_node import Cell, run_alone
+from tests.harness.apache.interop_node import InteropNode, run_alone
 from tests.harness.node import OTHER
 
 SNAPSHOTS = {"metadata.log.max.record.bytes.between.snapshots": "2000"}
@@ -19,7 +19,7 @@ WISHES = (["upgrade", "--feature", "kraft.version=1", "--dry-run"], ["upgrade", 
           ["downgrade", "--feature", "kraft.version=0", "--unsafe"])
 
 
-class StaticVoter(Cell):
+class StaticVoter(InteropNode):
     def __init__(self, binary, apache, folder):
         super().__init__(binary, apache, folder, SNAPSHOTS)
         self.data, self.format_options = os.path.join(self.root, "first"), []

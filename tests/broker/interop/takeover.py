@@ -13,7 +13,7 @@ import sys
 import time
 
 from tests.broker.interop import log_files
-from tests.harness.apache.interop_node import Cell, Conversation, log_dirs, run_alone
+from tests.harness.apache.interop_node import Conversation, InteropNode, log_dirs, run_alone
 from tests.harness.node import Node
 from tests.harness.wire.kafka_wire import Connection
 
@@ -29,7 +29,7 @@ SETTINGS = {
 }
 
 
-class Recoverable(Cell):
+class Recoverable(InteropNode):
     def recover_ours(self, root):
         """Our node starts on a copy and is stopped."""
         server = Node(os.path.join(self.folder, "recovery"), self.binary, self.settings | log_dirs(root)).start()

@@ -9,7 +9,7 @@ import tempfile
 import time
 from collections.abc import Callable, Iterator
 
-from tests.broker.support.faulty_cluster import SickCluster, Writer, sick_cluster
+from tests.broker.support.faulty_cluster import FaultyCluster, Writer, faulty_cluster
 from tests.harness.leader_changes import create_led_by, in_sync, leader_on, wait_for_new_leader, wait_in_sync
 
 RESUME_SECONDS_MAX = 10
@@ -19,7 +19,7 @@ FAULT_SECONDS = 4
 Finding = tuple[bool, str]
 
 
-def one_bad_disk(cluster: SickCluster, fault: str, role: str) -> Finding:
+def one_bad_disk(cluster: FaultyCluster, fault: str, role: str) -> Finding:
     controller = cluster.quorum.leader()
     leader, follower = cluster.quorum.others(controller)
     victim = {"leader": leader, "follower": follower}.get(role, controller)
@@ -43,12 +43,12 @@ def one_bad_disk(cluster: SickCluster, fault: str, role: str) -> Finding:
         f"{fault} disk of the {role}: acks=all resumed after {gap:.1f} s, in sync {back:.1f} s after the repair, {len(lost)} records lost")
 
 
-def controllers_elected(cluster: SickCluster) -> int:
+def controllers_elected(cluster: FaultyCluster) -> int:
     """Not the epoch, which also rises when a leader resigns."""
     return sum(node.process.output.count(f": node {number} leads the metadata quorum") for number, node in cluster.nodes.items())
 
 
-def no_chain(cluster: SickCluster, name: str, harm: Callable[[int], None]) -> Finding:
+def no_chain(cluster: FaultyCluster, name: str, harm: Callable[[int], None]) -> Finding:
     controller, topic = cluster.quorum.leader(), name.replace(" ", "-")
     leader = cluster.quorum.others(controller)[0]
     create_led_by(cluster.quorum, topic, leader)
@@ -69,7 +69,7 @@ def no_chain(cluster: SickCluster, name: str, harm: Callable[[int], None]) -> Fi
         f"{smallest} replicas in sync, {len(lost)} records lost")
 
 
-def stalled_leader(cluster: SickCluster, fault: str, role: str) -> Finding:
+def stalled_leader(cluster: FaultyCluster, fault: str, role: str) -> Finding:
     """The leader has a topic with steady acks=1 writes, one where they begin with the fault, and one with acks=all."""
     controller = cluster.quorum.leader()
     leader = controller if role == "controller" else cluster.quorum.others(controller)[0]
@@ -96,8 +96,8 @@ def stalled_leader(cluster: SickCluster, fault: str, role: str) -> Finding:
 
 
 @contextlib.contextmanager
-def fresh_cluster(binary: str) -> Iterator[SickCluster]:
-    with tempfile.TemporaryDirectory() as folder, sick_cluster(folder, binary, {"highwater.cores": "2"}) as cluster:
+def fresh_cluster(binary: str) -> Iterator[FaultyCluster]:
+    with tempfile.TemporaryDirectory() as folder, faulty_cluster(folder, binary, {"highwater.cores": "2"}) as cluster:
         yield cluster
 
 

@@ -261,7 +261,7 @@ class Matrix:
             if errors(response) != expected or any(fields(response, "Records")) or (case.code == 0 and right.name in str(response)):
                 self.problems.append(f"{where} without {right}: expected {expected}, got {response}")
 
-    def check_stranger(self, case: Case, host: str) -> None:
+    def check_hidden_names(self, case: Case, host: str) -> None:
         for where, request, response in self.responses(case, host):
             if any(name in str(response) and name.encode() not in request for name in HIDDEN):
                 self.problems.append(f"{where} reveals a name: {response}")
@@ -282,7 +282,7 @@ class Matrix:
             for case, right, host in withheld:
                 self.check_withheld(case, right, host)
             for case in self.cases:
-                self.check_stranger(case, self.host_with([], []))
+                self.check_hidden_names(case, self.host_with([], []))
             self.problems += [f"denied requests changed {old} to {new}" for old, new in zip(before, self.state(admin), strict=True) if old != new]
             for case, rights, host in granted:
                 self.check_granted(case, rights, host)

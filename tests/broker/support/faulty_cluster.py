@@ -20,7 +20,7 @@ REQUEST_TIMEOUT_MS = 30_000  # the default of Kafka's producer
 WRITE_PAUSE = 0.005
 
 
-class SickCluster:
+class FaultyCluster:
     def __init__(self, quorum: CuttableQuorum, disk: FaultyDisk, http: Mapping[int, int]) -> None:
         self.quorum, self.nodes, self.disk, self.http = quorum, quorum.nodes, disk, http
 
@@ -72,7 +72,7 @@ class SickCluster:
 
 
 @contextlib.contextmanager
-def sick_cluster(folder: str, binary: str, settings: Mapping[str, str]) -> Iterator[SickCluster]:
+def faulty_cluster(folder: str, binary: str, settings: Mapping[str, str]) -> Iterator[FaultyCluster]:
     disk = FaultyDisk(folder)
     http = {number: free_port() for number in (1, 2, 3)}
     with CuttableQuorum(folder, binary, None, dict.fromkeys(http, "highwater")) as quorum:
@@ -80,7 +80,7 @@ def sick_cluster(folder: str, binary: str, settings: Mapping[str, str]) -> Itera
             node.environment = disk.environment
             quorum.configure(node, {"min.insync.replicas": "2", "highwater.http.listeners": f"http://127.0.0.1:{http[number]}", **settings})
         quorum.start()
-        cluster = SickCluster(quorum, disk, http)
+        cluster = FaultyCluster(quorum, disk, http)
         cluster.wait_for_probes()
         yield cluster
 
@@ -89,7 +89,7 @@ class Writer:
     """Writes numbered records to partition 0, one at a time. Like a Kafka producer it stays with a leader until that returns an
     error, and then asks the next broker for metadata."""
 
-    def __init__(self, cluster: SickCluster, topic: str, acks: int, leader: int) -> None:
+    def __init__(self, cluster: FaultyCluster, topic: str, acks: int, leader: int) -> None:
         self.nodes, self.topic, self.acks, self.leader = cluster.nodes, topic, acks, leader
         self.acknowledged: list[tuple[int, float]] = []  # number, time
         self.leaders = [leader]  # that have acknowledged, in order

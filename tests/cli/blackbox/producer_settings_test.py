@@ -64,7 +64,7 @@ class ProducerSettings(NodeTest):
             self.assertEqual(warnings.count("Did you mean linger.ms?"), 1, warnings)
             self.assertEqual(warnings.count("partitioner.class has no effect"), 1, warnings)
 
-    def test_the_short_verb_commits_its_input_as_one_transaction(self) -> None:
+    def test_the_produce_command_commits_its_input_as_one_transaction(self) -> None:
         self.tool("highwater", "produce", "t", "--command-config", self.file("transactional.id=verb\n"), data="a\nb\n")
         read = self.tool("kafka-console-consumer", "--topic", "t", "--from-beginning", "--isolation-level", "read_committed", "--max-messages", "2")
         self.assertEqual(read.stdout, "a\nb\n")

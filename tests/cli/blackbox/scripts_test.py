@@ -163,7 +163,7 @@ class Alone(NodeTest):
 
 
 class Storage(NodeTest):
-    def test_kafka_storage_has_the_verbs_of_apaches(self):
+    def test_kafka_storage_has_the_subcommands_of_apaches(self):
         self.assertRegex(script("kafka-storage.sh", "random-uuid").stdout, re.compile(r"^[\w-]{22}\n$"))
         config = self.config()
         done = script("kafka-storage", "info", "-c", config)

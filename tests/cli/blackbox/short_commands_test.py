@@ -1,4 +1,4 @@
-"""The short verbs as a person types them: topic, produce, consume, group."""
+"""The short commands as a person types them: topic, produce, consume, group."""
 
 import json
 import os
@@ -13,24 +13,24 @@ from tests.harness.paths import BINARY
 from tests.harness.waiting import PATIENCE, until
 
 
-class ShortVerbs(NodeTest):
+class ShortCommands(NodeTest):
     def setUp(self) -> None:
         super().setUp()
         self.node = self.dev()
 
-    def verb(self, name: str, *arguments: str, data: str = "") -> subprocess.CompletedProcess[str]:
+    def command(self, name: str, *arguments: str, data: str = "") -> subprocess.CompletedProcess[str]:
         command = [BINARY, name, *arguments, "-b", f"127.0.0.1:{self.node.port}"]
         return subprocess.run(command, input=data, capture_output=True, text=True, timeout=PATIENCE)
 
     def said(self, name: str, *arguments: str, data: str = "") -> str:
-        done = self.verb(name, *arguments, data=data)
+        done = self.command(name, *arguments, data=data)
         self.assertEqual(done.returncode, 0, done.stderr + self.node.output)
         return done.stdout
 
     def test_records_travel_and_a_group_knows_how_far_it_is(self) -> None:
         self.assertEqual(self.said("topic"), "There are no topics yet: highwater topic create NAME\n")
         self.said("topic", "create", "orders", "-p", "1", "-c", "retention.ms=-1")
-        written = self.verb("produce", "orders", "-k", ":", data="a:1\nb:2\nplain\n")
+        written = self.command("produce", "orders", "-k", ":", data="a:1\nb:2\nplain\n")
         self.assertEqual((written.returncode, written.stderr), (0, "3 records written to 'orders'\n"))
         self.assertEqual(self.said("consume", "orders", "-e", "-k", ":"), "a:1\nb:2\nnull:plain\n")
         self.assertEqual(self.said("consume", "orders", "-g", "readers", "-c", "2"), "1\n2\n")
@@ -75,8 +75,8 @@ class ShortVerbs(NodeTest):
     def test_what_is_not_there_is_told_with_the_nearest_name(self) -> None:
         self.said("topic", "create", "orders")
         for verb in (["topic", "show"], ["topic", "delete"], ["consume"]):
-            self.refused(self.verb(*verb, "ordres"), 1, "There is no topic 'ordres'. Did you mean 'orders'?")
-        self.refused(self.verb("group", "show", "nobody"), 1, "There is no group 'nobody'.")
+            self.refused(self.command(*verb, "ordres"), 1, "There is no topic 'ordres'. Did you mean 'orders'?")
+        self.refused(self.command("group", "show", "nobody"), 1, "There is no group 'nobody'.")
         self.said("topic", "delete", "orders")
         self.assertEqual(json.loads(self.said("topic", "list", "-o", "json")), [])
 
@@ -88,9 +88,9 @@ class ShortVerbs(NodeTest):
 
 
 class Words(unittest.TestCase):
-    """What `highwater` itself says of the verbs and tools."""
+    """What `highwater` itself says of its commands and tools."""
 
-    def test_help_tells_every_verb_and_tool(self) -> None:
+    def test_help_lists_every_command_and_tool(self) -> None:
         verbs, _, tools = run("--help").stdout.partition("also available as kafka-NAME:")
         told, listed = (set(re.findall(r"(?m)^  ([a-z0-9-]+) +\S.*$", part)) for part in (verbs, tools))
         links = {name.removeprefix("kafka-") for name in os.listdir(os.path.dirname(BINARY))

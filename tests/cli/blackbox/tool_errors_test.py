@@ -18,7 +18,7 @@ def tool(name: str) -> str:
     return os.path.join(os.path.dirname(BINARY), name)
 
 
-class ToolManners(NodeTest):
+class ToolErrors(NodeTest):
     def run_tool(self, name: str, *arguments: str, data: str = "") -> subprocess.CompletedProcess[str]:
         return subprocess.run([tool(name), *arguments], input=data, capture_output=True, text=True, timeout=PATIENCE)
 

@@ -42,7 +42,7 @@ def without_own_words(line, theirs, ours):
     return CLIENT_LOG, (status, out, [text for text in err if not CLIENT_WORDS.search(text)]), (*ours[:2], hints)
 
 
-def without_wanted(line, theirs, ours):
+def without_expected(line, theirs, ours):
     """(reason, theirs, ours) without what may differ."""
     if "kafka-producer-perf-test" in line:
         return MADE_ON_DEMAND, without_asking_again(theirs), ours

@@ -395,7 +395,7 @@ def compare(theirs, ours, own, out):
             if left == right:
                 excepted[reason] = excepted.get(reason, 0) + 1
                 continue
-        reason, left, right = tool_differences.without_wanted(line, left, right)
+        reason, left, right = tool_differences.without_expected(line, left, right)
         if left == right:
             excepted[reason] = excepted.get(reason, 0) + 1
             continue

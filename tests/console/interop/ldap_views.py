@@ -8,7 +8,7 @@ from tests.harness.security.ldap_platform import Company, directory_entries
 from tests.harness.waiting import PATIENCE, until
 
 
-class CompanyViews(BrowserTest):
+class LdapViews(BrowserTest):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()

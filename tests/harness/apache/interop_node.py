@@ -65,7 +65,7 @@ def log_dirs(root):
     return {"log.dirs": ",".join(os.path.join(root, name) for name in DIRECTORIES)}
 
 
-class Cell(Node):
+class InteropNode(Node):
     """A node with two log directories below `root`, and a log file for each kind of server."""
 
     def __init__(self, binary, apache, folder, settings):

@@ -98,7 +98,7 @@ class DevServices(DocTest):
         self.assertEqual(node.stop(), 0)
         self.refused(subprocess.run([program, "registry"], capture_output=True, text=True), 1, "highwater-services")
 
-    def test_verbs_and_script_names_pass_their_arguments_on(self):
+    def test_subcommands_and_script_names_pass_their_arguments_on(self):
         os.symlink(self.install(shutil.which("echo")), os.path.join(self.folder, "connect-standalone.sh"))
         self.assertEqual(self.shell("./connect-standalone.sh a b; ./highwater sql -f c"), "connect-standalone a b\nsql -f c\n")
 

@@ -21,7 +21,7 @@ def unsigned_token(subject, lifetime):
     return "".join(base64.urlsafe_b64encode(json.dumps(part).encode()).decode().rstrip("=") + "." for part in parts)
 
 
-class FrameTest(unittest.TestCase):
+class HostTest(unittest.TestCase):
     def assert_refused(self, settings, words, status=78):
         settings = self.platform.settings("sample") | {"listeners": f"http{'s' if self.platform.ca else ''}://127.0.0.1:0"} | settings
         done = self.platform.command("sample", write_properties(os.path.join(self.platform.folder, "bad.properties"), settings))
@@ -30,7 +30,7 @@ class FrameTest(unittest.TestCase):
         self.assertNotIn("hunter2", done.stdout + done.stderr)
 
 
-class OpenCluster(FrameTest):
+class OpenCluster(HostTest):
     @classmethod
     def setUpClass(cls):
         cls.platform = cls.enterClassContext(Platform(BINARY))
@@ -80,7 +80,7 @@ class OpenCluster(FrameTest):
         self.assertEqual(service.wait(), 1)
 
 
-class SecuredCluster(FrameTest):
+class SecuredCluster(HostTest):
     @classmethod
     def setUpClass(cls):
         oauth = 'org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required unsecuredLoginStringClaim_sub="x";'
