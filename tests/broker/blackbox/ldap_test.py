@@ -7,11 +7,10 @@ import struct
 import unittest
 
 from tests.harness.cases.sasl_case import SaslTest
-from tests.harness.paths import BINARY, DOCS
+from tests.harness.paths import DOCS
 from tests.harness.security.certificates import Authority
 from tests.harness.security.ldap_server import PASSWORD, READER, SLAPD, SUFFIX, USERS, LdapServer, person
 from tests.harness.servers import free_port
-from tests.harness.services import Platform
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.sasl_client import SCRAM, Refused, client_settings, password_settings
 
@@ -27,7 +26,7 @@ ENTRIES = (person("ann", "employeeType: kafka") + person("Bob") + person("a*(b),
 
 
 @unittest.skipUnless(SLAPD, "needs Debian's slapd and ldap-utils")
-class Ldap(SaslTest):
+class LdapTest(SaslTest):
     def setUp(self):
         super().setUp()
         self.authority = Authority(f"{self.folder}/authority")
@@ -47,6 +46,8 @@ class Ldap(SaslTest):
     def start_with(self, changes=None):
         return self.start(MECHANISMS, self.settings(changes))
 
+
+class Ldap(LdapTest):
     def refusal(self, user, password="", **options):
         return self.login_fails(self.connect().plain, user, password, **options)
 
@@ -155,19 +156,6 @@ class Ldap(SaslTest):
         hung.send(signal.SIGSTOP)
         self.start_with({URL: f"{hung.url} ldap://127.0.0.1:{self.port} {self.directory.url}", "ldap.com.sun.jndi.ldap.read.timeout": 500})
         until(PATIENCE, "a login", lambda: self.logs_in("ann"))
-
-    def test_a_service_tells_an_outage_from_a_deleted_user(self):
-        self.start_with()
-        platform = self.enterContext(Platform(BINARY, bootstrap=f"localhost:{self.port}"))
-        settings = password_settings(SCRAM[0], "node") | {"highwater.login.mechanisms": "PLAIN", "highwater.login.cache.ms": 100}
-        console = platform.start("console", settings)
-        ann, bob = (console.as_user((name, f"{name}-secret")) for name in ("ann", "Bob"))
-        self.assertEqual([user.get("/api/session").json()["user"] for user in (ann, bob)], ["User:ann", "User:Bob"])
-        self.assertEqual(console.as_user(("ann", "wrong")).get("/api/session").status, 401)
-        self.directory.change(f"dn: uid=Bob,{USERS}\nchangetype: delete\n")
-        until(PATIENCE, "the deleted user's refusal", lambda: bob.get("/api/session").status == 401)
-        self.directory.kill()
-        self.assertEqual(until(PATIENCE, "the outage", lambda: {ann.get("/api/session").status} - {200}), {503})
 
     def test_settings_that_would_not_protect_stop_the_start(self):
         for changes, word in (({"ldap.user.search.filtre": "(a=b)"}, "did you mean ldap.user.search.filter"), ({CREDENTIALS: None}, CREDENTIALS),

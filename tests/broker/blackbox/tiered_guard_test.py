@@ -3,8 +3,6 @@
 import unittest
 
 from tests.harness.cases.tiered_case import DISABLED, TOPIC, OneNodeTest, flip
-from tests.harness.paths import BINARY
-from tests.harness.services import Platform
 from tests.harness.storage.tiering import EARLIEST
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.kafka_wire import Connection, delete_records
@@ -91,15 +89,6 @@ class OneNode(OneNodeTest):
         self.log.wait_tiered(17)
         self.assertEqual(self.log.values(), self.written)
         until(PATIENCE, "the deletion of the replaced segments", lambda: not set(harmed) & set(self.objects()))
-
-    def test_the_console_shows_a_finding(self) -> None:
-        self.start({"local.retention.bytes": 1})
-        self.write(14)
-        self.log.wait_tiered(11)
-        self.objects()[1].unlink()
-        console = self.enterContext(Platform(BINARY, bootstrap=self.node.bootstrap)).start("console")
-        [cause] = until(PATIENCE, "a cause", lambda: [one for problem in console.get("/api/health").json()["problems"] for one in problem["causes"]])
-        self.assertEqual([cause["code"], cause["examples"]], ["remote_records_missing", [f"{TOPIC}-0 on broker 1"]])
 
     def test_deletions_resume_when_the_unrecorded_segment_is_gone(self) -> None:
         self.start({"local.retention.bytes": 1})

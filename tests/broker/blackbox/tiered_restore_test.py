@@ -17,7 +17,6 @@ from tests.harness.cases.node_case import run
 from tests.harness.node import SINGLE_NODE, random_id
 from tests.harness.paths import BINARY, DOCS
 from tests.harness.servers import free_port
-from tests.harness.services import Platform
 from tests.harness.storage.tiered_restore import SKIPPED, committed_offset, rows_of, saved_objects, shown, tiered
 from tests.harness.storage.tiering import (
     EARLIEST,
@@ -419,15 +418,6 @@ class Restore(StoreTest):
         self.assertEqual(self.restore(), [("unchanged", 0, SKIPPED - 1), ("restored", 0, 25)])
         self.assertEqual(committed_offset(self.log, "early"), (4, ""))
         self.assertEqual(list(shown(self.log)), records(range(26)))
-
-    def test_the_console_finds_the_newest_records_across_the_skipped_offsets(self) -> None:
-        self.fill()
-        self.new_cluster()
-        self.restore()
-        self.write(2)
-        console = self.enterContext(Platform(BINARY, bootstrap=self.node.bootstrap)).start("console")
-        page = console.get(f"/api/topics/{TOPIC}/records?limit=5").json()
-        self.assertEqual([record["offset"] for record in page["records"]], [SKIPPED + 25, SKIPPED + 24, 23, 22, 21])
 
     def test_a_killed_command_is_completed_by_the_next_one(self) -> None:
         self.fill()

@@ -54,18 +54,6 @@ class WithGroups(scene.GroupTest):
 
 
 class WithoutGroups(unittest.TestCase):
-    def test_the_console_explains_and_warns(self):
-        platform = self.enterContext(Platform(BINARY, secure=True))
-        console = platform.start("console")
-        platform.allow("shop", "Read", "--topic", "orders")
-        platform.tool("acls", "--add", "--deny-principal", "Group:shop", "--topic", "orders")
-        (warning,) = until(PATIENCE, "the warning", lambda: console.get("/api/acls/warnings").json())
-        self.assertIn("no user has groups", warning)
-        (verdict,) = console.get("/api/acls/explanation?resource=TOPIC&name=orders&user=shop&operation=DESCRIBE").json()["verdicts"]
-        self.assertEqual((verdict["answer"], verdict["reason"]), ("allowed", "ALLOW User:shop READ on TOPIC 'orders'"))
-        for query in ("resource=ANY&name=a", "resource=TOPIC", "resource=TOPIC&name=a&operation=X", "resource=TOPIC&name=a&host=::1"):
-            self.assertEqual(console.get(f"/api/acls/explanation?{query}").status, 400, query)
-
     def test_without_an_authorizer_everything_is_allowed(self):
         platform = self.enterContext(Platform(BINARY))
         self.assertIn("the cluster has no authorizer", platform.tool("acl", "explain", "--cluster", "--user", "ann", "--operation", "Alter"))
