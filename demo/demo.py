@@ -14,14 +14,13 @@ import threading
 import time
 
 from tests.harness.paths import BINARY
-from tests.harness.servers import free_ports
+from tests.harness.servers import Process, free_ports
+from tests.harness.waiting import PATIENCE
 from tests.harness.wire.group_client import Speaker
 from tests.harness.wire.placements import Placement, placements
 
 NODES, TOPIC, PARTITIONS = 3, "packages", 3
 KEY_END, RECORD_END = b"\x1f", b"\x1e"
-# Of a machine that has much else to do; on an idle one nothing here takes more than some seconds.
-PATIENCE = 120
 LIST_OFFSETS, LATEST = 2, -1
 
 
@@ -57,32 +56,27 @@ class Screen:
             print(f"\r\033[K         [{'#' * full}{'.' * (width - full)}] {done:,} of {total:,} acknowledged", end="", flush=True)
 
 
-class Cluster:
+class Cluster(Process):
     """`highwater dev --nodes 3`, which starts a node again that was killed."""
 
     def __init__(self, binary: str, folder: str) -> None:
-        self.binary, self.log_path = binary, os.path.join(folder, "log")
+        self.binary = binary
         self.first_port = free_ports(2 * NODES)
         command = [binary, "dev", "--nodes", str(NODES), "--port", str(self.first_port), "--data", os.path.join(folder, "data"),
                    "--no-services",
                    # Leaders return to the node that came back within seconds, not within five minutes.
                    "--override", "leader.imbalance.check.interval.seconds=1"]
-        with open(self.log_path, "wb") as log:
-            # ^C is for this program, which then stops the nodes in their order.
-            self.process = subprocess.Popen(command, stdout=log, stderr=log, start_new_session=True)
-
-    def log(self) -> str:
-        with open(self.log_path, encoding="utf-8", errors="replace") as log:
-            return log.read()
+        # ^C is for this program, which then stops the nodes in their order.
+        super().__init__(command, os.path.join(folder, "log"), new_session=True)
 
     def wait_ready(self) -> dict[int, int]:
         """The process of each node."""
         deadline = time.monotonic() + PATIENCE
-        while "Highwater is ready" not in self.log():
+        while "Highwater is ready" not in self.output:
             if self.process.poll() is not None or time.monotonic() > deadline:
-                raise Failed(f"the nodes did not start:\n{self.log()[-2000:]}")
+                raise Failed(f"the nodes did not start:\n{self.output[-2000:]}")
             time.sleep(0.05)
-        return {int(node): int(process) for node, process in re.findall(r"(?m)^  node (\d+) +process (\d+)", self.log())}
+        return {int(node): int(process) for node, process in re.findall(r"(?m)^  node (\d+) +process (\d+)", self.output)}
 
     @property
     def ports(self) -> list[int]:
@@ -131,14 +125,6 @@ class Cluster:
             total += found["Offset"]
         return total
 
-    def stop(self) -> int:
-        self.process.send_signal(signal.SIGTERM)
-        try:
-            return self.process.wait(PATIENCE)
-        except subprocess.TimeoutExpired:
-            self.process.kill()
-            return self.process.wait()
-
 
 class Stream(threading.Thread):
     """Feeds an ordinary client at an even pace, and waits until all of it is acknowledged."""
@@ -180,7 +166,7 @@ def watch(cluster: Cluster, processes: dict[int, int], stream: Stream, screen: S
     """Tells every change until all is written and whole again; kills a leader in the middle."""
     seen: dict[str, Placement] = {}
     killed, total, deadline = False, len(stream.records), time.monotonic() + PATIENCE + stream.seconds
-    while stream.is_alive() or " is back as process " not in cluster.log() or not is_whole(seen):
+    while stream.is_alive() or " is back as process " not in cluster.output or not is_whole(seen):
         if stream.problem or time.monotonic() > deadline:
             raise Failed(stream.problem or f"the cluster did not become whole again: {seen}")
         now = cluster.look()
@@ -238,7 +224,7 @@ def play(binary: str, folder: str, limit: int | None, seconds: float) -> None:
     finally:
         status = cluster.stop()
     if status != 0:
-        raise Failed(f"the nodes ended with status {status}:\n{cluster.log()[-2000:]}")
+        raise Failed(f"the nodes ended with status {status}:\n{cluster.output[-2000:]}")
     screen.tell("Nothing was lost, nothing is there twice. The nodes are stopped, their data is removed.")
 
 
@@ -252,7 +238,7 @@ def main() -> int:
     try:
         play(os.path.abspath(arguments.binary), folder, arguments.packages, arguments.seconds)
         return 0
-    except (Failed, OSError, subprocess.SubprocessError) as problem:
+    except (Failed, OSError, RuntimeError, subprocess.SubprocessError) as problem:
         print(f"\nThe demo failed: {problem}", file=sys.stderr)
         return 1
     except KeyboardInterrupt:

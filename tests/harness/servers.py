@@ -63,11 +63,11 @@ def wait_for_port(port, process, seconds):
 class Process:
     """A process that was started here, and the log that it writes. Ended by its own id."""
 
-    def __init__(self, command, log_path, environment=None):
+    def __init__(self, command, log_path, environment=None, new_session=False):
         self.begun = time.monotonic()
         self.log_path = log_path
         with open(log_path, "ab") as log:
-            self.process = subprocess.Popen(command, stdout=log, stderr=subprocess.STDOUT, env=environment)
+            self.process = subprocess.Popen(command, stdout=log, stderr=subprocess.STDOUT, env=environment, start_new_session=new_session)
 
     @property
     def output(self):
