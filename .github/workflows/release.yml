@@ -46,7 +46,7 @@ jobs:
       - name: Run the tour
         run: |
           make setup
-          HIGHWATER=build/package/bin/highwater python3 tests/blackbox/tour_test.py
+          HIGHWATER=build/package/bin/highwater python3 -m tests.platform.blackbox.tour_test
       - uses: actions/upload-artifact@v4
         with:
           name: files-${{ matrix.debian }}-${{ matrix.architecture }}
