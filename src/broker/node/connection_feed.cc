@@ -1,10 +1,10 @@
 #include "broker/node/connection_feed.h"
 
 #include <algorithm>
-#include <cctype>
 #include <utility>
 
 #include "broker/machines/quota/numeric_address.h"
+#include "common/foundation/base/text.h"
 #include "common/machines/configs/config_table.h"
 #include "common/machines/configs/dynamic_broker.h"
 #include "common/machines/configs/values.h"
@@ -30,11 +30,6 @@ std::vector<quota::Protection> protection_of(const configs::BrokerSettings& sett
     result.push_back(inside ? quota::Protection::is_protected : quota::Protection::closable);
   }
   return result;
-}
-
-std::string lower_case(std::string text) {
-  for (char& c : text) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  return text;
 }
 
 std::int32_t number(const configs::ConfigMap& values, const std::string& key, std::int32_t otherwise) {

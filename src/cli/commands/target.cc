@@ -52,7 +52,7 @@ Outcome<Target> open_target(const Arguments& arguments, MissingTopics missing) {
   if (connection->servers.empty()) {
     const Outcome<Properties> settings = resolve_settings(connection->properties);
     if (!settings) return terse(settings.error().text);
-    connection->servers = client::SettingReader(*settings).word("bootstrap.servers", "localhost:9092");
+    connection->servers = SettingReader(*settings).word("bootstrap.servers", "localhost:9092");
   }
   connection->creates_topics = missing == MissingTopics::made;
   connection->audience = Connection::Audience::people;

@@ -10,8 +10,8 @@
 namespace highwater::tools {
 namespace {
 
-std::string reason_of(const client::WrongSetting& wrong) {
-  using Why = client::WrongSetting::Why;
+std::string reason_of(const WrongSetting& wrong) {
+  using Why = WrongSetting::Why;
   switch (wrong.why) {
     case Why::no_int32:
       return "Not a number of type INT";
@@ -42,8 +42,8 @@ std::string reason_of(const client::WrongSetting& wrong) {
                      wrong.choices);
 }
 
-std::string sentence_about(const client::WrongSetting& wrong) {
-  using Why = client::WrongSetting::Why;
+std::string sentence_about(const WrongSetting& wrong) {
+  using Why = WrongSetting::Why;
   if (wrong.why == Why::security) return fmt::format("{}={}: {}", wrong.key, wrong.value, wrong.reason);
   if (wrong.why == Why::needs_all_acks)
     return "Must set acks to all in order to use the idempotent producer. Otherwise we cannot guarantee idempotence.";
@@ -55,9 +55,9 @@ std::string sentence_about(const client::WrongSetting& wrong) {
 }
 
 // A TLS or SASL error is reported for security.protocol; the key at fault is the first that its reason names.
-std::string_view key_at_fault(const client::WrongSetting& wrong, const Properties& properties) {
+std::string_view key_at_fault(const WrongSetting& wrong, const Properties& properties) {
   std::string_view found = wrong.key;
-  if (wrong.why != client::WrongSetting::Why::security) return found;
+  if (wrong.why != WrongSetting::Why::security) return found;
   std::size_t first = wrong.reason.size();
   for (const auto& [key, value] : properties) {
     if (!key.starts_with("ssl.") && !key.starts_with("sasl.")) continue;
@@ -71,7 +71,7 @@ std::string_view key_at_fault(const client::WrongSetting& wrong, const Propertie
 
 }  // namespace
 
-std::unexpected<Refusal> wrong_setting(const client::WrongSetting& wrong, const Properties& properties) {
+std::unexpected<Refusal> wrong_setting(const WrongSetting& wrong, const Properties& properties) {
   std::string text = sentence_about(wrong);
   if (const auto source = source_of(properties, key_at_fault(wrong, properties))) text += fmt::format(" ({})", *source);
   return thrown("org.apache.kafka.common.config.ConfigException", std::move(text));

@@ -7,7 +7,7 @@
 namespace highwater::tools {
 
 // Names the file and line if the setting came from a file.
-std::unexpected<Refusal> wrong_setting(const client::WrongSetting& wrong, const Properties& properties);
+std::unexpected<Refusal> wrong_setting(const WrongSetting& wrong, const Properties& properties);
 
 struct Connection;
 // Prints a line on stderr for each property that is unknown or has no effect.

@@ -6,14 +6,9 @@
 #include <string_view>
 #include <vector>
 
-namespace highwater::tools {
+#include "common/foundation/base/text.h"
 
-inline std::string_view trimmed(std::string_view text) {
-  constexpr std::string_view blanks = " \t\r\n\f\v";
-  const std::size_t begin = text.find_first_not_of(blanks);
-  if (begin == std::string_view::npos) return {};
-  return text.substr(begin, text.find_last_not_of(blanks) + 1 - begin);
-}
+namespace highwater::tools {
 
 // As Java's String.split: empty pieces at the end are dropped, an empty text is one empty piece.
 inline std::vector<std::string_view> split(std::string_view text, char separator) {
@@ -25,12 +20,6 @@ inline std::vector<std::string_view> split(std::string_view text, char separator
   }
   while (pieces.size() > 1 && pieces.back().empty()) pieces.pop_back();
   return pieces;
-}
-
-inline std::string lower_case(std::string text) {
-  std::ranges::transform(text, text.begin(),
-                         [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; });
-  return text;
 }
 
 template <class Values, class Value>

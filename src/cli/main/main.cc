@@ -22,6 +22,7 @@
 #include "cli/dispatch/tools.h"
 #include "cli/main/keys_verb.h"
 #include "cli/main/words.h"
+#include "common/foundation/base/text.h"
 #include "common/foundation/base/utf8.h"
 #include "common/program/daemon/crash_report.h"
 #include "common/program/daemon/orphans.h"

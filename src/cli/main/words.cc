@@ -7,6 +7,7 @@
 #include <array>
 
 #include "common/foundation/base/nearest_word.h"
+#include "common/foundation/base/text.h"
 #include "common/foundation/base/utf8.h"
 
 namespace highwater::node {
@@ -63,11 +64,6 @@ const CLI::App* find_verb(const CLI::App& app, const std::string& word) {
 }
 
 }  // namespace
-
-std::string lower_case(std::string text) {
-  std::ranges::transform(text, text.begin(), [](char c) { return c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c; });
-  return text;
-}
 
 std::string refuse_choice(const std::string& word, const std::vector<std::string>& choices) {
   const std::string lower = lower_case(word);

@@ -10,8 +10,6 @@ class App;
 
 namespace highwater::node {
 
-std::string lower_case(std::string text);
-
 // "" when `word` is one of the choices, in any case; else what it could be.
 std::string refuse_choice(const std::string& word, const std::vector<std::string>& choices);
 

@@ -8,7 +8,7 @@ namespace highwater::tools {
 Outcome<ProducerSettings> read_producer_settings(const Properties& properties) {
   const Outcome<Properties> resolved = resolve_settings(properties);
   if (!resolved) return std::unexpected(resolved.error());
-  client::SettingReader reader(*resolved);
+  SettingReader reader(*resolved);
   ProducerSettings settings;
   client::read_producer(reader, settings);
   if (reader.wrong()) return wrong_setting(*reader.wrong(), properties);

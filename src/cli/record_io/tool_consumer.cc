@@ -33,7 +33,7 @@ io::Task<void> close_consumer(client::Consumer& consumer, std::optional<client::
 Outcome<client::ConsumerOptions> read_consumer_settings(const Properties& properties) {
   const Outcome<Properties> resolved = resolve_settings(properties);
   if (!resolved) return std::unexpected(resolved.error());
-  client::SettingReader reader(*resolved);
+  SettingReader reader(*resolved);
   client::ConsumerOptions options;
   const std::vector<std::string> warnings = client::read_consumer(reader, options);
   if (reader.wrong()) return wrong_setting(*reader.wrong(), properties);

@@ -56,7 +56,7 @@ class PartWriter {
     PartWriter writer(shared, std::move(*options));
     HW_TRY(writer.read_schema(properties));
     if (shared.format == Format::protobuf)
-      writer.message_ = tools::trimmed(properties.take(writer.name_ + ".schema.full.name").value_or(""));
+      writer.message_ = trimmed(properties.take(writer.name_ + ".schema.full.name").value_or(""));
     HW_TRY(writer.choose_subject());
     return writer;
   }
@@ -67,7 +67,7 @@ class PartWriter {
     if (!target_ && !uses_existing_schema()) HW_TRY(payload_of(*given_, *content));
     if (!target_) HW_TRY(find_target());
     HW_ASSIGN(const std::string payload, payload_of(*target_, *content));
-    if (shared_.format == Format::avro && tools::trimmed(*content) == "null") {
+    if (shared_.format == Format::avro && trimmed(*content) == "null") {
       content.reset();
     } else if (options_.guid_in_header) {
       const bool is_key = options_.part == RecordPart::key;
@@ -204,8 +204,7 @@ Outcome<std::size_t> key_size_of(std::string_view serializer) {
   constexpr std::pair<std::string_view, std::size_t> known[] = {
       {"String", 0}, {"Short", 2}, {"Integer", 4}, {"Long", 8}};
   for (const auto& [stem, size] : known)
-    if (tools::trimmed(serializer) == fmt::format("org.apache.kafka.common.serialization.{}Serializer", stem))
-      return size;
+    if (trimmed(serializer) == fmt::format("org.apache.kafka.common.serialization.{}Serializer", stem)) return size;
   return config_exception(
       "key.serializer must be StringSerializer, ShortSerializer, IntegerSerializer or LongSerializer of "
       "org.apache.kafka.common.serialization. For a key with a schema, set key.schema instead");
@@ -231,9 +230,8 @@ Outcome<Shared> read_shared(Format format, const std::string& topic, SchemaPrope
   for (const char* key : {"auto.register.schemas", "use.latest.version", "use.schema.id", "normalize.schemas",
                           "key.subject.name.strategy", "value.subject.name.strategy", "key.schema.id.serializer",
                           "value.schema.id.serializer"})
-    if (const auto value = properties.take(key)) shared.serializer[key] = tools::trimmed(*value);
-  if (const auto value = properties.take("auto.register"))
-    shared.serializer["auto.register.schemas"] = tools::trimmed(*value);
+    if (const auto value = properties.take(key)) shared.serializer[key] = trimmed(*value);
+  if (const auto value = properties.take("auto.register")) shared.serializer["auto.register.schemas"] = trimmed(*value);
   // Either way, each line is checked against the schema that it is written with.
   for (const char* key : {"latest.compatibility.strict", "id.compatibility.strict"}) HW_TRY(properties.take_flag(key));
   if (format == Format::json_schema) {

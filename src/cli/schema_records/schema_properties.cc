@@ -5,29 +5,21 @@
 #include <cstdlib>
 
 #include "cli/framework/console.h"
-#include "cli/framework/words.h"
 #include "common/foundation/base/utf8.h"
-#include "common/http/message.h"
 
 namespace highwater::services {
 
-std::optional<std::string> SchemaProperties::take(std::string_view key) {
-  const auto found = unread_.find(key);
-  if (found == unread_.end()) return std::nullopt;
-  return std::move(unread_.extract(found).mapped());
-}
-
 tools::Outcome<std::optional<bool>> SchemaProperties::take_flag(std::string_view key) {
-  const auto text = take(key);
-  if (!text) return std::nullopt;
-  const std::string word = http::to_lower(tools::trimmed(*text));
-  if (word != "true" && word != "false") return config_exception(fmt::format("{} must be true or false", key));
-  return std::optional(word == "true");
+  const std::optional<bool> flag = reader_.flag(key);
+  if (reader_.wrong()) return config_exception(fmt::format("{} must be true or false", key));
+  return flag;
 }
 
 tools::Outcome<std::shared_ptr<serde::Registry>> SchemaProperties::take_registry() {
-  serde::Config config(unread_.begin(), unread_.end());
-  std::erase_if(unread_, [](const auto& entry) { return serde::Registry::is_setting(entry.first); });
+  const Properties unread = reader_.unread();
+  serde::Config config(unread.begin(), unread.end());
+  for (const auto& [key, value] : unread)
+    if (serde::Registry::is_setting(key)) take(key);
   const char* const url = std::getenv("HIGHWATER_REGISTRY_URL");
   config.emplace("schema.registry.url", url != nullptr && *url != '\0' ? url : "http://localhost:8081");
   auto registry = serde::Registry::open(config);
@@ -36,7 +28,7 @@ tools::Outcome<std::shared_ptr<serde::Registry>> SchemaProperties::take_registry
 }
 
 void SchemaProperties::warn_of_unread() const {
-  for (const auto& [key, value] : unread_)
+  for (const auto& [key, value] : reader_.unread())
     tools::complain("Warning: the property {} is unknown, or has no effect with these options.\n", printable(key));
 }
 

@@ -11,22 +11,22 @@
 #include <utility>
 
 #include "cli/framework/refusal.h"
-#include "common/foundation/base/properties.h"
+#include "common/foundation/base/setting_reader.h"
 
 namespace highwater::services {
 
 class SchemaProperties {
  public:
-  explicit SchemaProperties(Properties properties) : unread_(std::move(properties)) {}
+  explicit SchemaProperties(Properties properties) : reader_(std::move(properties), SettingReader::Quotes::kept) {}
 
-  std::optional<std::string> take(std::string_view key);
+  std::optional<std::string> take(std::string_view key) { return reader_.untrimmed(key); }
   tools::Outcome<std::optional<bool>> take_flag(std::string_view key);
   // Sends nothing yet. Without schema.registry.url: HIGHWATER_REGISTRY_URL, or http://localhost:8081.
   tools::Outcome<std::shared_ptr<serde::Registry>> take_registry();
   void warn_of_unread() const;
 
  private:
-  Properties unread_;
+  SettingReader reader_;
 };
 
 // Under the names of Java's exceptions, which scripts search for.

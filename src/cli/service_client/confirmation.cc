@@ -18,7 +18,7 @@ Result<void> confirm(const tools::Arguments& arguments, std::string_view consequ
   tools::complain("{}\nGo ahead? [y/N] ", printable(consequence));
   std::string answer;
   std::getline(std::cin, answer);
-  answer = tools::lower_case(std::string(tools::trimmed(answer)));
+  answer = lower_case(std::string(trimmed(answer)));
   if (answer == "y" || answer == "yes") return {};
   return failure("Nothing was changed.");
 }

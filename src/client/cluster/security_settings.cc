@@ -2,6 +2,7 @@
 
 #include "common/auth/client/logins.h"
 #include "common/foundation/base/nearest_word.h"
+#include "common/foundation/base/text.h"
 #include "common/foundation/base/utf8.h"
 #include "common/io/tls/context.h"
 

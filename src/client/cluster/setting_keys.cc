@@ -8,6 +8,7 @@
 #include "client/cluster/settings.h"
 #include "common/auth/client/logins.h"
 #include "common/foundation/base/nearest_word.h"
+#include "common/foundation/base/text.h"
 
 namespace highwater::client {
 namespace {

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "common/foundation/base/iso_duration.h"
+#include "common/foundation/base/text.h"
 
 namespace highwater::client {
 namespace {

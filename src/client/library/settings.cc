@@ -20,8 +20,8 @@
 namespace highwater::kafka {
 namespace {
 
-std::string sentence_about(const client::WrongSetting& wrong) {
-  using Why = client::WrongSetting::Why;
+std::string sentence_about(const WrongSetting& wrong) {
+  using Why = WrongSetting::Why;
   const std::string told = fmt::format("{}={}", wrong.key, wrong.value);
   switch (wrong.why) {
     case Why::no_int32:
@@ -49,7 +49,7 @@ std::string sentence_about(const client::WrongSetting& wrong) {
 }
 
 // Of one client. The first thing that is wrong is kept, whoever finds it.
-class Reader : public client::SettingReader {
+class Reader : public SettingReader {
  public:
   explicit Reader(const Config& config) : Reader(auth::resolve_client_settings({config.begin(), config.end()})) {}
 

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "common/foundation/base/text.h"
+
 namespace highwater::client {
 namespace {
 

@@ -224,7 +224,7 @@ class CsvColumns {
     return columns;
   }
 
-  static std::string column_name(std::string_view cell) { return tools::lower_case(std::string(tools::trimmed(cell))); }
+  static std::string column_name(std::string_view cell) { return lower_case(std::string(trimmed(cell))); }
 
   Result<void> read_record(const tools::CsvRow& row, ImportedRecord& record) const {
     if (row.fields == header_ && header_.size() > 1) return failure("the row of column names is repeated");
@@ -235,7 +235,7 @@ class CsvColumns {
             fmt::format("cell {} has no column name. A cell that contains the separator needs quotes", i + 1));
     }
     record.has_offset = indexes_.contains("offset");
-    HW_TRY(read_place(tools::trimmed(cell(row, "partition")), tools::trimmed(cell(row, "timestamp")), record));
+    HW_TRY(read_place(trimmed(cell(row, "partition")), trimmed(cell(row, "timestamp")), record));
     HW_ASSIGN(const Json exact, json_cell(row, "exact"));
     if (!exact.is_null() && !exact.is_object()) return failure("the cell 'exact' must be a JSON object");
     HW_ASSIGN(record.key, read_cell(row, "key", exact["key"]));

@@ -33,7 +33,7 @@ void print_warnings(const std::vector<std::string>& warnings) {
 
 int tell_done(const Invocation& call, std::string_view participle, std::string_view detail) {
   if (services::wants_json(call.arguments)) {
-    print_json(Json::object({{"mirror", call.name}, {tools::lower_case(std::string(participle)), true}}));
+    print_json(Json::object({{"mirror", call.name}, {lower_case(std::string(participle)), true}}));
   } else {
     print_line(fmt::format("{} mirror '{}'{}.", participle, call.name, detail));
   }

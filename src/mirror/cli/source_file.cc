@@ -9,6 +9,7 @@
 
 #include "cli/framework/properties_file.h"
 #include "client/internal/settings.h"
+#include "common/foundation/base/text.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
 #include "common/io/tls/client_pem.h"
@@ -22,9 +23,7 @@ namespace {
 constexpr std::string_view registry_prefix = "schema.registry.";
 
 // A value that cannot contain quotes or a semicolon loses them, as in our clients.
-std::string word_of(const Properties& settings, std::string_view key) {
-  return client::SettingReader(settings).word(key, "");
-}
+std::string word_of(const Properties& settings, std::string_view key) { return SettingReader(settings).word(key, ""); }
 
 std::optional<std::string> take(Properties& settings, const std::string& key) {
   auto entry = settings.extract(key);
@@ -44,7 +43,7 @@ bool has_reference(const Properties& settings) {
 }
 
 std::string jaas_text(std::string_view value) {
-  return '"' + connect::replace_all(connect::replace_all(client::trimmed(value), "\\", "\\\\"), "\"", "\\\"") + '"';
+  return '"' + connect::replace_all(connect::replace_all(trimmed(value), "\\", "\\\\"), "\"", "\\\"") + '"';
 }
 
 class SourceReader {
@@ -116,10 +115,10 @@ class SourceReader {
     const auto password = take(settings_, "sasl.password");
     if (user.has_value() != password.has_value()) return failure("sasl.username and sasl.password go together");
     if (!user) return {};
-    if (client::trimmed(*user).empty()) return failure("sasl.username is empty");
+    if (trimmed(*user).empty()) return failure("sasl.username is empty");
     if (user->starts_with('"') || user->starts_with('\''))
       return failure("quotes would be a part of sasl.username and sasl.password; remove them");
-    const bool is_plain = client::lower_case(word_of(settings_, "sasl.mechanism")) == "plain";
+    const bool is_plain = lower_case(word_of(settings_, "sasl.mechanism")) == "plain";
     settings_.emplace("sasl.jaas.config",
                       fmt::format("org.apache.kafka.common.security.{} required username={} password={};",
                                   is_plain ? "plain.PlainLoginModule" : "scram.ScramLoginModule", jaas_text(*user),
@@ -135,7 +134,7 @@ class SourceReader {
     if (word_of(settings_, "sasl.mechanism") == "AWS_MSK_IAM" ||
         word_of(settings_, "sasl.login.callback.handler.class").contains(".msk.auth.iam."))
       return failure("logging in with IAM is not supported; use the cluster's SCRAM or TLS client authentication");
-    const std::string protocol = client::lower_case(word_of(settings_, "security.protocol"));
+    const std::string protocol = lower_case(word_of(settings_, "security.protocol"));
     std::vector<std::string_view> unused;
     std::size_t unknown = 0;
     for (const auto& [key, value] : settings_) {
@@ -151,7 +150,7 @@ class SourceReader {
       } else if (!is_connection_key(key) || (is_security_key && !protocol.contains(key.substr(0, key.find('.'))))) {
         unused.push_back(key);
       } else {
-        file_.cluster[key] = client::trimmed(value);
+        file_.cluster[key] = trimmed(value);
       }
     }
     if (!unused.empty()) file_.warnings.push_back(fmt::format("A mirror does not use {}", fmt::join(unused, ", ")));
@@ -164,11 +163,11 @@ class SourceReader {
   Result<void> check_security() const {
     const std::string mechanism = word_of(file_.cluster, "sasl.mechanism");
     if (mechanism == "GSSAPI" || mechanism == "OAUTHBEARER" || has_reference(file_.cluster)) return {};
-    client::SettingReader reader(file_.cluster);
+    SettingReader reader(file_.cluster);
     link::Security security;
     client::read_security(reader, security);
     if (!reader.wrong()) return {};
-    const client::WrongSetting& wrong = *reader.wrong();
+    const WrongSetting wrong = *reader.wrong();
     return failure(wrong.reason.empty() ? fmt::format("{} must be one of {}", wrong.key, wrong.choices) : wrong.reason);
   }
 

@@ -52,8 +52,7 @@ Result<Properties> login_of_mirror(const Json& config) {
            !key.starts_with("sasl.");
   });
   const std::string mechanism(connect::trimmed_value(login, "sasl.mechanism"));
-  const bool has_sasl =
-      tools::lower_case(std::string(connect::trimmed_value(login, "security.protocol"))).contains("sasl");
+  const bool has_sasl = lower_case(std::string(connect::trimmed_value(login, "security.protocol"))).contains("sasl");
   const bool has_password =
       login.contains("sasl.jaas.config") && (mechanism == "PLAIN" || mechanism.starts_with("SCRAM-"));
   const bool is_complete = std::ranges::none_of(login, [](const auto& entry) {
@@ -82,7 +81,7 @@ Result<std::unique_ptr<Session>> open_copy(const tools::Arguments& arguments, co
   connection.audience = tools::Connection::Audience::people;
   if (connection.servers.empty()) {
     HW_ASSIGN(const Properties settings, on_cluster("target", tools::resolve_settings(connection.properties)));
-    connection.servers = client::SettingReader(settings).word("bootstrap.servers", report["target_servers"].text());
+    connection.servers = SettingReader(settings).word("bootstrap.servers", report["target_servers"].text());
   }
   if (connection.servers.empty()) connection.servers = "localhost:9092";
   return on_cluster("target", Session::open(connection));

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/foundation/base/text.h"
 #include "common/io/linux/resource_limits.h"
 #include "common/io/tls/stores.h"
 #include "service/host/client_settings.h"
@@ -80,7 +81,7 @@ http::Headers read_response_headers(Settings& settings) {
     const auto words = http::split_list(rule.substr(0, colon), ' ');
     const bool is_rule =
         colon != std::string_view::npos && words.size() == 2 && (words[0] == "add" || words[0] == "set");
-    if (is_rule) headers.push_back({std::string(words[1]), std::string(io::tls::trim_space(rule.substr(colon + 1)))});
+    if (is_rule) headers.push_back({std::string(words[1]), std::string(trimmed(rule.substr(colon + 1)))});
     if (!is_rule || !http::is_valid_header(headers.back()))
       settings.reject(key, "expected rules such as: add Name: value");
   }

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "common/auth/providers/references.h"
+#include "common/foundation/base/text.h"
 #include "common/http/url.h"
 #include "common/io/tls/settings.h"
 #include "common/program/launcher/port_reservation.h"
@@ -59,7 +60,7 @@ class DevPlan {
       properties.emplace("listeners.https.ssl.keystore.location", security_ + "/node.pem");
       properties.emplace("listeners.https.ssl.truststore.location", security_ + "/ca.pem");
       if (const auto token = program::read_text_file(security_ + "/metrics.token"); token && spec.verb == "console")
-        properties.emplace("highwater.console.metrics.bearer.auth.token", io::tls::trim_space(*token));
+        properties.emplace("highwater.console.metrics.bearer.auth.token", trimmed(*token));
     }
     if (spec.dev_settings != nullptr) properties.merge(spec.dev_settings(environment_of(spec)));
     return properties;
@@ -83,7 +84,7 @@ class DevPlan {
     const auto password = program::read_text_file(security_ + "/admin.password").value_or("");
     environment.http_client = {{"ssl.truststore.location", security_ + "/ca.pem"},
                                {"basic.auth.credentials.source", "USER_INFO"},
-                               {"basic.auth.user.info", fmt::format("admin:{}", io::tls::trim_space(password))}};
+                               {"basic.auth.user.info", fmt::format("admin:{}", trimmed(password))}};
     return environment;
   }
 

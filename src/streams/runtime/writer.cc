@@ -12,7 +12,7 @@ constexpr std::string_view inputs_header = "inputs";
 constexpr std::int64_t limits_max_age_ms = 1'000;  // for refusing a record
 
 records::Codec codec_of(const Config& config) {
-  client::SettingReader reader({config.begin(), config.end()});
+  SettingReader reader({config.begin(), config.end()});
   client::ProducerOptions options;
   client::read_producer(reader, options);
   return options.codec;

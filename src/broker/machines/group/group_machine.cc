@@ -10,6 +10,7 @@
 #include "broker/machines/group/share_groups.h"
 #include "broker/machines/group/streams_groups.h"
 #include "common/foundation/base/check.h"
+#include "common/foundation/base/text.h"
 #include "common/protocol/api/versions.h"
 #include "common/protocol/messages/consumer_group_current_member_assignment_key.h"
 #include "common/protocol/messages/consumer_group_metadata_key.h"
@@ -30,12 +31,6 @@ namespace {
 using messages::ConsumerGroupDescribeResponse;
 using messages::DescribeGroupsResponse;
 using messages::ListGroupsResponse;
-
-std::string lower_case(std::string_view text) {
-  std::string lower(text);
-  for (char& c : lower) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  return lower;
-}
 
 std::string_view trimmed(std::string_view text) {
   const auto is_space = [](char c) { return static_cast<unsigned char>(c) <= ' '; };

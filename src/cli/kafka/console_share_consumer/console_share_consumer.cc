@@ -188,7 +188,7 @@ class SharePrinter final : private client::ShareSink {
 
 int print_records(const Options& options, Plan plan) {
   // If a reference cannot be resolved, Session::open() reports it.
-  client::SettingReader reader(resolve_settings(plan.properties).value_or(Properties{}));
+  SettingReader reader(resolve_settings(plan.properties).value_or(Properties{}));
   client::ShareOptions consumer = client::read_share_consumer(reader);
   const Connection connection{.servers = text_of(options, "bootstrap-server").value_or(""),
                               .properties = plan.properties,

@@ -6,6 +6,7 @@
 #include <cwctype>
 #include <utility>
 
+#include "common/foundation/base/text.h"
 #include "common/foundation/base/utf8.h"
 #include "common/io/tls/openssl.h"
 #include "common/io/tls/settings.h"
@@ -59,10 +60,10 @@ Result<PrincipalMapper::Rule> PrincipalMapper::take_rule(std::string_view& text)
 
 Result<PrincipalMapper> PrincipalMapper::parse(std::string_view rules) {
   PrincipalMapper mapper;
-  for (rules = trim_space(rules); !rules.empty(); rules = trim_space(rules)) {
+  for (rules = trimmed(rules); !rules.empty(); rules = trimmed(rules)) {
     if (take_prefix(rules, ",")) continue;
     auto rule = take_rule(rules);
-    rules = trim_space(rules);
+    rules = trimmed(rules);
     if (rule && !rules.empty() && !rules.starts_with(','))
       rule = failure(fmt::format("expected a comma before '{}'", rules));
     if (!rule) return failure(fmt::format("rule {} is invalid: {}", mapper.rules_.size() + 1, rule.error().text));

@@ -30,6 +30,4 @@ class Settings {
   Properties values_;
 };
 
-std::string_view trim_space(std::string_view text);
-
 }  // namespace highwater::io::tls

@@ -6,20 +6,12 @@
 #include <array>
 
 #include "common/foundation/base/check.h"
+#include "common/foundation/base/text.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/machines/configs/special_values.h"
 
 namespace highwater::configs {
 namespace {
-
-bool equals_ignoring_case(std::string_view text, std::string_view lower) {
-  if (text.size() != lower.size()) return false;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    const char c = text[i] >= 'A' && text[i] <= 'Z' ? static_cast<char>(text[i] - 'A' + 'a') : text[i];
-    if (c != lower[i]) return false;
-  }
-  return true;
-}
 
 template <class Number>
 std::optional<Number> parse_number(std::string_view text) {
@@ -58,9 +50,9 @@ std::string_view trim(std::string_view text) {
 }
 
 std::optional<bool> parse_boolean(std::string_view text) {
-  text = trim(text);
-  if (equals_ignoring_case(text, "true")) return true;
-  if (equals_ignoring_case(text, "false")) return false;
+  const std::string word = lower_case(trim(text));
+  if (word == "true") return true;
+  if (word == "false") return false;
   return std::nullopt;
 }
 
