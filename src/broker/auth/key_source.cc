@@ -9,6 +9,12 @@ constexpr Duration fetch_interval_min = Duration::from_seconds(1);
 // Logins wait for a fetch, and have a deadline of their own.
 constexpr Duration fetch_timeout_max = Duration::from_seconds(5);
 
+Retry::Delays fetch_delays(const SaslSettings& settings) {
+  const Duration first =
+      std::max(settings.milliseconds("sasl.oauthbearer.jwks.endpoint.retry.backoff.ms"), fetch_interval_min);
+  return {first, std::max(settings.milliseconds("sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms"), first)};
+}
+
 }  // namespace
 
 Result<std::unique_ptr<KeySource>> KeySource::create(const SaslSettings& settings, const Logger& log) {
@@ -26,10 +32,7 @@ KeySource::KeySource(const SaslSettings& settings, ProviderEndpoint endpoint, Lo
     : endpoint_(std::move(endpoint)),
       log_(std::move(log)),
       refresh_interval_(settings.milliseconds("sasl.oauthbearer.jwks.endpoint.refresh.ms")),
-      backoff_min_(
-          std::max(settings.milliseconds("sasl.oauthbearer.jwks.endpoint.retry.backoff.ms"), fetch_interval_min)),
-      backoff_max_(
-          std::max(settings.milliseconds("sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms"), backoff_min_)) {}
+      retry_(fetch_delays(settings)) {}
 
 io::Task<sasl::Signature> KeySource::verify(io::Reactor& reactor, std::string token) {
   if (refresh_if_stale(reactor.now())) co_await fetcher_.flush(reactor);
@@ -59,8 +62,8 @@ bool KeySource::refresh_if_stale(Instant now) {
   std::unique_lock lock(mutex_);
   if (now < stale_at_) return false;
   // An old failure says nothing about the provider, and keys may have been withdrawn since.
-  if (now > next_fetch_ && now - next_fetch_ > std::max(refresh_interval_, fetch_timeout_max)) backoff_ = {};
-  const bool provider_works = backoff_ == Duration{};
+  if (now > next_fetch_ && now - next_fetch_ > std::max(refresh_interval_, fetch_timeout_max)) retry_.reset();
+  const bool provider_works = retry_.failures() == 0;
   lock.unlock();
   refresh(now);
   return provider_works;
@@ -78,12 +81,11 @@ void KeySource::refresh(Instant now) {
     if (fresh) {
       keys_ = std::move(*fresh);
       stale_at_ = now + refresh_interval_;
-      backoff_ = {};
+      retry_.reset();
     } else {
       unlogged_ = fresh.error();
-      backoff_ = std::clamp(backoff_ * 2, backoff_min_, backoff_max_);
     }
-    next_fetch_ = now + std::max(backoff_, fetch_interval_min);
+    next_fetch_ = now + (fresh ? fetch_interval_min : retry_.next_delay());
   });
 }
 

@@ -10,6 +10,7 @@
 
 #include "common/auth/settings/provider_endpoint.h"
 #include "common/foundation/base/log.h"
+#include "common/foundation/base/retry.h"
 #include "common/io/linux/identity/blocking_worker.h"
 #include "common/machines/sasl/jwt.h"
 
@@ -33,14 +34,12 @@ class KeySource {
   ProviderEndpoint endpoint_;
   Logger log_;
   Duration refresh_interval_;
-  Duration backoff_min_;
-  Duration backoff_max_;
 
   std::mutex mutex_;  // for this group
   std::shared_ptr<const sasl::KeySet> keys_;
   Instant stale_at_;  // the first login fetches again: the start may be long ago
   Instant next_fetch_;
-  Duration backoff_;  // 0 unless the last fetch failed
+  Retry retry_;
   std::optional<Failure> unlogged_;
 
   // Last: their jobs use the other members. Two, so that a slow provider does not delay tokens with known keys.

@@ -15,7 +15,6 @@ namespace highwater::tools {
 namespace {
 
 constexpr std::string_view errors = "org.apache.kafka.common.errors.";
-constexpr Duration longest_pause = Duration::from_seconds(1);
 // For people: how long nobody may listen at a place. A server that was just started takes a moment.
 constexpr Duration absence_max = Duration::from_seconds(3);
 
@@ -94,7 +93,7 @@ Outcome<std::unique_ptr<Session>> Session::open(const Connection& connection) {
   const bool controllers = connection.to == Connection::To::controllers;
   const Outcome<Properties> settings = resolve_settings(connection.properties);
   if (!settings) return not_created(settings.error().text);
-  client::SettingReader reader(*settings);
+  SettingReader reader(*settings);
   client::ClusterOptions options{.auto_create = connection.creates_topics
                                                     ? client::ClusterOptions::Creation::allowed
                                                     : client::ClusterOptions::Creation::forbidden};
@@ -124,10 +123,9 @@ Outcome<std::unique_ptr<Session>> Session::open(const Connection& connection) {
 }
 
 bool Attempts::again() {
-  if (reactor_->now() + pause_ >= deadline_) return false;
-  reactor_->run_for(pause_);
-  pause_ = std::min(pause_ * 2, longest_pause);
-  return true;
+  const std::optional<Instant> next = retry_.next_attempt(reactor_->now());
+  if (next) reactor_->run_for(*next - reactor_->now());
+  return next.has_value();
 }
 
 client::ClientResult<Session::ChannelPtr> Session::channel(NodeId node) {

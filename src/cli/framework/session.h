@@ -17,6 +17,7 @@
 #include "client/admin/client.h"
 #include "client/cluster/cluster.h"
 #include "common/foundation/base/properties.h"
+#include "common/foundation/base/retry.h"
 #include "common/io/linux/linux_reactor.h"
 #include "common/link/channel.h"
 
@@ -43,14 +44,14 @@ Outcome<Connection> read_connection(const Arguments& arguments);
 // Paces a tool that polls for a state of the cluster, such as a new replica. Not for retrying failed requests.
 class Attempts {
  public:
-  Attempts(io::LinuxReactor& reactor, Duration limit) : reactor_(&reactor), deadline_(reactor.now() + limit) {}
+  Attempts(io::LinuxReactor& reactor, Duration limit)
+      : reactor_(&reactor), retry_({Duration::from_ms(100), Duration::from_seconds(1)}, reactor.now() + limit) {}
   // Pauses; false when there is no time left.
   bool again();
 
  private:
   io::LinuxReactor* reactor_;
-  Instant deadline_;
-  Duration pause_ = Duration::from_ms(100);
+  Retry retry_;
 };
 
 class Session final : private admin::RetryListener {

@@ -88,31 +88,29 @@ io::Task<Result<Received>> send_into(const Client& client, const Target& target,
                                   .request = static_cast<api::ApiKey>(request.type().key)});
 }
 
-Retry::Retry(Client client, api::ApiKey key)
+CallRetry::CallRetry(Client client, api::ApiKey key)
     : client_(client),
       key_(key),
-      deadline_(client.cluster->reactor().now() + client.options.call_timeout),
-      attempt_start_(client.cluster->reactor().now()),
-      backoff_(std::min(client.options.backoff, client.options.backoff_max)) {}
+      retry_({client.options.backoff, client.options.backoff_max},
+             client.cluster->reactor().now() + client.options.call_timeout),
+      attempt_start_(client.cluster->reactor().now()) {}
 
-bool Retry::is_retriable(const Error& error) const {
+bool CallRetry::is_retriable(const Error& error) const {
   // Any call may meet this code in the Metadata request that finds its node.
   const api::ApiKey key = error.is(api::ErrorCode::rebootstrap_required) ? api::ApiKey::metadata : key_;
   return !error.is_final && client::is_retriable(classify(key, error.cause));
 }
 
-io::Task<bool> Retry::wait(Error error) {
-  if (!is_retriable(error) || retries_ >= client_.options.retries) co_return false;
+io::Task<bool> CallRetry::wait(Error error) {
+  if (!is_retriable(error) || retry_.failures() >= client_.options.retries) co_return false;
   io::Reactor& reactor = client_.cluster->reactor();
-  const Instant next = reactor.now() + backoff_;
+  const std::optional<Instant> next = retry_.next_attempt(reactor.now());
   unreachable_since_ = error.from_broker() ? std::nullopt : std::optional(unreachable_since_.value_or(attempt_start_));
   const std::optional<Duration> limit = client_.options.unreachable_timeout;
-  if (next >= deadline_ || (unreachable_since_ && limit && next >= *unreachable_since_ + *limit)) co_return false;
+  if (!next || (unreachable_since_ && limit && *next >= *unreachable_since_ + *limit)) co_return false;
   if (client_.listener != nullptr) client_.listener->on_retry(error);
-  co_await reactor.sleep_until(next);
-  ++retries_;
-  backoff_ = std::min(backoff_ * 2, client_.options.backoff_max);
-  attempt_start_ = next;
+  co_await reactor.sleep_until(*next);
+  attempt_start_ = *next;
   // The node may have a new address, or may have sent the client back to the bootstrap list. If the refresh fails, the
   // next attempt reports why.
   const bool lost_node = !error.from_broker() && error.node != no_node;

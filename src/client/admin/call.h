@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "client/admin/client.h"
+#include "common/foundation/base/retry.h"
 #include "common/link/call.h"
 
 namespace highwater::client::admin {
@@ -42,9 +43,9 @@ struct Leaders {
 io::Task<Result<Leaders>> find_leaders(Client client, Partitions partitions, Leaderless leaderless);
 
 // The retry budget of one call.
-class Retry {
+class CallRetry {
  public:
-  Retry(Client client, api::ApiKey key);
+  CallRetry(Client client, api::ApiKey key);
 
   bool is_retriable(const Error& error) const;
   // Backs off. Returns false at once if the error is final or the budget is spent.
@@ -53,11 +54,9 @@ class Retry {
  private:
   Client client_;
   api::ApiKey key_;
-  Instant deadline_;
+  Retry retry_;
   std::optional<Instant> unreachable_since_;
   Instant attempt_start_;
-  Duration backoff_;
-  std::int32_t retries_ = 0;
 };
 
 std::unexpected<Error> fail(api::ErrorCode code);
@@ -130,7 +129,7 @@ io::Task<Result<T>> send(Client client, Target target, Request request, Parse pa
 // Repeats `attempt()`, which returns a Task<Result<T>>.
 template <class T, class Attempt>
 io::Task<Result<T>> with_retries(Client client, api::ApiKey key, Attempt attempt) {
-  for (Retry retry(client, key);;) {
+  for (CallRetry retry(client, key);;) {
     Result<T> result = co_await attempt();
     if (result) co_return result;
     const bool again = co_await retry.wait(result.error());
@@ -143,7 +142,7 @@ template <class Value, class Key, class Attempt>
 io::Task<Results<Key, Value>> with_item_retries(Client client, api::ApiKey key, std::set<Key> pending,
                                                 Attempt attempt) {
   Results<Key, Value> results;
-  for (Retry retry(client, key); !pending.empty();) {
+  for (CallRetry retry(client, key); !pending.empty();) {
     Result<Results<Key, Value>> round = co_await attempt(pending);
     for (const Key& item : std::exchange(pending, {})) {
       Result<Value> result = round ? malformed() : std::unexpected(round.error());

@@ -21,8 +21,8 @@ static_assert(io::ObjectStore::get_bytes_max == Store::get_bytes_max);
 // What the threads use. Thread-safe.
 class Backend {
  public:
-  Backend(ThreadedOptions options, StopWaiter wait_for_stop)
-      : options_(std::move(options)), wait_for_stop_(std::move(wait_for_stop)) {}
+  Backend(ThreadedOptions options, std::stop_token cancellation)
+      : options_(std::move(options)), cancellation_(std::move(cancellation)) {}
 
   // Runs `request` on the store, and words its error.
   template <class T, class Request>
@@ -43,13 +43,13 @@ class Backend {
     if (!is_masked) return options_.location + std::string(key);
     return options_.location + "<prefix>/" + std::string(key.substr(options_.masked_prefix.size()));
   }
-  bool is_cancelled() const { return wait_for_stop_({}); }
+  bool is_cancelled() const { return cancellation_.stop_requested(); }
 
  private:
   StoreResult<Store*> store() {
     const std::scoped_lock lock(mutex_);
     if (store_ == nullptr) {
-      HW_ASSIGN(store_, options_.open(wait_for_stop_));
+      HW_ASSIGN(store_, options_.open(cancellation_));
     }
     return store_.get();
   }
@@ -64,7 +64,7 @@ class Backend {
   }
 
   const ThreadedOptions options_;
-  const StopWaiter wait_for_stop_;
+  const std::stop_token cancellation_;
   std::mutex mutex_;
   std::unique_ptr<Store> store_;
 };
@@ -139,7 +139,7 @@ class ThreadedStore final : public io::ObjectStore {
       : threads_(std::make_shared<StoreThreads>(
             reactor, options.timeout,
             std::array{options.read_threads, options.write_threads, options.compute_threads})),
-        backend_(std::make_shared<Backend>(std::move(options), threads_->stop_waiter())) {}
+        backend_(std::make_shared<Backend>(std::move(options), threads_->cancellation())) {}
 
   io::Future<io::ObjectResult<Slice>> get(std::string key, std::uint64_t position, std::size_t size) override {
     HW_CHECK(size > 0 && size <= get_bytes_max);

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
+#include <stop_token>
 #include <string>
 
 #include "common/foundation/base/time.h"
@@ -13,12 +14,9 @@
 
 namespace highwater::object_store {
 
-// Waits at most the given time, and returns whether the store is being destroyed.
-using StopWaiter = std::function<bool(Duration)>;
-
 struct ThreadedOptions {
-  // Called on a thread, before each request until it has succeeded.
-  std::function<StoreResult<std::unique_ptr<Store>>(const StopWaiter&)> open;
+  // Called on a thread, before each request until it has succeeded. Destroying the store cancels the token.
+  std::function<StoreResult<std::unique_ptr<Store>>(const std::stop_token&)> open;
   // What messages add to an error, such as the setting at fault. Called on any thread.
   std::function<std::string(const Error&)> advise;
   std::string location;                           // precedes keys in messages

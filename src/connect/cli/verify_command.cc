@@ -9,6 +9,7 @@
 
 #include "cli/comparison/report.h"
 #include "cli/service_client/output_format.h"
+#include "common/foundation/base/retry.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
 #include "common/http/url.h"
@@ -52,8 +53,8 @@ Result<Json> follow(const Endpoint& endpoint, const std::string& path, const Jso
   HW_ASSIGN(Json status, endpoint.call("POST", path, options));
   pthread_sigmask(SIG_BLOCK, &stops, &before);
   const Json started = status["started_ms"];
-  for (long delay_ms = 10; status["state"].text() == "RUNNING"; delay_ms = std::min(2 * delay_ms, 250L)) {
-    const timespec delay{0, delay_ms * 1'000'000};
+  for (Retry retry({Duration::from_ms(10), Duration::from_ms(250)}); status["state"].text() == "RUNNING";) {
+    const timespec delay{0, retry.next_delay().nanoseconds};
     if (sigtimedwait(&stops, nullptr, &delay) > 0) {
       pthread_sigmask(SIG_SETMASK, &before, nullptr);  // a second one ends the command
       sigemptyset(&stops);

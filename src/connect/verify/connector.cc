@@ -10,12 +10,12 @@
 namespace highwater::connect::verify {
 
 Connector::Connector(const TaskEnvironment& environment, std::string name, ConnectorPtr state,
-                     const std::atomic<bool>& is_cancelled)
+                     std::stop_token cancellation)
     : environment_(environment),
       name_(std::move(name)),
       state_(std::move(state)),
       config_(parse_connector_config(state_->config, environment.worker)),
-      is_cancelled_(is_cancelled) {}
+      cancellation_(std::move(cancellation)) {}
 
 TaskResult<std::vector<SourceOffset>> Connector::offsets() const {
   auto offsets = read_offsets(environment_, *state_);

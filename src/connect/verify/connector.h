@@ -2,7 +2,7 @@
 // opened with its settings.
 #pragma once
 
-#include <atomic>
+#include <stop_token>
 #include <string>
 #include <vector>
 
@@ -12,9 +12,8 @@ namespace highwater::connect::verify {
 
 class Connector final : public SinkContext {
  public:
-  // The environment and the flag outlive the object.
-  Connector(const TaskEnvironment& environment, std::string name, ConnectorPtr state,
-            const std::atomic<bool>& is_cancelled);
+  // The environment outlives the object.
+  Connector(const TaskEnvironment& environment, std::string name, ConnectorPtr state, std::stop_token cancellation);
 
   const TaskEnvironment& environment() const { return environment_; }
   // Complete only if it has no errors.
@@ -31,7 +30,7 @@ class Connector final : public SinkContext {
   int task_count() const override { return 1; }
   const Logger& log() const override { return log_; }
   const AllowedPaths& files() const override { return config_.files; }
-  bool is_cancelled() const override { return is_cancelled_; }
+  bool is_cancelled() const override { return cancellation_.stop_requested(); }
   bool is_restricted() const override { return config_.is_restricted; }
   TaskResult<> back_off(std::string_view reason, Milliseconds) override { return retriable(std::string(reason)); }
 
@@ -49,7 +48,7 @@ class Connector final : public SinkContext {
   std::string name_;
   ConnectorPtr state_;
   ConnectorConfig config_;
-  const std::atomic<bool>& is_cancelled_;
+  std::stop_token cancellation_;
   Logger log_{silent_log_sink(), "verify"};  // the connector's own task logs the same
 };
 

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "common/foundation/base/try.h"
+#include "common/io/linux/wait.h"
 #include "connect/runtime/config/topic_sets.h"
 #include "connect/verify/table_route.h"
 
@@ -99,16 +100,15 @@ Verification::~Verification() {
 
 void Verification::cancel() {
   const std::scoped_lock lock(mutex_);
-  if (is_running_) is_cancelled_ = true;
-  cancelled_.notify_all();
+  if (is_running_) cancellation_.request_stop();
 }
 
 Json Verification::status() const {
   const std::scoped_lock lock(mutex_);
   Json status = Json::object({{"connector", request_.sink},
-                              {"state", is_running_     ? "RUNNING"
-                                        : is_cancelled_ ? "CANCELLED"
-                                                        : "FINISHED"},
+                              {"state", is_running_                      ? "RUNNING"
+                                        : cancellation_.stop_requested() ? "CANCELLED"
+                                                                         : "FINISHED"},
                               {"started_ms", started_ms_},
                               {"repair", request_.settings.repairs},
                               {"rows_read", rows_read_.load()},
@@ -129,7 +129,7 @@ void Verification::run() {
   log.info("Verifying the connector {}{}", request_.sink, request_.settings.repairs ? ", with repairs" : "");
   if (const TaskResult<> done = verify_all(); !done) add_unknown(request_.sink, done.error().text);
   const std::scoped_lock lock(mutex_);
-  if (is_cancelled_) verdict_ = std::max(verdict_, comparison::Verdict::unknown);
+  if (cancellation_.stop_requested()) verdict_ = std::max(verdict_, comparison::Verdict::unknown);
   log.info("The result of verifying the connector {} is {}", request_.sink,
            verdict_names[std::to_underlying(verdict_)]);
   finished_ms_ = wall_clock_ms();
@@ -147,7 +147,7 @@ auto Verification::retrying(const Call& call) -> decltype(call()) {
 }
 
 TaskResult<> Verification::survey_source(Survey& survey, const std::string& name, const ConnectorPtr& state) {
-  Connector& connector = survey.connectors.emplace_back(environment_, name, state, is_cancelled_);
+  Connector& connector = survey.connectors.emplace_back(environment_, name, state, cancellation_.get_token());
   secrets_.push_back(connector.config().secrets);
   if (!connector.config().errors.empty()) return fatal(connector.config().error_text());
   Source& source = *survey.sources.emplace_back(source_opener(*connector.config().type)(connector));
@@ -199,7 +199,7 @@ void Verification::report_omissions(const Survey& survey) {
 }
 
 TaskResult<> Verification::verify_all() {
-  Connector sink(environment_, request_.sink, request_.sink_state, is_cancelled_);
+  Connector sink(environment_, request_.sink, request_.sink_state, cancellation_.get_token());
   secrets_.push_back(sink.config().secrets);
   if (!sink.config().errors.empty()) return fatal(sink.config().error_text());
   HW_ASSIGN(const std::unique_ptr<Target> target, target_opener (*sink.config().type)(sink));
@@ -216,7 +216,7 @@ TaskResult<> Verification::verify_all() {
   }
   if (verdict_ == comparison::Verdict::equal) report_omissions(survey);
   for (auto& [table, copy] : survey.copies) {
-    if (is_cancelled_) break;
+    if (cancellation_.stop_requested()) break;
     std::string name;
     for (const Feed& feed : copy.writers.feeds) name += (name.empty() ? "" : " + ") + feed.table.full_name();
     name += " -> " + replace_all(replace_all(table, "\"", ""), "`", "");
@@ -270,9 +270,8 @@ TaskResult<> Verification::on_read(std::size_t bytes) {
 }
 
 TaskResult<> Verification::pause(Milliseconds time) {
-  std::unique_lock lock(mutex_);
-  if (time.count() > 0) cancelled_.wait_for(lock, time, [this] { return is_cancelled_.load(); });
-  if (is_cancelled_) return fatal("the verification was cancelled");
+  if (!io::wait_until(io::deadline_after(time), cancellation_.get_token()))
+    return fatal("the verification was cancelled");
   return {};
 }
 

@@ -2,13 +2,13 @@
 #pragma once
 
 #include <atomic>
-#include <condition_variable>
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
 #include <set>
+#include <stop_token>
 #include <string>
 #include <vector>
 
@@ -69,7 +69,8 @@ class Verification final : private comparison::Pace {
   const TaskEnvironment& environment_;
   const Request request_;
   const std::int64_t started_ms_ = wall_clock_ms();
-  std::atomic<bool> is_cancelled_ = false, is_running_ = true;
+  std::stop_source cancellation_;
+  std::atomic<bool> is_running_ = true;
   std::atomic<std::int64_t> rows_read_ = 0;
 
   // Only for its thread.
@@ -78,7 +79,6 @@ class Verification final : private comparison::Pace {
   std::int64_t paced_until_us_ = 0;
 
   mutable std::mutex mutex_;  // guards the rest; its thread reads them without it
-  std::condition_variable cancelled_;
   std::string table_, activity_;
   std::size_t table_count_ = 0;
   Json results_ = Json::array();

@@ -1,15 +1,16 @@
 #include "sql/runtime/cluster.h"
 
 #include <fmt/core.h>
+#include <highwater/runtime.h>
 
 #include <algorithm>
 #include <utility>
 
 #include "common/foundation/base/whole_number.h"
+#include "common/io/linux/wait.h"
 #include "common/protocol/api/error_code.h"
 #include "service/host/cluster_user.h"
 #include "sql/runtime/event_time.h"
-#include "sql/runtime/threads.h"
 
 namespace highwater::sql {
 namespace {
@@ -188,10 +189,10 @@ SqlResult<void> ClusterEnvironment::delete_topic(const Source& source) {
 
 void ClusterEnvironment::wait_until(const std::string& topic, Presence wanted) {
   const bool exists = wanted == Presence::present;
-  StopSignal timer;
-  const Deadline deadline(kafka::Milliseconds(5000));
-  while (admin_.describe_topic(topic).has_value() != exists && !deadline.has_passed())
-    timer.wait(kafka::Milliseconds(20));
+  const kafka::BlockingScope blocking;
+  const Instant deadline = io::deadline_after(kafka::Milliseconds(5000));
+  while (admin_.describe_topic(topic).has_value() != exists && !io::has_passed(deadline))
+    io::wait_until(io::deadline_after(kafka::Milliseconds(20)));
 }
 
 }  // namespace highwater::sql

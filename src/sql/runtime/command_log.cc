@@ -6,6 +6,7 @@
 
 #include "common/foundation/crypto/base64.h"
 #include "common/foundation/crypto/secrets.h"
+#include "common/io/linux/wait.h"
 #include "sql/runtime/cluster.h"
 
 namespace highwater::sql {
@@ -72,7 +73,7 @@ void CommandLog::start() {
 }
 
 void CommandLog::stop() {
-  stopped_.stop();
+  stop_.request_stop();
   log_->stop();
   sealer_.stop();
 }
@@ -94,18 +95,20 @@ void CommandLog::adopt_key(const CommandKey& key) {
 SqlResult<void> CommandLog::load_key(std::string_view signature) {
   const bool is_needed = !signature.empty();
   const kafka::BlockingScope blocking;
-  const Deadline deadline(key_delay_limit);
+  const Instant deadline = io::deadline_after(key_delay_limit);
   const std::string context = "Cannot read the key in " + settings_.command_key_topic();
+  const Duration delay = Duration::from_ms(retry_interval.count());
+  Retry retry({delay, delay}, Instant::never(), stop_.get_token());
   do {
     const auto key = read_command_key(settings_, logger_);
     if (key && *key) adopt_key(**key);
     if (key && (*key || !is_needed)) return {};
-    if (key && deadline.has_passed()) return invalid(context + ": there is none. Restore that topic.");
+    if (key && io::has_passed(deadline)) return invalid(context + ": there is none. Restore that topic.");
     if (key || key.error().is_transient()) continue;
     // A server that never signs may have no right on that topic.
     if (!is_needed && !settings_.signs_commands) return {};
     return cluster_error(context, key.error());
-  } while (!stopped_.wait(retry_interval));
+  } while (io::wait_to_retry(retry));
   return unavailable("The server is stopping.");
 }
 
@@ -242,13 +245,13 @@ Milliseconds CommandLog::seal() {
     if (!trust().signature.empty()) return invalid("A signed command came first.");
     return Submission{std::string(seal_id)};
   });
-  if (!trust().signature.empty() || stopped_.wait({})) return kafka::Task::until_woken;
+  if (!trust().signature.empty() || stop_.stop_requested()) return kafka::Task::until_woken;
   if (!sealed) logger_.warn("The command topic still accepts unsigned records. {}", sealed.error().text);
   return 10 * retry_interval;
 }
 
 SqlResult<CommandOutcome> CommandLog::submit(const std::function<SqlResult<Submission>(const Engine&)>& prepare) {
-  const Deadline deadline(submit_limit);
+  const Instant deadline = io::deadline_after(submit_limit);
   const std::string request = crypto::encode_base64url(crypto::secure_random(16));
   const std::lock_guard writing(writing_);
   HW_TRY(ensure_key());
@@ -259,7 +262,7 @@ SqlResult<CommandOutcome> CommandLog::submit(const std::function<SqlResult<Submi
   }
   bool is_in_doubt = false;
   kafka::Error last{.kind = kafka::Error::Kind::timed_out, .text = "other statements took too long"};
-  while (!deadline.has_passed()) {
+  while (!io::has_passed(deadline)) {
     if (!writer_) {
       auto fenced = log_->fence(settings_.prefix());
       if (const auto outcome = own_outcome()) return *outcome;
@@ -288,7 +291,9 @@ SqlResult<CommandOutcome> CommandLog::submit(const std::function<SqlResult<Submi
     last = written.error();
     is_in_doubt = true;
     // A random delay keeps two servers from fencing each other forever.
-    stopped_.wait(Milliseconds(static_cast<unsigned char>(crypto::secure_random(1)[0]) / 2));
+    const Milliseconds delay(static_cast<unsigned char>(crypto::secure_random(1)[0]) / 2);
+    const kafka::BlockingScope blocking;
+    io::wait_until(io::deadline_after(delay), stop_.get_token());
   }
   return unavailable(fmt::format("Cannot write to {}: {}{}", settings_.command_topic(), last.text,
                                  is_in_doubt ? ". The statement may still take effect." : ""));

@@ -10,6 +10,7 @@
 #include <mutex>
 #include <optional>
 #include <set>
+#include <stop_token>
 #include <string>
 
 #include "service/topic_log/stray_records.h"
@@ -17,7 +18,6 @@
 #include "sql/engine/engine.h"
 #include "sql/runtime/command_key.h"
 #include "sql/runtime/settings.h"
-#include "sql/runtime/threads.h"
 
 namespace highwater::sql {
 
@@ -91,7 +91,7 @@ class CommandLog {
   const ServerSettings& settings_;
   Logger logger_;
   std::function<void()> on_change_;
-  StopSignal stopped_;
+  std::stop_source stop_;
   services::StrayRecords strays_;
   // Only for the log's task.
   bool has_looked_for_key_ = false;

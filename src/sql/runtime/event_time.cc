@@ -1,9 +1,12 @@
 #include "sql/runtime/event_time.h"
 
+#include <highwater/runtime.h>
+
 #include <algorithm>
 
+#include "common/io/linux/clock.h"
+#include "common/io/linux/wait.h"
 #include "sql/execution/source_reader.h"
-#include "sql/runtime/threads.h"
 #include "sql/runtime/topic_reader.h"
 #include "streams/operators/header_codec.h"
 
@@ -40,16 +43,17 @@ std::int64_t sample_event_time_delay(Clients& clients, const Source& source, con
       delays.push_back(record.timestamp - time);
     return delays.size() < sample_size;
   };
-  StopSignal timer;
-  const Deadline deadline(kafka::Milliseconds(5000));
-  while (delays.size() < sample_size && !(*reader)->is_complete() && !deadline.has_passed()) {
+  const Instant deadline = io::deadline_after(kafka::Milliseconds(5000));
+  while (delays.size() < sample_size && !(*reader)->is_complete() && !io::has_passed(deadline)) {
     const SqlResult<bool> has_more = (*reader)->read(add);
     if (!has_more) break;
-    if (!*has_more) timer.wait(kafka::Milliseconds(2));
+    if (*has_more) continue;
+    const kafka::BlockingScope blocking;
+    io::wait_until(io::deadline_after(kafka::Milliseconds(2)));
   }
   if (delays.empty()) return 0;
   std::ranges::sort(delays);
-  return std::clamp<std::int64_t>(delays[delays.size() * 9 / 10], 0, now_ms()) / hour_ms * hour_ms;
+  return std::clamp<std::int64_t>(delays[delays.size() * 9 / 10], 0, io::read_wall().ms) / hour_ms * hour_ms;
 }
 
 }  // namespace highwater::sql

@@ -7,6 +7,8 @@
 #include <utility>
 #include <vector>
 
+#include "common/io/linux/clock.h"
+#include "common/io/linux/wait.h"
 #include "sql/runtime/topic_writers.h"
 
 namespace highwater::sql {
@@ -109,7 +111,7 @@ void PersistentQueries::reconcile() {
     ++entry;
   }
   while (entry != entries_.end()) entry = terminate(entry);
-  const Deadline passed(kafka::Milliseconds(0));
+  const Instant passed = io::deadline_after(kafka::Milliseconds(0));
   std::erase_if(replaced_, [&](const SupervisorPtr& supervisor) { return supervisor->wait_until_current(passed); });
   std::erase_if(terminated_, [](const SupervisorPtr& supervisor) { return supervisor->is_finished(); });
 }
@@ -127,7 +129,7 @@ void PersistentQueries::settle() {
   std::vector<SupervisorPtr> outdated = replaced_;
   outdated.insert(outdated.end(), terminated_.begin(), terminated_.end());
   lock.unlock();
-  const Deadline deadline(kafka::Milliseconds(15'000));
+  const Instant deadline = io::deadline_after(kafka::Milliseconds(15'000));
   for (const SupervisorPtr& supervisor : outdated) supervisor->wait_until_current(deadline);
 }
 
@@ -165,7 +167,7 @@ void PersistentQueries::write_metrics(metrics::TextWriter& out) const {
       out.counter("highwater_sql_query_drops_total", "Records that a query has dropped, by cause.")
           .add({{"query", id}, {"cause", std::string(kind.label)}}, found.drops.*kind.count);
     std::int64_t waited_ms = 0;
-    for (const streams::Wait& wait : status.waits) waited_ms = std::max(waited_ms, now_ms() - wait.since);
+    for (const streams::Wait& wait : status.waits) waited_ms = std::max(waited_ms, io::read_wall().ms - wait.since);
     out.gauge("highwater_sql_query_wait_seconds", "For how long a query has waited for another one or a transaction.")
         .add(labels, waited_ms / 1000);
     out.counter("highwater_sql_query_late_total",

@@ -2,6 +2,9 @@
 
 #include <utility>
 
+#include "common/io/linux/clock.h"
+#include "common/io/linux/wait.h"
+
 namespace highwater::sql {
 namespace {
 
@@ -32,15 +35,15 @@ void ProcessingLogWriter::add(const std::string& query_id, ProcessingError error
   if (!settings_.includes_rows || error.record.value_or("").size() > max_part_bytes) error.record.reset();
   const std::lock_guard lock(mutex_);
   ++counts_.at(std::to_underlying(error.kind));
-  if (next_warning_.has_passed()) {
-    next_warning_ = Deadline(warning_interval);
+  if (io::has_passed(next_warning_)) {
+    next_warning_ = io::deadline_after(warning_interval);
     log_.warn("Query {}: {:.1000} See topic {} for all such errors.", query_id, error.text, settings_.topic);
   }
   if (queued_bytes_ > max_queued_bytes) {
     ++*dropped_;
     return;
   }
-  queued_bytes_ += queue_.emplace_back(error.to_json(query_id, now_ms()).dump()).size();
+  queued_bytes_ += queue_.emplace_back(error.to_json(query_id, io::read_wall().ms).dump()).size();
   if (std::exchange(is_idle_, false)) task_.wake();
 }
 

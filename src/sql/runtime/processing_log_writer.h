@@ -7,10 +7,10 @@
 #include <string>
 #include <vector>
 
+#include "common/io/linux/clock.h"
 #include "sql/execution/processing_log.h"
 #include "sql/runtime/cluster.h"
 #include "sql/runtime/settings.h"
-#include "sql/runtime/threads.h"
 
 namespace highwater::sql {
 
@@ -38,7 +38,7 @@ class ProcessingLogWriter {
   std::size_t queued_bytes_ = 0;
   std::array<std::uint64_t, 4> counts_{};  // by kind
   std::shared_ptr<std::atomic<std::uint64_t>> dropped_ = std::make_shared<std::atomic<std::uint64_t>>();
-  Deadline next_warning_{kafka::Milliseconds(0)};
+  Instant next_warning_ = io::read_monotonic();
   bool is_idle_ = true;  // otherwise the task will run without a wake
   kafka::Task task_;
 };

@@ -1,12 +1,15 @@
 #include "sql/runtime/pull_query.h"
 
 #include <fmt/core.h>
+#include <highwater/runtime.h>
 
 #include <algorithm>
 #include <cstring>
 #include <utility>
 
-#include "common/foundation/base/backoff.h"
+#include "common/foundation/base/retry.h"
+#include "common/io/linux/clock.h"
+#include "common/io/linux/wait.h"
 #include "sql/formats/internal_format.h"
 #include "sql/runtime/cluster.h"
 #include "sql/runtime/query_properties.h"
@@ -182,24 +185,24 @@ class PullRun {
     const std::uint64_t before = rows_;
     std::string buffer;
     SqlResult<void> result;
-    Deadline silence(peer_silence_limit);
+    Instant silence = io::deadline_after(peer_silence_limit);
     http::ClientRequest request{"POST", server + std::string(forwarded_pull_path), forwarding.headers, text,
                                 Duration{}};
     request.on_data = [&](std::string_view bytes) {
       result = take_rows(buffer.append(bytes));
-      silence = Deadline(peer_silence_limit);
+      silence = io::deadline_after(peer_silence_limit);
       return result && continues_;
     };
     request.is_cancelled = [&] {
       continues_ = continues_ && sink_.tick();
-      return !continues_ || silence.has_passed();
+      return !continues_ || io::has_passed(silence);
     };
     const auto response = forwarding.client.send(request);
     if (!continues_) return {};
     if (result && !response) {
       const auto seconds = peer_silence_limit.count() / 1000;
-      result = unavailable(silence.has_passed() ? fmt::format("{} has sent nothing for {} s.", server, seconds)
-                                                : response.error().text);
+      result = unavailable(io::has_passed(silence) ? fmt::format("{} has sent nothing for {} s.", server, seconds)
+                                                   : response.error().text);
     }
     if (result && !response->ok()) {
       const std::string reason = Json::parse(response->body).value_or(Json())["message"].text();
@@ -239,20 +242,19 @@ class PullRun {
 SqlResult<void> run_pull_query(const PullQuery& query, const PersistentQueries& queries, const Forwarding& forwarding,
                                kafka::Milliseconds limit, RowSink& sink) {
   PullRun run(query, Search::expected_partition, sink);
-  const Deadline deadline(limit);
-  StopSignal timer;
-  for (std::int32_t failures = 1; sink.tick(); ++failures) {
+  for (Retry retry({Duration::from_ms(10), Duration::from_ms(200)}, io::deadline_after(limit)); sink.tick();) {
     SqlResult<void> result = run.attach(queries);
     if (result) result = run.read_all(forwarding);
     if (const std::optional<Error>& error = run.final_error()) return std::unexpected(*error);
     if (result || run.is_over()) return {};
     const streams::Status status = queries.report(query.source).status;
     const bool lasts = status.state == streams::State::failed || (status.error && is_unknown_topic(*status.error));
-    if (lasts || deadline.has_passed()) {
+    if (lasts || retry.is_over(io::read_monotonic())) {
       return unavailable(fmt::format("Table {} is not available now: {}", quote_identifier(query.plan.table->name),
                                      status.error ? status.error->text : result.error().text));
     }
-    timer.wait(kafka::Milliseconds(exponential_backoff(Duration::from_ms(10), Duration::from_ms(200), failures).ms()));
+    const kafka::BlockingScope blocking;
+    io::wait_until(io::read_monotonic() + retry.next_delay());
   }
   return {};
 }

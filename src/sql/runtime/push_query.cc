@@ -7,11 +7,12 @@
 
 #include "client/internal/partitioner.h"
 #include "common/foundation/base/whole_number.h"
+#include "common/io/linux/clock.h"
+#include "common/io/linux/wait.h"
 #include "sql/plan/layout.h"
 #include "sql/plan/row_order.h"
 #include "sql/plan/shared_topics.h"
 #include "sql/runtime/event_time.h"
-#include "sql/runtime/threads.h"
 #include "sql/runtime/topic_writers.h"
 #include "streams/operators/plan.h"
 #include "streams/runtime/plan_routes.h"
@@ -110,12 +111,12 @@ class PushQuery final : public StreamedQuery {
   }
 
   SqlResult<bool> step() override {
-    const std::int64_t elapsed = std::max<std::int64_t>(now_ms() - clock_, 0);
+    const std::int64_t elapsed = std::max<std::int64_t>(io::read_wall().ms - clock_, 0);
     clock_ += elapsed;
     streams::Result<void> processed = executor_->advance_wall_clock(Milliseconds(elapsed));
     HW_ASSIGN(const bool has_more, reader().read([&](const kafka::Received& record) {
-      if (cache_bytes_ > 0 && !flush_due_) flush_due_.emplace(flush_interval_);
-      if (idle_close_.count() > 0 && !close_due_) close_due_.emplace(idle_close_);
+      if (cache_bytes_ > 0 && !flush_due_) flush_due_ = io::deadline_after(flush_interval_);
+      if (idle_close_.count() > 0 && !close_due_) close_due_ = io::deadline_after(idle_close_);
       has_unreleased_ = true;
       processed = executor_->pipe_received(record);
       return processed && continues_;
@@ -128,7 +129,7 @@ class PushQuery final : public StreamedQuery {
     if (sorter_) HW_TRY(reader().is_complete() ? sorter_->finish() : sorter_->check());
     const std::size_t bytes = executor_->trim_state();
     if (!flush_due_) flushed_bytes_ = bytes;
-    if (flush_due_ && bytes > flushed_bytes_ + cache_bytes_) flush_due_.emplace(Milliseconds(0));
+    if (flush_due_ && bytes > flushed_bytes_ + cache_bytes_) flush_due_ = io::deadline_after(Milliseconds(0));
     if (share_.resize(bytes)) return has_more;
     return invalid(
         "The state of push queries exceeds highwater.sql.push.max.state.bytes. Use CREATE ... AS SELECT, which keeps "
@@ -137,8 +138,8 @@ class PushQuery final : public StreamedQuery {
 
   Milliseconds until_due() const override {
     Milliseconds delay = kafka::Task::until_woken;
-    for (const std::optional<Deadline>& due : {flush_due_, close_due_})
-      if (due) delay = std::min(delay, std::max(due->remaining(), Milliseconds(1)));
+    for (const std::optional<Instant>& due : {flush_due_, close_due_})
+      if (due) delay = std::min(delay, std::max(io::time_until(*due), Milliseconds(1)));
     return delay;
   }
 
@@ -146,26 +147,26 @@ class PushQuery final : public StreamedQuery {
   SqlResult<void> release_lookups() {
     if (!holds_lookups_ || !std::exchange(has_unreleased_, false)) return {};
     if (const auto released = executor_->release_lookups(); !released) return query_error(released.error());
-    if (cache_bytes_ > 0 && !flush_due_) flush_due_.emplace(flush_interval_);
+    if (cache_bytes_ > 0 && !flush_due_) flush_due_ = io::deadline_after(flush_interval_);
     return {};
   }
 
   // With a backlog, a task may have no records only because those of other partitions are older.
   SqlResult<void> close_idle_windows() {
-    if (!close_due_ || !close_due_->has_passed()) return {};
-    close_due_.emplace(backlog_check);
+    if (!close_due_ || !io::has_passed(*close_due_)) return {};
+    close_due_ = io::deadline_after(backlog_check);
     HW_ASSIGN(const bool is_idle, reader().is_at_end());
     if (!is_idle) return {};
     const auto delay = executor_->close_idle_windows();
     if (!delay) return query_error(delay.error());
     close_due_.reset();
-    if (*delay) close_due_.emplace(std::min(**delay, idle_close_));
-    if (cache_bytes_ > 0) flush_due_.emplace(Milliseconds(0));
+    if (*delay) close_due_ = io::deadline_after(std::min(**delay, idle_close_));
+    if (cache_bytes_ > 0) flush_due_ = io::deadline_after(Milliseconds(0));
     return {};
   }
 
   SqlResult<void> flush() {
-    if (!flush_due_ || !flush_due_->has_passed()) return {};
+    if (!flush_due_ || !io::has_passed(*flush_due_)) return {};
     flush_due_.reset();
     if (const auto flushed = executor_->flush(); !flushed) return query_error(flushed.error());
     return {};
@@ -180,10 +181,10 @@ class PushQuery final : public StreamedQuery {
   Milliseconds idle_close_{};
   std::optional<RowSorter> sorter_;
   std::unique_ptr<streams::LocalExecutor> executor_;
-  std::int64_t clock_ = 0;             // the executor's wall clock
-  std::optional<Deadline> flush_due_;  // set while updates may be held back
-  std::optional<Deadline> close_due_;  // set while a window may close without a record; at most idle_close_ ahead
-  std::size_t flushed_bytes_ = 0;      // of the state after the last flush
+  std::int64_t clock_ = 0;            // the executor's wall clock
+  std::optional<Instant> flush_due_;  // set while updates may be held back
+  std::optional<Instant> close_due_;  // set while a window may close without a record; at most idle_close_ ahead
+  std::size_t flushed_bytes_ = 0;     // of the state after the last flush
   bool continues_ = true;
   bool has_unreleased_ = true;
 };

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/io/linux/clock.h"
+#include "common/io/linux/wait.h"
 #include "streams/runtime/job_runner.h"
 
 namespace highwater::sql {
@@ -40,7 +42,7 @@ supervisor::Options retry_options(const ServerSettings& settings, const Persiste
 }
 
 void add_message(std::deque<QueryMessage>& messages, std::string text) {
-  messages.push_back({now_ms(), std::move(text)});
+  messages.push_back({io::read_wall().ms, std::move(text)});
   if (messages.size() > max_messages) messages.pop_front();
 }
 
@@ -140,9 +142,10 @@ void QuerySupervisor::close() {
   step();
 }
 
-bool QuerySupervisor::wait_until_current(const Deadline& deadline) {
+bool QuerySupervisor::wait_until_current(Instant deadline) {
   Lock lock(mutex_);
-  return changed_.wait_for(lock, deadline.remaining(), [this] { return !active_plan_ || !is_outdated(active_plan_); });
+  return changed_.wait_for(lock, io::time_until(deadline),
+                           [this] { return !active_plan_ || !is_outdated(active_plan_); });
 }
 
 bool QuerySupervisor::is_finished() const {
@@ -295,7 +298,7 @@ void QuerySupervisor::release(Lock& lock) {
 Milliseconds QuerySupervisor::delete_state(Lock& lock) {
   const PersistentQuery query = query_;
   const bool is_first = !deletion_deadline_;
-  const Deadline deadline = deletion_deadline_.value_or(Deadline(deletion_limit));
+  const Instant deadline = deletion_deadline_.value_or(io::deadline_after(deletion_limit));
   deletion_deadline_ = deadline;
   lock.unlock();
   const kafka::Config config = application_config(settings_, query);
@@ -307,7 +310,7 @@ Milliseconds QuerySupervisor::delete_state(Lock& lock) {
       topology ? streams::Application::delete_cluster_state(topology->graph, config, settings_.runtime)
                : std::unexpected(kafka::Error{.text = topology.error().text});
   lock.lock();
-  if (!deleted && !is_stopping_ && !deadline.has_passed()) return deletion_retry;
+  if (!deleted && !is_stopping_ && !io::has_passed(deadline)) return deletion_retry;
   if (deleted) {
     log_.info("Terminated query {}", query.id);
   } else {

@@ -10,11 +10,11 @@
 #include <mutex>
 #include <optional>
 
+#include "common/foundation/base/time.h"
 #include "common/machines/supervisor/supervisor.h"
 #include "sql/engine/engine.h"
 #include "sql/execution/topology.h"
 #include "sql/runtime/settings.h"
-#include "sql/runtime/threads.h"
 
 namespace highwater::sql {
 
@@ -75,7 +75,7 @@ class QuerySupervisor {
   // The same, and waits. It needs no free thread of the pool.
   void close();
   // Waits until no terminated or replaced version runs. Returns false at the deadline.
-  bool wait_until_current(const Deadline& deadline);
+  bool wait_until_current(Instant deadline);
   bool is_finished() const;
 
   // Null while the query starts or waits for a restart.
@@ -119,7 +119,7 @@ class QuerySupervisor {
   std::uint64_t late_records_ = 0;  // of the applications that have closed
   streams::Drops drops_;            // of the same
   std::uint64_t out_of_order_ = 0;
-  std::optional<Deadline> deletion_deadline_;  // once the local state is deleted
+  std::optional<Instant> deletion_deadline_;  // once the local state is deleted
   bool is_terminated_ = false;
   bool is_stopping_ = false;
   bool is_finished_ = false;

@@ -6,8 +6,8 @@
 #include <future>
 
 #include "client/internal/partitioner.h"
+#include "common/io/linux/wait.h"
 #include "sql/formats/schema_header.h"
-#include "sql/runtime/threads.h"
 
 namespace highwater::sql {
 namespace {
@@ -55,9 +55,9 @@ class RowSearch {
       const auto moved = consumer.seek(partition, usual[partition] > 0 ? usual[partition] : kafka::earliest);
       if (!moved) return read_error(moved.error());
     }
-    const Deadline deadline(search_limit);
+    const Instant deadline = io::deadline_after(search_limit);
     while (!unread.empty()) {
-      if (deadline.has_passed())
+      if (io::has_passed(deadline))
         return unavailable(
             fmt::format("Nothing was deleted: topic '{}' could not be searched for the keys within {} s.{}", topic_,
                         search_limit.count() / 1000,

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/io/linux/clock.h"
+#include "common/io/linux/wait.h"
 #include "streams/runtime/progress_observer.h"
 
 namespace highwater::sql {
@@ -39,8 +41,8 @@ void SourceProgress::observe(const kafka::Partitions& partitions) {
 
 // The longer it waits, the less often it looks.
 void SourceProgress::postpone() {
-  const std::int64_t waited_ms = wait_ ? now_ms() - wait_->since : 0;
-  due_ = Deadline(kafka::Milliseconds(std::clamp<std::int64_t>(waited_ms / 8, 10, 1000)));
+  const std::int64_t waited_ms = wait_ ? io::read_wall().ms - wait_->since : 0;
+  due_ = io::deadline_after(kafka::Milliseconds(std::clamp<std::int64_t>(waited_ms / 8, 10, 1000)));
 }
 
 std::optional<streams::Frontier> SourceProgress::frontier(const kafka::Partition& partition) const {
@@ -56,7 +58,7 @@ SqlResult<void> SourceProgress::wait_for(const kafka::Partition& partition, Caus
       "", fmt::format("partition {} cannot be read to its end: a transaction is open there, or its broker is away",
                       partition.index)});
   std::string text = fmt::format("Waiting for topic '{}': {}", partition.topic, obstacle.text);
-  const std::int64_t now = now_ms();
+  const std::int64_t now = io::read_wall().ms;
   if (!wait_ || wait_->text != text) stalled_at_ms_ = now;
   wait_ = streams::Wait{partition.topic, obstacle.application, std::move(text), wait_ ? wait_->since : now};
   if (!options_.timeout || now - stalled_at_ms_ < options_.timeout->count()) return {};

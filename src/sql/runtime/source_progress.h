@@ -6,8 +6,9 @@
 #include <memory>
 #include <optional>
 
+#include "common/io/linux/clock.h"
+#include "common/io/linux/wait.h"
 #include "sql/runtime/cluster.h"
-#include "sql/runtime/threads.h"
 #include "streams/runtime/progress_tracker.h"
 
 namespace highwater::sql {
@@ -41,7 +42,7 @@ class SourceProgress {
   }
   const std::optional<streams::Wait>& wait() const { return wait_; }
   // Until a waiting query should look again.
-  kafka::Milliseconds until_due() const { return wait_ ? due_.remaining() : kafka::Task::until_woken; }
+  kafka::Milliseconds until_due() const { return wait_ ? io::time_until(due_) : kafka::Task::until_woken; }
   void postpone();
 
  private:
@@ -55,7 +56,7 @@ class SourceProgress {
   std::optional<streams::ProgressTracker> results_;  // for the topics that queries write
   std::optional<streams::ProgressTracker> foreign_;
   std::int64_t epoch_ = 0;
-  Deadline due_{kafka::Milliseconds(0)};
+  Instant due_ = io::read_monotonic();
   std::optional<streams::Wait> wait_;
   std::int64_t stalled_at_ms_ = 0;  // when the text of wait_ last changed
 };

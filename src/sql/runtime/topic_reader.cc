@@ -4,7 +4,7 @@
 #include <ranges>
 #include <utility>
 
-#include "sql/runtime/threads.h"
+#include "common/io/linux/clock.h"
 #include "streams/runtime/repartition_merge.h"
 
 namespace highwater::sql {
@@ -137,7 +137,8 @@ void TopicReader::classify(std::size_t index) {
   } else {
     if (!queue.records.empty()) time = front_time(queue);
     // A row from the future would hide the updates of all other keys behind it from a stream.
-    const std::int64_t horizon = queue.is_table && progress_ ? now_ms() + max_clock_skew_ms : streams::max_time;
+    const std::int64_t horizon =
+        queue.is_table && progress_ ? io::read_wall().ms + max_clock_skew_ms : streams::max_time;
     if (time > horizon) {
       const kafka::Received& last = *queue.records.back();
       if (queue.records.front()->offset < queue.last_current ||
@@ -168,7 +169,7 @@ void TopicReader::take(Queue& queue, const std::shared_ptr<const kafka::Records>
     if (mode_ != Mode::bounded || record.offset < queue.end)
       queue.bytes += size_of(*queue.records.emplace_back(owner, &record));
   if (!queue.is_table || !progress_) return;
-  const auto is_current = [&, horizon = now_ms() + max_clock_skew_ms](const kafka::Received& record) {
+  const auto is_current = [&, horizon = io::read_wall().ms + max_clock_skew_ms](const kafka::Received& record) {
     return (queue.timestamp ? queue.timestamp(record) : record.timestamp) <= horizon;
   };
   const auto backwards = std::views::reverse(records);

@@ -1,6 +1,7 @@
 #include <fmt/core.h>
 
 #include "common/foundation/base/whole_number.h"
+#include "common/io/linux/wait.h"
 #include "sql/formats/registry_denial.h"
 #include "sql/server/statements.h"
 
@@ -15,10 +16,10 @@ SqlResult<void> wait_for(const Session& session, const Statement& statement,
                          const std::function<SqlResult<std::string>()>& check) {
   const std::int64_t timeout = statement.timeout.value_or(default_timeout_ms);
   if (timeout > max_timeout_ms) return invalid("TIMEOUT may be at most one hour.", statement.position);
-  for (const Deadline deadline{kafka::Milliseconds(timeout)};;) {
+  for (const Instant deadline = io::deadline_after(kafka::Milliseconds(timeout));;) {
     HW_ASSIGN(const std::string problem, check());
     if (problem.empty()) return {};
-    if (deadline.has_passed() || session.exchange->wait_closed(Duration::from_ms(100))) return invalid(problem);
+    if (io::has_passed(deadline) || session.exchange->wait_closed(Duration::from_ms(100))) return invalid(problem);
   }
 }
 

@@ -7,6 +7,7 @@
 #include <future>
 #include <utility>
 
+#include "common/io/linux/clock.h"
 #include "sql/server/errors.h"
 
 namespace highwater::sql {
@@ -194,7 +195,7 @@ QueryStatus StatusCollector::collect(const PersistentQuery& query) {
     status.late_records = own.late_records;
     status.out_of_order = own.out_of_order;
     status.drops = own.drops;
-    if (own.wait && now_ms() - own.wait->since >= reported_wait_ms)
+    if (own.wait && io::read_wall().ms - own.wait->since >= reported_wait_ms)
       add_waits(status.waits, waits_json(session_, {*own.wait}));
     return status;
   }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/foundation/crypto/base64.h"
+#include "common/io/linux/wait.h"
 #include "sql/formats/model.h"
 #include "sql/runtime/pull_query.h"
 #include "sql/server/errors.h"
@@ -139,16 +140,16 @@ bool ResultWriter::add_line(std::string_view line) {
 }
 
 bool ResultWriter::tick() {
-  if (buffer_.empty() && keep_alive_.has_passed()) {
+  if (buffer_.empty() && io::has_passed(keep_alive_)) {
     if (format_.items == Items::internal) append_forwarded_row(buffer_, {});
     if (is_streamed_ && is_wrapped()) buffer_ += '\n';
   }
-  const bool flushes = is_streamed_ || (format_.items == Items::internal && keep_alive_.has_passed());
+  const bool flushes = is_streamed_ || (format_.items == Items::internal && io::has_passed(keep_alive_));
   return (!flushes || buffer_.empty() || flush()) && continues() && !open_.exchange->is_closed();
 }
 
 kafka::Milliseconds ResultWriter::until_next_tick() const {
-  return is_wrapped() ? std::max(keep_alive_.remaining(), kafka::Milliseconds(1)) : kafka::Task::until_woken;
+  return is_wrapped() ? std::max(io::time_until(keep_alive_), kafka::Milliseconds(1)) : kafka::Task::until_woken;
 }
 
 bool ResultWriter::flush() {
@@ -156,7 +157,7 @@ bool ResultWriter::flush() {
   if (!std::exchange(has_begun_, true)) exchange.begin({200, std::string(format_.content_type), "", headers_});
   const bool is_written = exchange.write(buffer_);
   buffer_.clear();
-  keep_alive_ = Deadline(kafka::Milliseconds(1000));
+  keep_alive_ = io::deadline_after(kafka::Milliseconds(1000));
   if (is_written && (open_.is_closed || exchange.is_writable())) return true;
   if (const kafka::BlockingScope blocking; is_written && exchange.wait_writable()) return true;
   open_.is_closed = true;

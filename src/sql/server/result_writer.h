@@ -7,8 +7,8 @@
 #include <optional>
 #include <string>
 
+#include "common/io/linux/wait.h"
 #include "sql/runtime/row_sink.h"
-#include "sql/runtime/threads.h"
 #include "sql/server/open_queries.h"
 
 namespace highwater::sql {
@@ -69,7 +69,7 @@ class ResultWriter final : public RowSink {
   std::string buffer_;
   std::int64_t rows_ = 0;
   std::optional<Error> error_;
-  Deadline keep_alive_{kafka::Milliseconds(1000)};
+  Instant keep_alive_ = io::deadline_after(kafka::Milliseconds(1000));
   bool is_streamed_ = false;
   bool has_begun_ = false;
   bool needs_separator_ = false;

@@ -8,6 +8,7 @@
 
 #include "broker/engine/coordination/share_coordinator.h"
 #include "broker/engine/quorum/membership/broker_channel.h"
+#include "common/foundation/base/retry.h"
 
 namespace highwater::engine {
 
@@ -52,8 +53,7 @@ io::Future<Outcome> ShareStateClient::call(share_state::Key key, share_state::Op
 }
 
 io::Task<void> ShareStateClient::run(ShareStateCall call, io::Promise<Outcome> promise) {
-  const Instant deadline = deps_.reactor.now() + retry_time_max;
-  for (Duration backoff = backoff_min;; backoff = std::min(backoff * 2, backoff_max)) {
+  for (Retry retry({backoff_min, backoff_max}, deps_.reactor.now() + retry_time_max);;) {
     auto attempted = attempt(call);
     Outcome outcome = co_await std::move(attempted);
     const bool is_unavailable = is_coordinator_unavailable(outcome.error);
@@ -61,11 +61,12 @@ io::Task<void> ShareStateClient::run(ShareStateCall call, io::Promise<Outcome> p
     // The coordinator's metadata may be older than this core's.
     const bool is_behind = outcome.error == ErrorCode::unknown_topic_or_partition && topic != nullptr &&
                            topic->find_partition(call.key.partition.index) != nullptr;
-    if ((!is_unavailable && !is_behind) || stopped_ || deps_.reactor.now() + backoff > deadline) {
+    const std::optional<Instant> next = retry.next_attempt(deps_.reactor.now());
+    if ((!is_unavailable && !is_behind) || stopped_ || !next) {
       promise.complete(is_unavailable ? failed_outcome(ErrorCode::coordinator_not_available) : std::move(outcome));
       co_return;
     }
-    co_await deps_.reactor.sleep_until(deps_.reactor.now() + backoff);
+    co_await deps_.reactor.sleep_until(*next);
   }
 }
 

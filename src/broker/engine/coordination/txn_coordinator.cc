@@ -6,6 +6,7 @@
 #include "broker/engine/coordination/markers.h"
 #include "broker/engine/quorum/membership/producer_ids.h"
 #include "broker/engine/replication/partition/leader_lease.h"
+#include "common/foundation/base/retry.h"
 
 namespace highwater::engine {
 
@@ -81,7 +82,7 @@ io::Task<void> TxnCoordinator::end(txn::Ending ending, std::uint64_t life) {
   // The log is in the middle of its own work.
   co_await reactor().sleep_until(reactor().now());
   txn::Partitions left = ending.partitions;
-  for (Duration pause = first_pause; is_active(life) && !left.empty(); pause = std::min(pause * 2, longest_pause)) {
+  for (Retry retry({first_pause, longest_pause}); is_active(life) && !left.empty();) {
     const Marker marker{.producer_id = ending.producer.id,
                         .producer_epoch = ending.producer.epoch,
                         .coordinator_epoch = partition().leader_epoch(),
@@ -89,7 +90,7 @@ io::Task<void> TxnCoordinator::end(txn::Ending ending, std::uint64_t life) {
                         .transaction_version = ending.version};
     MarkerTask task{marker, std::move(left)};
     left = co_await help_.markers->write_everywhere(std::move(task));
-    if (!left.empty()) co_await reactor().sleep_until(reactor().now() + pause);
+    if (!left.empty()) co_await reactor().sleep_until(reactor().now() + retry.next_delay());
   }
   if (!is_active(life)) co_return;
   transactions().on_markers_written(ending.transactional_id, ending.producer, now());

@@ -5,14 +5,17 @@
 #include <algorithm>
 #include <filesystem>
 #include <memory>
+#include <stop_token>
 #include <system_error>
 #include <utility>
 
 #include "broker/engine/remote/storage/key_pairs.h"
 #include "common/foundation/base/properties.h"
 #include "common/foundation/base/try.h"
+#include "common/io/linux/clock.h"
 #include "common/io/linux/identity/local_sources.h"
 #include "common/io/linux/resource_limits.h"
+#include "common/io/linux/wait.h"
 #include "common/machines/configs/tiering_settings.h"
 #include "common/machines/configs/values.h"
 #include "common/object_store/azure.h"
@@ -200,7 +203,7 @@ Result<object_store::ThreadedOptions> store_options(const configs::TieringSettin
     // A core opens its store at its first request. By then the path may be an empty mount point, which opening would
     // turn into a new store.
     options.open = [root = store.root, first = std::shared_ptr(std::move(*opened))](
-                       const object_store::StopWaiter&) -> StoreResult<std::unique_ptr<object_store::Store>> {
+                       const std::stop_token&) -> StoreResult<std::unique_ptr<object_store::Store>> {
       HW_TRY(first->get("absent", object_store::Range{0, 1}));
       return object_store::open_directory(root);
     };
@@ -208,10 +211,10 @@ Result<object_store::ThreadedOptions> store_options(const configs::TieringSettin
   } else {
     HW_ASSIGN(const ConnectionOptions connection, connection_options(store));
     HW_TRY(check_bucket(store, connection));
-    options.open = [store, connection](const object_store::StopWaiter& wait_for_stop) {
+    options.open = [store, connection](const std::stop_token& stop) {
       ConnectionOptions cancellable = connection;
-      cancellable.is_cancelled = [wait_for_stop] { return wait_for_stop({}); };
-      cancellable.pause = wait_for_stop;
+      cancellable.is_cancelled = [stop] { return stop.stop_requested(); };
+      cancellable.pause = [stop](Duration time) { return !io::wait_until(io::read_monotonic() + time, stop); };
       return open_bucket(store, cancellable);
     };
     options.location = location_of(store);

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "common/foundation/base/retry.h"
 #include "common/foundation/crypto/base64.h"
 #include "common/foundation/crypto/secrets.h"
 #include "common/machines/sasl/oauthbearer.h"
@@ -97,14 +98,14 @@ TokenSource::TokenSource(const SaslSettings& settings, ProviderEndpoint endpoint
       buffer_ms_(settings.number("sasl.login.refresh.buffer.seconds") * 1000) {}
 
 io::Task<Result<std::string, TokenSource::Error>> TokenSource::token(io::Reactor& reactor) {
-  const Instant deadline = reactor.now() + backoff_max_;
-  for (Duration pause = backoff_;; pause = pause * 2) {
+  for (Retry retry({backoff_, backoff_max_}, reactor.now() + backoff_max_);;) {
     const WallTime now = reactor.wall_now();
     if (auto value = cached(now)) co_return std::move(*value);
     const auto job = [this, now] { return refresh(now); };
     auto fresh = co_await worker_.call<Result<std::string, Error>>(reactor, job);
-    if (fresh || !fresh.error().retriable || reactor.now() + pause > deadline) co_return fresh;
-    co_await reactor.sleep_until(reactor.now() + pause);
+    const auto next = !fresh && fresh.error().retriable ? retry.next_attempt(reactor.now()) : std::nullopt;
+    if (!next) co_return fresh;
+    co_await reactor.sleep_until(*next);
   }
 }
 

@@ -1,4 +1,4 @@
-// Exponential back-off.
+// Exponential back-off, for those who count failures per item. A loop of attempts holds a Retry (retry.h).
 #pragma once
 
 #include <algorithm>

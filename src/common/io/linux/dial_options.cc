@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/foundation/base/backoff.h"
 #include "common/io/linux/linux_network.h"
 #include "common/io/linux/linux_reactor.h"
 
@@ -20,10 +21,8 @@ void set_dial_options(LinuxReactor& reactor, const DialOptions& options) {
 
 Duration DialBackoff::timeout(const Address& address, DialOptions::Timeouts limits) const {
   const auto found = timeouts_.find({address.host, address.port});
-  const std::uint64_t doublings = found == timeouts_.end() ? 0 : found->second;
-  Duration timeout = limits.first;
-  for (std::uint64_t i = 0; i < doublings && timeout < limits.longest; ++i) timeout = timeout * 2;
-  return std::min(timeout, limits.longest);
+  const std::uint64_t doublings = found == timeouts_.end() ? 0 : std::min<std::uint64_t>(found->second, 64);
+  return exponential_backoff(limits.first, limits.longest, static_cast<std::int32_t>(doublings) + 1);
 }
 
 void DialBackoff::on_timeout(const Address& address) {

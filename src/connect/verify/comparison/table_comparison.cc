@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include "common/foundation/base/retry.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
 #include "connect/verify/comparison/rows.h"
@@ -306,8 +307,8 @@ class Comparison {
   TaskResult<> wait_for_copy(bool polls_copy) {
     HW_TRY(route_.mark());
     std::string last;
-    Milliseconds delay{20}, waited{0}, idle{0}, next_read{200};
-    for (;; delay = std::min(2 * delay, longest_poll / 4)) {
+    Milliseconds waited{0}, idle{0}, next_read{200};
+    for (Retry retry({Duration::from_ms(20), Duration::from_ms(longest_poll.count() / 4)});;) {
       HW_ASSIGN(const std::string obstacle, route_.obstacle());
       if (obstacle.empty()) return {};
       if (std::exchange(last, obstacle) != obstacle) idle = {};
@@ -319,6 +320,7 @@ class Comparison {
         next_read = 2 * waited;
       }
       pace_.report("waiting: " + obstacle);
+      const Milliseconds delay(retry.next_delay().ms());
       HW_TRY(pace_.pause(delay));
       waited += delay;
       idle += delay;

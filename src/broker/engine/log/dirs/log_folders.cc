@@ -8,6 +8,7 @@
 #include "broker/engine/log/dirs/suspect_files.h"
 #include "broker/engine/log/storage/checkpoint_text.h"
 #include "broker/engine/log/storage/disk_budget.h"
+#include "common/foundation/base/retry.h"
 
 namespace highwater::engine {
 
@@ -78,9 +79,8 @@ bool LogFolders::take_space(const LogDirs::LogName& name) {
 io::Task<bool> LogFolders::wait_for_path(std::string folder, Uuid topic_id, IsCancelled is_cancelled) {
   io::FileSystem& files = reactor_.files();
   const std::string metadata = join_path(folder, partition_metadata_name);
-  Duration pause = path_first_backoff;
   bool had_no_id = false;
-  for (const Instant limit = reactor_.now() + path_timeout;;) {
+  for (Retry retry({path_first_backoff, path_timeout}, reactor_.now() + path_timeout);;) {
     if (is_cancelled()) co_return false;
     auto listed = co_await files.list(folder);
     if (!listed.has_value()) {
@@ -102,10 +102,9 @@ io::Task<bool> LogFolders::wait_for_path(std::string folder, Uuid topic_id, IsCa
     const bool is_stray = found_.forget_with_id(folder);
     // A missing id must be seen twice, because the folder may have been renamed between the two reads above.
     const bool has_no_id = !text.has_value();
-    if ((has_no_id && had_no_id) || is_stray || reactor_.now() >= limit) break;
+    if ((has_no_id && had_no_id) || is_stray || retry.is_over(reactor_.now())) break;
     had_no_id = has_no_id;
-    co_await reactor_.sleep_until(reactor_.now() + pause);
-    pause = pause * 2;
+    co_await reactor_.sleep_until(reactor_.now() + retry.next_delay());
   }
   const bool is_free = co_await set_stray_aside(std::move(folder));
   co_return is_free;

@@ -8,6 +8,7 @@
 #include "broker/engine/quorum/membership/controller_channel.h"
 #include "broker/engine/quorum/metadata_log/image_distributor.h"
 #include "broker/engine/quorum/raft/quorum_status.h"
+#include "common/foundation/base/retry.h"
 #include "common/io/reactor.h"
 #include "common/machines/metadata/fsync_feature.h"
 #include "common/machines/metadata/groups_feature.h"
@@ -28,14 +29,7 @@ constexpr Duration unfence_pause = Duration::from_ms(250);
 using api::ErrorCode;
 
 // Short delays, for steps that are expected to succeed soon.
-class RetryBackoff {
- public:
-  Duration next() { return std::exchange(pause_, std::min(pause_ + pause_, longest)); }
-
- private:
-  static constexpr Duration longest = Duration::from_ms(160);
-  Duration pause_ = Duration::from_ms(10);
-};
+constexpr Retry::Delays short_delays{Duration::from_ms(10), Duration::from_ms(160)};
 // Used if the controller was already unresponsive when the shutdown began.
 constexpr Duration final_heartbeat_timeout = Duration::from_seconds(1);
 
@@ -223,7 +217,7 @@ void BrokerLifecycle::State::finish_registration(Result<BrokerEpoch> outcome) {
 
 io::Task<void> BrokerLifecycle::State::register_broker() {
   const Instant deadline = reactor.now() + times.registration_timeout;
-  RetryBackoff backoff;
+  Retry retry(short_delays);
   ErrorCode logged = ErrorCode::none;
   while (!given_up) {
     ControllerCaller caller;
@@ -241,7 +235,7 @@ io::Task<void> BrokerLifecycle::State::register_broker() {
     if (std::exchange(logged, why) != why)
       log.warn("The controller does not register broker {} yet: {}; trying on for {} ms", identity.id,
                api::error_name(why), (deadline - reactor.now()).ms());
-    co_await reactor.sleep_until(reactor.now() + backoff.next());
+    co_await reactor.sleep_until(reactor.now() + retry.next_delay());
   }
 }
 
@@ -270,7 +264,7 @@ io::Task<Result<void>> BrokerLifecycle::unfence() {
   State& state = *state_;
   state.target = State::Target::serve;
   const Instant deadline = state.reactor.now() + state.times.registration_timeout;
-  RetryBackoff backoff;
+  Retry retry(short_delays);
   while (state.fenced) {
     if (state.given_up) co_return failure("the node was stopped before a controller let it serve");
     co_await state.send_heartbeat();
@@ -283,7 +277,7 @@ io::Task<Result<void>> BrokerLifecycle::unfence() {
       co_return failure(fmt::format("broker {} was not unfenced within {} ms", state.identity.id,
                                     state.times.registration_timeout.ms()));
     }
-    co_await state.reactor.sleep_until(state.reactor.now() + backoff.next());
+    co_await state.reactor.sleep_until(state.reactor.now() + retry.next_delay());
   }
   state.log.info("The broker has been unfenced. Transitioning from RECOVERY to RUNNING.");
   state.tasks.spawn(state.watch_fencing());
@@ -295,7 +289,7 @@ io::Task<BrokerEpoch> BrokerLifecycle::stop() {
   if (state.epoch < 0) co_return state.epoch;
   state.target = State::Target::leave;
   const Instant deadline = state.reactor.now() + state.times.shutdown_timeout;
-  RetryBackoff backoff;
+  Retry retry(short_delays);
   while (!state.released && state.reactor.now() < deadline) {
     co_await state.send_heartbeat();
     if (state.last_error != ErrorCode::none && !is_transient(state.last_error)) break;
@@ -305,7 +299,7 @@ io::Task<BrokerEpoch> BrokerLifecycle::stop() {
       state.log.warn("No controller answers; leaving without its consent");
       break;
     }
-    co_await state.reactor.sleep_until(state.reactor.now() + backoff.next());
+    co_await state.reactor.sleep_until(state.reactor.now() + retry.next_delay());
   }
   state.released = true;
   co_return state.epoch;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/engine/replication/partition/remote_copies.h"
+#include "common/foundation/base/retry.h"
 
 namespace highwater::engine {
 
@@ -162,8 +163,8 @@ constexpr Duration longest_pause = Duration::from_seconds(10);
 
 // Retries one log at a time, so that they do not compete for the remaining space.
 io::Task<void> ReplicaOpener::retry() {
-  for (Duration wait = first_pause;; wait = std::min(wait * 2, longest_pause)) {
-    co_await reactor_.sleep_until(reactor_.now() + wait);
+  for (Retry attempts({first_pause, longest_pause});;) {
+    co_await reactor_.sleep_until(reactor_.now() + attempts.next_delay());
     std::vector<TopicPartition> due;
     for (const auto& [id, hosted] : partitions_.all())
       if (hosted.state == State::no_space) due.push_back(id);

@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 #include <pthread.h>
 
-#include <atomic>
 #include <chrono>
 #include <condition_variable>
 #include <deque>
@@ -67,13 +66,13 @@ struct StoreThreads::Shared : std::enable_shared_from_this<Shared> {
     std::unique_lock lock(mutex);
     for (;;) {
       ++queue.idle;
-      queue.changed.wait(lock, [&] { return is_stopping || !queue.jobs.empty(); });
+      queue.changed.wait(lock, [&] { return stop.stop_requested() || !queue.jobs.empty(); });
       --queue.idle;
       if (queue.jobs.empty()) break;
       Job job = std::move(queue.jobs.front());
       queue.jobs.pop_front();
       lock.unlock();
-      if (!is_stopping) job.work();
+      if (!stop.stop_requested()) job.work();
       job.work = nullptr;
       if (job.id != 0) report(job.id);
       lock.lock();
@@ -94,11 +93,10 @@ struct StoreThreads::Shared : std::enable_shared_from_this<Shared> {
   StoreThreads* owner = nullptr;  // written on the reactor, under `owner_mutex`
 
   std::mutex mutex;  // guards the rest
-  std::atomic<bool> is_stopping = false;
+  std::stop_source stop;
   std::array<Queue, 3> queues{{{"store-read"}, {"store-write"}, {"store-compute"}}};
   std::vector<pthread_t> threads;
   std::size_t running = 0;
-  std::condition_variable stop_began;
   std::condition_variable thread_ended;
 };
 
@@ -119,8 +117,7 @@ StoreThreads::~StoreThreads() {
     shared_->owner = nullptr;
   }
   std::unique_lock lock(shared_->mutex);
-  shared_->is_stopping = true;
-  shared_->stop_began.notify_all();
+  shared_->stop.request_stop();
   for (Shared::Queue& queue : shared_->queues) queue.changed.notify_all();
   const bool have_ended =
       shared_->thread_ended.wait_for(lock, std::chrono::milliseconds(300), [this] { return shared_->running == 0; });
@@ -138,16 +135,7 @@ void StoreThreads::clean_up(StoreLane lane, std::move_only_function<void()> work
   shared_->push(shared_->queue(lane), {0, std::move(work)});
 }
 
-std::function<bool(Duration)> StoreThreads::stop_waiter() const {
-  return [weak = std::weak_ptr(shared_)](Duration limit) {
-    const std::shared_ptr<Shared> shared = weak.lock();
-    if (shared == nullptr) return true;
-    const auto is_stopping = [&] { return shared->is_stopping.load(); };
-    if (limit == Duration{}) return is_stopping();
-    std::unique_lock lock(shared->mutex);
-    return shared->stop_began.wait_for(lock, std::chrono::nanoseconds(limit.nanoseconds), is_stopping);
-  };
-}
+std::stop_token StoreThreads::cancellation() const { return shared_->stop.get_token(); }
 
 void StoreThreads::submit(StoreLane lane, std::move_only_function<void()> work, Completion complete) {
   if (requests_.size() >= requests_max) return complete("too many requests are waiting for the store");

@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <stop_token>
 #include <string>
 #include <utility>
 
@@ -44,8 +45,8 @@ class StoreThreads {
 
   // Runs and destroys `work` on a thread that the lane has already, however late.
   void clean_up(StoreLane lane, std::move_only_function<void()> work);
-  // Waits at most the given time, and returns whether this is being destroyed. Safe on any thread, also afterwards.
-  std::function<bool(Duration)> stop_waiter() const;
+  // Cancelled when this is destroyed.
+  std::stop_token cancellation() const;
 
  private:
   struct Shared;

@@ -16,8 +16,7 @@ using Cells = std::vector<std::size_t>;
 
 constexpr std::size_t max_changed_keys = 100'000;  // then the stream waits for the query
 constexpr std::size_t max_xa_commits = 4096;       // each that is not visible yet occupies a session
-constexpr Milliseconds first_delay{10};
-constexpr Milliseconds longest_delay{1000};
+constexpr Milliseconds shortest_poll{10};
 constexpr Milliseconds longest_check_interval{50};  // of a running query
 
 Cells event_key_cells(const Table& table) {
@@ -160,7 +159,7 @@ void IncrementalSnapshot::on_queue_change() {
   if (!queue_.has_work()) reader_.reset();
   table_id_.reset();
   chunk_rows_ = options_.chunk_rows;
-  delay_ = {};
+  retry_.reset();
   query_due_ = {};
   has_changed_ = true;
   context_.report_waiting(queue_.refusal);
@@ -177,7 +176,7 @@ IncrementalSnapshot::Clock::time_point IncrementalSnapshot::due() const {
   if (signal_topic_ && signal_topic_->has_more()) return {};
   if (!queue_.has_work() || (window_ && window_->chunk)) return Clock::time_point::max();
   const Clock::time_point now = Clock::now();
-  if (!window_) return std::max(query_due_, now + first_delay);
+  if (!window_) return std::max(query_due_, now + shortest_poll);
   return now + std::min<Clock::duration>((now - window_->opened) / 4, longest_check_interval) + Milliseconds(1);
 }
 
@@ -279,14 +278,14 @@ TaskResult<> IncrementalSnapshot::receive_chunk() {
   HW_ASSIGN(Chunk chunk, reader_->take());
   const auto rows = std::ssize(chunk.rows);
   if (chunk.outcome == Chunk::Outcome::delayed) {
-    if (delay_ > first_delay)
+    if (retry_.failures() > 1)
       context_.report_waiting(fmt::format("The incremental snapshot of {} waits for {}", table_name(), chunk.reason));
-    delay_ = std::clamp(2 * delay_, first_delay, longest_delay);
-    query_due_ = Clock::now() + delay_;
+    query_due_ = Clock::now() + Milliseconds(retry_.next_delay().ms());
     window_.reset();
     return {};
   }
-  if (std::exchange(delay_, {}) > first_delay) context_.report_waiting(queue_.refusal);
+  if (retry_.failures() > 1) context_.report_waiting(queue_.refusal);
+  retry_.reset();
   if (chunk.outcome == Chunk::Outcome::too_large) {
     chunk_rows_ = std::max<std::int64_t>(1, std::min(rows, chunk_rows_) / 2);
     window_.reset();

@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/foundation/base/retry.h"
 #include "connect/connectors/capture/signal_topic.h"
 #include "connect/connectors/mysql/source/chunk_reader.h"
 #include "connect/connectors/mysql/source/schemas.h"
@@ -79,8 +80,8 @@ class IncrementalSnapshot {
   std::deque<std::size_t> xa_commits_;  // as in ChunkRequest, but in the order of the binlog
   // The rest is about the first request.
   std::optional<TableId> table_id_;
-  std::int64_t chunk_rows_;  // less than configured while rows are large
-  Milliseconds delay_{0};    // grows while chunks are delayed
+  std::int64_t chunk_rows_;                                          // less than configured while rows are large
+  Retry retry_{{Duration::from_ms(10), Duration::from_seconds(1)}};  // of a delayed chunk
   Clock::time_point query_due_;
   std::optional<ChunkReader> reader_;
   std::optional<Window> window_;
