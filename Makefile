@@ -6,11 +6,13 @@ SEEDS ?= 20
 PREFIX ?= /usr/local
 # Under sudo, the owner of the tree builds, so that build/ stays writable for them.
 AS_OWNER = $(if $(and $(SUDO_USER),$(filter 0,$(shell id -u))),sudo -H -u '\#$(shell stat -c %u .)')
+# $(call ctest,PRESET,OPTIONS) runs tests and lists those that were skipped.
+ctest = source build_support/gate/phases.sh; run_ctest $1 tests $2 -j $(JOBS); status=$$?; report_skips build/$1/tests.xml && exit $$status
 export CCACHE_BASEDIR := $(CURDIR)
 export CCACHE_NOHASHDIR := 1
 export CTEST_OUTPUT_ON_FAILURE := 1
 
-.PHONY: help setup-build setup setup-lint build run demo test test-full test-parsers test-links lint lint-workflows dev asan tsan tidy python sim fuzz differential golden reference bench bench-table hostile interop interop-smoke install uninstall deb dist image image-test package-build kubernetes-test portability-test package-test clean
+.PHONY: help setup-build setup setup-lint build run demo test test-full test-parsers test-links lint lint-workflows dev asan tsan tidy python sim fuzz differential golden reference bench bench-table hostile damage-matrix interop interop-smoke install uninstall deb dist image image-test package-build kubernetes-test portability-test package-test clean
 
 help:
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' Makefile
@@ -33,14 +35,14 @@ run: setup-build ## start `highwater dev` as soon as the broker is built; the to
 
 demo: setup ## three nodes, the package index streamed in, `kill -9` of a leader: watch what happens
 	@build_support/build.sh release highwater
-	@python3 demo/demo.py
+	@python3 -B -m demo.demo
 
-test: setup ## unit tests, the simulator's gate and the black boxes; ONLY=engine/log/storage or ONLY=kcat runs one
-	@build_support/test.sh "$(ONLY)"
+test: setup ## unit tests, the simulator's gate and the black boxes; ONLY=connect, ONLY=broker/engine/log/storage or ONLY=kcat runs a part
+	@exec python3 -B -m build_support.testing.run "$(ONLY)"
 
-test-full: ## all of that, linters and sanitizers on every module, link tests, 200 simulator seeds, the full interop matrix, other platforms
-	@$(MAKE) --no-print-directory -j1 test lint lint-workflows test-links asan tsan sim interop image-test kubernetes-test portability-test \
-	  TIDY=--all SEEDS=200 ONLY=
+test-full: ## every test and check, for hours; resumes after a stop; FRESH=1 discards earlier results
+	@exec python3 -B -m build_support.gate.test_full $(if $(FRESH),--fresh) test lint lint-workflows test-links asan tsan sim \
+	  damage-matrix interop image-test kubernetes-test portability-test TIDY=--all SEEDS=200 SEED= ONLY=
 
 test-links: setup ## compile every file alone, and link every module with only its declared dependencies
 	@build_support/build.sh dev all all_programs
@@ -48,12 +50,12 @@ test-links: setup ## compile every file alone, and link every module with only i
 
 test-parsers: setup ## ASan and UBSan on the modules that parse outside input
 	@build_support/build.sh asan-quick parser_tests
-	@ctest --test-dir build/asan-quick -L parser -j $(JOBS) --no-tests=error
+	@$(call ctest,asan-quick,-L parser)
 
 lint: python ## ruff, mypy, tsc, eslint, and clang-tidy on what has changed; TIDY=--all for every file
 	@console/check.sh
 	@build_support/build.sh release generated
-	@GLIBC_TUNABLES=glibc.malloc.hugetlb=1 python3 -B build_support/tidy/clang_tidy.py build/release $(TIDY)
+	@GLIBC_TUNABLES=glibc.malloc.hugetlb=1 python3 -B -m build_support.tidy.clang_tidy build/release $(TIDY)
 
 lint-workflows: ## actionlint, from conda-forge, on the release workflow
 	@if bin=$$(build_support/conda_tools.sh actionlint=1.7 shellcheck); then PATH=$$bin:$$PATH actionlint; \
@@ -61,16 +63,16 @@ lint-workflows: ## actionlint, from conda-forge, on the release workflow
 
 dev: setup ## quick tree (-O0) with all tests, run the unit tests
 	@build_support/build.sh dev all
-	@ctest --test-dir build/dev -L unit -j $(JOBS)
+	@$(call ctest,dev,-L unit)
 
 asan: setup ## ASan and UBSan tree, run units and simulator
 	@build_support/build.sh asan all
-	@ctest --test-dir build/asan -L 'unit|sim' -j $(JOBS)
+	@$(call ctest,asan,-L 'unit|sim')
 
 tsan: setup ## ThreadSanitizer on the unit tests and on the tour
 	@build_support/tsan.sh
 
-tidy: setup-lint ## layer rules, our linter, clang-format, clang-tidy; then code size by module
+tidy: setup-lint ## dependencies, our linter, clang-format, clang-tidy; then code size by module
 	@build_support/build.sh dev all
 	@build_support/tidy/run.sh
 
@@ -87,13 +89,13 @@ fuzz: setup ## fuzz targets for SECONDS=n each, findings in build/fuzz/findings
 
 differential: setup ## same random requests to Apache Kafka and to us: SEQUENCES=n REQUESTS=n SEED=n
 	@build_support/build.sh release highwater
-	@tests/differential/run.sh "$(SEQUENCES)" "$(REQUESTS)" "$(SEED)"
+	@tests/broker/differential/run.sh "$(SEQUENCES)" "$(REQUESTS)" "$(SEED)"
 
 golden: setup ## make golden/ anew from Apache's published jars (Java, Maven)
-	@tests/golden/make_golden.sh
+	@tests/common/golden/make_golden.sh
 
 reference: build ## make docs/reference and docs/configuration.md anew from the programs
-	@python3 -B build_support/reference/generate.py build/release/bin/highwater docs/reference
+	@python3 -B -m build_support.reference.generate build/release/bin/highwater docs/reference
 	@build/release/bin/highwater keys > docs/configuration.md
 
 bench: setup ## benchmark beside Apache Kafka in one run
@@ -102,24 +104,28 @@ bench: setup ## benchmark beside Apache Kafka in one run
 
 bench-table: setup ## print the tables of docs/performance.md on the broker
 	@build_support/build.sh release highwater bench clients_bench >&2
-	@python3 bench/table.py --bin build/release/bin --jars "$$(tests/support/apache/jars.sh)"
+	@python3 -B -m bench.broker.table --bin build/release/bin --jars "$$(tests/harness/apache/jars.sh)"
 
 hostile: setup ## bad input at 50,000/s for SECONDS=600, and what others feel of it
 	@build_support/build.sh release highwater flood
-	@python3 tests/hostile/flood_test.py build/release/bin/highwater build/release/bin/flood --strict --seconds "$(if $(filter command line,$(origin SECONDS)),$(SECONDS),600)"
+	@python3 -B -m tests.broker.hostile.flood_test build/release/bin/highwater build/release/bin/flood --strict --seconds "$(if $(filter command line,$(origin SECONDS)),$(SECONDS),600)"
+
+damage-matrix: setup ## each kind of damage to each kind of file, on three nodes
+	@build_support/build.sh release highwater
+	@python3 -B -m tests.broker.interop.damage_matrix build/release/bin/highwater
 
 interop: setup ## every foreign client and tool against a running node
-	@build_support/build.sh release all
-	@tests/interop/run.sh full
-	@tests/interop/connect/connectors.sh
+	@build_support/build.sh release all own_client
+	@tests/interop.sh full
+	@tests/connect/interop/connectors.sh
 
 kubernetes-test: setup ## the Helm chart on a real API server, with its pods in network namespaces (needs root)
 	@build_support/build.sh release highwater highwater-services
-	@tests/kubernetes/run.sh
+	@tests/deployment/kubernetes/run.sh
 
 interop-smoke: setup ## the part of it that fits into four minutes
 	@build_support/build.sh release highwater own_client
-	@set -o pipefail; tests/interop/run.sh smoke 2>&1 | tee build/interop_smoke.log
+	@set -o pipefail; tests/interop.sh smoke 2>&1 | tee build/interop_smoke.log
 	@python3 -B build_support/gate/skips.py build/interop_smoke.log
 
 install: setup-build ## build; program, tools, man pages, completion and service below PREFIX=/usr/local (and DESTDIR)
@@ -139,17 +145,17 @@ image: dist ## the container image, with Docker, Podman or Buildah: IMAGE=highwa
 	@packaging/image.sh build/dist/highwater
 
 image-test: setup ## build the image with Buildah and run it; COMPOSE=FOLDER also runs those compose files (needs root)
-	@tests/container/run.sh
+	@tests/deployment/container/run.sh
 
 package-build:
 	@build_support/setup.sh packaging/packages.txt
 	@build_support/build.sh package highwater highwater-services highwater_client highwater_serde highwater_streams
 
 package-test: package-build ## install, start, upgrade and remove the package in a Debian 12 of its own (needs root)
-	@tests/package/run.sh
+	@tests/deployment/package/run.sh
 
 portability-test: setup ## the archive and the source on Debian 13, and arm64 under qemu; ONLY=archive, package, debian13 or arm64 (needs root)
-	@tests/portability/run.sh $(ONLY)
+	@tests/deployment/portability/run.sh $(ONLY)
 
 clean: ## remove build/
 	@rm -rf build

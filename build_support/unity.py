@@ -15,8 +15,7 @@ import re
 import sys
 from dataclasses import dataclass
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "tidy"))
-from source import blank
+from build_support.tidy.source import blank
 
 TYPE = re.compile(r"(?:struct|class|union|enum(?: class| struct)?)\s+(\w+)")
 ALIAS = re.compile(r"using\s+(?:enum |namespace )?(?:[\w:]+::)?(\w+)\s*[=;]")

@@ -7,8 +7,7 @@ import sys
 import tempfile
 import unittest
 
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-import unity
+from build_support import unity
 
 PRIVATE = "namespace a {{\n\nnamespace {{\n\n{}\n\n}}  // namespace\n\n}}  // namespace a\n"
 

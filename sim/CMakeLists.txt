@@ -1,5 +1,6 @@
 # The deterministic simulator: the real server on io/sim, with clients, faults and checkers. It sees all but io/linux.
 # What is checked by itself, without a server, is a library of its own.
+set(highwater_component broker)
 set(sim_checked checkers/atomic.cc checkers/group_history.cc checkers/history.cc checkers/placement.cc checkers/registers.cc checkers/rising.cc
   checkers/share_history.cc checkers/sound_copy.cc checkers/table_history.cc world/scenario.cc)
 file(GLOB_RECURSE sim_sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cc)
@@ -11,20 +12,20 @@ list(REMOVE_ITEM sim_sources ${sim_checked})
 
 add_library(sim_checked STATIC ${sim_checked})
 target_include_directories(sim_checked PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
-target_link_libraries(sim_checked PUBLIC client PkgConfig::FMT)
+target_link_libraries(sim_checked PUBLIC client)
 add_library(sim_world STATIC ${sim_sources})
-target_link_libraries(sim_world PUBLIC sim_checked node client client_balance io_sim PkgConfig::FMT)
+target_link_libraries(sim_world PUBLIC sim_checked broker_node broker_node_config client client_balance common_io_sim)
+foreach(target sim_checked sim_world)
+  highwater_optimize(${target} COLD NO_EXCEPTIONS)
+endforeach()
 
-add_executable(sim_test ${sim_tests})
-target_link_libraries(sim_test PRIVATE sim_checked doctest_main)
-add_test(NAME sim_checkers COMMAND sim_test)
-set_tests_properties(sim_checkers PROPERTIES LABELS unit TIMEOUT 900)
+highwater_test_program(sim_test SOURCES ${sim_tests} DEPS sim_checked doctest_main)
+highwater_test(sim_checkers LABELS unit NEEDS sim_test COMMAND sim_test)
 
 add_executable(highwater_sim runner/main.cc)
 target_link_libraries(highwater_sim PRIVATE sim_world)
-add_executable(sim_world_test world/run_test.cc)
-target_link_libraries(sim_world_test PRIVATE sim_world doctest_main)
 # A handful of seeds, small enough for sanitizers, each run twice.
-add_test(NAME sim_seeds COMMAND highwater_sim --scenarios ${CMAKE_CURRENT_SOURCE_DIR}/gate --seeds 18 --jobs 2 --twice)
-add_test(NAME sim_world COMMAND sim_world_test)
-set_tests_properties(sim_seeds sim_world PROPERTIES LABELS sim TIMEOUT 1800 COST 200)
+highwater_test(sim_seeds LABELS sim LONG TIMEOUT 1800 NEEDS highwater_sim
+  COMMAND highwater_sim --scenarios ${CMAKE_CURRENT_SOURCE_DIR}/gate --seeds 18 --jobs 2 --twice)
+highwater_test_program(sim_world_test SOURCES world/run_test.cc DEPS sim_world doctest_main)
+highwater_test(sim_world LABELS sim LONG TIMEOUT 1800 NEEDS sim_world_test COMMAND sim_world_test)

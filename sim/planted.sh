@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Are the checkers worth anything? Builds the tree with bugs on purpose (src/foundation/base/planted.h), looks for each
+# Are the checkers worth anything? Builds the tree with bugs on purpose (src/common/foundation/base/planted.h), looks for each
 # until it is caught, and prints how many seeds that took: planted.sh [MOST_SEEDS] [JOBS] [BUG...]. Fails when one is not
 # caught. sim/README.md says which of them are bugs that others had.
 set -euo pipefail
@@ -8,7 +8,7 @@ most=${1:-1000}
 jobs=${2:-2}
 build=build/planted
 
-# Each planted bug and what must catch it: scenarios of the simulator, or the unit tests of a room.
+# Each planted bug and what must catch it: scenarios of the simulator, or the unit tests of a module.
 bugs_and_places='
 ack_before_fsync                    all
 lost_index_entry                    all
@@ -45,32 +45,32 @@ joins_at_watermark                  cluster,lagging
 cut_to_nothing                      cluster,lagging
 watermark_before_cut                lagging
 differing_log_counts                cluster,lagging
-former_life_joins                   machines_controller_test
-last_leader_is_elected              machines_controller_test
-lost_cache_stays_eligible           machines_controller_test
+former_life_joins                   broker_machines_controller_test
+last_leader_is_elected              broker_machines_controller_test
+lost_cache_stays_eligible           broker_machines_controller_test
 dead_broker_is_elected              cluster,lagging
-unclear_wish_forgotten              machines_replica_test
-reassignment_waits_for_all          machines_controller_test
+unclear_wish_forgotten              broker_machines_replica_test
+reassignment_waits_for_all          broker_machines_controller_test
 waits_for_who_left                  cluster,lagging
 anybody_is_elected                  cluster,lagging
 
-former_epochs_committed_alone       machines_raft_test
-committed_records_cut               machines_raft_test
-silent_leader_stays                 machines_raft_test
-voters_change_before_first_commit   machines_raft_test
-voters_change_together              machines_raft_test
-vote_given_twice                    machines_raft_test
+former_epochs_committed_alone       broker_machines_raft_test
+committed_records_cut               broker_machines_raft_test
+silent_leader_stays                 broker_machines_raft_test
+voters_change_before_first_commit   broker_machines_raft_test
+voters_change_together              broker_machines_raft_test
+vote_given_twice                    broker_machines_raft_test
 
-segment_spans_too_much              machines_log_test
+segment_spans_too_much              broker_machines_log_test
 exchange_half_finished              compaction
-undecided_records_compacted         machines_log_test
+undecided_records_compacted         broker_machines_log_test
 write_without_its_transaction       transactions
 late_commit_counts                  transactions
 open_transaction_shown              transactions
 aborted_before_the_fetch_forgotten  transactions
 decided_end_forgotten               transactions
 state_kept_after_failed_append      compacted_state
-epochs_run_over                     machines_txn_test
+epochs_run_over                     broker_machines_txn_test
 producers_as_in_their_snapshot      cluster,lagging
 compacted_state_refused             compacted_state
 
@@ -98,10 +98,10 @@ place_of() { awk -v bug="$1" '$1 == bug { print $2 }' <<< "$bugs_and_places"; }
 bugs=${*:3}
 bugs=${bugs:-$(awk '{ print $1 }' <<< "$bugs_and_places")}
 
-rooms=$(for bug in $bugs; do place_of "$bug"; done | grep _test | sort -u || true)
-[ -f $build/build.ninja ] || cmake --preset release -B $build -DHIGHWATER_PLANTS=ON > /dev/null
+modules=$(for bug in $bugs; do place_of "$bug"; done | grep _test | sort -u || true)
+[ -f $build/build.ninja ] || cmake --preset release -B $build -DHIGHWATER_PLANTS=ON -DHIGHWATER_TESTS_BY_MODULE=ON > /dev/null
 # shellcheck disable=SC2086
-cmake --build $build --parallel "$(nproc)" --target highwater_sim $rooms > $build/build.log 2>&1 || { tail -20 $build/build.log; exit 1; }
+cmake --build $build --parallel "$(nproc)" --target highwater_sim $modules > $build/build.log 2>&1 || { tail -20 $build/build.log; exit 1; }
 
 in_scenarios() {
   local scenario=()

@@ -1,4 +1,4 @@
-# Cross-compiles for arm64 against the libraries that tests/portability/arm64_sysroot.sh unpacks. An arm64 machine needs none of this.
+# Cross-compiles for arm64 against the libraries that tests/deployment/portability/arm64_sysroot.sh unpacks. An arm64 machine needs none of this.
 set(CMAKE_SYSTEM_NAME Linux)
 set(CMAKE_SYSTEM_PROCESSOR aarch64)
 cmake_path(SET CMAKE_SYSROOT NORMALIZE ${CMAKE_CURRENT_LIST_DIR}/../../build/arm64-sysroot)

@@ -8,6 +8,7 @@ set(highwater_system_headers
 set(highwater_header_groups "")
 
 # highwater_header_group(NAME PATTERN HEADER...): the targets that match PATTERN, and no earlier group, get these headers.
+# A target that matches none gets the group `system`.
 function(highwater_header_group name pattern)
   set(highwater_header_groups ${highwater_header_groups} ${name} PARENT_SCOPE)
   set(highwater_${name}_pattern ${pattern} PARENT_SCOPE)
@@ -17,31 +18,38 @@ endfunction()
 
 if(HIGHWATER_UNITY)
   set(containers <absl/container/btree_map.h> <absl/container/flat_hash_map.h> <absl/container/inlined_vector.h>)
-  set(base foundation/base/ids.h foundation/base/log.h foundation/base/random.h foundation/base/result.h
-    foundation/base/slice.h foundation/base/time.h)
-  set(protocol ${containers} ${base} foundation/wire/reader.h foundation/wire/values.h foundation/wire/writer.h
-    protocol/api/error_code.h protocol/records/batch_builder.h protocol/records/record.h)
-  set(metadata ${protocol} machines/configs/broker_settings.h machines/configs/topic_settings.h machines/metadata/image.h)
-  highwater_header_group(machines "^machines_|^protocol_messages" ${metadata})
-  highwater_header_group(broker "^(engine|server)_|^node$" ${metadata} io/file.h io/on_worker.h
-    link/call.h engine/routing/cores.h)
-  highwater_header_group(services "^(services|serde|http)(_|$)|^client_library$" ${containers} ${base} foundation/json/json.h
-    http/message.h highwater/serde.h)
-  highwater_header_group(client "^(client|tools|sim|link)(_|$)" ${protocol} link/call.h client/cluster/cluster.h client/admin/call.h)
-  highwater_header_group(system "." ${containers})
+  set(base ids.h log.h random.h result.h slice.h time.h)
+  list(TRANSFORM base PREPEND common/foundation/base/)
+  set(protocol foundation/wire/reader.h foundation/wire/values.h foundation/wire/writer.h protocol/api/error_code.h
+    protocol/records/batch_builder.h protocol/records/record.h)
+  list(TRANSFORM protocol PREPEND common/)
+  list(PREPEND protocol ${containers} ${base})
+  set(metadata ${protocol} common/machines/configs/broker_settings.h common/machines/configs/topic_settings.h
+    common/machines/metadata/image.h)
+  highwater_header_group(system "^cli_main$" ${containers})
+  highwater_header_group(machines "^(common|broker)_machines_|^common_protocol_messages" ${metadata})
+  highwater_header_group(broker "^broker_(engine_|server_|node$|test$)" ${metadata} common/io/file.h common/io/on_worker.h
+    common/link/call.h broker/engine/routing/cores.h)
+  highwater_header_group(services
+    "^(apply|connect|console|mirror|registry|rest|serde|service|sql|common_http|cli_service|cli_schema)(_|$)|^client_library$"
+    ${containers} ${base} common/foundation/json/json.h common/http/message.h highwater/serde.h)
+  highwater_header_group(client "^(client|cli|sim|common_link)(_|$)" ${protocol} common/link/call.h client/cluster/cluster.h
+    client/admin/call.h)
 else()
   highwater_header_group(system ".")
 endif()
 
 # Returns the target that holds the precompiled header of `target`, and creates it at first use.
 function(highwater_precompiled_header result target)
+  set(chosen system)
   foreach(group ${highwater_header_groups})
     if(target MATCHES "${highwater_${group}_pattern}")
-      set(name precompiled_${group})
-      set(headers ${highwater_${group}_headers})
+      set(chosen ${group})
       break()
     endif()
   endforeach()
+  set(name precompiled_${chosen})
+  set(headers ${highwater_${chosen}_headers})
   # Clang refuses a precompiled header of another optimization level or exception mode.
   get_target_property(options ${target} COMPILE_OPTIONS)
   list(FILTER options INCLUDE REGEX "^-O|^-fno-exceptions")
@@ -61,18 +69,12 @@ function(highwater_precompiled_header result target)
     CXX_COMPILER_LAUNCHER ${CMAKE_SOURCE_DIR}/build_support/cmake/precompile.sh)
 endfunction()
 
-function(highwater_use_precompiled folder)
-  get_property(targets DIRECTORY ${folder} PROPERTY BUILDSYSTEM_TARGETS)
-  foreach(target ${targets})
-    get_target_property(type ${target} TYPE)
+function(highwater_use_precompiled)
+  foreach(target ${ARGN})
     get_target_property(is_disabled ${target} DISABLE_PRECOMPILE_HEADERS)
-    if(type MATCHES "^(STATIC_LIBRARY|OBJECT_LIBRARY|EXECUTABLE)$" AND NOT is_disabled AND NOT target MATCHES "._link$|^precompiled_")
+    if(NOT is_disabled)
       highwater_precompiled_header(holder ${target})
       target_precompile_headers(${target} REUSE_FROM ${holder})
     endif()
-  endforeach()
-  get_property(below DIRECTORY ${folder} PROPERTY SUBDIRECTORIES)
-  foreach(one ${below})
-    highwater_use_precompiled(${one})
   endforeach()
 endfunction()

@@ -1,4 +1,4 @@
-# cmake -DVERSION=... -DOUTPUT=... -P write_version.cmake: writes the definitions of src/program/daemon/version.h if they changed.
+# cmake -DVERSION=... -DOUTPUT=... -P write_version.cmake: writes the definitions of src/common/program/daemon/version.h if they changed.
 set(commit "$Format:%H$")  # `git archive` fills this in
 if(commit MATCHES "^[0-9a-f]+$")
   string(SUBSTRING ${commit} 0 12 commit)
@@ -10,7 +10,7 @@ if(commit STREQUAL "")
   set(commit unknown)
 endif()
 file(CONFIGURE OUTPUT ${OUTPUT} CONTENT [[
-#include "program/daemon/version.h"
+#include "common/program/daemon/version.h"
 
 const std::string_view highwater::program::release_version = "@VERSION@";
 const std::string_view highwater::program::build_commit = "@commit@";

@@ -30,7 +30,7 @@ def affected_tests(files: Iterable[Path], root: Path) -> set[str]:
         elif file.parent == root / "tests/fuzz" and file.suffix in (".cc", ".h"):
             tests.update(test for target in (root / "src").rglob("*_fuzz.cc") for test in tests_of(target.parent, root))
         elif file.is_relative_to(root / "schemas") or file.is_relative_to(root / "build_support/schema_compiler"):
-            tests |= tests_of(root / "src/protocol/messages", root)  # generated from these
+            tests |= tests_of(root / "src/common/protocol/messages", root)  # generated from these
         elif file.is_relative_to(root / "include"):
             public_headers.add(str(file.relative_to(root / "include")))
     for source in (root / "src").rglob("*") if public_headers else ():

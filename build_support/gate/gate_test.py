@@ -61,7 +61,7 @@ class Skips(ScratchRepositoryTest):
 class Phases(ScratchRepositoryTest):
     def run_gate(self, failing):
         self.copy(".ci/run", "build_support/gate/phases.sh")
-        for name in ("build_support/setup.sh", "tests/support/apache/jars.sh"):
+        for name in ("build_support/setup.sh", "tests/harness/apache/jars.sh"):
             self.write(name, SUCCEEDS)
         self.write("bin/apt-cache", "#!/bin/sh\necho Package: a\n")
         self.write("build_support/gate/sanitize_changed.sh", f'#!/bin/sh\n[ "sanitizers$1" != {failing} ]\n')
@@ -88,7 +88,7 @@ class Sanitizers(ScratchRepositoryTest):
         self.write("src/http/message.cc", "")
         for name, tests in (("src/http/message.cc", {"http"}), ("src/serde/avro/deleted.h", {"serde_avro", "serde_avro_codec_fuzz"}),
                             ("include/highwater/serde.h", {"serde_avro", "serde_avro_codec_fuzz"}),
-                            ("tests/fuzz/found/http_url_fuzz/empty", {"http_url_fuzz"}), ("schemas/api/fetch.schema", {"protocol_messages"}),
+                            ("tests/fuzz/found/http_url_fuzz/empty", {"http_url_fuzz"}), ("schemas/api/fetch.schema", {"common_protocol_messages"}),
                             ("tests/fuzz/target.h", {"serde_avro", "serde_avro_codec_fuzz"}), ("README.md", set())):
             self.assertEqual(affected_tests([self.root / name], self.root), tests, name)
 

@@ -3,12 +3,14 @@
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 build_support/build.sh release generated > /dev/null
-tests=$(python3 -B build_support/gate/changed_parsers.py build/release)
+tests=$(python3 -B -m build_support.gate.changed_parsers build/release)
 if [ -z "$tests" ]; then
   echo "No module that parses outside input has changed."
   exit 0
 fi
-mapfile -t targets < <(sed '/_fuzz$/!s/$/_test/' <<< "$tests")
+# That tree has a test program for each module, so the unchanged modules' tests are not built.
+build_support/build.sh asan-quick generated > /dev/null
+mapfile -t targets < <(awk 'NR == FNR { changed[$1]; next } $1 in changed { print $4 }' <(echo "$tests") build/asan-quick/tests.txt | sort -u)
 build_support/build.sh asan-quick "${targets[@]}"
 [ "${1:-}" = --build-only ] && exit 0
 source build_support/gate/phases.sh

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The house in figures: `house.py ROOT BUILD`. Prints what the layout promises beside what the tree holds today.
+"""`code_size.py ROOT BUILD`: prints the sizes of files and functions beside their goals.
 
 BUILD is a configured tree whose objects were compiled (ninja's dependency log tells what each .cc really parsed).
 """
@@ -44,22 +44,22 @@ def parsed_lines(root, build):
     return [total for total in totals if total > 0]
 
 
-def row(name, value, promise):
-    print(f"  {name:<52} {value:>12}   {promise}")
+def row(name, value, goal):
+    print(f"  {name:<52} {value:>12}   {goal}")
 
 
 def main():
     root, build = sys.argv[1], os.path.abspath(sys.argv[2])
     sources, findings = tidy.check(root, tidy.tracked(root))
-    house = [one for one in sources if one.path.startswith(("src/", "sim/")) and one.path.endswith((".h", ".cc"))]
-    lines = [len(one.lines) - 1 for one in house]
-    functions = [function for one in house for function in one.functions]
-    print("The house:")
+    code = [one for one in sources if one.path.startswith(("src/", "sim/")) and one.path.endswith((".h", ".cc"))]
+    lines = [len(one.lines) - 1 for one in code]
+    functions = [function for one in code for function in one.functions]
+    print("Code size:")
     path = [line.split("#")[0].strip() for line in tidy.read(root, PRODUCE_PATH_FILE).split("\n")]
     path = [one for one in path if one]
     row("files on the produce path", len(path), "<= 6")
     row("lines on the produce path", sum(lines_of(root, one) for one in path), "<= 2500")
-    row("files in src and sim", len(house), "")
+    row("files in src and sim", len(code), "")
     row("file median (lines)", int(statistics.median(lines)), "<= 200")
     row("file maximum (lines)", max(lines), "")
     row("functions", len(functions), "")
@@ -67,12 +67,11 @@ def main():
     row("function maximum (lines)", max(f.lines for f in functions), "")
     parsed = parsed_lines(root, build)
     row("median of in-repo lines parsed per .cc", int(statistics.median(parsed)) if parsed else "not built", "<= 3000")
-    row("layer violations", sum(f.rule == "floors" for f in findings), "0")
     row("findings of tidy", len(findings), "0")
-    row("duplicate places (8 equal lines)", duplicates(house), "few")
+    row("duplicate places (8 equal lines)", duplicates(code), "few")
     print("The longest, for a reader to judge whether each has one job:")
-    longest = [(len(one.lines) - 1, one.path) for one in house]
-    longest_functions = [(f.lines, f"{one.path}:{f.line} {f.name}") for one in house for f in one.functions]
+    longest = [(len(one.lines) - 1, one.path) for one in code]
+    longest_functions = [(f.lines, f"{one.path}:{f.line} {f.name}") for one in code for f in one.functions]
     for size, name in sorted(longest, reverse=True)[:LONGEST] + sorted(longest_functions, reverse=True)[:LONGEST]:
         print(f"  {size:>5} {name}")
 

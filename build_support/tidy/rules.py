@@ -10,8 +10,10 @@ HEAVY_HEADERS = {
     "chrono", "iostream", "sstream", "regex", "filesystem", "thread", "random", "fmt/format.h",
 }
 # The contract headers of io carry move-only callbacks; nobody else's header pays for <functional>.
-FUNCTIONAL_ALLOWED = ("src/engine/", "src/machines/group/", "src/io/", "src/client/", "src/http/", "src/object_store/", "src/serde/", "src/streams/",
-                      "src/services/")
+SERVICES = tuple(f"src/{folder}/" for folder in ("apply", "cli/schema_records", "cli/service_client", "connect", "console", "mirror", "registry",
+                                                 "rest", "serde/datetime", "service", "sql"))
+FUNCTIONAL_ALLOWED = ("src/broker/engine/", "src/broker/machines/group/", "src/common/io/", "src/client/", "src/common/http/",
+                      "src/common/object_store/", "src/serde/", "src/streams/", *SERVICES)
 
 
 @dataclass
@@ -43,52 +45,10 @@ def each_code_line(source, pattern):
             yield number
 
 
-# -- layers ----------------------------------------------------------------------------------------------------------
-
-
-def read_floors(text):
-    floors = {}
-    for line in text.split("\n"):
-        line = line.split("#")[0].strip()
-        if line:
-            room, _, seen = line.partition(":")
-            floors[room.strip()] = seen.split()
-    return floors
-
-
-def room_of(path, floors):
-    """The room a path under src/ lies in: the longest declared name that covers it."""
-    best = None
-    for room in floors:
-        if path.startswith(room + "/") and (best is None or len(room) > len(best)):
-            best = room
-    return best
-
-
-def floors(source, table):
-    if not product(source) or not is_cpp(source):
-        return
-    room = room_of(source.path[len("src/"):], table)
-    if room is None:
-        yield Finding("floors", source.path, 1, "lies in no room of build_support/floors.txt: add the room or move the file")
-        return
-    extra = ["io/linux", "io/sim", "engine/test_node"] if is_test(source) else []
-    for number, included in source.includes():
-        if included.startswith("tests/fuzz/") and is_test(source):
-            continue
-        target = room_of(included, table)
-        if target is None or target == room:
-            if target is None:
-                yield Finding("floors", source.path, number, f'"{included}" is not written from src/ on, or lies in no room')
-            continue
-        if not any(target == seen or target.startswith(seen + "/") and seen != "io" for seen in table[room] + extra):
-            yield Finding("floors", source.path, number, f"{room} may not see {target} (build_support/floors.txt)")
-
-
 # -- what hides time, chance and threads -----------------------------------------------------------------------------
 
-OUTSIDE_WORLD = ("src/io/linux/", "src/node/format", "src/node/process", "src/node/scripts", "src/tools/", "sim/runner/", "bench/", "tests/",
-                 "src/program/", "src/http/", "src/streams/runtime/", "src/services/")
+OUTSIDE_WORLD = ("src/common/io/linux/", "src/broker/node/format", "src/broker/node/process", "src/broker/node/scripts", "src/cli/", "sim/runner/",
+                 "bench/", "tests/", "src/common/program/", "src/common/http/", "src/streams/runtime/", *SERVICES)
 
 
 def outside_world(source):
@@ -101,7 +61,7 @@ def outside_world(source):
         (r"\bstd::thread\b|\bstd::jthread\b|\bpthread_create\b", "starts a thread: only io/linux does"),
         (r"\bthread_local\b", "is ambient state: pass it at construction"),
     ]
-    allowed_env = source.path.startswith("src/node/config")
+    allowed_env = source.path.startswith("src/broker/node/config")
     for pattern, why in banned:
         if allowed_env and "getenv" in pattern:
             continue
@@ -110,7 +70,7 @@ def outside_world(source):
 
 
 def sleeping(source):
-    if source.path.startswith(("tests/blackbox/", "tests/interop/", "tests/hostile/", "tests/differential/", "tests/support/", "tests/docs/", "tests/endurance/", "tests/golden/", "bench/", "demo/", "build_support/tidy/")):
+    if source.path.startswith(("tests/", "bench/", "demo/", "build_support/tidy/")):
         return
     pattern = r"\bsleep_for\b|\bsleep_until\(std|\busleep\(|\bnanosleep\(|(?<![\w.])sleep\(|\btime\.sleep\("
     for number, line in enumerate((source.code or source.text).split("\n"), 1):
@@ -122,18 +82,18 @@ def sleeping(source):
 
 
 def coroutine_shape(source):
-    # tests/toolchain asks the compiler for the shapes that we do not use.
-    if not is_cpp(source) or source.path.startswith("tests/toolchain/"):
+    # tests/common/toolchain asks the compiler for the shapes that we do not use.
+    if not is_cpp(source) or source.path.startswith("tests/common/toolchain/"):
         return
-    driver = ("src/io/", "src/link/", "src/auth/", "src/engine/", "src/server/", "src/node/", "src/client/", "src/tools/", "sim/", "bench/", "tests/",
-              "src/http/", "src/services/")
+    driver = ("src/common/io/", "src/common/link/", "src/common/auth/", "src/common/http/", "src/broker/auth/", "src/broker/engine/",
+              "src/broker/server/", "src/broker/node/", "src/client/", "src/cli/", "sim/", "bench/", "tests/", *SERVICES)
     for match in re.finditer(r"\bco_(?:await|return|yield)\b[^;]*;", source.code):
         line = source.code.count("\n", 0, match.start()) + 1
         statement = match.group(0)
         if source.code[: match.start()].rstrip().endswith("operator"):
             continue
         if not source.path.startswith(driver):
-            yield Finding("coroutine-shape", source.path, line, "a coroutine below the driver floors: machines decide, drivers wait")
+            yield Finding("coroutine-shape", source.path, line, "a coroutine outside the drivers: machines decide, drivers wait")
         if not statement.startswith("co_await"):
             continue
         start = max(source.code.rfind(";", 0, match.start()), source.code.rfind("{", 0, match.start()),
@@ -155,14 +115,14 @@ def headers(source):
         yield Finding("header-contract", source.path, 1, "starts without a comment: say what it is, who owns it, units, limits, errors")
     if "#pragma once" not in source.text:
         yield Finding("header-contract", source.path, 1, "lacks #pragma once")
-    if source.path.startswith("include/"):  # read by programs of others, which want to know no rooms of ours
+    if source.path.startswith("include/"):  # other people's programs read these
         return
     for number, included in source.system_includes():
         if included in HEAVY_HEADERS or included.startswith(("boost/", "openssl/", "spdlog/", "nlohmann/json.hpp", "CLI/")):
             yield Finding("heavy-header", source.path, number, f"<{included}> in a header: every reader pays; move it to the .cc")
         if included == "functional" and not source.path.startswith(FUNCTIONAL_ALLOWED):
             yield Finding("heavy-header", source.path, number, "<functional> in a header: an interface or a template parameter is lighter")
-    if not product(source) or source.path.startswith("src/foundation/wire/"):  # there a bool is a value to write
+    if not product(source) or source.path.startswith("src/common/foundation/wire/"):  # there a bool is a value to write
         return
     for match in re.finditer(r"[(,]\s*bool\s+\w+\s*(?:=[^,)]*)?[,)]", source.code):
         line = source.code.count("\n", 0, match.start()) + 1
@@ -184,7 +144,7 @@ def includes(source, reached):
 
 
 def errors_are_values(source):
-    if not product(source) or not is_cpp(source) or is_test(source) or source.path.startswith("src/node/config"):
+    if not product(source) or not is_cpp(source) or is_test(source) or source.path.startswith("src/broker/node/config"):
         return
     for number in each_code_line(source, r"\bthrow\b"):
         yield Finding("errors-are-values", source.path, number, "throws: return a Result; only node/config may throw")
@@ -195,7 +155,7 @@ def errors_are_values(source):
 def version_numbers(source):
     if not product(source) or not is_cpp(source) or is_test(source):
         return
-    if source.path.startswith(("src/protocol/", "src/foundation/wire/")):
+    if source.path.startswith(("src/common/protocol/", "src/common/foundation/wire/")):
         return
     for number in each_code_line(source, r"\bversion\w*(?:\(\))?\s*(?:>=|<=|==|<|>)\s*\d"):
         yield Finding("version-number", source.path, number, "compares a version: a named predicate in protocol/api says what it means")
@@ -211,7 +171,7 @@ def silent_default(source):
 
 def unordered_iteration(source, by_path):
     """Rule L5: nothing that decides or drives walks a hash map in address order."""
-    if not source.path.startswith(("src/machines/", "src/engine/", "src/server/")) or not is_cpp(source) or is_test(source):
+    if not source.path.startswith(("src/common/machines/", "src/broker/machines/", "src/broker/engine/", "src/broker/server/")) or not is_cpp(source) or is_test(source):
         return
     texts = [source.code]
     header = source.path[: -len(".cc")] + ".h" if source.path.endswith(".cc") else None
@@ -232,7 +192,7 @@ def names(source):
     parts = source.path.split("/")
     stem = os.path.splitext(parts[-1])[0]
     if source.path.startswith(("src/", "sim/", "bench/", "tests/")):
-        for part in parts[:-1] + [stem]:
+        for part in parts[2:-1] + [stem]:  # below the components
             if part in ("util", "utils", "common", "helpers", "helper", "misc"):
                 yield Finding("names", source.path, 1, f"`{part}` has no owner: let it live with its user, or in base by base's rule")
     if is_cpp(source):

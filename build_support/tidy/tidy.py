@@ -1,8 +1,7 @@
 #!/usr/bin/env python3
 """tidy: the linter of this tree. `tidy.py [ROOT [FILE...]]` prints what breaks a rule, by default in every tracked or new file.
 
-Exit status 1 when something does. Rules stand in rules.py, the floors in ../floors.txt, the words in docs/words.md, the
-numbered rules in docs/rules.md.
+Exit status 1 when something does. The rules are in rules.py, the terms in docs/words.md, the numbered rules in docs/rules.md.
 """
 
 import os
@@ -82,7 +81,6 @@ def read(root, path):
 def check(root, paths, only=()):
     sources = load_tree(root, paths)
     by_path = {one.path: one for one in sources}
-    floors = rules.read_floors(read(root, "build_support/floors.txt"))
     system_headers = SystemHeaders(by_path)
     forbidden = read_words(read(root, "docs/words.md"))
     known_rules = read_rule_numbers(read(root, "docs/rules.md"))
@@ -90,7 +88,6 @@ def check(root, paths, only=()):
     for one in sources:
         if only and one.path not in only:
             continue
-        findings += rules.floors(one, floors)
         findings += rules.includes(one, system_headers)
         findings += rules.words(one, forbidden)
         findings += rules.rule_numbers(one, known_rules)

@@ -4,35 +4,31 @@
 import os
 import shutil
 import subprocess
-import sys
 import tempfile
 import unittest
 
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import tidy
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-FLOORS = "foundation/base:\nmachines/log: foundation\nio: foundation/base\nio/linux: foundation/base io\nengine/storage: foundation machines io\n"
 
 # rule: (path, text that breaks it, text that keeps it)
 FIXTURES = {
-    "floors": ("src/machines/log/a.cc", '#include "io/file.h"\n', '#include "foundation/base/bytes.h"\n'),
-    "missing-include": ("src/machines/log/a.cc", "std::optional<int> a;\n", "#include <optional>\nstd::optional<int> a;\n"),
-    "outside-world": ("src/machines/log/a.cc", "auto t = std::chrono::steady_clock::now();\n", "void tick(Instant now);\n"),
-    "sleeping": ("src/io/a_test.cc", "std::this_thread::sleep_for(x);\n", "reactor.sleep_until(deadline);\n"),
-    "coroutine-shape": ("src/engine/storage/a.cc", "  auto x = co_await f([&] { return 1; });\n", "  auto x = co_await f(named, args);\n"),
-    "header-contract": ("src/machines/log/a.h", "#pragma once\n", "// What it is.\n#pragma once\n"),
-    "heavy-header": ("src/machines/log/a.h", "// A.\n#pragma once\n#include <chrono>\n", "// A.\n#pragma once\n#include <string>\n"),
-    "boolean-parameter": ("src/machines/log/a.h", "// A.\n#pragma once\nvoid f(int a, bool sync);\n", "// A.\n#pragma once\nvoid f(int a, Sync sync);\n"),
-    "errors-are-values": ("src/machines/log/a.cc", "void f() { throw 1; }\n", "Result<int> f();\n"),
-    "version-number": ("src/machines/log/a.cc", "if (version >= 9) {}\n", "if (api::produce_is_flexible(version)) {}\n"),
-    "silent-default": ("src/machines/log/a.cc", "switch (x) { default: break; }\n", "switch (x) { case A: break; }\n"),
-    "unordered-iteration": ("src/machines/log/a.cc", "#include <unordered_map>\nstd::unordered_map<int, int> seen;\nfor (auto& [k, v] : seen) g();\n",
+    "missing-include": ("src/broker/machines/log/a.cc", "std::optional<int> a;\n", "#include <optional>\nstd::optional<int> a;\n"),
+    "outside-world": ("src/broker/machines/log/a.cc", "auto t = std::chrono::steady_clock::now();\n", "void tick(Instant now);\n"),
+    "sleeping": ("src/common/io/a_test.cc", "std::this_thread::sleep_for(x);\n", "reactor.sleep_until(deadline);\n"),
+    "coroutine-shape": ("src/broker/engine/storage/a.cc", "  auto x = co_await f([&] { return 1; });\n", "  auto x = co_await f(named, args);\n"),
+    "header-contract": ("src/broker/machines/log/a.h", "#pragma once\n", "// What it is.\n#pragma once\n"),
+    "heavy-header": ("src/broker/machines/log/a.h", "// A.\n#pragma once\n#include <chrono>\n", "// A.\n#pragma once\n#include <string>\n"),
+    "boolean-parameter": ("src/broker/machines/log/a.h", "// A.\n#pragma once\nvoid f(int a, bool sync);\n", "// A.\n#pragma once\nvoid f(int a, Sync sync);\n"),
+    "errors-are-values": ("src/broker/machines/log/a.cc", "void f() { throw 1; }\n", "Result<int> f();\n"),
+    "version-number": ("src/broker/machines/log/a.cc", "if (version >= 9) {}\n", "if (api::produce_is_flexible(version)) {}\n"),
+    "silent-default": ("src/broker/machines/log/a.cc", "switch (x) { default: break; }\n", "switch (x) { case A: break; }\n"),
+    "unordered-iteration": ("src/broker/machines/log/a.cc", "#include <unordered_map>\nstd::unordered_map<int, int> seen;\nfor (auto& [k, v] : seen) g();\n",
                             "#include <map>\nstd::map<int, int> seen;\nfor (auto& [k, v] : seen) g();\n"),
-    "names": ("src/machines/log/a.cc", "class OffsetHelper {\n};\n", "class Offsets {\n};\n"),
-    "words": ("src/machines/log/a.cc", "int high_water_mark;\n", "int high_watermark;\n"),
-    "rule-number": ("src/machines/log/a.cc", "// In slices (rule L9).\n", "// In slices: the loop is not held.\n"),
-    "unfinished": ("src/machines/log/a.cc", "// TODO later\n", "// TODO(#4) later\n"),
+    "names": ("src/broker/machines/log/a.cc", "class OffsetHelper {\n};\n", "class Offsets {\n};\n"),
+    "words": ("src/broker/machines/log/a.cc", "int high_water_mark;\n", "int high_watermark;\n"),
+    "rule-number": ("src/broker/machines/log/a.cc", "// In slices (rule L9).\n", "// In slices: the loop is not held.\n"),
+    "unfinished": ("src/broker/machines/log/a.cc", "// TODO later\n", "// TODO(#4) later\n"),
     "this-tree-alone": ("docs/a.md", "see /home/somebody/notes\n", "see docs/words.md\n"),
     "links": ("docs/a.md", "[words](nowhere.md)\n", "[words](https://kafka.apache.org)\n"),
 }
@@ -40,8 +36,7 @@ FIXTURES = {
 
 def findings_of(path, text):
     with tempfile.TemporaryDirectory() as root:
-        for name, content in (("build_support/floors.txt", FLOORS), (path, text),
-                              ("docs/words.md", "| `high_watermark` | committed end | `high_water_mark` |\n")):
+        for name, content in ((path, text), ("docs/words.md", "| `high_watermark` | committed end | `high_water_mark` |\n")):
             full = os.path.join(root, name)
             os.makedirs(os.path.dirname(full), exist_ok=True)
             with open(full, "w", encoding="utf-8") as file:

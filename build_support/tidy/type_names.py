@@ -30,7 +30,7 @@ def main() -> int:
     files: dict[str, set[str]] = defaultdict(set)
     for top in ("src", "sim", "include"):
         for path in (ROOT / top).rglob("*"):
-            if path.suffix in (".h", ".cc") and not path.stem.endswith(("_test", "_fuzz")):
+            if path.suffix in (".h", ".cc"):  # tests too, since those of a component are one program
                 for name in defined_types(path.read_text(encoding="utf-8")):
                     files[name].add(str(path.relative_to(ROOT)))
     repeated = {name: paths for name, paths in files.items() if len(paths) > 1}

@@ -9,12 +9,12 @@
 
 extern "C" int LLVMFuzzerInitialize(int* argc, char*** argv) {
   if (*argc == 3 && std::string_view((*argv)[1]) == "--seeds") {
-    _exit(highwater::fuzz::write_inputs((*argv)[2], highwater::fuzz::seeds()) ? 0 : 1);
+    _exit(highwater::fuzz::write_inputs((*argv)[2], highwater::fuzz::targets().front().seeds()) ? 0 : 1);
   }
   return 0;
 }
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  highwater::fuzz::run({data, size});
+  highwater::fuzz::targets().front().run({data, size});
   return 0;
 }

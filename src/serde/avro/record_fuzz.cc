@@ -38,7 +38,7 @@ void read_binary(std::string_view bytes) {
 
 }  // namespace
 
-void run(ByteView input) {
+static void run(ByteView input) {
   const std::string_view text(reinterpret_cast<const char*>(input.data()), input.size());
   read_binary(text);
   for (const JsonStyle style : {JsonStyle::plain, JsonStyle::standard}) {
@@ -47,7 +47,7 @@ void run(ByteView input) {
   }
 }
 
-std::vector<Input> seeds() {
+static std::vector<Input> seeds() {
   const std::string plain(serde::avro::all_types_record);
   std::string bytes;
   std::string standard;
@@ -55,5 +55,7 @@ std::vector<Input> seeds() {
   HW_CHECK(schema().to_json(bytes, standard, JsonStyle::standard, ""));
   return {{plain.begin(), plain.end()}, {bytes.begin(), bytes.end()}, {standard.begin(), standard.end()}};
 }
+
+static const Registration registration(run, seeds);
 
 }  // namespace highwater::fuzz

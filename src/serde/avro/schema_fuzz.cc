@@ -8,7 +8,7 @@
 
 namespace highwater::fuzz {
 
-void run(ByteView input) {
+static void run(ByteView input) {
   using serde::avro::AvroSchema;
   const auto parsed = AvroSchema::parse({reinterpret_cast<const char*>(input.data()), input.size()});
   if (!parsed) return;
@@ -28,7 +28,7 @@ void run(ByteView input) {
   if (const auto decoder = schema.decoder(*model, {})) (void)(*decoder)->decode(zeros);
 }
 
-std::vector<Input> seeds() {
+static std::vector<Input> seeds() {
   const std::string_view with_maps = R"({"type":"array","items":{"type":"record","name":"E","fields":[
     {"name":"key","type":{"type":"int","connect.type":"int8"},"order":"ignore"},{"name":"value","type":"float"}],
     "connect.internal.type":"MapEntry"},"connect.parameters":{"a":"b"},"connect.version":1})";
@@ -39,5 +39,7 @@ std::vector<Input> seeds() {
   }
   return inputs;
 }
+
+static const Registration registration(run, seeds);
 
 }  // namespace highwater::fuzz

@@ -9,7 +9,7 @@
 
 namespace highwater::fuzz {
 
-void run(ByteView input) {
+static void run(ByteView input) {
   using serde::json_schema::JsonSchema;
   const std::string_view text = as_text(input);
   const std::size_t end = std::min(text.find('\n'), text.size());
@@ -29,7 +29,7 @@ void run(ByteView input) {
   }
 }
 
-std::vector<Input> seeds() {
+static std::vector<Input> seeds() {
   constexpr std::string_view texts[] = {
       R"({"type":"object","required":["a"],"properties":{"a":{"oneOf":[{"type":"null"},{"type":"string","pattern":"^\\u00e9+"},{"$ref":"#"}]},"b":{"enum":[1,2],"default":1}}})"
       "\n"
@@ -45,5 +45,7 @@ std::vector<Input> seeds() {
   for (const std::string_view text : texts) all.emplace_back(text.begin(), text.end());
   return all;
 }
+
+static const Registration registration(run, seeds);
 
 }  // namespace highwater::fuzz

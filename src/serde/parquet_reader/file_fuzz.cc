@@ -6,13 +6,13 @@ namespace highwater::fuzz {
 
 using namespace parquet_reader;
 
-void run(ByteView input) {
+static void run(ByteView input) {
   // A few bytes can state billions of rows.
   int left = 1000;
   static_cast<void>(read_all(as_text(input), [&](auto) { return --left > 0 ? Result<void>() : failure("enough"); }));
 }
 
-std::vector<Input> seeds() {
+static std::vector<Input> seeds() {
   std::vector<Input> inputs;
   for (const Codec codec : {Codec::uncompressed, Codec::snappy, Codec::gzip, Codec::zstd}) {
     const std::string file = sample_file(40, {.codec = codec, .page_rows = 15});
@@ -20,5 +20,7 @@ std::vector<Input> seeds() {
   }
   return inputs;
 }
+
+static const Registration registration(run, seeds);
 
 }  // namespace highwater::fuzz

@@ -32,7 +32,7 @@ void compare_readers(const Schema& schema, std::string_view text) {
 
 }  // namespace
 
-void run(ByteView input) {
+static void run(ByteView input) {
   static const Schema row = Schema::structure({{"s", Schema(Type::string).optional()},
                                                {"d", Schema::decimal(30, 2).optional()},
                                                {"t", Schema(Type::timestamp).optional()},
@@ -46,7 +46,7 @@ void run(ByteView input) {
   round_trip(**serde::delimited_decoder(row), **serde::delimited_encoder(row), text);
 }
 
-std::vector<Input> seeds() {
+static std::vector<Input> seeds() {
   std::vector<Input> inputs;
   for (const std::string_view text :
        {R"({"x":{"y":[true,null]},"R":[{"s":[1,{"a":"\u00e9"}],"d":1.5e1,"t":"2024-01-02T03:04Z","b":"AA=="}]})",
@@ -55,5 +55,7 @@ std::vector<Input> seeds() {
   }
   return inputs;
 }
+
+static const Registration registration(run, seeds);
 
 }  // namespace highwater::fuzz

@@ -49,7 +49,7 @@ void check_file(std::string_view text) {
 
 }  // namespace
 
-void run(ByteView input) {
+static void run(ByteView input) {
   if (input.empty()) return;
   const std::string_view rest = as_text(input.subspan(1));
   const auto choice = static_cast<std::uint8_t>(input[0] % 4);
@@ -57,7 +57,7 @@ void run(ByteView input) {
   check_file(choice == 2 ? std::string(rest) : crypto::encode_base64(rest));
 }
 
-std::vector<Input> seeds() {
+static std::vector<Input> seeds() {
   std::vector<Input> all;
   const auto add = [&](std::uint8_t choice, std::string_view bytes) {
     Input& input = all.emplace_back(1, choice);
@@ -74,5 +74,7 @@ std::vector<Input> seeds() {
   }
   return all;
 }
+
+static const Registration registration(run, seeds);
 
 }  // namespace highwater::fuzz

@@ -5,7 +5,7 @@
 
 namespace highwater::fuzz {
 
-void run(ByteView input) {
+static void run(ByteView input) {
   sql::Variables variables;
   for (const sql::StatementText& text : sql::split_statements(as_text(input))) {
     const auto statement = sql::parse_statement(text, &variables);
@@ -23,7 +23,7 @@ void run(ByteView input) {
   }
 }
 
-std::vector<Input> seeds() {
+static std::vector<Input> seeds() {
   std::vector<Input> all;
   for (const std::string_view text : {
            "CREATE TABLE t (k INT PRIMARY KEY, v STRUCT<a MAP<STRING, ARRAY<DECIMAL(4, 2)>>>) WITH (format='json');",
@@ -40,5 +40,7 @@ std::vector<Input> seeds() {
   }
   return all;
 }
+
+static const Registration registration(run, seeds);
 
 }  // namespace highwater::fuzz

@@ -98,7 +98,7 @@ void append(Input& input, ByteView bytes) {
 
 }  // namespace
 
-void run(ByteView input) {
+static void run(ByteView input) {
   Rig first;
   Offset offset = 0;
   load(first.machine, input, offset);
@@ -120,7 +120,7 @@ void run(ByteView input) {
   HW_CHECK(all_offsets(first.machine) == all_offsets(second.machine));
 }
 
-std::vector<Input> seeds() {
+static std::vector<Input> seeds() {
   Rig rig;
   rig.start();
   messages::OffsetCommitRequest commit;
@@ -163,5 +163,7 @@ std::vector<Input> seeds() {
   transactional.push_back(is_marker | 1 << 4);
   return {plain, transactional, {}};
 }
+
+static const Registration registration(run, seeds);
 
 }  // namespace highwater::fuzz

@@ -72,7 +72,7 @@ void check_one_value(configs::Scope scope, ByteView input) {
 
 }  // namespace
 
-void run(ByteView input) {
+static void run(ByteView input) {
   if (input.empty()) return;
   const std::string_view text = as_text(input.subspan(1));
   switch (input[0] % 5) {
@@ -89,7 +89,7 @@ void run(ByteView input) {
   }
 }
 
-std::vector<Input> seeds() {
+static std::vector<Input> seeds() {
   std::vector<Input> all;
   const auto add = [&](std::uint8_t choice, std::string_view text) {
     Input input{choice};
@@ -112,5 +112,7 @@ std::vector<Input> seeds() {
   add(2, "cleanup.policy=compact,delete\nretention.ms=-1\nlocal.retention.ms=-2\n");
   return all;
 }
+
+static const Registration registration(run, seeds);
 
 }  // namespace highwater::fuzz

@@ -174,7 +174,7 @@ void send(io::sim::World& world, ClientProgram& client, std::string_view bytes, 
 
 }  // namespace
 
-void run(ByteView input) {
+static void run(ByteView input) {
   const Speech speech = speech_of(input);
   Doors doors;
   io::sim::World world(1);
@@ -210,7 +210,7 @@ void run(ByteView input) {
   HW_CHECK(client->ended && server->server->connection_count() == 0);
 }
 
-std::vector<Input> seeds() {
+static std::vector<Input> seeds() {
   std::vector<Input> all;
   for (unsigned kind = 0; kind < 8; ++kind) {
     for (unsigned number = 0; number < 6; ++number) {
@@ -223,5 +223,7 @@ std::vector<Input> seeds() {
   }
   return all;
 }
+
+static const Registration registration(run, seeds);
 
 }  // namespace highwater::fuzz

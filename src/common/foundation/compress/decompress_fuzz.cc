@@ -59,7 +59,7 @@ void check_memory(Codec codec, ByteView packed) {
 
 }  // namespace
 
-void run(ByteView input) {
+static void run(ByteView input) {
   if (input.size() < 2) return;
   const auto codec = static_cast<Codec>(input[0] % 4);
   const std::size_t piece = std::size_t{16} + input[1] * input[1];
@@ -74,7 +74,7 @@ void run(ByteView input) {
   HW_CHECK(!again.error && again.bytes == whole.bytes);
 }
 
-std::vector<Input> seeds() {
+static std::vector<Input> seeds() {
   std::vector<Input> all;
   std::vector<std::vector<std::uint8_t>> texts(4);
   texts[1] = {'a'};
@@ -93,5 +93,7 @@ std::vector<Input> seeds() {
   }
   return all;
 }
+
+static const Registration registration(run, seeds);
 
 }  // namespace highwater::fuzz

@@ -129,7 +129,7 @@ void one(Reader& reader, std::uint8_t choice) {
 
 }  // namespace
 
-void run(ByteView input) {
+static void run(ByteView input) {
   constexpr std::uint8_t kinds = 20;
   if (input.empty()) return;
   const std::size_t choices = std::min<std::size_t>({input[0] % choices_max + 1u, input.size() - 1});
@@ -142,7 +142,7 @@ void run(ByteView input) {
   HW_CHECK(reader.ok() == (reader.error()[0] == '\0'));
 }
 
-std::vector<Input> seeds() {
+static std::vector<Input> seeds() {
   std::vector<Input> all;
   for (std::uint8_t kind = 0; kind < 20; ++kind) {
     for (const unsigned byte : {0x00u, 0x01u, 0x05u, 0x7fu, 0x80u, 0xffu}) {
@@ -156,5 +156,7 @@ std::vector<Input> seeds() {
   all.push_back({0, 2, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01});
   return all;
 }
+
+static const Registration registration(run, seeds);
 
 }  // namespace highwater::fuzz

@@ -5,7 +5,7 @@
 
 namespace highwater::fuzz {
 
-void run(ByteView input) {
+static void run(ByteView input) {
   if (input.empty()) return;
   http::SessionFixture fixture;
   const std::size_t step = std::size_t{input[0]} + 1;
@@ -25,7 +25,7 @@ void run(ByteView input) {
   HW_CHECK(fixture.dispatcher.budget().used() == 0);
 }
 
-std::vector<Input> seeds() {
+static std::vector<Input> seeds() {
   const auto frame = [](char type, char flags, char stream, const std::string& payload) {
     return std::string{0, 0, static_cast<char>(payload.size()), type, flags, 0, 0, 0, stream} + payload;
   };
@@ -48,5 +48,7 @@ std::vector<Input> seeds() {
   }
   return inputs;
 }
+
+static const Registration registration(run, seeds);
 
 }  // namespace highwater::fuzz

@@ -7,7 +7,7 @@
 
 namespace highwater::fuzz {
 
-void run(ByteView input) {
+static void run(ByteView input) {
   using namespace io::tls;
   const std::string_view bytes = as_text(input);
   // Without the store password, mutated entries get past the checksum.
@@ -23,7 +23,7 @@ void run(ByteView input) {
   take_error();
 }
 
-std::vector<Input> seeds() {
+static std::vector<Input> seeds() {
   std::vector<Input> inputs;
   for (const char* name : {"keystore.jks", "truststore.jks", "subjects.pem"}) {
     const std::string bytes = io::tls::fixture(name);
@@ -31,5 +31,7 @@ std::vector<Input> seeds() {
   }
   return inputs;
 }
+
+static const Registration registration(run, seeds);
 
 }  // namespace highwater::fuzz

@@ -26,7 +26,7 @@ void check_round_trip(const sasl::LoginModule& entry) {
 
 }  // namespace
 
-void run(ByteView input) {
+static void run(ByteView input) {
   const std::string_view text = as_text(input);
   if (const auto entry = sasl::parse_jaas_config(text)) {
     check_round_trip(*entry);
@@ -41,7 +41,7 @@ void run(ByteView input) {
     HW_CHECK(!names->user_of("app/host@R").value_or("").contains('@'));
 }
 
-std::vector<Input> seeds() {
+static std::vector<Input> seeds() {
   std::vector<Input> all;
   for (const std::string_view text :
        {R"(a.B required u="x\"\101\n" v='y' w=true /* c */;)",
@@ -49,5 +49,7 @@ std::vector<Input> seeds() {
     all.emplace_back(text.begin(), text.end());
   return all;
 }
+
+static const Registration registration(run, seeds);
 
 }  // namespace highwater::fuzz

@@ -56,12 +56,12 @@ void check_tokens(std::string_view text) {
 
 }  // namespace
 
-void run(ByteView input) {
+static void run(ByteView input) {
   check_passwords(as_text(input));
   check_tokens(as_text(input));
 }
 
-std::vector<Input> seeds() {
+static std::vector<Input> seeds() {
   const std::string texts[] = {
       sasl::plain_message("ann", "guess"),
       client_first,
@@ -81,5 +81,7 @@ std::vector<Input> seeds() {
   for (const std::string& text : texts) all.emplace_back(text.begin(), text.end());
   return all;
 }
+
+static const Registration registration(run, seeds);
 
 }  // namespace highwater::fuzz

@@ -10,8 +10,10 @@ constexpr std::string_view kinds[] = {"metadata", "coordinator-key", "coordinato
 
 }  // namespace
 
-void run(ByteView input) { check_message(kinds, input); }
+static void run(ByteView input) { check_message(kinds, input); }
 
-std::vector<Input> seeds() { return message_seeds(kinds); }
+static std::vector<Input> seeds() { return message_seeds(kinds); }
+
+static const Registration registration(run, seeds);
 
 }  // namespace highwater::fuzz

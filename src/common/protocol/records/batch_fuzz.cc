@@ -137,7 +137,7 @@ void check_scan(ByteView bytes) {
 
 }  // namespace
 
-void run(ByteView input) {
+static void run(ByteView input) {
   if (input.empty()) return;
   const Options options = options_of(input[0]);
   std::vector<std::uint8_t> bytes(input.begin() + 1, input.end());
@@ -158,7 +158,7 @@ void run(ByteView input) {
   if (about_bytes(*whole.reject)) check_refusal(bytes, *whole.reject);
 }
 
-std::vector<Input> seeds() {
+static std::vector<Input> seeds() {
   std::vector<Input> all;
   const std::vector<std::uint8_t> value(300, 'v');
   const Header header{.key = as_bytes("name"), .value = Nullable::of(as_bytes("worth"))};
@@ -184,5 +184,7 @@ std::vector<Input> seeds() {
   }
   return all;
 }
+
+static const Registration registration(run, seeds);
 
 }  // namespace highwater::fuzz

@@ -118,7 +118,7 @@ void check_entry(const RawBatch& raw) {
 
 }  // namespace
 
-void run(ByteView input) {
+static void run(ByteView input) {
   if (input.empty()) return;
   Bytes bytes(input.begin() + 1, input.end());
   if ((input[0] & 1) != 0) repair(bytes);
@@ -127,7 +127,7 @@ void run(ByteView input) {
   });
 }
 
-std::vector<Input> seeds() {
+static std::vector<Input> seeds() {
   std::vector<Input> all;
   const auto add = [&](const Bytes& set) {
     for (const unsigned bits : {0u, 1u}) {
@@ -162,5 +162,7 @@ std::vector<Input> seeds() {
   }
   return all;
 }
+
+static const Registration registration(run, seeds);
 
 }  // namespace highwater::fuzz

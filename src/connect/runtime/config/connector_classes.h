@@ -1,4 +1,4 @@
-// The connectors that are built in: one folder each in connect/connectors.
+// The connectors that are built in: the modules that declare CONNECTORS in their CMakeLists.txt.
 #pragma once
 
 #include <string_view>

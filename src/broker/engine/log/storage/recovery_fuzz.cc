@@ -263,7 +263,7 @@ std::string prefix(const Files& files, Offset end) {
 
 }  // namespace
 
-void run(ByteView input) {
+static void run(ByteView input) {
   if (input.size() < 1 + damage_size) return;
   const bool cleanly = (input[0] & 1) != 0;
   const Files& before = left_by(cleanly);
@@ -308,7 +308,7 @@ const std::vector<Input> found{
      48, 100, 3,   66,  0,   0,   0,   0,   48, 48,  48, 48,  48,  48,  0,  48, 48,  48, 48},
 };
 
-std::vector<Input> seeds() {
+static std::vector<Input> seeds() {
   std::vector<Input> all = found;
   for (unsigned left = 0; left < 42; left += 13) {
     for (unsigned kind = 0; kind < 7; ++kind) {
@@ -322,5 +322,7 @@ std::vector<Input> seeds() {
   }
   return all;
 }
+
+static const Registration registration(run, seeds);
 
 }  // namespace highwater::fuzz

@@ -99,7 +99,7 @@ void file_name(ByteView bytes) {
 
 }  // namespace
 
-void run(ByteView input) {
+static void run(ByteView input) {
   constexpr void (*files[])(ByteView) = {offset_checkpoint, partition_metadata, clean_shutdown, meta_properties,
                                          quorum_state,      snapshot,           producers,      aborted,
                                          file_name};
@@ -107,7 +107,7 @@ void run(ByteView input) {
   files[input[0] % std::size(files)](input.subspan(1));
 }
 
-std::vector<Input> seeds() {
+static std::vector<Input> seeds() {
   std::vector<Input> all;
   const auto add = [&](std::uint8_t file, ByteView bytes) {
     Input input{file};
@@ -142,5 +142,7 @@ std::vector<Input> seeds() {
   add(8, as_bytes("00000000000000000042-0000000003.checkpoint"));
   return all;
 }
+
+static const Registration registration(run, seeds);
 
 }  // namespace highwater::fuzz

@@ -6,7 +6,7 @@
 
 namespace highwater::fuzz {
 
-void run(ByteView input) {
+static void run(ByteView input) {
   const std::string_view text = as_text(input);
   if (const auto key = engine::parse_object_key(text)) HW_CHECK(text.starts_with(engine::main_path(*key)));
   if (const auto fields = engine::decode_custom_metadata(text))
@@ -21,7 +21,7 @@ void run(ByteView input) {
   HW_CHECK(again.has_value() && *again == *manifest);
 }
 
-std::vector<Input> seeds() {
+static std::vector<Input> seeds() {
   std::vector<Input> all;
   const auto add = [&](const std::string& text) { all.emplace_back(text.begin(), text.end()); };
   engine::Manifest manifest{.chunk_bytes = 1000, .file_bytes = 2500};
@@ -37,5 +37,7 @@ std::vector<Input> seeds() {
   add(engine::encode_custom_metadata({1000, "prefix/", "key"}));
   return all;
 }
+
+static const Registration registration(run, seeds);
 
 }  // namespace highwater::fuzz

@@ -34,7 +34,7 @@ Input uncompressed(std::string_view file) {
 
 }  // namespace
 
-void run(ByteView input) {
+static void run(ByteView input) {
   const std::string_view bytes(reinterpret_cast<const char*>(input.data()), input.size());
   read_metadata(bytes);
   if (const auto list = read_manifest_list(bytes))
@@ -48,7 +48,7 @@ void run(ByteView input) {
     HW_CHECK(merged.finish().existing_files == 1);
 }
 
-std::vector<Input> seeds() {
+static std::vector<Input> seeds() {
   const TableMetadata table = sample_table();
   ManifestWriter writer(table.schema, table.spec);
   const ManifestFile manifests[] = {add_sample_file(writer, 150)};
@@ -58,5 +58,7 @@ std::vector<Input> seeds() {
           uncompressed(list),
           uncompressed(writer.content())};
 }
+
+static const Registration registration(run, seeds);
 
 }  // namespace highwater::fuzz

@@ -11,7 +11,7 @@
 
 namespace highwater::fuzz {
 
-void run(ByteView input) {
+static void run(ByteView input) {
   using namespace connect;
   static const Regex literal =
       *Regex::compile(R"(-?\d++(?:\.\d++)?(?:E-?\d++)?|(?:_utf8mb4 )?X'[0-9a-fA-F]*+'|(?:'[^'\\]*+')++)");
@@ -30,7 +30,7 @@ void run(ByteView input) {
   }
 }
 
-std::vector<Input> seeds() {
+static std::vector<Input> seeds() {
   std::vector<Input> all;
   for (const std::string_view text :
        {"datetime(3)\n2024-02-29T01:00:00.125+01:00", "time(6)\n-1500", "decimal(5,2)\n-1.25e1", "float(7,2)\n3e38",
@@ -38,5 +38,7 @@ std::vector<Input> seeds() {
     all.emplace_back(text.begin(), text.end());
   return all;
 }
+
+static const Registration registration(run, seeds);
 
 }  // namespace highwater::fuzz

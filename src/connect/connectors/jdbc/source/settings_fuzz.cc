@@ -10,7 +10,7 @@
 
 namespace highwater::fuzz {
 
-void run(ByteView input) {
+static void run(ByteView input) {
   using namespace connect;
   const std::string_view text = as_text(input);
   std::vector<ConfigKey> keys;
@@ -22,7 +22,7 @@ void run(ByteView input) {
   HW_CHECK(jdbc_source::RowSamples::from_text(samples.to_text()).rows == samples.rows);
 }
 
-std::vector<Input> seeds() {
+static std::vector<Input> seeds() {
   std::vector<Input> all;
   for (const std::string_view text :
        {"jdbc:mysql://a:1,[::1]/b?useSSL=true&sessionVariables=a=1,b='c'&trustStore=file:/d\n5;1,7,10;3,7,30",
@@ -30,5 +30,7 @@ std::vector<Input> seeds() {
     all.emplace_back(text.begin(), text.end());
   return all;
 }
+
+static const Registration registration(run, seeds);
 
 }  // namespace highwater::fuzz

@@ -28,11 +28,11 @@ Result<void> read_cells(const Event& event) {
 
 }  // namespace
 
-void run(ByteView input) {
+static void run(ByteView input) {
   (void)for_each_event(split_events(as_text(input)), read_cells, {.max_event_bytes = max_bytes});
 }
 
-std::vector<Input> seeds() {
+static std::vector<Input> seeds() {
   constexpr char format_description = 15;
   constexpr char table_map = 19;
   std::vector<Input> inputs;
@@ -57,5 +57,7 @@ std::vector<Input> seeds() {
   }
   return inputs;
 }
+
+static const Registration registration(run, seeds);
 
 }  // namespace highwater::fuzz

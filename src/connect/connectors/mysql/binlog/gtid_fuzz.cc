@@ -9,7 +9,7 @@ namespace highwater::fuzz {
 
 using connect::mysql_binlog::GtidSet;
 
-void run(ByteView input) {
+static void run(ByteView input) {
   for (const auto& set : {GtidSet::parse(as_text(input)), GtidSet::decode(as_text(input))}) {
     if (!set) continue;
     HW_CHECK(GtidSet::parse(set->text()).value() == *set);
@@ -18,7 +18,7 @@ void run(ByteView input) {
   }
 }
 
-std::vector<Input> seeds() {
+static std::vector<Input> seeds() {
   std::vector<Input> inputs;
   for (const std::string text :
        {"0-1-9,1-2-30", "3e11fa47-71ca-11e1-9e33-c80aa9429562:1-4:7", "3e11fa47-71ca-11e1-9e33-c80aa9429562:1:tag:2-3"})
@@ -26,5 +26,7 @@ std::vector<Input> seeds() {
       inputs.emplace_back(seed.begin(), seed.end());
   return inputs;
 }
+
+static const Registration registration(run, seeds);
 
 }  // namespace highwater::fuzz

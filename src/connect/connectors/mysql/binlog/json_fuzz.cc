@@ -7,7 +7,7 @@ namespace highwater::fuzz {
 
 using namespace connect::mysql_binlog;
 
-void run(ByteView input) {
+static void run(ByteView input) {
   Cursor in(as_text(input));
   const std::string_view changes = in.short_text();
   std::string text;
@@ -16,7 +16,7 @@ void run(ByteView input) {
   HW_CHECK(text.size() <= max_growth * (input.size() + 10));
 }
 
-std::vector<Input> seeds() {
+static std::vector<Input> seeds() {
   std::vector<Input> inputs;
   (void)for_each_event(recorded_events("mysql_compressed"), [&](const Event& event) -> Result<void> {
     RowReader reader;
@@ -32,5 +32,7 @@ std::vector<Input> seeds() {
   });
   return inputs;
 }
+
+static const Registration registration(run, seeds);
 
 }  // namespace highwater::fuzz

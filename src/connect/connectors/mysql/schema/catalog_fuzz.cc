@@ -12,7 +12,7 @@
 
 namespace highwater::fuzz {
 
-void run(ByteView input) {
+static void run(ByteView input) {
   using namespace connect::mysql_schema;
   if (input.empty()) return;
   const std::string_view text = as_text(input);
@@ -39,7 +39,7 @@ void run(ByteView input) {
   }
 }
 
-std::vector<Input> seeds() {
+static std::vector<Input> seeds() {
   const std::string table =
       "CREATE TABLE t (a SERIAL, b ENUM('x''', 0x41) CHARSET latin1 DEFAULT _utf8'x' 'y', c TIMESTAMP(3), `d` NCHAR "
       "VARYING(9) NOT NULL, e DEC(4,1) ZEROFILL DEFAULT -1e3 /*!80023 INVISIBLE */, UNIQUE k (d(2), (a + 1)), FOREIGN "
@@ -66,5 +66,7 @@ std::vector<Input> seeds() {
   }
   return all;
 }
+
+static const Registration registration(run, seeds);
 
 }  // namespace highwater::fuzz

@@ -12,7 +12,7 @@ namespace highwater::fuzz {
 
 using SourceOffset = connect::mysql_source::Offset;
 
-void run(ByteView input) {
+static void run(ByteView input) {
   using namespace connect::mysql_source;
   const std::string_view text = as_text(input);
   const auto offset = SourceOffset::from_json(Json::parse(text.substr(0, text.find('\n'))).value_or(Json()));
@@ -27,7 +27,7 @@ void run(ByteView input) {
   if (const auto selection = chain.select()) HW_CHECK(std::ssize(selection->numbers) <= count);
 }
 
-std::vector<Input> seeds() {
+static std::vector<Input> seeds() {
   using namespace connect::mysql_source;
   const std::string own = HistoryRecord{.position = {.at = {"b.1", 4}}, .ddl = "DROP TABLE t"}.text(1, Json::array());
   const std::string records =
@@ -41,5 +41,7 @@ std::vector<Input> seeds() {
   }
   return all;
 }
+
+static const Registration registration(run, seeds);
 
 }  // namespace highwater::fuzz

@@ -30,7 +30,7 @@ const std::vector<ColumnType>& types() {
 
 }  // namespace
 
-void run(ByteView input) {
+static void run(ByteView input) {
   if (input.empty()) return;
   const std::string_view bytes(reinterpret_cast<const char*>(input.data()), input.size());
   const ColumnType& type = types()[static_cast<std::uint8_t>(bytes[0]) % types().size()];
@@ -42,7 +42,7 @@ void run(ByteView input) {
   }
 }
 
-std::vector<Input> seeds() {
+static std::vector<Input> seeds() {
   std::vector<Input> inputs;
   for (std::size_t type = 0; type < types().size(); ++type) {
     for (const std::string_view text : {"-12.5", "2024-02-29 13:25:01.5", "-838:59:59", "a,b", "\x81\x30\x81\x30"}) {
@@ -52,5 +52,7 @@ std::vector<Input> seeds() {
   }
   return inputs;
 }
+
+static const Registration registration(run, seeds);
 
 }  // namespace highwater::fuzz

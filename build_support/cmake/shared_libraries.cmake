@@ -1,0 +1,18 @@
+# The libraries for programs outside this tree. `cmake --install BUILD --component NAME` installs one; the client's component
+# also has all public headers and the CMake package.
+include(GNUInstallDirs)
+include(CMakePackageConfigHelpers)
+set(highwater_package_folder ${CMAKE_INSTALL_LIBDIR}/cmake/Highwater)
+
+# highwater_shared_library(NAME EXPORTS): the target highwater_NAME, with only the symbols of the version script EXPORTS.
+function(highwater_shared_library name exports)
+  set(target highwater_${name})
+  cmake_path(ABSOLUTE_PATH exports)
+  add_library(${target} SHARED ${exports})
+  set_target_properties(${target} PROPERTIES LINKER_LANGUAGE CXX LINK_DEPENDS ${exports} EXPORT_NAME ${name}
+    VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR} LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/lib)
+  if(HIGHWATER_SANITIZE)
+    set_target_properties(${target} PROPERTIES EXCLUDE_FROM_ALL TRUE)  # the sanitizer's runtime is linked into the program
+  endif()
+  target_link_options(${target} PRIVATE -Wl,--version-script=${exports} -Wl,--no-undefined -Wl,--gc-sections)
+endfunction()

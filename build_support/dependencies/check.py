@@ -1,0 +1,128 @@
+"""check BUILD: compares every #include in src/ with the components and modules that the CMake files declare.
+
+The build writes those declarations to BUILD/declarations.txt; build_support/cmake/modules.cmake explains them.
+"""
+
+import re
+import sys
+from collections.abc import Iterator
+from dataclasses import dataclass
+from graphlib import CycleError, TopologicalSorter
+from pathlib import Path, PurePosixPath
+
+ROOT = Path(__file__).resolve().parents[2]
+INCLUDE = re.compile(r'\s*#\s*include\s*(["<])([^">]+)[">]')
+TEST_FILE = re.compile(r"test_.*|.*(_test|_fuzz|test_support)")
+
+Lists = dict[str, list[str]]
+
+
+@dataclass(frozen=True)
+class Declarations:
+    components: dict[str, Lists]
+    modules: dict[str, Lists]
+
+
+def parse(text: str) -> Declarations:
+    """Reads lines `KIND NAME KEY=a,b ...`."""
+    kinds: dict[str, dict[str, Lists]] = {"component": {}, "module": {}}
+    for kind, name, *lists in map(str.split, text.splitlines()):
+        kinds[kind][name] = {key: values.split(",") if values else [] for key, values in (one.split("=") for one in lists)}
+    return Declarations(kinds["component"], kinds["module"])
+
+
+def component_of(module: str) -> str:
+    return module.partition("/")[0]
+
+
+def declared_in(module: str) -> str:
+    return f"src/{component_of(module)}/CMakeLists.txt"
+
+
+def unusable(declared: Declarations, module: str, component: str) -> str | None:
+    own = component_of(module)
+    if component == own or component in declared.components[own]["USES"]:
+        return None
+    return f"the component {own} does not use {component} (USES in {declared_in(own)})"
+
+
+def cycle(title: str, graph: Lists) -> Iterator[str]:
+    try:
+        TopologicalSorter(graph).prepare()
+    except CycleError as error:
+        yield f"{title} depend on each other: {' -> '.join(reversed(error.args[1]))}"
+
+
+def declaration_errors(declared: Declarations) -> Iterator[str]:
+    yield from cycle("components", {name: lists["USES"] for name, lists in declared.components.items()})
+    yield from cycle("modules", {name: lists["DEPS"] for name, lists in declared.modules.items()})
+    for module, lists in declared.modules.items():
+        for dependency in lists["DEPS"] + lists["TEST_DEPS"]:
+            if dependency not in declared.modules:
+                yield f"{declared_in(module)}: {module} depends on {dependency}, which is no module"
+            elif why := unusable(declared, module, component_of(dependency)):
+                yield f"{declared_in(module)}: {module} depends on {dependency}, but {why}"
+
+
+def include_error(declared: Declarations, module: str, is_test: bool, header: PurePosixPath) -> str | None:
+    """Why a file of the module may not include one of our headers."""
+    if header.parts[0] == "highwater":
+        name = header.parts[1].removesuffix(".h")
+        owner = next((component for component, lists in declared.components.items() if name in lists["PUBLIC_HEADERS"]), None)
+        return unusable(declared, module, owner) if owner else "no component has it in PUBLIC_HEADERS"
+    target = str(header.parent)
+    if target == module or is_test and target == "tests/fuzz":
+        return None
+    if target not in declared.modules:
+        return "that is no header of a module; write the path from src/ on"
+    own, other = component_of(module), component_of(target)
+    if why := unusable(declared, module, other):
+        return why
+    exports, friends = declared.components[other]["EXPORTS"], declared.components[other]["FRIENDS"]
+    if exports and target not in exports and own not in (other, *friends):
+        return f"{target} is internal to {other}; use its public headers or {', '.join(exports)}"
+    lists = declared.modules[module]
+    if target not in lists["DEPS"] and not (is_test and target in lists["TEST_DEPS"]):
+        return f"{module} does not depend on {target} ({'TEST_DEPS' if is_test else 'DEPS'} in {declared_in(module)})"
+    return None
+
+
+def includes(declared: Declarations, file: Path) -> Iterator[tuple[int, PurePosixPath]]:
+    """The headers of ours, with their line numbers. The compiler also finds those in angle brackets."""
+    for number, line in enumerate(file.read_text().splitlines(), 1):
+        if "include" in line and (found := INCLUDE.match(line)):
+            header = PurePosixPath(found[2])
+            if found[1] == '"' or len(header.parts) > 1 and header.parts[0] in ("highwater", "..", *declared.components):
+                yield number, header
+
+
+def source_errors(declared: Declarations, root: Path) -> Iterator[str]:
+    for file in sorted((root / "src").rglob("*")):
+        if file.suffix not in (".h", ".cc", ".inc"):
+            continue
+        module, name = str(file.parent.relative_to(root / "src")), file.relative_to(root)
+        if module not in declared.modules:
+            yield f"{name}: {module} is no module; declare it with highwater_module in {declared_in(module)}"
+            continue
+        for number, header in includes(declared, file):
+            if why := include_error(declared, module, TEST_FILE.fullmatch(file.stem) is not None, header):
+                yield f"{name}:{number}: may not include {header}: {why}"
+    for file in sorted((root / "include").rglob("*.h")):
+        for number, header in includes(declared, file):
+            if header.parts[0] != "highwater":
+                yield f"{file.relative_to(root)}:{number}: may not include {header}: only public headers are installed"
+
+
+def errors(declared: Declarations, root: Path) -> list[str]:
+    return [*declaration_errors(declared), *source_errors(declared, root)]
+
+
+def main() -> int:
+    declared = parse((Path(sys.argv[1]) / "declarations.txt").read_text())
+    found = errors(declared, ROOT)
+    print(*found, f"{len(declared.components)} components, {len(declared.modules)} modules, {len(found)} errors", sep="\n")
+    return 1 if found else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,124 @@
+"""run [NAME]: `make test`. Builds what the tests need in the release tree, runs them, and lists the time of each component.
+
+NAME is a component (connect), a module (broker/engine/log/storage), a folder of modules or a black box (kcat).
+"""
+
+import os
+import subprocess
+import sys
+import textwrap
+import time
+from collections import Counter
+from collections.abc import Sequence
+from concurrent.futures import ThreadPoolExecutor
+from difflib import get_close_matches
+from pathlib import Path
+from xml.etree import ElementTree
+
+from build_support.testing.selection import SERVICES, Stage, Test, read_tests, select, stages
+
+ROOT = Path(__file__).resolve().parents[2]
+BUILD = ROOT / "build/release"
+
+
+def call(function: str, *arguments: str) -> list[str]:
+    """The command that runs a function of gate/phases.sh."""
+    return ["bash", "-c", 'source build_support/gate/phases.sh; "$@"', "bash", function, *arguments]
+
+
+def build_command(number: int, stage: Stage) -> list[str]:
+    title = f"build {stage.targets[0]}" if len(stage.targets) == 1 else "build test programs"
+    return call("phase", title, *(["nice", "-n", "19"] if number > 0 else []), "build_support/build.sh", "release", *stage.targets)
+
+
+def component_programs(component: str) -> Path:
+    """Puts `highwater` and its other names beside the component's highwater-services, since it runs the one in its own folder."""
+    folder = BUILD / "components" / component
+    folder.mkdir(parents=True, exist_ok=True)
+    for program in (BUILD / "bin").iterdir():
+        if program.resolve().name == "highwater":
+            (folder / program.name).unlink(missing_ok=True)
+            os.link(program, folder / program.name, follow_symlinks=False)
+    return folder
+
+
+def run_tests(number: int, tests: Sequence[Test], environment: dict[str, str]) -> bool:
+    jobs = int(os.environ.get("JOBS") or len(os.sched_getaffinity(0))) + 2  # black boxes spend most of their time waiting
+    names = "|".join(test.name for test in tests)
+    command = call("phase", f"run {len(tests)} tests", "run_ctest", "release", f"stage{number}", "-R", f"^({names})$", "-j", str(jobs), "--no-label-summary")
+    return subprocess.run(command, env=environment, check=False).returncode == 0
+
+
+def run_stages(plan: Sequence[Stage]) -> bool:
+    environment = {name: value for name, value in os.environ.items() if name != "HIGHWATER_COMPONENT_BIN"}
+    if plan[0].targets and subprocess.run(build_command(0, plan[0]), check=False).returncode != 0:
+        return False
+    if "highwater" in plan[0].targets and not any(SERVICES in stage.targets for stage in plan):
+        component, = {test.component for stage in plan for test in stage.tests}
+        environment["HIGHWATER_COMPONENT_BIN"] = str(component_programs(component))
+    passed = True
+    with ThreadPoolExecutor(1) as builder:
+        builds = {number: builder.submit(subprocess.run, build_command(number, stage), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+                  for number, stage in enumerate(plan) if number > 0}
+        try:
+            for number, stage in enumerate(plan):
+                if number in builds:
+                    if not builds[number].done():
+                        print(f"Waiting for the build of {', '.join(stage.targets)}; its progress is in build/release.log.", flush=True)
+                    built = builds[number].result()
+                    print(*(line for line in built.stdout.splitlines() if not line.startswith("building ")), sep="\n", flush=True)
+                    if built.returncode != 0:
+                        return False
+                if stage.tests:
+                    passed &= run_tests(number, stage.tests, environment)
+        finally:
+            builder.shutdown(wait=False, cancel_futures=True)
+    return passed
+
+
+def print_summary(tests: Sequence[Test], reports: Sequence[Path]) -> None:
+    component_of = {test.name: test.component for test in tests}
+    results = [(component_of[case.attrib["name"]], case.attrib) for report in reports for case in ElementTree.parse(report).iter("testcase")]
+    print(f"\n{'component':<14} {'tests':>5} {'seconds':>8}  failed")
+    for component, count in sorted(Counter(component for component, _ in results).items()):
+        own = [result for name, result in results if name == component]
+        failed = " ".join(result["name"] for result in own if result["status"] != "run")
+        print(f"{component:<14} {count:>5} {sum(float(result['time']) for result in own):>8.0f}  {failed}".rstrip(), flush=True)
+
+
+def refuse(name: str, tests: Sequence[Test]) -> int:
+    components = sorted({test.component for test in tests})
+    names = sorted(test.name.removeprefix("blackbox_") for test in tests)
+    similar = get_close_matches(name.replace("/", "_"), components + names, 3)
+    for title, words in ((f"There is no component or test named {name}. The tests are", names), ("The components are", components),
+                         ("Similar names", similar)):
+        if words:
+            print(f"{title}:\n{textwrap.fill(' '.join(words), 120)}", file=sys.stderr)
+    return 2
+
+
+def main() -> int:
+    started = time.monotonic()
+    os.chdir(ROOT)
+    if subprocess.run(["build_support/build.sh", "release", "generated"], check=False).returncode != 0:
+        return 1
+    tests = read_tests(BUILD)
+    if name := "".join(sys.argv[1:]):
+        if not (selected := select(tests, name)):
+            return refuse(name, tests)
+        tests = selected
+    for report in BUILD.glob("stage*.xml"):
+        report.unlink()
+    passed = run_stages(stages(tests))
+    if reports := sorted(BUILD.glob("stage*.xml")):
+        print_summary(tests, reports)
+        passed &= subprocess.run(call("report_skips", *map(str, reports)), check=False).returncode == 0
+    print(f"make test {'passed' if passed else 'FAILED'} in {time.monotonic() - started:.0f} s")
+    return 0 if passed else 1
+
+
+if __name__ == "__main__":
+    try:
+        sys.exit(main())
+    except KeyboardInterrupt:
+        sys.exit(130)

@@ -1,0 +1,202 @@
+# A test of machines/log replaces operator new, which would affect the others of its program.
+highwater_component(broker USES common TEST_GROUPS broker/machines broker/machines/log broker/engine)
+
+highwater_module(broker/machines/liveness NO_EXCEPTIONS PARSER DEPS common/foundation/wire)
+highwater_module(broker/machines/quota NO_EXCEPTIONS DEPS common/machines/metadata)
+highwater_module(broker/machines/controller NO_EXCEPTIONS
+  DEPS broker/machines/liveness broker/machines/quota common/foundation/crypto common/machines/access common/machines/configs
+    common/machines/metadata common/protocol/api common/protocol/messages
+  LIBRARIES PkgConfig::ABSL
+  TEST_DEPS common/foundation/wire)
+highwater_module(broker/machines/auto_balance COLD NO_EXCEPTIONS
+  DEPS broker/machines/controller common/machines/balance common/machines/configs common/machines/metadata common/protocol/messages)
+highwater_module(broker/machines/coordination NO_EXCEPTIONS DEPS common/foundation/wire common/machines/metadata)
+highwater_module(broker/machines/share_state NO_EXCEPTIONS
+  DEPS broker/machines/coordination common/protocol/api common/protocol/messages
+  TEST_DEPS common/machines/metadata)
+highwater_module(broker/machines/group NO_EXCEPTIONS
+  DEPS broker/machines/coordination broker/machines/share_state common/foundation/wire common/machines/configs common/machines/metadata
+    common/protocol/api common/protocol/messages
+  LIBRARIES PkgConfig::ABSL PkgConfig::XXHASH PkgConfig::RE2)
+highwater_module(broker/machines/log NO_EXCEPTIONS
+  DEPS common/foundation/compress common/foundation/crypto common/protocol/api common/protocol/records
+  LIBRARIES PkgConfig::ABSL PkgConfig::XXHASH)
+highwater_module(broker/machines/raft COLD NO_EXCEPTIONS DEPS common/protocol/api common/protocol/messages)
+highwater_module(broker/machines/recovery COLD NO_EXCEPTIONS)
+highwater_module(broker/machines/replica NO_EXCEPTIONS)
+highwater_module(broker/machines/schema NO_EXCEPTIONS PARSER
+  DEPS common/foundation/json common/machines/configs common/protocol/records
+  LIBRARIES PkgConfig::ABSL)
+highwater_module(broker/machines/share NO_EXCEPTIONS
+  DEPS broker/machines/share_state common/machines/configs common/machines/metadata common/protocol/api)
+highwater_module(broker/machines/tiering NO_EXCEPTIONS
+  DEPS broker/machines/log common/foundation/wire common/protocol/messages common/protocol/records
+  LIBRARIES PkgConfig::ABSL)
+highwater_module(broker/machines/txn NO_EXCEPTIONS
+  DEPS broker/machines/coordination common/machines/configs common/protocol/api common/protocol/messages
+  TEST_DEPS common/machines/metadata)
+highwater_module(broker/auth COLD
+  DEPS common/auth/settings common/foundation/crypto common/io common/io/linux common/io/linux/identity common/io/linux/ldap common/io/tls
+    common/machines/access common/machines/metadata common/machines/sasl common/protocol/api)
+highwater_module(broker/engine/log/journal NO_EXCEPTIONS
+  DEPS common/foundation/crypto common/io common/protocol/records
+  TEST_DEPS common/io/sim)
+highwater_module(broker/engine/log/storage NO_EXCEPTIONS
+  DEPS broker/engine/log/journal broker/machines/log broker/machines/recovery broker/machines/replica broker/machines/tiering
+    common/foundation/compress common/foundation/crypto common/foundation/metrics common/io common/machines/configs common/protocol/api
+    common/protocol/records
+  TEST_DEPS common/io/sim)
+highwater_module(broker/engine/routing NO_EXCEPTIONS DEPS common/io)
+highwater_module(broker/engine/quorum/metadata_log NO_EXCEPTIONS
+  DEPS broker/engine/log/storage broker/engine/routing broker/machines/controller broker/machines/log broker/machines/raft
+    common/foundation/crypto common/foundation/wire common/io common/machines/metadata common/protocol/messages common/protocol/records
+  TEST_DEPS common/io/linux)
+highwater_module(broker/engine/quorum/raft COLD NO_EXCEPTIONS
+  DEPS broker/engine/quorum/metadata_log broker/machines/controller broker/machines/raft common/foundation/metrics common/io common/link
+    common/machines/metadata common/protocol/api common/protocol/messages)
+highwater_module(broker/engine/quorum/controller COLD NO_EXCEPTIONS
+  DEPS broker/engine/quorum/metadata_log broker/engine/quorum/raft broker/engine/routing broker/machines/controller
+    common/foundation/metrics common/io common/link common/machines/configs common/machines/metadata common/protocol/api
+    common/protocol/messages
+  TEST_DEPS common/io/sim)
+highwater_module(broker/engine/quorum/membership COLD NO_EXCEPTIONS
+  DEPS broker/engine/quorum/controller broker/engine/quorum/metadata_log broker/engine/quorum/raft broker/engine/routing
+    common/foundation/wire common/io common/link common/machines/access common/machines/metadata common/protocol/api
+    common/protocol/messages)
+highwater_module(broker/engine/log/dirs COLD NO_EXCEPTIONS
+  DEPS broker/engine/log/journal broker/engine/log/storage broker/engine/routing broker/machines/log broker/machines/recovery
+    common/foundation/crypto common/io common/protocol/records
+  TEST_DEPS broker/engine/test_node)
+highwater_module(broker/engine/replication/partition NO_EXCEPTIONS
+  DEPS broker/engine/log/dirs broker/engine/log/storage broker/machines/liveness broker/machines/log broker/machines/recovery
+    broker/machines/replica broker/machines/schema common/io common/machines/configs common/machines/metadata common/protocol/api
+    common/protocol/records
+  LIBRARIES PkgConfig::ABSL
+  TEST_DEPS broker/engine/test_node)
+highwater_module(broker/engine/log/cleaner NO_EXCEPTIONS
+  DEPS broker/engine/log/dirs broker/engine/log/storage broker/engine/replication/partition broker/engine/routing common/io
+  TEST_DEPS broker/engine/test_node common/protocol/records)
+highwater_module(broker/engine/log/integrity NO_EXCEPTIONS
+  DEPS broker/engine/log/storage broker/engine/replication/partition broker/machines/log common/io common/protocol/records)
+highwater_module(broker/engine/replication/replica_manager NO_EXCEPTIONS
+  DEPS broker/engine/log/cleaner broker/engine/log/dirs broker/engine/log/integrity broker/engine/log/storage
+    broker/engine/replication/partition broker/engine/routing broker/machines/log broker/machines/quota broker/machines/recovery
+    broker/machines/replica common/io common/machines/configs common/machines/metadata common/protocol/api common/protocol/records
+  LIBRARIES PkgConfig::ABSL
+  TEST_DEPS broker/engine/log/journal broker/engine/test_node common/io/linux common/io/sim)
+highwater_module(broker/engine/coordination NO_EXCEPTIONS
+  DEPS broker/engine/log/storage broker/engine/quorum/membership broker/engine/quorum/metadata_log broker/engine/replication/partition
+    broker/engine/replication/replica_manager broker/engine/routing broker/machines/coordination broker/machines/group
+    broker/machines/share_state broker/machines/txn common/io common/link common/machines/metadata common/protocol/api
+    common/protocol/messages common/protocol/records
+  TEST_DEPS broker/engine/test_node common/io/sim)
+highwater_module(broker/engine/quorum/liveness COLD NO_EXCEPTIONS
+  DEPS broker/engine/quorum/controller broker/engine/quorum/metadata_log broker/engine/quorum/raft broker/machines/liveness
+    broker/machines/replica common/foundation/wire common/io common/link common/machines/metadata common/protocol/messages)
+highwater_module(broker/engine/quorum COLD NO_EXCEPTIONS
+  DEPS broker/engine/quorum/controller broker/engine/quorum/liveness broker/engine/quorum/membership broker/engine/quorum/metadata_log
+    broker/engine/quorum/raft broker/machines/controller broker/machines/raft common/foundation/metrics common/io common/machines/metadata
+  TEST_DEPS broker/engine/routing common/foundation/wire common/io/linux common/io/sim common/protocol/api common/protocol/messages
+    common/protocol/records)
+highwater_module(broker/engine/quorum/auto_balance COLD NO_EXCEPTIONS
+  DEPS broker/engine/quorum/controller broker/engine/quorum/metadata_log broker/machines/auto_balance common/io common/link
+    common/protocol/messages)
+highwater_module(broker/engine/remote/storage NO_EXCEPTIONS PARSER
+  DEPS common/foundation/compress common/foundation/crypto common/foundation/json common/foundation/wire common/io common/machines/configs
+    common/protocol/records
+  LIBRARIES PkgConfig::CRYPTO PkgConfig::ZLIB PkgConfig::ZSTD
+  TEST_DEPS common/io/sim)
+highwater_module(broker/engine/remote/catalog COLD NO_EXCEPTIONS
+  DEPS broker/engine/coordination broker/engine/log/integrity broker/engine/remote/storage broker/engine/replication/partition
+    common/foundation/crypto common/io common/machines/configs common/machines/metadata common/protocol/api)
+highwater_module(broker/engine/remote/reads NO_EXCEPTIONS
+  DEPS broker/engine/log/storage broker/engine/remote/storage broker/engine/replication/partition broker/machines/log broker/machines/quota
+    broker/machines/tiering common/protocol/records
+  TEST_DEPS broker/engine/test_node common/io/sim)
+highwater_module(broker/engine/remote/copies NO_EXCEPTIONS
+  DEPS broker/engine/log/storage broker/engine/remote/reads broker/engine/remote/storage broker/engine/replication/partition
+    broker/engine/replication/replica_manager broker/engine/routing broker/machines/log broker/machines/tiering common/io
+    common/machines/configs common/machines/metadata common/protocol/records
+  TEST_DEPS broker/engine/log/integrity broker/engine/replication/repair broker/engine/test_node common/io/sim)
+highwater_module(broker/engine/remote/tiering COLD NO_EXCEPTIONS
+  DEPS broker/engine/coordination broker/engine/log/integrity broker/engine/quorum/membership broker/engine/quorum/metadata_log
+    broker/engine/remote/storage broker/engine/replication/partition broker/engine/replication/replica_manager broker/engine/routing
+    broker/machines/controller broker/machines/quota broker/machines/tiering common/io common/link common/machines/configs
+    common/machines/metadata common/protocol/api common/protocol/messages common/protocol/records)
+highwater_module(broker/engine/replication/fetcher NO_EXCEPTIONS
+  DEPS broker/engine/log/storage broker/engine/quorum/metadata_log broker/engine/replication/partition
+    broker/engine/replication/replica_manager broker/engine/routing broker/machines/log broker/machines/replica common/foundation/crypto
+    common/io common/link common/machines/configs common/machines/metadata common/protocol/api common/protocol/messages
+    common/protocol/records
+  LIBRARIES PkgConfig::ABSL
+  TEST_DEPS broker/engine/remote/copies broker/engine/test_node common/foundation/wire common/io/sim)
+highwater_module(broker/engine/replication/in_sync COLD NO_EXCEPTIONS
+  DEPS broker/engine/quorum/membership broker/engine/replication/replica_manager common/io common/protocol/api common/protocol/messages)
+highwater_module(broker/engine/replication/repair COLD NO_EXCEPTIONS
+  DEPS broker/engine/log/dirs broker/engine/log/integrity broker/engine/log/storage broker/engine/quorum/membership
+    broker/engine/replication/partition broker/engine/replication/replica_manager broker/machines/log broker/machines/replica common/io
+    common/link common/machines/metadata common/protocol/api common/protocol/messages
+  TEST_DEPS common/protocol/records)
+highwater_module(broker/engine/share NO_EXCEPTIONS
+  DEPS broker/engine/coordination broker/engine/replication/partition broker/engine/replication/replica_manager broker/engine/routing
+    broker/machines/log broker/machines/share common/foundation/metrics common/io common/machines/metadata
+  TEST_DEPS broker/engine/remote/reads broker/engine/test_node)
+highwater_module(broker/engine/test_node FOR_TESTS
+  DEPS broker/engine/log/cleaner broker/engine/log/dirs broker/engine/log/storage broker/engine/replication/replica_manager
+    broker/engine/routing common/io common/io/sim common/protocol/records
+  LIBRARIES doctest_main)
+highwater_module(broker/server/network NO_EXCEPTIONS PARSER
+  DEPS broker/auth broker/engine/log/storage broker/engine/quorum/metadata_log broker/engine/replication/partition broker/engine/routing
+    broker/machines/controller broker/machines/quota common/foundation/metrics common/foundation/wire common/io common/io/tls
+    common/machines/access common/machines/metadata common/machines/sasl common/protocol/api common/protocol/messages
+  TEST_DEPS common/io/sim)
+highwater_module(broker/server/handlers NO_EXCEPTIONS
+  DEPS broker/auth broker/engine/coordination broker/engine/log/storage broker/engine/quorum/controller broker/engine/quorum/membership
+    broker/engine/quorum/metadata_log broker/engine/quorum/raft broker/engine/replication/partition
+    broker/engine/replication/replica_manager broker/engine/share broker/machines/controller broker/machines/liveness
+    broker/machines/replica broker/machines/share_state broker/machines/txn broker/server/network common/foundation/compress
+    common/foundation/crypto common/foundation/regex common/foundation/wire common/io common/machines/access common/machines/configs
+    common/machines/metadata common/protocol/api common/protocol/messages common/protocol/records
+  LIBRARIES PkgConfig::ABSL PkgConfig::RE2
+  HOT "(0[0-38]|12|2[2-8]|56|68|7[689])_[a-z_]*|fetch_sessions|cluster_view|negative_sizes|share_call|share_state_handlers|wanted_topic"
+  TEST_DEPS broker/engine/log/cleaner broker/engine/log/dirs broker/engine/routing broker/engine/test_node common/io/sim)
+highwater_module(broker/node NO_EXCEPTIONS
+  DEPS broker/auth broker/engine/coordination broker/engine/log/cleaner broker/engine/log/dirs broker/engine/log/journal
+    broker/engine/log/storage broker/engine/quorum broker/engine/quorum/auto_balance broker/engine/quorum/controller
+    broker/engine/quorum/liveness broker/engine/quorum/membership broker/engine/quorum/metadata_log broker/engine/quorum/raft
+    broker/engine/remote/catalog broker/engine/remote/copies broker/engine/remote/reads broker/engine/remote/storage
+    broker/engine/remote/tiering broker/engine/replication/fetcher broker/engine/replication/in_sync broker/engine/replication/partition
+    broker/engine/replication/repair broker/engine/replication/replica_manager broker/engine/routing broker/engine/share
+    broker/machines/group broker/machines/liveness broker/machines/quota broker/machines/replica broker/machines/schema broker/machines/txn
+    broker/server/handlers broker/server/network common/auth/bearer common/auth/client common/auth/providers common/foundation/crypto
+    common/http common/http/client common/io common/io/linux/identity common/io/tls common/link common/machines/access
+    common/machines/configs common/machines/metadata common/machines/sasl common/protocol/api common/protocol/messages
+  TEST_DEPS broker/node/config)
+highwater_module(broker/node/config COLD PARSER DEPS common/auth/providers common/machines/configs common/machines/sasl common/program)
+highwater_module(broker/node/format COLD
+  DEPS broker/engine/log/dirs broker/engine/log/integrity broker/engine/log/storage broker/engine/quorum/metadata_log broker/machines/raft
+    broker/node broker/node/config common/foundation/crypto common/io common/io/linux common/machines/configs common/machines/metadata)
+highwater_module(broker/node/backup
+  DEPS broker/engine/log/dirs broker/engine/log/journal broker/engine/log/storage broker/engine/quorum/metadata_log broker/machines/txn
+    broker/node broker/node/config broker/node/format common/foundation/crypto common/io common/io/linux common/machines/configs
+    common/protocol/api common/protocol/records)
+highwater_module(broker/node/init COLD
+  DEPS broker/engine/log/journal broker/engine/quorum/metadata_log broker/node broker/node/config common/auth/providers common/io
+    common/io/linux common/machines/configs common/machines/sasl)
+highwater_module(broker/node/monitoring
+  DEPS broker/engine/coordination broker/engine/log/journal broker/engine/quorum broker/engine/quorum/metadata_log
+    broker/engine/remote/reads broker/engine/remote/tiering broker/engine/replication/fetcher broker/engine/replication/partition
+    broker/engine/replication/repair broker/engine/share broker/node broker/server/handlers broker/server/network common/foundation/metrics
+    common/http common/http/server common/io common/io/linux common/link common/machines/configs common/machines/metadata
+    common/protocol/api common/protocol/messages
+  LIBRARIES PkgConfig::CRYPTO)
+highwater_module(broker/node/process COLD
+  DEPS broker/engine/quorum/metadata_log broker/engine/remote/storage broker/machines/raft broker/node broker/node/config
+    broker/node/format broker/node/monitoring broker/server/network common/foundation/crypto common/io common/io/linux
+    common/io/linux/identity common/io/tls common/machines/configs common/object_store common/program common/program/daemon
+    common/program/launcher
+  LIBRARIES Threads::Threads)
+highwater_module(broker/node/scripts COLD
+  DEPS broker/node broker/node/config broker/node/process common/auth/providers common/machines/configs)
+
+set_property(TARGET broker_node_monitoring broker_node_process broker_node_scripts APPEND PROPERTY COMPILE_DEFINITIONS HIGHWATER_VERSION="${PROJECT_VERSION}")

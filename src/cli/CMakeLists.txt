@@ -1,0 +1,123 @@
+highwater_component(cli USES common client broker serde)
+
+highwater_module(cli/framework COLD NO_EXCEPTIONS PARSER
+  DEPS client/admin client/cluster common/auth/providers common/io common/io/linux common/link common/protocol/api)
+highwater_module(cli/formats NO_EXCEPTIONS
+  DEPS cli/framework common/foundation/crypto common/foundation/wire common/machines/configs common/protocol/api common/protocol/messages
+    common/protocol/records
+  GENERATED ${SCHEMA_SHAPE_SOURCES})
+highwater_module(cli/kafka/acls COLD NO_EXCEPTIONS DEPS cli/formats cli/framework client/admin client/rights)
+highwater_module(cli/queries COLD NO_EXCEPTIONS DEPS cli/framework client/admin common/foundation/regex LIBRARIES PkgConfig::RE2)
+highwater_module(cli/kafka/broker_api_versions COLD NO_EXCEPTIONS DEPS cli/framework cli/queries common/protocol/api)
+highwater_module(cli/kafka/client_metrics COLD NO_EXCEPTIONS DEPS cli/framework cli/queries)
+highwater_module(cli/kafka/cluster COLD NO_EXCEPTIONS DEPS cli/framework client/admin)
+highwater_module(cli/kafka/configs COLD NO_EXCEPTIONS
+  DEPS cli/framework cli/queries client/admin common/foundation/crypto common/io/linux common/machines/configs)
+highwater_module(cli/record_io NO_EXCEPTIONS DEPS cli/framework cli/queries client/consumer client/producer common/io common/io/linux)
+highwater_module(cli/kafka/console_consumer NO_EXCEPTIONS
+  DEPS cli/formats cli/framework cli/record_io client/consumer common/machines/configs)
+highwater_module(cli/kafka/console_producer NO_EXCEPTIONS DEPS cli/framework cli/record_io client/producer)
+highwater_module(cli/kafka/console_share_consumer NO_EXCEPTIONS DEPS cli/framework cli/kafka/console_consumer cli/record_io client/share)
+highwater_module(cli/kafka/consumer_groups COLD NO_EXCEPTIONS DEPS cli/framework cli/queries common/machines/configs)
+highwater_module(cli/kafka/consumer_perf_test NO_EXCEPTIONS DEPS cli/framework cli/record_io)
+highwater_module(cli/kafka/delegation_tokens COLD NO_EXCEPTIONS
+  DEPS cli/framework client/admin common/foundation/crypto common/machines/configs)
+highwater_module(cli/kafka/delete_records COLD NO_EXCEPTIONS DEPS cli/framework cli/queries)
+highwater_module(cli/kafka/dump_log NO_EXCEPTIONS DEPS cli/formats cli/framework common/foundation/crypto common/protocol/records)
+highwater_module(cli/kafka/e2e_latency NO_EXCEPTIONS DEPS cli/framework cli/queries cli/record_io)
+highwater_module(cli/kafka/features COLD NO_EXCEPTIONS DEPS cli/framework client/admin common/machines/metadata)
+highwater_module(cli/kafka/get_offsets COLD NO_EXCEPTIONS DEPS cli/framework cli/queries common/protocol/api)
+highwater_module(cli/kafka/groups COLD NO_EXCEPTIONS DEPS cli/framework cli/queries)
+highwater_module(cli/kafka/leader_election COLD NO_EXCEPTIONS DEPS cli/framework cli/queries client/admin)
+highwater_module(cli/kafka/log_dirs COLD NO_EXCEPTIONS DEPS cli/framework cli/queries client/admin)
+highwater_module(cli/kafka/metadata_quorum COLD NO_EXCEPTIONS DEPS cli/framework client/admin)
+highwater_module(cli/kafka/metadata_shell COLD NO_EXCEPTIONS
+  DEPS cli/formats cli/framework common/machines/configs common/machines/metadata common/protocol/records)
+highwater_module(cli/kafka/producer_perf_test NO_EXCEPTIONS DEPS cli/framework cli/record_io)
+highwater_module(cli/kafka/reassign_partitions COLD NO_EXCEPTIONS DEPS cli/framework cli/queries client/admin)
+highwater_module(cli/kafka/share_groups COLD NO_EXCEPTIONS DEPS cli/framework cli/kafka/consumer_groups client/admin)
+highwater_module(cli/kafka/streams_groups COLD NO_EXCEPTIONS DEPS cli/framework cli/kafka/consumer_groups cli/queries client/admin)
+highwater_module(cli/kafka/streams_application_reset COLD NO_EXCEPTIONS
+  DEPS cli/framework cli/kafka/consumer_groups cli/kafka/streams_groups cli/queries)
+highwater_module(cli/kafka/topics COLD NO_EXCEPTIONS
+  DEPS cli/framework cli/queries client/admin common/machines/configs common/protocol/api)
+highwater_module(cli/kafka/transactions COLD NO_EXCEPTIONS DEPS cli/framework cli/queries client/admin)
+highwater_module(cli/kafka/verifiable_consumer COLD NO_EXCEPTIONS DEPS cli/framework cli/record_io)
+highwater_module(cli/kafka/verifiable_producer COLD NO_EXCEPTIONS DEPS cli/framework cli/record_io)
+highwater_module(cli/commands NO_EXCEPTIONS
+  DEPS cli/formats cli/framework cli/kafka/topics cli/queries cli/record_io client/admin client/cluster client/consumer client/producer
+    client/rights common/foundation/crypto common/io common/io/linux common/machines/configs common/program/launcher common/protocol/api
+    common/protocol/records)
+highwater_module(cli/balance COLD NO_EXCEPTIONS DEPS cli/commands cli/framework client/admin client/balance)
+highwater_module(cli/comparison COLD NO_EXCEPTIONS DEPS cli/commands cli/framework)
+highwater_module(cli/dispatch)
+highwater_module(cli/status COLD NO_EXCEPTIONS DEPS cli/commands cli/framework client/health common/io)
+highwater_module(cli/tiered COLD NO_EXCEPTIONS
+  DEPS broker/engine/log/storage broker/engine/remote/storage broker/machines/controller broker/machines/log broker/machines/tiering
+    broker/node/config broker/node/process cli/commands cli/comparison cli/framework cli/queries client/admin common/foundation/crypto
+    common/machines/configs common/protocol/api common/protocol/records)
+highwater_module(cli/verify NO_EXCEPTIONS
+  DEPS broker/machines/log cli/commands cli/framework cli/kafka/topics cli/queries common/link common/protocol/messages
+    common/protocol/records)
+highwater_module(cli/dispatch/all COLD NO_EXCEPTIONS
+  DEPS cli/balance cli/commands cli/dispatch cli/kafka/acls cli/kafka/broker_api_versions cli/kafka/client_metrics cli/kafka/cluster
+    cli/kafka/configs cli/kafka/console_consumer cli/kafka/console_producer cli/kafka/console_share_consumer cli/kafka/consumer_groups
+    cli/kafka/consumer_perf_test cli/kafka/delegation_tokens cli/kafka/delete_records cli/kafka/dump_log cli/kafka/e2e_latency
+    cli/kafka/features cli/kafka/get_offsets cli/kafka/groups cli/kafka/leader_election cli/kafka/log_dirs cli/kafka/metadata_quorum
+    cli/kafka/metadata_shell cli/kafka/producer_perf_test cli/kafka/reassign_partitions cli/kafka/share_groups
+    cli/kafka/streams_application_reset cli/kafka/streams_groups cli/kafka/topics cli/kafka/transactions cli/kafka/verifiable_consumer
+    cli/kafka/verifiable_producer cli/status cli/tiered cli/verify common/program/launcher)
+highwater_module(cli/dispatch/none COLD NO_EXCEPTIONS DEPS cli/dispatch)
+highwater_module(cli/main COLD
+  DEPS broker/node broker/node/backup broker/node/format broker/node/init broker/node/process broker/node/scripts cli/dispatch
+    common/machines/configs common/program/daemon common/program/launcher)
+highwater_module(cli/service_client COLD
+  DEPS cli/framework common/auth/bearer common/foundation/crypto common/foundation/json common/http common/http/client common/machines/sasl)
+highwater_module(cli/schema_records
+  DEPS cli/commands cli/framework cli/kafka/console_consumer cli/kafka/console_producer cli/service_client common/foundation/json
+    common/http serde/avro serde/protobuf serde/registry)
+
+file(GLOB kafka_tools RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/kafka kafka/*)
+set(record_tools console_consumer console_producer console_share_consumer consumer_perf_test dump_log e2e_latency producer_perf_test)
+set(admin_tools ${kafka_tools})
+list(REMOVE_ITEM admin_tools ${record_tools} topics)
+list(TRANSFORM record_tools PREPEND cli/kafka/)
+list(TRANSFORM admin_tools PREPEND cli/kafka/)
+highwater_compile_together(cli_record_tools ${record_tools} cli/verify)
+highwater_compile_together(cli_admin_tools ${admin_tools} cli/balance cli/status)
+
+highwater_subcommand(command produce cli/schema_records)
+highwater_subcommand(command consume cli/schema_records)
+foreach(format avro json-schema protobuf)
+  foreach(tool ${format}-console-consumer ${format}-console-producer)
+    highwater_subcommand(command ${tool} cli/schema_records)
+    list(APPEND kafka_tools ${tool})
+  endforeach()
+endforeach()
+
+# `make run` starts highwater_run, which has no tools. Its highwater-services is a script that builds the real one first.
+foreach(program highwater highwater_run)
+  add_executable(${program} ${CMAKE_SOURCE_DIR}/build_support/cmake/empty.cc)
+  target_link_libraries(${program} PRIVATE $<LINK_LIBRARY:WHOLE_ARCHIVE,cli_main>)
+  # glibc returns large blocks to the kernel after each request, and fetching them again costs more than a whole fetch of 1 MiB.
+  # The sanitizers have their own allocator.
+  if(NOT HIGHWATER_SANITIZE)
+    target_link_libraries(${program} PRIVATE PkgConfig::JEMALLOC)
+  endif()
+endforeach()
+target_link_libraries(highwater PRIVATE cli_dispatch_all)
+target_link_libraries(highwater_run PRIVATE cli_dispatch_none)
+set_target_properties(highwater highwater_run cli_dispatch_none PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
+set_target_properties(highwater_run PROPERTIES OUTPUT_NAME highwater RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/run)
+add_custom_command(TARGET highwater_run POST_BUILD COMMAND ln -sf
+  ${CMAKE_SOURCE_DIR}/build_support/build_and_run_services.py $<TARGET_FILE_DIR:highwater_run>/highwater-services)
+
+# Under the name of one of Apache's or Confluent's scripts, the program acts as that script.
+set(scripts ${kafka_tools} server-start server-stop storage)
+list(TRANSFORM scripts PREPEND kafka-)
+list(TRANSFORM scripts REPLACE _ -)
+list(APPEND scripts connect-distributed connect-standalone connect-mirror-maker)
+list(TRANSFORM scripts APPEND .sh OUTPUT_VARIABLE with_suffix)
+foreach(script ${scripts} ${with_suffix} schema-registry-start kafka-rest-start ksql-server-start ksql)
+  add_custom_command(TARGET highwater POST_BUILD COMMAND ln -sf highwater $<TARGET_FILE_DIR:highwater>/${script})
+endforeach()

@@ -1,0 +1,40 @@
+# Services use the public headers or client/internal. The command-line tools are single-threaded and drive the modules directly.
+highwater_component(client USES common PUBLIC_HEADERS admin client maintenance runtime share_consumer types
+  EXPORTS client/internal FRIENDS cli)
+
+highwater_module(client/cluster NO_EXCEPTIONS
+  DEPS common/auth/client common/io common/io/tls common/link common/protocol/api common/protocol/messages
+  TEST_DEPS common/foundation/wire common/io/sim)
+highwater_module(client/consumer NO_EXCEPTIONS
+  DEPS client/cluster common/foundation/compress common/foundation/regex common/foundation/wire common/io common/link common/protocol/api
+    common/protocol/messages common/protocol/records)
+highwater_module(client/admin COLD NO_EXCEPTIONS
+  DEPS client/cluster client/consumer common/foundation/crypto common/link common/protocol/api common/protocol/messages)
+highwater_module(client/producer NO_EXCEPTIONS
+  DEPS client/cluster common/foundation/compress common/link common/protocol/api common/protocol/messages common/protocol/records)
+highwater_module(client/share NO_EXCEPTIONS
+  DEPS client/cluster client/consumer common/link common/protocol/messages common/protocol/records)
+highwater_module(client
+  DEPS client/admin client/cluster client/consumer client/producer client/share
+  TEST_DEPS common/foundation/wire common/io/sim common/protocol/api common/protocol/messages common/protocol/records)
+highwater_module(client/balance COLD NO_EXCEPTIONS
+  DEPS client/admin common/foundation/json common/machines/balance common/protocol/messages)
+highwater_module(client/health COLD NO_EXCEPTIONS DEPS client/admin common/foundation/json common/protocol/api)
+highwater_module(client/library
+  DEPS client/admin client/balance client/cluster client/consumer client/health client/producer client/share common/auth/providers
+    common/io common/io/linux)
+highwater_module(client/rights COLD NO_EXCEPTIONS DEPS client/admin common/machines/access common/protocol/api)
+highwater_module(client/internal DEPS client/admin client/cluster client/consumer client/library client/producer client/rights)
+
+highwater_shared_library(client library/exports.map)
+target_link_libraries(highwater_client PRIVATE $<LINK_LIBRARY:WHOLE_ARCHIVE,client_library>)
+target_compile_features(highwater_client INTERFACE cxx_std_23)
+target_include_directories(highwater_client INTERFACE
+  $<BUILD_INTERFACE:${CMAKE_SOURCE_DIR}/include> $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
+write_basic_package_version_file(${CMAKE_BINARY_DIR}/HighwaterConfigVersion.cmake COMPATIBILITY SameMinorVersion)
+install(TARGETS highwater_client EXPORT Highwater COMPONENT client
+  LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT client NAMELINK_COMPONENT client)
+install(DIRECTORY ${CMAKE_SOURCE_DIR}/include/highwater DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT client)
+install(EXPORT Highwater NAMESPACE Highwater:: FILE HighwaterTargets.cmake DESTINATION ${highwater_package_folder} COMPONENT client)
+install(FILES ${CMAKE_SOURCE_DIR}/build_support/cmake/HighwaterConfig.cmake ${CMAKE_BINARY_DIR}/HighwaterConfigVersion.cmake
+  DESTINATION ${highwater_package_folder} COMPONENT client)

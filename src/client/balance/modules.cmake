@@ -1,1 +1,0 @@
-highwater_room(client/balance DEPS client/admin machines/balance foundation/json)

@@ -1,1 +1,0 @@
-highwater_room(client/health DEPS client/admin foundation/json)

@@ -1,1 +1,0 @@
-highwater_room(client/rights DEPS client/admin machines/access)

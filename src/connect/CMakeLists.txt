@@ -1,0 +1,83 @@
+highwater_component(connect USES common client serde cli service)
+
+highwater_module(connect/api PARSER
+  DEPS common/auth/providers common/foundation/crypto common/foundation/json common/foundation/metrics common/http serde/datetime
+    serde/plain)
+highwater_module(connect/runtime/converters PARSER DEPS common/foundation/json connect/api serde/plain serde/registry)
+highwater_module(connect/runtime/transforms
+  DEPS common/foundation/json common/foundation/regex common/http connect/api serde/datetime serde/plain)
+highwater_module(connect/runtime/config COLD
+  DEPS client/internal common/auth/bearer common/auth/providers common/foundation/regex common/http connect/api connect/runtime/converters
+    connect/runtime/transforms service/host service/topic_log)
+highwater_module(connect/runtime/storage PARSER DEPS common/foundation/json common/io/linux connect/api service/topic_log)
+highwater_module(connect/runtime/tasks
+  DEPS common/http common/io/linux common/machines/supervisor common/protocol/api connect/api connect/runtime/config
+    connect/runtime/storage)
+highwater_module(connect/runtime/cluster COLD
+  DEPS common/foundation/metrics common/http common/protocol/api connect/api connect/runtime/config connect/runtime/storage
+    connect/runtime/tasks)
+highwater_module(connect/connectors/capture
+  DEPS client/library common/foundation/crypto common/foundation/json common/foundation/regex common/http connect/api)
+highwater_module(connect/connectors/iceberg/table PARSER
+  DEPS common/foundation/crypto common/foundation/json common/http connect/api serde/avro serde/datetime serde/parquet serde/plain)
+highwater_module(connect/connectors/iceberg/scan PARSER
+  DEPS common/foundation/json connect/connectors/iceberg/table serde/parquet_reader
+  LIBRARIES PkgConfig::XXHASH)
+highwater_module(connect/connectors/postgres/client DEPS common/foundation/json connect/api serde/datetime LIBRARIES PkgConfig::PQ)
+highwater_module(connect/connectors/web/client DEPS common/http common/http/client connect/api)
+highwater_module(connect/connectors/iceberg/sink CONNECTORS iceberg
+  DEPS common/foundation/compress common/foundation/crypto common/foundation/json common/foundation/regex common/http common/io/linux
+    common/object_store connect/api connect/connectors/iceberg/scan connect/connectors/iceberg/table connect/connectors/postgres/client
+    connect/connectors/web/client serde/parquet)
+highwater_module(connect/connectors/mysql/client
+  DEPS common/http common/io/tls connect/api
+  LIBRARIES PkgConfig::MARIADB PkgConfig::SSL
+  TEST_DEPS connect/connectors/mysql/binlog)
+highwater_module(connect/connectors/jdbc/database PARSER
+  DEPS common/foundation/regex common/http connect/api connect/connectors/mysql/client connect/connectors/postgres/client)
+highwater_module(connect/connectors/jdbc/sink PARSER CONNECTORS jdbc_sink
+  DEPS common/foundation/crypto common/http connect/api connect/connectors/jdbc/database connect/connectors/mysql/client
+    connect/connectors/postgres/client serde/datetime
+  TEST_DEPS common/foundation/regex)
+highwater_module(connect/connectors/jdbc/source PARSER CONNECTORS jdbc_source
+  DEPS common/foundation/crypto common/foundation/json common/foundation/regex common/http connect/api connect/connectors/jdbc/database
+    connect/connectors/mysql/client connect/connectors/postgres/client serde/datetime)
+highwater_module(connect/connectors/mysql/binlog PARSER
+  DEPS common/foundation/crypto common/foundation/json
+  LIBRARIES PkgConfig::ISAL PkgConfig::ZLIB PkgConfig::ZSTD)
+highwater_module(connect/connectors/mysql/schema PARSER DEPS common/foundation/json serde/data)
+highwater_module(connect/connectors/mysql/types PARSER
+  DEPS connect/api connect/connectors/capture connect/connectors/mysql/binlog connect/connectors/mysql/schema serde/datetime)
+highwater_module(connect/connectors/mysql/source PARSER CONNECTORS mysql_source
+  DEPS common/foundation/crypto common/foundation/json common/http connect/api connect/connectors/capture connect/connectors/mysql/binlog
+    connect/connectors/mysql/client connect/connectors/mysql/schema connect/connectors/mysql/types)
+highwater_module(connect/connectors/postgres/source PARSER CONNECTORS postgres_source
+  DEPS common/foundation/json common/http connect/api connect/connectors/capture connect/connectors/postgres/client serde/datetime)
+highwater_module(connect/verify/comparison DEPS common/foundation/crypto common/foundation/json common/http connect/api serde/datetime)
+highwater_module(connect/verify
+  DEPS common/http connect/connectors/capture connect/connectors/iceberg/scan connect/connectors/iceberg/sink
+    connect/connectors/jdbc/database connect/connectors/jdbc/sink connect/connectors/jdbc/source connect/connectors/mysql/client
+    connect/connectors/mysql/source connect/connectors/postgres/source connect/runtime/cluster connect/runtime/config connect/runtime/tasks
+    connect/verify/comparison)
+highwater_module(connect/runtime/rest COLD
+  DEPS common/foundation/json common/http common/http/server common/program connect/api connect/runtime/cluster connect/runtime/config
+    connect/runtime/storage connect/verify service/host)
+highwater_module(connect/connectors/files/local CONNECTORS file DEPS common/io/linux connect/api)
+highwater_module(connect/connectors/datagen CONNECTORS datagen
+  DEPS common/foundation/json common/http connect/api connect/connectors/files/local serde/avro
+  TEST_DEPS common/foundation/regex)
+highwater_module(connect/connectors/files/writer
+  DEPS common/foundation/compress common/foundation/json common/http connect/api serde/avro serde/datetime serde/parquet serde/plain)
+highwater_module(connect/connectors/files/hdfs CONNECTORS hdfs
+  DEPS common/foundation/crypto common/http connect/api connect/connectors/files/writer connect/connectors/web/client)
+highwater_module(connect/connectors/files/s3 CONNECTORS s3
+  DEPS common/foundation/crypto common/http common/object_store connect/api connect/connectors/files/writer connect/connectors/web/client)
+highwater_module(connect/connectors/web/elasticsearch CONNECTORS elasticsearch
+  DEPS common/foundation/json common/http connect/api connect/connectors/web/client)
+highwater_module(connect/connectors/web/http CONNECTORS http
+  DEPS common/foundation/regex common/http connect/api connect/connectors/web/client)
+highwater_module(connect/cli COLD DEPS cli/comparison cli/service_client common/http common/program connect/api serde/datetime)
+
+set_property(TARGET connect_runtime_cluster APPEND PROPERTY COMPILE_DEFINITIONS HIGHWATER_VERSION="${PROJECT_VERSION}")
+highwater_subcommand(service connect connect/runtime/rest)
+highwater_subcommand(command connector connect/cli)

@@ -1,0 +1,21 @@
+highwater_component(console USES common client serde cli service sql)
+
+# The web pages in console/ are bundled by esbuild from Debian's packages and compiled into the service.
+file(GLOB_RECURSE console_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/console/src/*)
+set(console_assets ${CMAKE_BINARY_DIR}/generated/console/embedded_assets.cc)
+add_custom_command(OUTPUT ${console_assets}
+  COMMAND python3 ${CMAKE_SOURCE_DIR}/console/bundle.py ${ESBUILD} ${console_assets}
+  DEPENDS ${console_sources} ${CMAKE_SOURCE_DIR}/console/bundle.py
+  COMMENT "Bundling the console")
+
+highwater_module(console/oidc COLD PARSER DEPS common/foundation/crypto common/foundation/json common/http common/machines/sasl)
+highwater_module(console/decoders PARSER DEPS common/foundation/json serde/plain serde/protobuf)
+highwater_module(console/records
+  DEPS cli/formats cli/framework common/foundation/crypto common/foundation/json common/protocol/api console/decoders serde/avro
+    serde/plain serde/registry sql/expression sql/functions sql/syntax sql/types)
+highwater_module(console COLD
+  DEPS client/internal common/auth/client common/foundation/crypto common/foundation/json common/http common/http/server common/io/linux
+    common/machines/sasl common/protocol/api console/oidc console/records serde/registry service/host sql/syntax
+  GENERATED ${console_assets})
+
+highwater_subcommand(service console console)

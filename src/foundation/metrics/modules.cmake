@@ -1,1 +1,0 @@
-highwater_room(foundation/metrics DEPS foundation/base)

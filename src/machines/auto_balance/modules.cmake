@@ -1,1 +1,0 @@
-highwater_room(machines/auto_balance DEPS machines/balance machines/controller)

@@ -1,0 +1,9 @@
+highwater_component(rest USES common client serde service)
+
+highwater_module(rest/splitter PARSER)
+highwater_module(rest
+  DEPS common/auth/client common/foundation/crypto common/foundation/json common/http common/http/server common/io/linux
+    common/protocol/api rest/splitter serde/registry service/host service/registry_access
+  LIBRARIES PkgConfig::ABSL_TIME)
+
+highwater_subcommand(service rest rest)

@@ -1,1 +1,0 @@
-highwater_connector(elasticsearch DEPS services/connectors/web)

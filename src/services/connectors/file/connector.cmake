@@ -1,1 +1,0 @@
-highwater_connector(file DEPS io/linux)

@@ -1,1 +1,0 @@
-highwater_connector(hdfs DEPS services/connectors/web services/connectors/storage)

@@ -1,1 +1,0 @@
-highwater_connector(http DEPS services/connectors/web foundation/regex)

@@ -1,2 +1,0 @@
-highwater_connector(mirror_maker DEPS services/connectors/mirroring services/mirror_copy foundation/crypto foundation/wire)
-highwater_parser_tests(services/connectors/mirror_maker)

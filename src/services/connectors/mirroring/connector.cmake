@@ -1,1 +1,0 @@
-highwater_room(services/connectors/mirroring DEPS services/connect/api client/library foundation/regex)

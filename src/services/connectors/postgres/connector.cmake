@@ -1,1 +1,0 @@
-highwater_room(services/connectors/postgres DEPS services/connect/api foundation/crypto LIBRARIES PkgConfig::PQ)

@@ -1,2 +1,0 @@
-highwater_connector(postgres_source DEPS services/connectors/postgres services/connectors/capture)
-highwater_parser_tests(services/connectors/postgres_source)

@@ -1,1 +1,0 @@
-highwater_room(services/connectors/web DEPS services/connect/api http/client)

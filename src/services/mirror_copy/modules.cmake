@@ -1,1 +1,0 @@
-highwater_room(services/mirror_copy DEPS client/library foundation/json)

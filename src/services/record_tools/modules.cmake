@@ -1,7 +1,0 @@
-highwater_room(services/record_tools DEPS serde/registry services/cli tools/cli tools/console_consumer tools/console_producer)
-highwater_verb(command produce services/record_tools)
-highwater_verb(command consume services/record_tools)
-foreach(format avro json-schema protobuf)
-  highwater_verb(command ${format}-console-consumer services/record_tools)
-  highwater_verb(command ${format}-console-producer services/record_tools)
-endforeach()

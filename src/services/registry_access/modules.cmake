@@ -1,1 +1,0 @@
-highwater_room(services/registry_access DEPS services/frame serde/registry)

@@ -1,1 +1,0 @@
-highwater_room(services/topic_log DEPS client/library machines/supervisor)

@@ -1,0 +1,34 @@
+highwater_component(sql USES common client serde cli streams service)
+
+highwater_module(sql/syntax COLD)
+highwater_module(sql/types DEPS common/foundation/crypto common/foundation/json serde/data serde/datetime sql/syntax)
+highwater_module(sql/functions
+  DEPS common/foundation/crypto common/foundation/json common/foundation/regex common/http serde/datetime serde/plain sql/types
+  LIBRARIES PkgConfig::XXHASH)
+highwater_module(sql/expression DEPS serde/datetime sql/functions sql/syntax sql/types)
+highwater_module(sql/catalog COLD DEPS common/foundation/json sql/expression sql/syntax sql/types)
+highwater_module(sql/formats DEPS serde/plain serde/registry sql/catalog sql/types streams/operators)
+highwater_module(sql/plan COLD DEPS sql/catalog sql/expression sql/syntax)
+highwater_module(sql/execution
+  DEPS common/foundation/crypto common/foundation/json serde/datetime sql/catalog sql/expression sql/formats sql/plan sql/syntax
+  LIBRARIES PkgConfig::XXHASH)
+highwater_module(sql/engine COLD DEPS common/foundation/crypto sql/catalog sql/execution sql/expression sql/formats sql/plan sql/syntax)
+highwater_module(sql/pull DEPS sql/catalog sql/formats sql/plan sql/syntax sql/types)
+highwater_module(sql/runtime
+  DEPS client/internal common/foundation/crypto common/foundation/regex common/http common/io/linux common/machines/supervisor
+    common/protocol/api service/host service/topic_log sql/catalog sql/engine sql/execution sql/formats sql/plan sql/pull sql/syntax
+    streams/driver streams/operators streams/runtime)
+highwater_module(sql/server
+  DEPS common/foundation/crypto common/foundation/json common/foundation/metrics common/http common/http/server serde/datetime service/host
+    service/registry_access sql/engine sql/formats sql/functions sql/pull sql/runtime sql/syntax sql/types)
+highwater_module(sql/testing COLD
+  DEPS common/foundation/crypto common/foundation/json sql/catalog sql/engine sql/execution sql/formats sql/syntax streams/driver
+  LIBRARIES PkgConfig::RE2
+  TEST_DEPS sql/expression sql/functions sql/types)
+highwater_module(sql/shell COLD
+  DEPS cli/service_client common/foundation/json common/http common/io/linux serde/datetime sql/syntax sql/testing
+  LIBRARIES PkgConfig::EDIT)
+
+set_property(TARGET sql_server APPEND PROPERTY COMPILE_DEFINITIONS HIGHWATER_VERSION="${PROJECT_VERSION}")
+highwater_subcommand(service sql-server sql/server)
+highwater_subcommand(command sql sql/shell)

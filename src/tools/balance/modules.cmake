@@ -1,1 +1,0 @@
-highwater_room(tools/balance DEPS client/balance tools/cli)

@@ -1,1 +1,0 @@
-highwater_room(tools/comparison DEPS tools/cli)

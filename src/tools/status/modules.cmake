@@ -1,1 +1,0 @@
-highwater_room(tools/status DEPS client/health tools/cli)

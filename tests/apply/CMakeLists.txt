@@ -1,0 +1,1 @@
+highwater_blackboxes(SERVICES apply connect registry cli)

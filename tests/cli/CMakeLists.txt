@@ -1,0 +1,2 @@
+# kafka-server-stop stops every server that runs.
+highwater_blackboxes(SERIAL scripts NEEDS admin_tools:admin_api producer_settings:library_round_trip)

@@ -1,0 +1,1 @@
+highwater_blackboxes(SERVICES all NEEDS installation:highwater_client installation:highwater_serde installation:highwater_streams)

@@ -1,0 +1,1 @@
+highwater_blackboxes(SERVICES mirror connect registry console cli)

@@ -1,0 +1,1 @@
+highwater_blackboxes(SERVICES rest registry cli LONG rest)

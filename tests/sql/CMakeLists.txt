@@ -1,0 +1,1 @@
+highwater_blackboxes(SERVICES sql connect registry cli LONG sql_server)
