@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <condition_variable>
 #include <random>
 #include <utility>
 #include <vector>
@@ -10,6 +9,7 @@
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
 #include "common/foundation/crypto/secrets.h"
+#include "common/io/linux/wait.h"
 #include "common/protocol/api/error_code.h"
 
 namespace highwater::registry {
@@ -46,9 +46,7 @@ std::unexpected<Error> store_error(const kafka::Error& error) {
 void back_off(int attempts) {
   std::random_device random;
   const int limit = 20 << std::min(attempts, 6);
-  std::mutex mutex;
-  std::unique_lock lock(mutex);
-  std::condition_variable().wait_for(lock, kafka::Milliseconds(std::uniform_int_distribution(5, limit)(random)));
+  io::wait_until(io::deadline_after(kafka::Milliseconds(std::uniform_int_distribution(5, limit)(random))));
 }
 
 Outcome<Json> response_of(Outcome<Change> change) {
