@@ -3,8 +3,6 @@
     with Platform(binary) as platform:
         registry = platform.start("registry", {"schema.compatibility.level": "full"})
         assert registry.get("/subjects").json() == []
-
-HIGHWATER_SERVICES names another directory with highwater-services or highwater-VERB than that of `binary`.
 """
 
 import base64
@@ -18,6 +16,7 @@ import tempfile
 import urllib.parse
 
 from tests.harness.node import Node
+from tests.harness.paths import built_program
 from tests.harness.servers import Process, Server, free_port
 from tests.harness.waiting import PATIENCE, until
 
@@ -27,11 +26,9 @@ NO_RETENTION_CHECK = {"log.initial.task.delay.ms": 86_400_000}
 
 
 def services_program(binary, verb):
-    """The newest program that has the verb."""
-    folder = os.environ.get("HIGHWATER_SERVICES") or os.path.dirname(os.path.abspath(binary))
-    names = ["sample"] if verb in ("sample", "call") else ["services", verb]
-    paths = [os.path.abspath(os.path.join(folder, f"highwater-{name}")) for name in names]
-    return max(filter(os.path.exists, paths), key=os.path.getmtime, default=paths[0])
+    if verb in ("sample", "call"):
+        return built_program("highwater-sample")
+    return os.path.join(os.path.dirname(os.path.abspath(binary)), "highwater-services")
 
 
 def write_properties(path, settings):
