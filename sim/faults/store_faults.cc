@@ -157,6 +157,7 @@ void StoreFaults::check_alarm(std::string_view node, std::string_view text) cons
   const auto lacks = [this](std::initializer_list<FaultKind> kinds) {
     return std::ranges::none_of(kinds, [this](FaultKind kind) { return begun_.contains(kind); });
   };
+  // Own text: the checker observes the log, as an operator does.
   const bool misses_objects = text.contains("may be their last copy") || text.contains("store lacks objects") ||
                               text.contains("sees none of the remote segments") || text.contains("are incomplete");
   if ((text.contains("claim of a second writer") && lacks({foreign_claim})) ||

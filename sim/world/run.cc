@@ -67,6 +67,7 @@ class WorldLog : public LogSink {
   LogLevel threshold() const override { return std::min(below_->threshold(), LogLevel::warn); }
   void write(const LogLine& line) override {
     // What was below a watermark was shown, and no election may take it back. A damaged node may be wrong about it.
+    // Own text: the checkers observe the log, as an operator does.
     if (line.text.contains("below high watermark") && node_ != workload_->damaged_node)
       workload_->history->violation(Checker::replicas, fmt::format("{}: {}", node_, line.text));
     if (line.text.contains("is suspect") && workload_->scenario->checks(Checker::sound))

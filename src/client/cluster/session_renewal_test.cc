@@ -17,13 +17,14 @@ struct RenewalScene {
                          {"sasl.jaas.config",
                           "org.apache.kafka.common.security.plain.PlainLoginModule required username=a password=b;"}}};
   std::string seen;
+  api::ErrorCode handshake_result = api::ErrorCode::none;
   api::ErrorCode login_result = api::ErrorCode::none;
   std::shared_ptr<link::Channel> channel;
 
   RenewalScene() {
     world.on<messages::SaslHandshakeRequest>([this](const auto&) {
       seen += '(';
-      return messages::SaslHandshakeResponse();
+      return messages::SaslHandshakeResponse{.error_code = api::wire_code(handshake_result)};
     });
     world.on<messages::SaslAuthenticateRequest>([this](const auto&) {
       seen += ')';
@@ -81,6 +82,22 @@ TEST_CASE("a refused renewal closes the channel and sends no held request") {
   CHECK(scene.seen == "()()");
   CHECK(!scene.channel->usable());
   CHECK(scene.channel->in_flight() == 0);
+}
+
+TEST_CASE("a failed login tells its step") {
+  using enum link::AuthenticationStep;
+  const auto failed_step = [](api::ErrorCode handshake_result) {
+    RenewalScene scene;
+    scene.handshake_result = handshake_result;
+    scene.login_result = api::ErrorCode::sasl_authentication_failed;
+    const auto channel = scene.world.wait(scene.world.cluster().any_channel());
+    REQUIRE(!channel.has_value());
+    CHECK(channel.error().is(api::ErrorCode::sasl_authentication_failed));
+    return channel.error().failed_step;
+  };
+  CHECK(failed_step(api::ErrorCode::illegal_sasl_state) == listener);
+  CHECK(failed_step(api::ErrorCode::unsupported_sasl_mechanism) == mechanism);
+  CHECK(failed_step(api::ErrorCode::none) == credentials);
 }
 
 }  // namespace

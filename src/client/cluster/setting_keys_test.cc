@@ -19,6 +19,14 @@ TEST_CASE("a setting that is unknown or has no effect is named, without its valu
   CHECK(setting_warnings({{"group.id", "\"g\""}}).size() == 1);
 }
 
+TEST_CASE("the suggestion and the reason of a warning are available alone") {
+  CHECK(similar_setting("lingr.ms") == "linger.ms");
+  CHECK(similar_setting("hunter2").empty());
+  CHECK(similar_setting("share.auto.offset.reset").empty());
+  CHECK(!why_no_effect({{"ssl.key.password", "a"}}, "ssl.key.password").empty());
+  CHECK(why_no_effect({{"ssl.key.password", "a"}, {"security.protocol", "SSL"}}, "ssl.key.password").empty());
+}
+
 TEST_CASE("a setting that is honoured gets no warning") {
   CHECK(setting_warnings({{"retries", "0"},
                           {"group.id", "g"},

@@ -17,7 +17,7 @@ constexpr const char* storage_resource = "https://storage.azure.com/";
 StoreResult<Token> of_application(const CredentialContext& context, Parameters form, const std::string& secret) {
   const std::string tenant = context.variable("AZURE_TENANT_ID"), client = context.variable("AZURE_CLIENT_ID");
   if (tenant.empty() || client.empty())
-    return failed("the Azure credentials of the environment need AZURE_TENANT_ID and AZURE_CLIENT_ID");
+    return bad_credentials("the Azure credentials of the environment need AZURE_TENANT_ID and AZURE_CLIENT_ID");
   std::string authority = without_final_slashes(context.variable("AZURE_AUTHORITY_HOST"));
   if (authority.empty()) authority = "login.microsoftonline.com";
   if (!authority.contains("://")) authority.insert(0, "https://");
@@ -37,7 +37,8 @@ StoreResult<Token> of_managed_identity(const CredentialContext& context) {
     request.url = (host.empty() ? "http://169.254.169.254" : host) + "/metadata/identity/oauth2/token";
     request.headers.push_back({"Metadata", "true"});
   } else if (secret.empty()) {
-    return failed("no credentials: IDENTITY_ENDPOINT without IDENTITY_HEADER, as with Azure Arc, is not supported");
+    return no_credentials(
+        "no credentials: IDENTITY_ENDPOINT without IDENTITY_HEADER, as with Azure Arc, is not supported");
   } else {
     query["api-version"] = "2019-08-01";
     request.headers.push_back({"X-IDENTITY-HEADER", secret});
@@ -113,7 +114,8 @@ StoreResult<Token> find_azure_token(const CredentialContext& context) {
   if (const std::string secret = context.variable("AZURE_CLIENT_SECRET"); !secret.empty())
     return of_application(context, {{"client_secret", secret}}, secret);
   for (const char* name : {"AZURE_CLIENT_CERTIFICATE_PATH", "AZURE_USERNAME"})
-    if (!context.variable(name).empty()) return failed(fmt::format("no credentials: {} is not supported", name));
+    if (!context.variable(name).empty())
+      return no_credentials(fmt::format("no credentials: {} is not supported", name));
   const std::string file = context.variable("AZURE_FEDERATED_TOKEN_FILE");
   if (file.empty()) return of_managed_identity(context);
   HW_ASSIGN(const std::string assertion, read_token_file(file));

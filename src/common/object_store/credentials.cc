@@ -35,7 +35,7 @@ Found temporary(std::string_view server, Credentials credentials, const std::str
   std::string ignored;
   const bool expires = absl::ParseTime(absl::RFC3339_full, expiration, &time, &ignored);
   if (credentials.key_id.empty() || credentials.secret.empty() || (!expires && !expiration.empty()))
-    return failed(fmt::format("the response of {} has no credentials", server));
+    return bad_credentials(fmt::format("the response of {} has no credentials", server));
   if (expires) credentials.expires_ms = absl::ToUnixMillis(time);
   return credentials;
 }
@@ -140,9 +140,9 @@ class Search {
     const std::string path = variable_or(path_variable, home.empty() ? "" : fmt::format("{}/.aws/{}", home, name));
     if (std::error_code ignored; !std::filesystem::is_regular_file(path, ignored)) return {};
     const auto text = io::read_credential_file(path);
-    if (!text) return failed(text.error().text);
+    if (!text) return bad_credentials(text.error().text);
     const auto parsed = parse_profiles(*text, file, profiles_);
-    return parsed ? StoreResult<>() : failed(fmt::format("{}: {}", path, parsed.error().text));
+    return parsed ? StoreResult<>() : bad_credentials(fmt::format("{}: {}", path, parsed.error().text));
   }
 
   StoreResult<> read_profile_files() {
@@ -160,7 +160,8 @@ class Search {
 
   Found from_required_profile(const std::string& name, int depth) {
     Found found = from_profile(name, depth);
-    return found && !*found ? failed(fmt::format("the AWS profile {} has no credentials", printable(name))) : found;
+    return found && !*found ? bad_credentials(fmt::format("the AWS profile {} has no credentials", printable(name)))
+                            : found;
   }
 
   Found from_profile(const std::string& name, int depth) {
@@ -179,7 +180,8 @@ class Search {
     if (const std::string& file = profile["web_identity_token_file"]; !file.empty())
       return assume_with_token(role, file);
     HW_ASSIGN(const std::optional<Credentials> caller, caller_of(profile, depth));
-    if (!caller) return failed(fmt::format("the AWS profile {} has no source of credentials for its role", name));
+    if (!caller)
+      return bad_credentials(fmt::format("the AWS profile {} has no source of credentials for its role", name));
     return assume(role, *caller);
   }
 
@@ -187,9 +189,10 @@ class Search {
   Found from_process(const std::string& name, const std::string& command) const {
     const std::string source = fmt::format("credential_process in the AWS profile {}", printable(name));
     const Result<std::string> output = context_.run(command);
-    if (!output) return failed(fmt::format("{} gave no credentials: {}", source, output.error().text));
+    if (!output) return bad_credentials(fmt::format("{} gave no credentials: {}", source, output.error().text));
     const Json json = Json::parse(*output).value_or(Json());
-    if (json["Version"].text() != "1") return failed(source + " must print credentials as JSON with Version 1");
+    if (json["Version"].text() != "1")
+      return bad_credentials(source + " must print credentials as JSON with Version 1");
     return temporary(source, {json["AccessKeyId"].text(), json["SecretAccessKey"].text(), json["SessionToken"].text()},
                      json["Expiration"].text());
   }
@@ -299,10 +302,11 @@ StoreResult<Credentials> find_credentials(const CredentialOptions& options, cons
     HW_ASSIGN(found, search.assume(*options.role, *found));
   }
   if (found) return std::move(*found);
-  return failed(options.source == CredentialSource::chain
-                    ? "no credentials for S3 in the configuration, the AWS_* variables, the files in ~/.aws, or the "
-                      "role of the container or instance"
-                    : "no credentials for S3 from the configured provider");
+  return no_credentials(
+      options.source == CredentialSource::chain
+          ? "no credentials for S3 in the configuration, the AWS_* variables, the files in ~/.aws, or the "
+            "role of the container or instance"
+          : "no credentials for S3 from the configured provider");
 }
 
 }  // namespace highwater::object_store

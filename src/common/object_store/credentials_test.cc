@@ -53,6 +53,12 @@ TEST_CASE_FIXTURE(Host, "the variables of AWS's first library for Java also hide
   CHECK(found() == "variable");
 }
 
+TEST_CASE_FIXTURE(Host, "missing credentials are another cause than a source that fails") {
+  CHECK(find_credentials(options, context()).error().cause == Error::Cause::no_credentials);
+  save(".aws/config", "[default]\ncredential_process = exit 3\n");
+  CHECK(find_credentials(options, context()).error().cause == Error::Cause::bad_credentials);
+}
+
 TEST_CASE_FIXTURE(Host, "each source of the chain hides the later ones") {
   CHECK(found().starts_with("no credentials"));
   give_instance_role();

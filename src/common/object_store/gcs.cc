@@ -302,7 +302,7 @@ class GcsBucket final : public HttpStore {
     return {.method = "GET", .path = "/download" + path_of(key), .query = {{"alt", "media"}}};
   }
 
-  // A missing bucket gives the same status and reason. Without Google's usual message, a listing decides.
+  // Foreign text: a missing bucket gives the same status and reason. Without Google's usual message, a listing decides.
   StoreResult<> check_absent(const std::string& key, const http::Response& response) override {
     if (response.status != 404) return refusal(response, key, "storage.objects.get");
     if (response.body.contains("No such object")) return {};

@@ -41,24 +41,25 @@ StoreResult<std::string> sign_rs256(const std::string& pem, std::string_view tex
                      reinterpret_cast<const unsigned char*>(text.data()), text.size()) == 1)
     return signature.substr(0, size);
   ERR_clear_error();
-  return failed("private_key in the Google credentials is not an RSA key in PEM");
+  return bad_credentials("private_key in the Google credentials is not an RSA key in PEM");
 }
 
 StoreResult<Json> load(const GoogleCredentialOptions& options) {
   HW_ASSIGN(const std::string text, options.file.empty() ? options.json : read_token_file(options.file));
   auto json = Json::parse(text);
-  if (!json) return failed("the Google credentials are not JSON: " + json.error().text);
+  if (!json) return bad_credentials("the Google credentials are not JSON: " + json.error().text);
   const std::string& type = (*json)["type"].text();
   if (type == "service_account") {
     HW_TRY(sign_rs256((*json)["private_key"].text(), ""));
   } else if (type == "external_account") {
     if (!options.allows_external_account)
-      return failed("credentials of the type external_account are taken only from GOOGLE_APPLICATION_CREDENTIALS");
+      return bad_credentials(
+          "credentials of the type external_account are taken only from GOOGLE_APPLICATION_CREDENTIALS");
     const Json& source = (*json)["credential_source"];
     if (source.contains("environment_id") || (!source.contains("file") && !source.contains("url")))
-      return failed("credential_source in the Google credentials must be a file or a url with a token");
+      return bad_credentials("credential_source in the Google credentials must be a file or a url with a token");
   } else if (type != "authorized_user" && (!type.empty() || (*json)["access_token"].text().empty())) {
-    return failed(
+    return bad_credentials(
         "the Google credentials must have the type service_account, authorized_user or external_account, or only an "
         "access_token");
   }
@@ -89,7 +90,11 @@ StoreResult<std::string> read_source(const Json& source, const CredentialContext
     request.headers.push_back({header.key, header.value.text()});
   const auto response = (request.url.starts_with("https:") ? context.send : context.send_locally)(request);
   if (!response) return std::unexpected(error_of(response.error()));
-  if (!response->ok()) return std::unexpected(error_of("credential_source of the credentials", *response, "", ""));
+  if (!response->ok()) {
+    Error error = error_of("credential_source of the credentials", *response, "", "");
+    error.cause = Error::Cause::bad_credentials;
+    return std::unexpected(std::move(error));
+  }
   return std::string(absl::StripAsciiWhitespace(response->body));
 }
 
@@ -98,7 +103,7 @@ StoreResult<Token> of_external_account(const Json& json, const CredentialContext
   HW_ASSIGN(std::string subject, read_source(source, context));
   if (const Json& format = source["format"]; format["type"].text() == "json")
     subject = Json::parse(subject).value_or(Json())[format["subject_token_field_name"].text()].text();
-  if (subject.empty()) return failed("credential_source in the Google credentials gave no token");
+  if (subject.empty()) return bad_credentials("credential_source in the Google credentials gave no token");
   HW_ASSIGN(Token federated, request_token(context, text_or(json, "token_url", "https://sts.googleapis.com/v1/token"),
                                            {{"grant_type", "urn:ietf:params:oauth:grant-type:token-exchange"},
                                             {"audience", json["audience"].text()},
@@ -109,7 +114,7 @@ StoreResult<Token> of_external_account(const Json& json, const CredentialContext
                                            subject));
   const std::string& url = json["service_account_impersonation_url"].text();
   if (url.empty()) return federated;
-  HW_TRY(check_private(url, "service_account_impersonation_url in the credentials"));
+  HW_TRY(check_private(url, "service_account_impersonation_url in the credentials", Error::Cause::bad_credentials));
   const std::string body = Json::object({{"scope", Json::array({storage_scope})}}).dump();
   const auto response =
       context.send({.method = "POST",
@@ -121,7 +126,8 @@ StoreResult<Token> of_external_account(const Json& json, const CredentialContext
 
 StoreResult<Token> of_metadata_server(const CredentialContext& context) {
   if (http::equals_ignoring_case(context.variable("NO_GCE_CHECK"), "true"))
-    return failed("no credentials for Google in the configuration, GOOGLE_APPLICATION_CREDENTIALS or gcloud's file");
+    return no_credentials(
+        "no credentials for Google in the configuration, GOOGLE_APPLICATION_CREDENTIALS or gcloud's file");
   const std::string host = context.variable("GCE_METADATA_HOST");
   const std::int64_t now_ms = context.now_ms();
   const auto response = context.send_locally({.url = "http://" + (host.empty() ? "metadata.google.internal" : host) +

@@ -109,7 +109,10 @@ Error error_of(std::string_view server, const http::Response& response, const st
 
 Error error_of(const http::ClientError& error) {
   const bool is_retriable = error.is_retriable() || error.kind == http::ClientError::Kind::cancelled;
-  return {.kind = is_retriable ? Error::Kind::unreachable : Error::Kind::failed, .text = error.text};
+  return {
+      .kind = is_retriable ? Error::Kind::unreachable : Error::Kind::failed,
+      .text = error.text,
+      .cause = error.cause == http::ClientError::Cause::certificate ? Error::Cause::certificate : Error::Cause::other};
 }
 
 }  // namespace highwater::object_store

@@ -30,6 +30,7 @@ StoreResult<Token> token_in(const Result<http::Response, http::ClientError>& res
                             std::string_view secret, std::int64_t now_ms) {
   const auto without_credentials = [](Error error) {
     error.text = "no credentials: " + error.text;
+    if (error.cause != Error::Cause::certificate) error.cause = Error::Cause::no_credentials;
     return std::unexpected(std::move(error));
   };
   if (!response) return without_credentials(error_of(response.error()));
@@ -46,7 +47,7 @@ StoreResult<Token> token_in(const Result<http::Response, http::ClientError>& res
 
 StoreResult<Token> request_token(const CredentialContext& context, const std::string& url, const Parameters& form,
                                  std::string_view secret) {
-  HW_TRY(check_private(url, "the token service of the credentials"));
+  HW_TRY(check_private(url, "the token service of the credentials", Error::Cause::bad_credentials));
   const std::string body = encode_parameters(form);
   const std::int64_t now_ms = context.now_ms();
   const auto response = context.send(
@@ -54,10 +55,13 @@ StoreResult<Token> request_token(const CredentialContext& context, const std::st
   return token_in(response, "the token service", secret, now_ms);
 }
 
-StoreResult<> check_private(const std::string& url, std::string_view name) {
+StoreResult<> check_private(const std::string& url, std::string_view name, Error::Cause cause) {
   const auto parsed = http::Url::parse(url);
   if (parsed && (parsed->scheme == "https" || parsed->is_loopback())) return {};
-  return failed(fmt::format("{} must be an https URL or on loopback, because it receives a token", name), bad_address);
+  return std::unexpected(
+      Error{.text = fmt::format("{} must be an https URL or on loopback, because it receives a token", name),
+            .code = bad_address,
+            .cause = cause});
 }
 
 }  // namespace highwater::object_store

@@ -23,6 +23,6 @@ StoreResult<Token> token_in(const Result<http::Response, http::ClientError>& res
 StoreResult<Token> request_token(const CredentialContext& context, const std::string& url, const Parameters& form,
                                  std::string_view secret);
 // Whoever sees a token can use it, so it goes only over TLS or to loopback. `name` is that of the URL in the failure.
-StoreResult<> check_private(const std::string& url, std::string_view name);
+StoreResult<> check_private(const std::string& url, std::string_view name, Error::Cause cause = Error::Cause::other);
 
 }  // namespace highwater::object_store

@@ -80,9 +80,18 @@ TEST_CASE_FIXTURE(Google, "unusable credentials are refused without being shown"
     const auto checked = check_google_credentials({.json = json});
     REQUIRE(!checked);
     CHECK_MESSAGE(!checked.error().text.contains("hunter2"), checked.error().text);
+    CHECK(checked.error().cause == Error::Cause::bad_credentials);
   }
   options.json = R"({"type":"authorized_user","refresh_token":"hunter2","token_uri":"http://tokens.test/"})";
   CHECK((found().contains("must be an https URL") && sent.empty()));
+}
+
+TEST_CASE("a token service that fails means no credentials, unless its certificate is refused") {
+  const auto cause_after = [](http::ClientError::Cause cause) {
+    return token_in(std::unexpected(http::ClientError{.cause = cause}), "the service", "", 0).error().cause;
+  };
+  CHECK(cause_after(http::ClientError::Cause::other) == Error::Cause::no_credentials);
+  CHECK(cause_after(http::ClientError::Cause::certificate) == Error::Cause::certificate);
 }
 
 struct Azure : TestHost {

@@ -12,6 +12,7 @@ constexpr std::size_t max_text_bytes = 1000;
 
 std::unexpected<Error> with_step(const std::string& step, Error error) {
   constexpr std::size_t start = place_prefix.size();
+  // Own text: extends the field's path. The public error has no field for it.
   if (!error.text.starts_with(place_prefix)) {
     error.text = std::string(place_prefix) + step + ": " + error.text;
   } else if (error.text.size() < max_text_bytes) {

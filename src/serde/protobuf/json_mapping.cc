@@ -24,7 +24,7 @@ std::unique_ptr<pb::util::TypeResolver> resolver_of(const pb::DescriptorPool& po
 
 std::string type_url(const pb::Descriptor& message) { return type_url_prefix + ("/" + message.full_name()); }
 
-// libprotobuf quotes the input after a line break, or between "invalid value" and "for type".
+// Foreign text: libprotobuf quotes the input after a line break, or between "invalid value" and "for type".
 std::unexpected<Error> mapping_error(const pb::util::Status& status) {
   std::string text = status.message().ToString();
   constexpr std::string_view invalid = "invalid value";

@@ -24,6 +24,7 @@ class FirstLinkError final : public pb::DescriptorPool::ErrorCollector {
   void AddError(const std::string& file, const std::string& element, const pb::Message*, ErrorLocation,
                 const std::string& message) override {
     // Current releases compare JSON names exactly, and let proto3 use the open enums of editions.
+    // Foreign text: libprotobuf gives its errors no code.
     const bool is_outdated = message.starts_with("The JSON camel-case name") || message.contains("not a proto3 enum");
     has_outdated = has_outdated || is_outdated;
     if (text.empty() && !is_outdated) text = element == file ? message : element + ": " + message;

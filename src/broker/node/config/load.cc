@@ -115,6 +115,7 @@ Result<configs::BrokerSettings> settings_of(const ConfigSources& sources, config
 }
 
 // How the value that is complained of was read, where that may be the cause.
+// Own text: a note is added to any message that names its key.
 std::string cause_of(const ConfigFile& file, std::string_view complaint) {
   for (const auto* notes : {&file.doubts, &file.otherwise})
     for (const ReadingNote& note : *notes)

@@ -78,6 +78,7 @@ void blame_tiering_key(const configs::ConfigMap& values, std::vector<KeyVerdict>
   if (!configs::has_tiered_storage(values)) return;
   const auto settings = configs::resolve_tiering_settings(values);
   if (settings) return;
+  // Own text: the message is shown beside the key that it names.
   const std::string& text = settings.error().text;
   const auto blamed = std::ranges::min_element(verdicts, {}, [&](const KeyVerdict& verdict) {
     const bool is_switch = verdict.key == "remote.log.storage.system.enable" || verdict.key == configs::remote_url_key;

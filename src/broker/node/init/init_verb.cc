@@ -117,6 +117,7 @@ ExitStatus tell(const InitArguments& arguments, const configs::ConfigMap& values
   const bool key_refused = std::ranges::find(keys, KeyFate::refused, &KeyVerdict::fate) != keys.end();
   const Result<LoadedConfig> loaded = load_config({{}, arguments.from, {}});
   print_keys(arguments, keys);
+  // Own text: the same message is not printed twice.
   const auto explains_failure = [&loaded](const KeyVerdict& key) {
     return key.fate == KeyFate::refused && loaded.error().text.ends_with(key.why);
   };

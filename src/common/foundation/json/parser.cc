@@ -57,7 +57,8 @@ class DocumentBuilder {
   bool parse_error(std::size_t position, const std::string&, const nlohmann::json::exception& error) {
     constexpr int number_overflow = 406;
     std::string_view reason = error.id == number_overflow ? "number out of range" : error.what();
-    reason = reason.substr(0, reason.find("; last read"));  // the input may hold secrets
+    // Foreign text: nlohmann-json appends the input, which may hold secrets.
+    reason = reason.substr(0, reason.find("; last read"));
     if (const std::size_t dash = reason.find(" - "); dash != std::string_view::npos) reason.remove_prefix(dash + 3);
     error_ = syntax_error(text_, position - 1, reason);
     return false;
@@ -143,10 +144,11 @@ Result<Json> Json::parse(std::string_view text, const ParseOptions& options) {
     return std::unexpected(syntax_error(text, zero, "a zero byte; JSON must be UTF-8 text"));
   }
   auto document = parse_document(text, options, {});
-  if (document || !document.error().text.contains("surrogate")) return document;
+  if (document) return document;
   // The lexer refuses half of a surrogate pair, so it gets \u0000 in its place.
   std::vector<UnicodeEscape> zeros = unpaired_escapes(text);
   std::erase_if(zeros, [](const UnicodeEscape& escape) { return escape.unit != 0 && !is_surrogate_unit(escape.unit); });
+  if (std::ranges::all_of(zeros, [](const UnicodeEscape& escape) { return escape.unit == 0; })) return document;
   std::string masked(text);
   for (const UnicodeEscape& escape : zeros) masked.replace(escape.offset + 2, 4, "0000");
   return parse_document(masked, options, zeros);

@@ -213,8 +213,9 @@ class Transfer {
   }
 
   ClientError error(const Url& url) const {
+    ClientError::Cause cause = ClientError::Cause::other;
     const auto make = [&](Kind kind, std::string_view text) {
-      return ClientError{kind, fmt::format("{}: {}", url.origin(), text)};
+      return ClientError{kind, fmt::format("{}: {}", url.origin(), text), cause};
     };
     if (stopped_ == Kind::cancelled) return make(Kind::cancelled, "the request was cancelled");
     if (header_bytes_ > response_header_bytes_max)
@@ -224,11 +225,13 @@ class Transfer {
     const bool has_detail = error_text_[0] != '\0' && code_ != CURLE_COULDNT_CONNECT;
     const std::string_view text = has_detail ? error_text_.data() : curl().curl_easy_strerror(code_);
     // A server that goes down during the handshake is worth a retry; one that refuses it is not.
+    // Foreign text: libcurl has one code for both, and none for the server's alert about a certificate.
     const bool is_refused_handshake =
         code_ == CURLE_SSL_CONNECT_ERROR && text.contains("SSL routines") && !text.contains("eof");
-    if (is_refused_handshake || code_ == CURLE_PEER_FAILED_VERIFICATION || code_ == CURLE_SSL_CERTPROBLEM ||
-        code_ == CURLE_SSL_CACERT_BADFILE)
-      return make(Kind::tls, text);
+    const bool is_bad_certificate =
+        code_ == CURLE_PEER_FAILED_VERIFICATION || code_ == CURLE_SSL_CERTPROBLEM || code_ == CURLE_SSL_CACERT_BADFILE;
+    if (is_bad_certificate || text.contains("certificate")) cause = ClientError::Cause::certificate;
+    if (is_refused_handshake || is_bad_certificate) return make(Kind::tls, text);
     if (code_ == CURLE_URL_MALFORMAT || code_ == CURLE_BAD_FUNCTION_ARGUMENT) return make(Kind::invalid, text);
     if (info<long>(CURLINFO_REQUEST_SIZE) == 0) return make(Kind::unreachable, text);
     return make(code_ == CURLE_OPERATION_TIMEDOUT ? Kind::timed_out : Kind::disconnected, text);

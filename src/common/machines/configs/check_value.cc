@@ -12,8 +12,8 @@ namespace highwater::configs {
 namespace {
 
 Result<void> invalid(const ConfigKey& key, std::string_view text, const std::string& why) {
-  return failure(
-      fmt::format("Invalid value {} for configuration {}: {}", key.sensitive() ? "[hidden]" : text, key.name, why));
+  return failure(Failure::Cause::invalid_value, fmt::format("Invalid value {} for configuration {}: {}",
+                                                            key.sensitive() ? "[hidden]" : text, key.name, why));
 }
 
 struct IntegerKind {

@@ -112,6 +112,13 @@ TEST_CASE("a topic's own configuration covers the broker's") {
   CHECK((settings->cleanup_compact && settings->cleanup_delete));
 }
 
+TEST_CASE("an invalid value is another cause than an unknown key") {
+  const auto cause_of = [](const ConfigMap& overrides) { return validate_topic_configs({}, overrides).error().cause; };
+  CHECK(cause_of({{"segment.bytes", "14"}}) == Failure::Cause::invalid_value);
+  CHECK(cause_of({{"leader.replication.throttled.replicas", "x"}}) == Failure::Cause::invalid_value);
+  CHECK(cause_of({{"retention.msec", "1"}}) == Failure::Cause::other);
+}
+
 TEST_CASE("unknown and impossible topic configurations are refused by name") {
   const TopicSettings defaults;
   CHECK(validate_topic_configs(defaults, {{"retention.msec", "1"}}).error().text ==

@@ -52,6 +52,7 @@ Result<void> check_throttled_replicas(const ConfigKey& key, const std::vector<st
   if (fmt::format("{}", fmt::join(items, "")) == "*") return {};
   if (std::ranges::all_of(items, is_replica)) return {};
   return failure(
+      Failure::Cause::invalid_value,
       fmt::format("Invalid value [{}] for configuration {}: {} must be the literal '*' or a list of replicas in the "
                   "following format: [partitionId]:[brokerId],[partitionId]:[brokerId],...",
                   fmt::join(items, ", "), key.name, key.name));
@@ -62,6 +63,7 @@ Result<void> check_offset_reset(const ConfigKey& key, std::string_view text) {
   if (text == "earliest" || text == "latest") return {};
   if (text.starts_with(by_duration) && is_duration(text.substr(by_duration.size()))) return {};
   return failure(
+      Failure::Cause::invalid_value,
       fmt::format("Invalid value {0} for configuration {1}: Invalid value `{0}` for configuration {1}. The value must "
                   "be either 'earliest', 'latest' or of the format 'by_duration:<PnDTnHnMn.nS>'.",
                   text, key.name));
