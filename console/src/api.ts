@@ -20,6 +20,7 @@ export class ApiError extends Error {
     message: string,
     readonly status: number, // 0 if there was no response
     readonly body?: unknown,
+    readonly causeName?: string | null, // where the status does not tell the cause
   ) {
     super(message);
   }
@@ -73,7 +74,7 @@ export async function send(method: string, path: string, body?: unknown, options
   if (response.status === 401 && path !== "/api/login") dispatchEvent(new Event("unauthorized"));
   const details = parseOrKeep(await response.text()) as { message?: unknown } | null;
   const message = typeof details?.message === "string" ? details.message : `The request failed (${response.status}).`;
-  throw new ApiError(message, response.status, details);
+  throw new ApiError(message, response.status, details, response.headers.get("Highwater-Error-Cause"));
 }
 
 export async function api<T = unknown>(method: string, path: string, body?: unknown, options?: RequestOptions) {

@@ -53,7 +53,8 @@ void ClientPool::read_registry_settings(services::Context& context) {
                       .normalize = settings.flag("schema.registry.normalize.schemas").value_or(false)};
   if (registry_urls_.empty()) return;
   if (const auto registry = serde::open_http_registry(registry_urls_, registry_http_); !registry) {
-    constexpr std::string_view prefix = "schema.registry.url: ";  // reject() names the key itself
+    // Own text: reject() names the key itself.
+    constexpr std::string_view prefix = "schema.registry.url: ";
     const std::string& reason = registry.error().text;
     settings.reject("schema.registry.url", reason.substr(reason.starts_with(prefix) ? prefix.size() : 0));
   }

@@ -26,9 +26,7 @@ const providerErrors = new Map([
 ]);
 
 const describe = (error: ApiError) =>
-  error.status === 401 && !error.message.startsWith("Unauthorized: log in as ")
-    ? "The cluster rejected these credentials."
-    : error.message;
+  error.status === 401 && error.causeName !== "user-name" ? "The cluster rejected these credentials." : error.message;
 
 export async function logOut() {
   const { redirect } = await api<{ redirect?: string }>("POST", "/api/logout");

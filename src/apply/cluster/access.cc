@@ -7,6 +7,7 @@
 
 #include "apply/cluster/plan.h"
 #include "apply/file/acl_words.h"
+#include "client/internal/admin.h"
 #include "common/foundation/base/try.h"
 #include "common/http/url.h"
 #include "common/protocol/api/error_code.h"
@@ -36,11 +37,14 @@ Result<std::optional<bool>> is_password(kafka::Config client, const std::string&
       fmt::format("org.apache.kafka.common.security.scram.ScramLoginModule required username={} password={};",
                   quoted(user), quoted(password));
   HW_ASSIGN(kafka::Admin admin, checked(kafka::Admin::open(client)));
-  const auto described = admin.describe_cluster();
+  // The public error does not tell which step of the login failed.
+  const kafka::AdminBody& body = kafka::AdminBody::of(admin);
+  const auto described = body.wait(client::admin::describe_cluster(body.handle(), client::admin::FencedBrokers::omit));
   if (described) return true;
-  if (described.error().code != api::wire_code(api::ErrorCode::sasl_authentication_failed))
-    return failure(described.error().text);
-  return described.error().text.contains("not enabled") ? std::nullopt : std::optional(false);
+  if (!described.error().is(api::ErrorCode::sasl_authentication_failed))
+    return failure(body.convert("Describing the cluster", described).error().text);
+  return described.error().cause.failed_step == link::AuthenticationStep::mechanism ? std::nullopt
+                                                                                    : std::optional(false);
 }
 
 Result<void> plan_user(Planner& planner, const std::string& name, const User& user,

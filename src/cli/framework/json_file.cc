@@ -54,6 +54,7 @@ class TreeBuilder final : public nlohmann::json::json_sax_t {
   bool parse_error(std::size_t position, const std::string& /*token*/,
                    const nlohmann::json::exception& problem) override {
     begin_ = std::min(position - 1, source_.size());
+    // Foreign text: nlohmann-json has one id for all syntax errors.
     std::string_view cause = problem.what();
     if (cause.contains(" - ")) cause.remove_prefix(cause.find(" - ") + 3);
     cause = cause.substr(0, cause.find("; last read"));

@@ -3,6 +3,8 @@
 #include <array>
 #include <string_view>
 
+#include "client/cluster/errors.h"
+
 namespace highwater::tools {
 namespace {
 
@@ -107,15 +109,21 @@ Refusal wrapped(std::string_view type, const Refusal& refusal) {
 }
 
 Refusal refused_by_broker(ErrorCode code, std::string_view words) {
-  // A failed handshake has no error code of its own, but Java has a separate exception for it.
-  const bool is_tls = code == ErrorCode::sasl_authentication_failed && words.starts_with("SSL handshake failed");
-  const std::string_view irregular = is_tls ? "SslAuthenticationException" : find(irregular_names, code);
+  const std::string_view irregular = find(irregular_names, code);
   return {.type = "org.apache.kafka.common.errors." +
                   (irregular.empty() ? regular_name(api::error_name(code)) : std::string(irregular)),
           .text = std::string(words),
           .cause = {},
           .suppressed = {},
           .code = code};
+}
+
+Refusal refused_by_broker(const client::ClientError& error) {
+  Refusal refusal = error.detail.empty() ? refused_by_broker(error.code) : refused_by_broker(error.code, error.detail);
+  // A failed handshake has no error code of its own, but Java has a separate exception for it.
+  if (error.failed_step == link::AuthenticationStep::tls)
+    refusal.type = "org.apache.kafka.common.errors.SslAuthenticationException";
+  return refusal;
 }
 
 }  // namespace highwater::tools

@@ -9,6 +9,10 @@
 
 #include "common/protocol/api/error_code.h"
 
+namespace highwater::client {
+struct ClientError;
+}
+
 namespace highwater::tools {
 
 struct Refusal {
@@ -18,6 +22,7 @@ struct Refusal {
   std::string cause;                           // what Java tells as "Caused by"
   std::string suppressed;                      // lines between the text and its cause
   api::ErrorCode code = api::ErrorCode::none;  // when a broker refused
+  std::optional<std::string> config_error;     // the text of the ConfigException that kept a client from being created
 
   // As Java prints an exception, without the places in its code.
   std::string as_thrown() const;
@@ -42,6 +47,8 @@ inline std::unexpected<Refusal> terse(std::string text) { return thrown(std::str
 // the text is the one that Kafka's clients put there.
 Refusal refused_by_broker(api::ErrorCode code);
 Refusal refused_by_broker(api::ErrorCode code, std::string_view words);
+// The same for an error of the client, which may also be a failed TLS handshake.
+Refusal refused_by_broker(const client::ClientError& error);
 
 // As Java wraps what happened elsewhere.
 Refusal wrapped(std::string_view type, const Refusal& refusal);

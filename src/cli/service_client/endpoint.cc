@@ -10,6 +10,7 @@
 #include "common/auth/bearer/bearer_login.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
+#include "common/foundation/base/whole_number.h"
 #include "common/foundation/crypto/base64.h"
 #include "common/http/url.h"
 #include "common/machines/sasl/jaas.h"
@@ -87,7 +88,7 @@ Result<Properties> read_client_file(const tools::Arguments& arguments) {
 }
 
 std::string_view advice_for(const http::ClientError& error, std::string_view url) {
-  if (error.text.contains("OAuth provider")) return "Check the login in --command-config.";
+  if (error.cause == http::ClientError::Cause::token_provider) return "Check the login in --command-config.";
   if (error.kind == http::ClientError::Kind::tls) return "Check --url and --cacert.";
   if (error.kind == http::ClientError::Kind::disconnected && url.starts_with("http://"))
     return "Check --url; if the service uses TLS, it begins with https://.";
@@ -134,9 +135,12 @@ Result<Json> Endpoint::call(std::string_view method, std::string_view target, co
   const auto response =
       client.send({std::string(method), url + std::string(target), {{"Content-Type", "application/json"}}, text});
   if (!response) return failure(fmt::format("{}. {}", response.error().text, advice_for(response.error(), url)));
-  if (response->status == 404 && error_message(*response).starts_with("HTTP 404"))
+  if (response->status == 404 && is_unknown_route(*response))
     return failure(url + " responded with 404 Not Found. Check that --url names the right service.");
-  if (!response->ok()) return failure(error_message(*response));
+  if (!response->ok())
+    return std::unexpected(
+        Failure{error_message(*response), response->status == 404 ? Failure::Cause::not_found : Failure::Cause::other,
+                whole_number<int>(Json::parse(response->body).value_or(Json())["error_code"].text()).value_or(0)});
   if (response->body.empty()) return Json();
   auto json = Json::parse(response->body);
   if (!json) return failure(url + " did not respond with JSON. Check --url.");
@@ -148,6 +152,18 @@ std::string error_message(const http::Response& response) {
   std::string message = body["message"].text();
   if (message.empty()) message = fmt::format("HTTP {} {}.", response.status, http::reason_phrase(response.status));
   return response.status == 401 ? message + " Use --user, --token or --command-config." : message;
+}
+
+// Foreign text: Kafka Connect's API has the error_code 404 for an unknown route and for an unknown connector.
+bool is_unknown_route(const http::Response& response) {
+  if (response.status != 404 && response.status != 405) return false;
+  const std::string message = error_message(response);
+  return message.starts_with(fmt::format("HTTP {}", response.status));
+}
+
+// Foreign text: Kafka Connect's API defines this message.
+std::string without_validation_route(const Failure& error) {
+  return error.text.substr(0, error.text.find("\nYou can also find"));
 }
 
 int report(const Failure& error) {

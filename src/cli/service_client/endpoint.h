@@ -25,12 +25,19 @@ struct Endpoint {
   static Result<Endpoint> open(const tools::Arguments& arguments, const char* variable, std::string_view default_url,
                                const char* url_option = nullptr);
 
-  // Sends `body` unless it is null. An empty response is null. A status other than 2xx fails with error_message().
+  // Sends `body` unless it is null. An empty response is null. A status other than 2xx fails with error_message() and
+  // the body's error_code. The cause is not_found if the route exists, but what it names does not.
   Result<Json> call(std::string_view method, std::string_view target, const Json& body = {}) const;
 };
 
 // The server's message, with advice for a 401.
 std::string error_message(const http::Response& response);
+
+// Whether the server has no such route or method, so that it is probably another service.
+bool is_unknown_route(const http::Response& response);
+
+// The text of an invalid connector configuration, without its last line, which names a route that repeats the errors.
+std::string without_validation_route(const Failure& error);
 
 // Each prints for the user and returns the exit status.
 int report(const Failure& error);

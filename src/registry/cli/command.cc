@@ -74,7 +74,8 @@ class SchemaCommand {
  private:
   Result<Json> get_version(const std::string& number) const {
     auto found = registry_.call("GET", fmt::format("{}/versions/{}?deleted={}", path_, http::escape(number), deleted_));
-    if (found || !found.error().text.starts_with("Subject ")) return found;
+    constexpr int subject_not_found = 40401;
+    if (found || found.error().code != subject_not_found) return found;
     return failure(found.error().text + suggestion(subjects()));
   }
 
@@ -95,6 +96,7 @@ class SchemaCommand {
     if (!body) return std::unexpected(body.error());
     auto response =
         registry_.call("POST", fmt::format("{}?verbose=true&normalize={}", path, arguments_.has("--normalize")), *body);
+    // Foreign text: the registry's API has one code, 42201, for every invalid schema.
     if (response || !response.error().text.contains("among the references")) return response;
     return failure(response.error().text +
                    "\nRegister it under a subject of its own, then add --reference NAME=SUBJECT.");

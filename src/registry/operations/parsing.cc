@@ -74,7 +74,8 @@ Outcome<serde::ParsedSchemaPtr> parse_with(Parser parser, const State& state, st
   Dependencies dependencies(state);
   HW_TRY(dependencies.add_those_of(schema, context));
   auto parsed = parser(schema.format, schema.text, dependencies.list());
-  if (!parsed && parsed.error().text.starts_with("Invalid")) return refuse(Code::invalid_schema, parsed.error().text);
+  // The parsers of the other formats say themselves that the schema is invalid.
+  if (!parsed && schema.format != Format::avro) return refuse(Code::invalid_schema, parsed.error().text);
   if (!parsed) return invalid(parsed.error().text);
   return std::move(*parsed);
 }

@@ -19,9 +19,8 @@ bool is_service_key(std::string_view key) {
 }
 
 bool has_effect(const std::string& key, const std::string& value, const std::string& protocol) {
-  if (client::unknown_setting(key)) return false;
-  const auto warnings = client::setting_warnings({{key, value}, {"security.protocol", protocol}});
-  return std::ranges::none_of(warnings, [](const std::string& warning) { return warning.contains("no effect"); });
+  return !client::unknown_setting(key) &&
+         client::why_no_effect({{key, value}, {"security.protocol", protocol}}, key).empty();
 }
 
 }  // namespace

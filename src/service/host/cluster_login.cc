@@ -27,9 +27,10 @@ std::string assumed_principal(const Credentials& credentials, const std::string&
 }
 
 // The client reports a failed TLS handshake and a wrong listener under the same code.
-bool blames_credentials(const kafka::Error& error) {
-  return error.code == api::wire_code(api::ErrorCode::sasl_authentication_failed) &&
-         !error.text.contains("handshake") && !error.text.contains("security.protocol");
+bool blames_credentials(const client::ClientError& error) {
+  using Step = link::AuthenticationStep;
+  return error.is(api::ErrorCode::sasl_authentication_failed) && error.failed_step != Step::tls &&
+         error.failed_step != Step::listener;
 }
 
 std::unexpected<LoginFailure> cluster_unavailable(std::string reason) {
@@ -38,18 +39,17 @@ std::unexpected<LoginFailure> cluster_unavailable(std::string reason) {
 }
 
 // Of the failures of several mechanisms, the caller gets the first with the highest rank.
-int rank_of(const LoginFailure& failure) {
-  return failure.status != 401 ? 2 : failure.message.contains(spelling_hint) ? 1 : 0;
-}
+int rank_of(const LoginFailure& failure) { return failure.status != 401 ? 2 : failure.has_hint ? 1 : 0; }
 
 }  // namespace
 
+// Foreign text: Kafka's protocol has one code for every refused login.
 LoginFailure LoginFailure::refused(std::string reason) {
   const std::size_t hint = reason.find(spelling_hint);
   return {401,
           hint == std::string::npos ? "Unauthorized: the credentials were rejected."
                                     : "Unauthorized: " + reason.substr(hint) + ".",
-          std::move(reason)};
+          std::move(reason), hint != std::string::npos};
 }
 
 struct ClusterLogin::Attempt {
@@ -57,7 +57,7 @@ struct ClusterLogin::Attempt {
   kafka::Config config;
   std::shared_ptr<PasswordGuard> guard;  // null for a token
   std::unique_ptr<ClusterProbe> probe;
-  std::future<kafka::Result<void>> answer;
+  std::future<client::ClientResult<void>> answer;
 };
 
 Result<std::shared_ptr<PasswordGuard>> ClusterLogin::guard_for(const std::string& key, const kafka::Config& config) {
@@ -85,13 +85,14 @@ Result<void, LoginFailure> ClusterLogin::start(Attempt& attempt, const Credentia
   return {};
 }
 
-LoginFailure ClusterLogin::failure_of(const Attempt& attempt, const kafka::Error& error, const std::string& id) {
+LoginFailure ClusterLogin::failure_of(const Attempt& attempt, const client::ClientError& error, const std::string& id) {
+  std::string reason = ClusterProbe::ping_error(error).text;
   if (!blames_credentials(error)) {
     const std::string outage = attempt.guard ? attempt.guard->outage() : "";
-    return outage.empty() ? cluster_unavailable(error.text).error() : LoginFailure{503, outage + ".", outage};
+    return outage.empty() ? cluster_unavailable(std::move(reason)).error() : LoginFailure{503, outage + ".", outage};
   }
   remember_refusal(id, attempt.guard);
-  return LoginFailure::refused(error.text);
+  return LoginFailure::refused(std::move(reason));
 }
 
 void ClusterLogin::remember_refusal(const std::string& id, std::shared_ptr<const PasswordGuard> guard) {

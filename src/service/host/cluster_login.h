@@ -22,8 +22,9 @@ struct ClusterLoginSettings {
 
 struct LoginFailure {
   int status = 401;
-  std::string message;  // for the caller
-  std::string reason;   // for the log
+  std::string message;    // for the caller
+  std::string reason;     // for the log
+  bool has_hint = false;  // the password is right, and the message tells how the name is spelled
 
   static LoginFailure refused(std::string reason);
 };
@@ -51,7 +52,7 @@ class ClusterLogin {
 
   Result<void, LoginFailure> start(Attempt& attempt, const Credentials& credentials, const std::string& id);
   Result<std::shared_ptr<PasswordGuard>> guard_for(const std::string& key, const kafka::Config& config);
-  LoginFailure failure_of(const Attempt& attempt, const kafka::Error& error, const std::string& id);
+  LoginFailure failure_of(const Attempt& attempt, const client::ClientError& error, const std::string& id);
   void remember_refusal(const std::string& id, std::shared_ptr<const PasswordGuard> guard);
 
   const ClusterLoginSettings& settings_;

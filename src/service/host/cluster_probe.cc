@@ -77,14 +77,14 @@ io::Task<admin::Result<Operations>> operations_of(admin::Client client, api::Acl
                                          [=] { return describe_group_once(client, names[0]); });
 }
 
-io::Task<kafka::Result<void>> reach(admin::Client client) {
+io::Task<client::ClientResult<void>> reach(admin::Client client) {
   const auto attempt = [client] { return admin::refresh_nodes(client); };
   const auto status = co_await admin::with_retries<void>(client, api::ApiKey::metadata, attempt);
-  if (!status) co_return std::unexpected(kafka::failed(status.error().cause, "Connecting to the cluster"));
-  co_return kafka::Result<void>();
+  if (!status) co_return std::unexpected(status.error().cause);
+  co_return client::ClientResult<void>();
 }
 
-io::Task<void> reach_and_tell(admin::Client client, std::promise<kafka::Result<void>> promise) {
+io::Task<void> reach_and_tell(admin::Client client, std::promise<client::ClientResult<void>> promise) {
   auto result = co_await reach(client);
   promise.set_value(std::move(result));
 }
@@ -172,10 +172,18 @@ kafka::Result<std::set<std::string>> ClusterProbe::scram_users() const {
   return admin::keys_of(*users);
 }
 
-kafka::Result<void> ClusterProbe::ping() const { return loop_->wait(reach(probe_client(loop_->cluster()))); }
+kafka::Result<void> ClusterProbe::ping() const {
+  const auto reached = loop_->wait(reach(probe_client(loop_->cluster())));
+  if (!reached) return std::unexpected(ping_error(reached.error()));
+  return {};
+}
 
-std::future<kafka::Result<void>> ClusterProbe::start_ping() {
-  std::promise<kafka::Result<void>> promise;
+kafka::Error ClusterProbe::ping_error(const client::ClientError& error) {
+  return kafka::failed(error, "Connecting to the cluster");
+}
+
+std::future<client::ClientResult<void>> ClusterProbe::start_ping() {
+  std::promise<client::ClientResult<void>> promise;
   auto future = promise.get_future();
   loop_->call([&] {
     started_ = std::make_unique<io::TaskGroup>(loop_->reactor().ready());

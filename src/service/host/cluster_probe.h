@@ -31,7 +31,9 @@ class ClusterProbe {
 
   kafka::Result<void> ping() const;
   // The same without waiting. Call it once. Destroying the probe cancels it.
-  std::future<kafka::Result<void>> start_ping();
+  std::future<client::ClientResult<void>> start_ping();
+  // What ping() returns for an error of start_ping().
+  static kafka::Error ping_error(const client::ClientError& error);
   // The brokers' name for these credentials, as "User:alice". Nothing if the cluster does not tell it.
   kafka::Result<std::optional<std::string>> principal() const;
   kafka::Result<client::admin::AclBindings> acls() const;

@@ -41,6 +41,12 @@ std::vector<std::string> read_mechanisms(Settings& settings, const kafka::Config
   return known;
 }
 
+// The console's login page shows the message of such a response, and its own for any other refusal.
+std::unexpected<http::Response> with_name_hint(http::Response refusal) {
+  refusal.headers.push_back({http::error_cause_header, "user-name"});
+  return std::unexpected(std::move(refusal));
+}
+
 }  // namespace
 
 LoginSettings LoginSettings::read(Settings& settings, const kafka::Config& own) {
@@ -159,9 +165,8 @@ Result<UserPtr, http::Response> Login::check(std::string_view authorization, con
   const auto credentials = Credentials::parse(authorization);
   if (!credentials) {
     if (request != nullptr && !authorization.empty()) audit_.record_failed_login(*request, "", 401);
-    return std::unexpected(error_format_(401, settings_.mechanisms.empty()
-                                                  ? "Unauthorized: log in."
-                                                  : "Unauthorized: log in as a user of the Kafka cluster."));
+    if (settings_.mechanisms.empty()) return std::unexpected(error_format_(401, "Unauthorized: log in."));
+    return with_name_hint(error_format_(401, "Unauthorized: log in as a user of the Kafka cluster."));
   }
   const Entry entry =
       find_or_verify(*credentials, key, request != nullptr ? request->peer->address : "an earlier request");
@@ -170,7 +175,8 @@ Result<UserPtr, http::Response> Login::check(std::string_view authorization, con
   // An outage is no event of a login that has succeeded before.
   if (request != nullptr && !entry.user)
     audit_.record_failed_login(*request, "User:" + credentials->user, entry.failure->status);
-  return std::unexpected(error_format_(entry.failure->status, entry.failure->message));
+  http::Response refusal = error_format_(entry.failure->status, entry.failure->message);
+  return entry.failure->has_hint ? with_name_hint(std::move(refusal)) : std::unexpected(std::move(refusal));
 }
 
 Login::Entry Login::find_or_verify(const Credentials& credentials, const std::string& key, std::string_view address) {

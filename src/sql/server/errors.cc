@@ -56,9 +56,7 @@ http::Response statement_error(const Error& error, std::string_view statement, s
   // A configuration may hold passwords, and responses are often logged. A syntax error quotes a token.
   if (const auto start = before_connector_config(statement)) {
     text = std::string(*start) + "WITH (...);";
-    if (const std::size_t quote = message.find(", but found ");
-        error.kind == ErrorKind::syntax && quote != std::string::npos)
-      message = message.substr(0, quote) + ".";
+    if (error.quote_bytes > 0) message = message.substr(0, message.size() - error.quote_bytes) + ".";
   }
   const Json body = Json::object({{"@type", "statement_error"},
                                   {"error_code", status == 400 ? 40001 : status * 100},

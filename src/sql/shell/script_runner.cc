@@ -25,6 +25,7 @@ constexpr std::size_t max_shown_line_bytes = 300;
 constexpr int max_script_depth = 16;
 
 // Removes "line L:C: " from the front.
+// Foreign text: ksqlDB's API has the position only in the message.
 std::optional<Position> take_position(std::string_view& message) {
   const std::size_t colon = message.find(':');
   const std::size_t end = message.find(": ");
@@ -69,9 +70,8 @@ std::unexpected<Failure> no_response(const http::ClientError& error) {
 }
 
 std::unexpected<Failure> refusal(const http::Response& response, const std::string& url) {
-  const std::string message = services::error_message(response);
-  const bool is_unknown_route = message.starts_with("HTTP 404") || message.starts_with("HTTP 405");
-  return failure(is_unknown_route ? url + " is not a SQL server. Check --url." : message);
+  if (services::is_unknown_route(response)) return failure(url + " is not a SQL server. Check --url.");
+  return failure(services::error_message(response));
 }
 
 void collect_names(const Json& json, std::set<std::string>& names) {

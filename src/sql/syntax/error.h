@@ -30,6 +30,7 @@ struct Error {
   ErrorKind kind = ErrorKind::invalid;
   std::string text;
   Position position;
+  std::size_t quote_bytes = 0;  // at the end of the text: they quote the statement, which may hold a password
 
   // "line 2:14: text", or the text alone.
   std::string message() const {

@@ -25,6 +25,14 @@ std::string repeated(std::string_view text, std::size_t count) {
   return out;
 }
 
+TEST_CASE("a syntax error tells how much of its text quotes the statement") {
+  const Error error = parse_statement({"CREATE SINK CONNECTOR c WITH ('password' 'hunter2');"}).error();
+  const std::size_t quote = error.text.size() - error.quote_bytes;
+  CHECK(error.text.substr(quote).starts_with(", but found ''hunter2''."));
+  CHECK(!error.text.substr(0, quote).contains("hunter2"));
+  CHECK(parse_expression("1 +").error().quote_bytes == 0);
+}
+
 TEST_CASE("operators bind by SQL's precedence") {
   CHECK(formatted("a - b - c * -2") == "((A - B) - (C * -2))");
   CHECK(formatted("not a = 1 or b and c") == "((NOT (A = 1)) OR (B AND C))");

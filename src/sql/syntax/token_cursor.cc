@@ -132,9 +132,10 @@ void TokenCursor::unexpected(std::string_view wanted) {
     if (i > 0) text += i + 1 == tried_.size() ? " or " : ", ";
     text += tried_[i];
   }
-  text += token.kind == TokenKind::end ? ", but the statement ends."
-                                       : ", but found '" + printable(token.text.substr(0, max_shown_bytes)) + "'.";
-  fail(text + hint(), token.position);
+  if (token.kind == TokenKind::end) return fail(text + ", but the statement ends." + hint(), token.position);
+  const std::string quote = ", but found '" + printable(token.text.substr(0, max_shown_bytes)) + "'." + hint();
+  error_ = Error{ErrorKind::syntax, text + quote, token.position, quote.size()};
+  next_ = tokens_.size() - 1;
 }
 
 void TokenCursor::fail(std::string text, Position where, ErrorKind kind) {

@@ -44,6 +44,7 @@ export interface Problem {
 
 /** The server counts lines and code points from the start of the statement; the user, from that of the editor. */
 export function locate(message: string, statement: Statement, script: string): Problem {
+  // Foreign text: ksqlDB's API has the position only in the message.
   const [prefix = "", line = 1, column = 1] = /\bline (\d+):(\d+): /.exec(message) ?? [];
   const lines = statement.text.split("\n").slice(0, Number(line));
   lines.push([...lines.pop()!].slice(0, Number(column) - 1).join(""));

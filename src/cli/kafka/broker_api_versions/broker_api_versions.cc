@@ -82,9 +82,8 @@ Outcome<void> print_versions(Session& session, std::string_view servers) {
 
 // Apache's tool opens its connection without the words of an admin client around a refusal.
 Refusal bare(const Refusal& refusal) {
-  constexpr std::string_view type = "org.apache.kafka.common.config.ConfigException";
-  if (!refusal.cause.starts_with(type)) return refusal;
-  return {.type = std::string(type), .text = refusal.cause.substr(type.size() + 2), .cause = {}, .suppressed = {}};
+  if (!refusal.config_error) return refusal;
+  return {.type = "org.apache.kafka.common.config.ConfigException", .text = *refusal.config_error};
 }
 
 }  // namespace

@@ -31,7 +31,7 @@ Outcome<configs::ConfigMap> parse_configs(const std::vector<std::string>& words)
   }
   const Result<void> valid = configs::validate_topic_configs({}, configs);
   if (valid) return configs;
-  const bool is_value = valid.error().text.starts_with("Invalid value ");
+  const bool is_value = valid.error().cause == Failure::Cause::invalid_value;
   return thrown(is_value ? "org.apache.kafka.common.config.ConfigException"
                          : "org.apache.kafka.common.errors.InvalidConfigurationException",
                 valid.error().text);
