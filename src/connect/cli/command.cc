@@ -162,8 +162,7 @@ Result<void> create(const Endpoint& endpoint, const Arguments& arguments) {
     return failure(fmt::format("Connector {} already exists. Use --replace to update it.", name));
   const auto done = replaces ? endpoint.call("PUT", path_of(name) + "/config", (*body)["config"])
                              : endpoint.call("POST", "/connectors", *body);
-  // The rest of the message points to a REST route that repeats the errors.
-  if (!done) return failure(done.error().text.substr(0, done.error().text.find("\nYou can also find")));
+  if (!done) return failure(services::without_validation_route(done.error()));
   static_cast<void>(check_config(endpoint, (*body)["config"]));  // for the warnings
   fmt::print("{} connector {}.\n", replaces ? "Updated" : "Created", printable(name));
   return {};

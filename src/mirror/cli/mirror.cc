@@ -55,10 +55,9 @@ Json to_json(const Properties& config) {
   return object;
 }
 
-// The end of a validation's message points to a REST route that repeats the errors.
 Result<void> outcome_of(const Result<Json>& response) {
   if (response) return {};
-  return failure(response.error().text.substr(0, response.error().text.find("\nYou can also find")));
+  return failure(services::without_validation_route(response.error()));
 }
 
 // A connector is RUNNING even if its task is not.
@@ -104,7 +103,7 @@ Result<Mirror> Mirror::open(const Endpoint& worker, std::string name) {
     mirror.config_ = std::move(*config);
     return mirror;
   }
-  if (!config.error().text.ends_with("not found")) return std::unexpected(config.error());
+  if (config.error().cause != Failure::Cause::not_found) return std::unexpected(config.error());
   HW_ASSIGN(const Json connectors, worker.call("GET", "/connectors?expand=info"));
   std::set<std::string> names;
   for (const auto& [other, about] : connectors.members())
@@ -120,7 +119,7 @@ Result<MirrorView> Mirror::view() const {
   if (state == "STOPPED") return MirrorView{{}, "stopped", ""};
   if (state == "UNASSIGNED") return MirrorView{{}, "unassigned", ""};
   auto published = worker_->call("GET", path_of(name_) + "/report");
-  if (!published && !published.error().text.contains("has no report"))
+  if (!published && published.error().cause != Failure::Cause::not_found)
     return MirrorView{{}, "unknown", published.error().text};
   MirrorView view{std::move(published).value_or(Json()), "starting", job["trace"].text()};
   if (!view.report.is_null() && !view.report["topics"].is_array())

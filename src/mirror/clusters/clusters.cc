@@ -53,10 +53,7 @@ std::string why_left_out(const GivenSettings& settings, const std::string& key) 
   Properties probe{{key, settings.at(key).value}};
   if (const auto protocol = settings.find("security.protocol"); protocol != settings.end())
     probe.emplace(protocol->first, protocol->second.value);
-  constexpr std::string_view marker = "has no effect: ";
-  for (const std::string& warning : client::setting_warnings(probe))
-    if (const std::size_t at = warning.find(marker); at != std::string::npos) return warning.substr(at + marker.size());
-  return {};
+  return std::string(client::why_no_effect(probe, key));
 }
 
 bool is_connection_key(std::string_view key) {

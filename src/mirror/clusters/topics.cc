@@ -157,6 +157,7 @@ kafka::Result<kafka::SettingChanges> SettingCopier::accepted_part(const kafka::S
     if (valid) continue;
     if (!blames_setting(valid.error())) return std::unexpected(valid.error());
     accepted.erase(key);
+    // Foreign text: Kafka's brokers answer INVALID_CONFIG to an unknown key and to a bad value.
     if (valid.error().text.contains("Unknown topic config")) unknown_keys_.insert(key);
     const std::string text = key + "=" + value.value_or("");
     if (refused_.insert(text).second) newly_refused_.push_back(text);

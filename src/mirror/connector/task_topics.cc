@@ -338,14 +338,14 @@ void MirrorTask::note_skipped_settings(const std::string& name, const kafka::Set
   skipped.clear();
   for (const auto& [key, setting] : source) {
     if (setting.source != kafka::SettingSource::topic || key == api::mirror_topic_key) continue;
-    const auto refusal = settings_.refused().lower_bound(key + "=");
+    const auto refused = settings_.refused().lower_bound(key + "=");
     if (is_local_setting(key)) {
       skipped[key] = "It belongs to the source's brokers or storage";
     } else if (!excluded.matches(key)) {
       skipped[key] = "config.properties.exclude names it";
     } else if (setting.is_sensitive || setting.is_read_only) {
       skipped[key] = "The source marks it as read-only or secret";
-    } else if (refusal != settings_.refused().end() && refusal->starts_with(key + "=")) {
+    } else if (refused != settings_.refused().end() && refused->starts_with(key + "=")) {
       skipped[key] = "The target does not accept it";
     }
   }

@@ -370,6 +370,7 @@ kafka::Config ConfigReader::read_overrides(const std::string& client, kafka::Con
   const std::string error = client == "producer"   ? error_of(kafka::Producer::open(base, runtime))
                             : client == "consumer" ? error_of(kafka::Consumer::open(base, runtime))
                                                    : error_of(kafka::Admin::open(base, runtime));
+  // Own text: the message is shown beside the key that it names. The client's public error has no field for it.
   const auto named = std::ranges::find_if(given, [&](const auto& entry) { return error.contains(entry.first); });
   if (!error.empty()) reject(prefix + (named == given.end() ? given.begin() : named)->first, error);
   return base;

@@ -80,6 +80,8 @@ Result<http::Response, http::ClientError> Api::forward(const http::Request& requ
   http::Response relayed{response->status, response->content_type, std::move(response->body)};
   if (const auto location = response->header("Location"))
     relayed.headers.push_back({"Location", replace_all(*location, url, request.base_url())});
+  if (const auto cause = response->header(http::error_cause_header))
+    relayed.headers.push_back({http::error_cause_header, std::string(*cause)});
   return relayed;
 }
 
@@ -87,17 +89,22 @@ Reply Api::run_at(const http::Request& request, const std::function<std::string(
                   const std::function<Reply()>& here) {
   constexpr const char* rebalancing =
       "Cannot complete request because of a conflicting operation (e.g. worker rebalance)";
+  constexpr const char* rebalancing_cause = "rebalancing";
   const std::int64_t deadline = monotonic_ms() + forward_limit_ms;
   for (;;) {
     const auto view = worker_.join();
     if (!view) return std::unexpected(view.error());
     const std::string url = locate(**view);
     if (url == environment().worker.url) return here();
-    if (request.query("forward") == "false") return api_error(409, rebalancing);
+    if (request.query("forward") == "false") {
+      http::Response refusal = http::json_error(409, rebalancing);
+      refusal.headers.push_back({http::error_cause_header, rebalancing_cause});
+      return refusal;
+    }
     ApiError error{409, rebalancing};
     if (!url.empty()) {
       auto response = forward(request, url);
-      if (response && (response->status != 409 || !response->body.contains(rebalancing))) {
+      if (response && response->header(http::error_cause_header) != rebalancing_cause) {
         static_cast<void>(environment().configs.log().read_to_end());  // so that the caller reads its own change here
         return std::move(*response);
       }

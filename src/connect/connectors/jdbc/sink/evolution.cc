@@ -15,6 +15,7 @@ bool needs_null(const Statement& statement, const StoredColumn& column) {
   return !column.is_filled && statement.mode != InsertMode::update;
 }
 
+// Foreign text: the databases name the column of a refused value only in their message.
 bool is_mentioned(std::string_view refusal, const Advice& advice) {
   const auto has = [&](const char* pattern) {
     return refusal.contains(fmt::format(fmt::runtime(pattern), advice.column));

@@ -169,7 +169,8 @@ class MysqlDatabase final : public Database {
     if (code == my::other_row_error) refusal.reason = "a row with another key has its value in a unique index";
     // An insert that is delivered again, unless the server has chosen the key.
     if (code == codes::duplicate_key && statement.mode == InsertMode::insert) {
-      const bool is_generated = error.text.contains("PRIMARY'") && !prepared_.at(&statement).has_key_field;
+      const bool is_generated =
+          error.cause == TaskError::Cause::duplicate_primary_key && !prepared_.at(&statement).has_key_field;
       refusal.cause = is_generated ? Refusal::Cause::table : Refusal::Cause::value;
     }
     return with_advice(std::move(refusal), error.text, statement);

@@ -74,6 +74,7 @@ std::optional<Refusal::Cause> cause_of(const postgres::Rows& error, const Statem
   const std::string_view routine = error_field(error, PG_DIAG_SOURCE_FUNCTION);
   if (routine == "exec_stmt_raise") return Cause::narrow;
   // A trigger that fails, a missing partition, or an exhausted sequence.
+  // Foreign text: only the context tells that a trigger failed, and only the detail names the columns of a key.
   if (error_field(error, PG_DIAG_CONTEXT).contains("PL/pgSQL") || routine == "ExecFindPartition" || state == "2200H")
     return Cause::table;
   const auto has_column = [&](const auto& matches) {
@@ -257,7 +258,7 @@ TaskResult<> PostgresDatabase::prepare(const Statement& statement) {
     const std::string name = jdbc::literal(statement.table);
     auto done = connection_.execute(fmt::format("{}; SELECT pg_advisory_xact_lock(hashtext({})); {}; {}", settings_,
                                                 name, signature_check(name, jdbc::literal(table.signature)), changes));
-    if (!done && !done.error().text.ends_with("22012)")) return done;
+    if (!done && done.error().sql_state != postgres::sql_states::division_by_zero) return done;
   }
   return retriable("the tables are being altered");
 }
@@ -408,8 +409,8 @@ TaskResult<PostgresDatabase::Attempt> PostgresDatabase::read_results(std::span<c
       continue;
     }
     if (state == "42P10") error.text += "; upserts need a unique index on exactly the fields of the record's key";
-    if (state == "22012") error = retriable("a table is being altered").error();
-    if (state == "42P01" || state == "42703") error.kind = TaskError::Kind::retriable;
+    if (state == postgres::sql_states::division_by_zero) error = retriable("a table is being altered").error();
+    if (state == postgres::sql_states::undefined_table || state == "42703") error.kind = TaskError::Kind::retriable;
     tried.error = std::move(error);
   }
   if (PQexitPipelineMode(connection_.native()) == 0) return connection_.lost();

@@ -72,7 +72,7 @@ TaskResult<std::vector<ResultColumn>> begin_reading(postgres::Connection& connec
                                      jdbc::transaction_settings(options.address), reader_mark)));
   auto shape = connection.query(fmt::format("SELECT * FROM {} LIMIT 0", relation));
   // The table may be created later, or have been dropped since the search for tables.
-  if (!shape && shape.error().text.ends_with("42P01)")) return retriable(shape.error().text);
+  if (!shape && shape.error().sql_state == postgres::sql_states::undefined_table) return retriable(shape.error().text);
   if (!shape) return std::unexpected(shape.error());
   const PGresult* result = shape->native();
   std::vector<ResultColumn> columns;

@@ -84,6 +84,16 @@ TEST_SUITE("server" * doctest::skip(variable("PORT").empty())) {
     CHECK(!connection.execute("LOAD DATA LOCAL INFILE '/dev/null' INTO TABLE cells"));
   }
 
+  TEST_CASE("a duplicate in the primary key is another cause than one in another index") {
+    const TestContext context;
+    Connection connection = must(Connection::open(settings_of(), context));
+    must(connection.execute("CREATE TEMPORARY TABLE pairs (id int PRIMARY KEY, other int UNIQUE)"));
+    must(connection.execute("INSERT INTO pairs VALUES (1, 1)"));
+    CHECK(connection.execute("INSERT INTO pairs VALUES (1, 2)").error().cause ==
+          TaskError::Cause::duplicate_primary_key);
+    CHECK(connection.execute("INSERT INTO pairs VALUES (2, 1)").error().cause == TaskError::Cause::other);
+  }
+
   TEST_CASE("quoted names and texts come back unchanged under every sql_mode") {
     const TestContext context;
     Connection connection = must(Connection::open(settings_of(), context));

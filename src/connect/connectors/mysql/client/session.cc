@@ -83,6 +83,7 @@ bool may_pass(unsigned code, std::string_view message) {
                                     CR_ERR_NET_READ,
                                     CR_ERR_NET_WRITE};
   constexpr unsigned prevented_by_option = 1290;
+  // Foreign text: each of these two codes covers lasting and temporary errors.
   const auto has = [&](std::string_view part) { return message.contains(part); };
   if (code == prevented_by_option) return has("read-only") || has("read_only");
   // The library has one code for a refused certificate and for a connection that breaks under TLS.
@@ -92,6 +93,13 @@ bool may_pass(unsigned code, std::string_view message) {
                                                 "not found", "PEM", "unsupported", "null parameter", "system lib"},
         has);
   return std::ranges::find(temporary, code) != std::end(temporary);
+}
+
+// Foreign text: MySQL has no codes of their own for these.
+TaskError::Cause cause_of(unsigned code, std::string_view message) {
+  if (message.contains("with the same server_")) return TaskError::Cause::server_id_in_use;
+  if (code == error_code::duplicate_key && message.contains("PRIMARY'")) return TaskError::Cause::duplicate_primary_key;
+  return TaskError::Cause::other;
 }
 
 // The portable archive has the plug-ins beside its own copy of the library.
@@ -311,7 +319,8 @@ std::unexpected<TaskError> Connection::Session::server_error(unsigned code, std:
   std::string text = fmt::format("{}: {} (error {}, SQLSTATE {})", product(), printable(message.substr(0, max_bytes)),
                                  code, printable(state));
   const bool is_broken = is_logged_in_ && code == CR_SSL_CONNECTION_ERROR;
-  return is_broken || may_pass(code, message) ? retriable(std::move(text)) : fatal(std::move(text));
+  const auto kind = is_broken || may_pass(code, message) ? TaskError::Kind::retriable : TaskError::Kind::fatal;
+  return std::unexpected(TaskError{.kind = kind, .text = std::move(text), .cause = cause_of(code, message)});
 }
 
 }  // namespace highwater::connect::mysql

@@ -138,8 +138,7 @@ TaskResult<> LogReader::verify(const Position& position) {
 TaskResult<std::string_view> LogReader::receive(Milliseconds wait) {
   auto bytes = connection_->next_event(wait);
   if (bytes) return bytes;
-  // MySQL has no code of its own for this.
-  if (bytes.error().text.contains("with the same server_"))
+  if (bytes.error().cause == TaskError::Cause::server_id_in_use)
     return fatal(bytes.error().text + ". Give each connector and replica its own database.server.id");
   has_gap_ = connection_->last_error_code() == mysql::error_code::binlog_unreadable;
   return during("Reading the binlog after " + end_.text(), bytes.error());

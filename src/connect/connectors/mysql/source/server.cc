@@ -37,8 +37,9 @@ TaskResult<bool> is_replica(mysql::Connection& connection) {
 
 }  // namespace
 
-std::unexpected<TaskError> during(std::string_view action, const TaskError& error) {
-  return std::unexpected(TaskError{error.kind, fmt::format("{} failed: {}", action, error.text)});
+std::unexpected<TaskError> during(std::string_view action, TaskError error) {
+  error.text = fmt::format("{} failed: {}", action, error.text);
+  return std::unexpected(std::move(error));
 }
 
 TaskResult<mysql::Connection> open_database(const Options& options, const TaskContext& context) {

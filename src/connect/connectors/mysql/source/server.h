@@ -42,6 +42,6 @@ TaskResult<std::vector<Coordinates>> list_log_files(mysql::Connection& connectio
 TaskResult<std::set<std::string>> list_prepared(mysql::Connection& connection);
 
 // Puts `action` before the text of an error.
-std::unexpected<TaskError> during(std::string_view action, const TaskError& error);
+std::unexpected<TaskError> during(std::string_view action, TaskError error);
 
 }  // namespace highwater::connect::mysql_source

@@ -21,7 +21,7 @@ std::string one_line(std::string_view text) {
   return printable(replace_all(replace_all(trim(text).substr(0, max_bytes), "\n", " "), "\t", ""));
 }
 
-// A failed connection has no SQLSTATE except in its text.
+// Foreign text: libpq gives the SQLSTATE of a failed connection only in its message.
 bool is_refused_login(std::string_view message) {
   const auto has = [&](std::string_view part) { return message.contains(part); };
   return std::ranges::any_of(
@@ -63,8 +63,9 @@ TaskError Rows::error() const {
   // Connection, rollback, resources, operator, lock, object in use, standby.
   const bool may_pass = std::ranges::any_of(
       std::initializer_list<std::string_view>{"08", "40", "53", "57", "55P03", "55006", "25006"}, matches);
-  return {may_pass ? TaskError::Kind::retriable : TaskError::Kind::fatal,
-          fmt::format("PostgreSQL: {} (SQLSTATE {})", one_line(message == nullptr ? "" : message), state)};
+  return {.kind = may_pass ? TaskError::Kind::retriable : TaskError::Kind::fatal,
+          .text = fmt::format("PostgreSQL: {} (SQLSTATE {})", one_line(message == nullptr ? "" : message), state),
+          .sql_state = std::string(state)};
 }
 
 TaskResult<Connection> Connection::open(Settings settings, const TaskContext& context,
@@ -103,6 +104,7 @@ TaskResult<> Connection::establish() {
   for (Milliseconds waited{0}; state != PGRES_POLLING_OK;) {
     if (state == PGRES_POLLING_FAILED) {
       const std::string_view message = PQerrorMessage(native());
+      // Foreign text: the verbose form ends with a place in the server's source code.
       const std::string text = "PostgreSQL: " + one_line(message.substr(0, message.find("\nLOCATION:")));
       return is_refused_login(message) ? fatal(text) : retriable(text);
     }

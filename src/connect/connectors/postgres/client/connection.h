@@ -30,6 +30,14 @@ enum class Scope : std::uint8_t { session, transaction };
 // Statements that make times ISO in UTC, floats exact and bytea hexadecimal. They end with a semicolon.
 std::string format_settings(Scope scope);
 
+// Values of TaskError::sql_state.
+namespace sql_states {
+inline constexpr std::string_view division_by_zero = "22012";
+inline constexpr std::string_view undefined_table = "42P01";
+inline constexpr std::string_view duplicate_object = "42710";
+inline constexpr std::string_view lock_not_available = "55P03";
+}  // namespace sql_states
+
 class Rows {
  public:
   explicit Rows(PGresult* result = nullptr) : result_(result, PQclear) {}

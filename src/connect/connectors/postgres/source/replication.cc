@@ -62,8 +62,8 @@ TaskResult<std::string> create_slot(Replication& replication, const Options& opt
       fmt::format("CREATE_REPLICATION_SLOT {} LOGICAL pgoutput {}", postgres::quote_name(options.slot),
                   has_failover ? "(SNAPSHOT 'export', FAILOVER)" : "EXPORT_SNAPSHOT"));
   if (!created)
-    return created.error().text.ends_with("42710)") ? retriable(created.error().text)
-                                                    : std::unexpected(created.error());
+    return created.error().sql_state == postgres::sql_states::duplicate_object ? retriable(created.error().text)
+                                                                               : std::unexpected(created.error());
   const auto start = parse_lsn(created->text(0, 1));
   if (!start) return fatal("PostgreSQL did not say where the new slot starts");
   replication.server.slot = Slot{*start, *start};

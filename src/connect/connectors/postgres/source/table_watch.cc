@@ -30,7 +30,8 @@ WHERE slot_name = {} AND attnum > 0 AND a.xmin::text <> t.xmin::text AND age(a.x
 
 // A lock, or a table that was dropped meanwhile.
 bool may_pass(const TaskError& error) {
-  return error.is_retriable() || error.text.ends_with("55P03)") || error.text.ends_with("42P01)");
+  return error.is_retriable() || error.sql_state == postgres::sql_states::lock_not_available ||
+         error.sql_state == postgres::sql_states::undefined_table;
 }
 
 // Also if the user may not look.

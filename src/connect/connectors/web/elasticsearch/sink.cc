@@ -102,7 +102,8 @@ class BulkSink final : public SinkTask {
     auto response = call("HEAD", path);
     if (response && response->status == 404) response = call("PUT", path, "{}");
     if (!response) return std::unexpected(response.error());
-    if (!response->ok() && !response->body.contains("resource_already_exists_exception"))
+    if (!response->ok() &&
+        Json::parse(response->body).value_or(Json())["error"]["type"].text() != "resource_already_exists_exception")
       return fatal(fmt::format("cannot use the index {}: {}", index, web::describe(server, *response)));
     if (config_.flag("schema.ignore") || record.value.schema.type() != Type::structure ||
         std::ranges::count(config_.list("topic.schema.ignore"), record.topic) > 0)
