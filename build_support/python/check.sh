@@ -15,10 +15,12 @@ status=0
 files=$(git ls-files -co --exclude-standard '*.py')
 # shellcheck disable=SC2086
 $tools/bin/ruff check --quiet --config $here/ruff.toml --cache-dir $tools/ruff $files || status=1
-# Scripts of different folders share names (main.py, run.py), so mypy reads one folder after the other.
-for folder in $(printf '%s\n' $files | grep -v '^tests/' | xargs -n 1 dirname | sort -u); do
-  MYPYPATH=tests/support:tests/interop:build_support/tidy:build_support/gate \
-    $tools/bin/mypy --config-file $here/mypy.ini --cache-dir $tools/mypy "$folder"/*.py || status=1
+mypy=("$tools/bin/mypy" --config-file "$here/mypy.ini" --cache-dir "$tools/mypy")
+# The scripts of these folders import their neighbours by file name, so mypy reads one folder after the other. The rest are packages.
+scripts='^(build_support/(schema_compiler|tidy)|console|packaging)/'
+for folder in $(grep -E "$scripts" <<< "$files" | xargs -n 1 dirname | sort -u); do
+  "${mypy[@]}" "$folder"/*.py || status=1
 done
+grep -vE "^tests/|$scripts" <<< "$files" | xargs "${mypy[@]}" --explicit-package-bases || status=1
 $tools/bin/python packaging/monitoring/generate_dashboards.py --check || status=1
 exit $status

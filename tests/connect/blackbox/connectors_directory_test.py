@@ -1,4 +1,4 @@
-"""The S3 sink with a local directory as its bucket, and the keys of its Parquet format. tests/interop reads the files with pyarrow."""
+"""The S3 sink with a local directory as its bucket, and the keys of its Parquet format. tests/connect/interop reads the files with pyarrow."""
 
 import tempfile
 import unittest
