@@ -189,7 +189,8 @@ TaskResult<> SnapshotQueue::require(const std::string& table, const Options& opt
   return {};
 }
 
-TaskResult<> SnapshotQueue::give_up(const std::string& reason, const Options& options, const Logger& log) {
+TaskResult<> SnapshotQueue::give_up(const TaskError& error, const Options& options, const Logger& log) {
+  const std::string& reason = error.text;
   const SnapshotRequest& request = requests.front();
   if (request.is_required) {
     HW_TRY(
@@ -199,9 +200,8 @@ TaskResult<> SnapshotQueue::give_up(const std::string& reason, const Options& op
                            log));
   } else {
     refusal = fmt::format("Giving up the incremental snapshot of {}: {}", request.table, reason);
-    // Every reason that concerns the order of the rows names surrogate-key.
     const bool selects = !request.condition.empty() || !request.surrogate_key.empty() || !request.keys.columns.empty();
-    if (progress.last.empty() && (selects || reason.contains("surrogate-key"))) {
+    if (progress.last.empty() && (selects || error.cause == TaskError::Cause::no_row_order)) {
       log.error("{}", refusal);
     } else {
       HW_TRY(options.report_gap(

@@ -72,7 +72,7 @@ struct SnapshotQueue {
   void finish_first();
   // The first table cannot be read. That fails the task, unless the signal is at fault: it would come again after each
   // restart.
-  TaskResult<> give_up(const std::string& reason, const Options& options, const Logger& log);
+  TaskResult<> give_up(const TaskError& error, const Options& options, const Logger& log);
   // The first table no longer exists, or is no longer captured.
   void skip_first(const Logger& log);
   bool has_work() const { return !requests.empty() && !is_paused; }

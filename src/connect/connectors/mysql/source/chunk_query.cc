@@ -55,7 +55,8 @@ std::string signal_table(const Options& options) {
 }
 
 std::unexpected<TaskError> stuck() {
-  return fatal("the server does not compare the values of its order as it sorts them; name another surrogate-key");
+  return fatal(TaskError::Cause::no_row_order,
+               "the server does not compare the values of its order as it sorts them; name another surrogate-key");
 }
 
 }  // namespace
@@ -85,7 +86,7 @@ TaskResult<Chunk> ChunkQuery::read(const ChunkRequest& request) {
     if (code == lock_wait_timeout || code == deadlock || code == table_definition_changed)
       return Chunk{.outcome = Outcome::delayed, .reason = "a lock"};
     if (done.error().is_retriable()) return std::unexpected(done.error());
-    chunk = {.outcome = Outcome::failed, .reason = done.error().text};
+    chunk = {.outcome = Outcome::failed, .error = done.error()};
   }
   if (chunk.outcome != Outcome::read && chunk.outcome != Outcome::failed) return chunk;
   HW_TRY(connect());
@@ -245,7 +246,8 @@ TaskResult<> ChunkQuery::read_rows(const ChunkRequest& request, const std::strin
   for (;;) {
     HW_ASSIGN(const std::span<const mysql::TextCell> cells, connection_->next_row());
     if (cells.empty()) return {};
-    if (request.rows == 1 && chunk.bytes > max_tied_bytes) return fatal("too many rows have the same surrogate-key");
+    if (request.rows == 1 && chunk.bytes > max_tied_bytes)
+      return fatal(TaskError::Cause::no_row_order, "too many rows have the same surrogate-key");
     if (request.rows > 1 && chunk.bytes > chunk_bytes) {
       chunk.outcome = Outcome::too_large;
       connection_.reset();  // nothing else ends a result early

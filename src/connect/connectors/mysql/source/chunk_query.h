@@ -39,7 +39,8 @@ struct Chunk {
   using Row = std::vector<std::optional<std::string>>;
 
   Outcome outcome = Outcome::read;
-  std::string reason;  // what it is delayed by, or why it failed
+  std::string reason;  // what it is delayed by
+  TaskError error;     // why it failed
   std::vector<Row> rows;
   std::optional<std::vector<Row>> keys;  // the result of the key_query
   std::size_t bytes = 0;

@@ -44,14 +44,16 @@ TaskResult<Cells> order_cells(const Table& table, const std::string& surrogate_k
   Cells cells = definition.key.empty() ? event_key_cells(table) : unique_cells(definition);
   if (!surrogate_key.empty()) {
     const auto cell = definition.find(replace_all(replace_all(surrogate_key, "`", ""), "\"", ""));
-    if (!cell) return fatal("its surrogate-key is no column");
+    if (!cell) return fatal(TaskError::Cause::no_row_order, "its surrogate-key is no column");
     cells = {*cell};
   }
-  if (cells.empty()) return fatal("it has no key; name a column as the signal's surrogate-key");
+  if (cells.empty())
+    return fatal(TaskError::Cause::no_row_order, "it has no key; name a column as the signal's surrogate-key");
   // A comparison with null is never true, so such rows would be missed.
   for (const std::size_t cell : cells)
     if (definition.columns[cell].nullable)
-      return fatal(fmt::format("its column {} may be null; name one that is NOT NULL as the signal's surrogate-key",
+      return fatal(TaskError::Cause::no_row_order,
+                   fmt::format("its column {} may be null; name one that is NOT NULL as the signal's surrogate-key",
                                definition.columns[cell].name));
   return cells;
 }
@@ -166,8 +168,8 @@ void IncrementalSnapshot::on_queue_change() {
   context_.request_commit();
 }
 
-TaskResult<> IncrementalSnapshot::give_up(const std::string& reason) {
-  HW_TRY(queue_.give_up(reason, options_, context_.log()));
+TaskResult<> IncrementalSnapshot::give_up(const TaskError& error) {
+  HW_TRY(queue_.give_up(error, options_, context_.log()));
   on_queue_change();
   return {};
 }
@@ -191,7 +193,7 @@ TaskResult<> IncrementalSnapshot::advance(const Offset& offset, SourceBatch& bat
   // A query can fail because of a statement that the stream has not reached, so a failure waits too.
   if (window_ && window_->chunk && position.at >= window_->chunk->log_end) {
     if (window_->chunk->outcome == Chunk::Outcome::failed) {
-      HW_TRY(give_up(window_->chunk->reason));
+      HW_TRY(give_up(window_->chunk->error));
     } else {
       HW_TRY(deliver(batch.records, batch.records.size()));
     }
@@ -201,7 +203,7 @@ TaskResult<> IncrementalSnapshot::advance(const Offset& offset, SourceBatch& bat
   if (window_ || !queue_.has_work() || !is_exact || Clock::now() < query_due_) return {};
   const TaskResult<> opened = open_window(position);
   if (opened || opened.error().is_retriable()) return opened;
-  return give_up(opened.error().text);
+  return give_up(opened.error());
 }
 
 TaskResult<> IncrementalSnapshot::open_window(const Position& position) {
@@ -297,7 +299,7 @@ TaskResult<> IncrementalSnapshot::receive_chunk() {
   if (chunk.keys) {
     const auto appended =
         window.table->append_deletes(queue_.requests.front().keys, *chunk.keys, window.origin, window.records);
-    if (!appended) return give_up(appended.error().text);
+    if (!appended) return give_up({.text = appended.error().text});
   }
   std::vector<mysql::TextCell> cells;
   for (const Chunk::Row& row : std::exchange(chunk.rows, {})) {

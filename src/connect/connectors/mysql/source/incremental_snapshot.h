@@ -67,7 +67,7 @@ class IncrementalSnapshot {
   TaskResult<> on_events(std::vector<Record>& records);
   TaskResult<> receive_chunk();
   TaskResult<> deliver(std::vector<Record>& records, std::size_t place);
-  TaskResult<> give_up(const std::string& reason);
+  TaskResult<> give_up(const TaskError& error);
   void discard_window();
   void on_queue_change();
 

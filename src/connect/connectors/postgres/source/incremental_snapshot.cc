@@ -11,6 +11,7 @@
 namespace highwater::connect::postgres_source {
 namespace {
 
+using Cause = TaskError::Cause;
 using Texts = std::vector<std::string>;
 
 constexpr char not_captured[] = "it is no longer captured";
@@ -45,8 +46,8 @@ TaskResult<Texts> order_columns(const Attributes& attributes, const std::string&
       return Texts{attribute.column.name};
     if (attribute.key_position) key[*attribute.key_position] = attribute.column.name;
   }
-  if (!surrogate_key.empty()) return fatal("its surrogate-key is no column that is NOT NULL");
-  if (key.empty()) return fatal("it has no key; name a column as the signal's surrogate-key");
+  if (!surrogate_key.empty()) return fatal(Cause::no_row_order, "its surrogate-key is no column that is NOT NULL");
+  if (key.empty()) return fatal(Cause::no_row_order, "it has no key; name a column as the signal's surrogate-key");
   Texts names;
   for (const auto& entry : key) names.push_back(entry.second);
   return names;
@@ -131,7 +132,7 @@ TaskResult<> IncrementalSnapshot::read_chunk() {
     if (is_current) HW_TRY(read_rows(chunk, bad_rows));
     return connection_->execute("COMMIT");
   }();
-  const bool is_locked = !read && read.error().text.ends_with("55P03)");
+  const bool is_locked = !read && read.error().sql_state == postgres::sql_states::lock_not_available;
   if (!read) connection_.reset();
   if (!read) scan_.reset();
   if (is_locked || (read && !is_current)) {
@@ -145,11 +146,11 @@ TaskResult<> IncrementalSnapshot::read_chunk() {
   if (!read) {
     // A signal's condition can name another table that is missing.
     const capture::SnapshotRequest& request = queue_.requests.front();
-    if (read.error().text == not_captured ||
-        (read.error().text.ends_with("42P01)") && (request.is_required || request.condition.empty()))) {
+    if (read.error().cause == Cause::not_captured || (read.error().sql_state == postgres::sql_states::undefined_table &&
+                                                      (request.is_required || request.condition.empty()))) {
       queue_.skip_first(context_.log());
     } else {
-      HW_TRY(queue_.give_up(read.error().text, options_, context_.log()));
+      HW_TRY(queue_.give_up(read.error(), options_, context_.log()));
     }
     on_queue_change();
     return {};
@@ -164,7 +165,7 @@ TaskResult<> IncrementalSnapshot::start_scan() {
   HW_ASSIGN(const std::vector<CapturedTable> tables, captured_tables());
   const auto found = std::ranges::find(tables, queue_.requests.front().table,
                                        [](const CapturedTable& table) { return full_name(table.relation); });
-  if (found == tables.end()) return fatal(not_captured);
+  if (found == tables.end()) return fatal(Cause::not_captured, not_captured);
   scan_ = Scan{.captured = *found, .chunk_rows = options_.chunk_rows};
   return {};
 }
@@ -199,7 +200,7 @@ TaskResult<std::string> IncrementalSnapshot::prepare_query(Chunk& chunk) {
   const capture::SnapshotRequest& request = queue_.requests.front();
   const CapturedTable& captured = scan_->captured;
   HW_ASSIGN(const Attributes attributes, list_attributes(*connection_, captured.relation));
-  if (attributes.empty()) return fatal(not_captured);
+  if (attributes.empty()) return fatal(Cause::not_captured, not_captured);
   HW_ASSIGN(const Texts order, order_columns(attributes, request.surrogate_key));
   const Relation relation = captured.published(attributes);
   if (!scan_->table || scan_->columns != relation.columns) {
@@ -254,7 +255,7 @@ TaskResult<> IncrementalSnapshot::read_rows(Chunk& chunk, Texts& bad_rows) {
     // The next chunk starts after the last key, so this one needs all rows that have it.
     is_full = bytes > chunk_bytes && key != chunk.progress.last;
     if (is_full) continue;
-    if (bytes > max_chunk_bytes) return fatal("too many rows have the same surrogate-key");
+    if (bytes > max_chunk_bytes) return fatal(Cause::no_row_order, "too many rows have the same surrogate-key");
     ++rows;
     bytes += data.bytes.size() + capture::event_overhead_bytes;
     chunk.progress.last = std::move(key);
