@@ -20,7 +20,7 @@ namespace {
 
 constexpr Duration leader_time_max = Duration::from_seconds(5);
 
-// The message behind the name of a Java exception.
+// Own text: the message behind the name of a Java exception.
 std::string_view plain(std::string_view cause) {
   constexpr std::string_view sign = "Exception: ";
   const std::size_t at = cause.rfind(sign);

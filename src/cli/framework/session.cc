@@ -19,8 +19,10 @@ constexpr std::string_view errors = "org.apache.kafka.common.errors.";
 constexpr Duration absence_max = Duration::from_seconds(3);
 
 std::unexpected<Refusal> not_created(std::string_view cause) {
-  return thrown("org.apache.kafka.common.KafkaException", "Failed to create new KafkaAdminClient",
-                fmt::format("org.apache.kafka.common.config.ConfigException: {}", cause));
+  return std::unexpected(Refusal{.type = "org.apache.kafka.common.KafkaException",
+                                 .text = "Failed to create new KafkaAdminClient",
+                                 .cause = fmt::format("org.apache.kafka.common.config.ConfigException: {}", cause),
+                                 .config_error = std::string(cause)});
 }
 
 // The addresses behind the names, so that a wrong name is told at once.
@@ -154,8 +156,7 @@ void Session::on_retry(const admin::Error& error) {
 Refusal Session::refusal(const admin::Error& error, std::string_view name) const {
   const client::ClientError& cause = error.cause;
   if (error.message) return refused_by_broker(cause.code, *error.message);
-  if (error.from_broker())
-    return cause.detail.empty() ? refused_by_broker(cause.code) : refused_by_broker(cause.code, cause.detail);
+  if (error.from_broker()) return refused_by_broker(cause);
   if (!cause.detail.empty()) return refused_by_broker(api::ErrorCode::request_timed_out, cause.detail);
   if (error.is_unsupported()) {
     if (for_people_ && error.request == api::ApiKey::metadata)

@@ -58,6 +58,7 @@ std::string sentence_about(const WrongSetting& wrong) {
 std::string_view key_at_fault(const WrongSetting& wrong, const Properties& properties) {
   std::string_view found = wrong.key;
   if (wrong.why != WrongSetting::Why::security) return found;
+  // Own text: the message is extended by the origin of the key that it names.
   std::size_t first = wrong.reason.size();
   for (const auto& [key, value] : properties) {
     if (!key.starts_with("ssl.") && !key.starts_with("sasl.")) continue;

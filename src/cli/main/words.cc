@@ -98,6 +98,7 @@ std::string unknown_word(const CLI::App& app, const std::vector<std::string>& ar
 std::string refusal(const CLI::App& app, const std::string& why) {
   const CLI::App* verb = &app;
   while (!verb->get_subcommands().empty()) verb = verb->get_subcommands().front();
+  // Foreign text: CLI11 throws RequiredError for a missing subcommand and for a missing option.
   const bool says_nothing = why == CLI::RequiredError("A subcommand").what();
   return fmt::format("{0}: {1} (see {0} --help)", called(*verb), says_nothing ? "a subcommand is required" : why);
 }

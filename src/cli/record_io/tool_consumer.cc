@@ -58,7 +58,7 @@ Refusal consumer_refusal(const client::ConsumerError& error) {
   const client::ClientError& cause = error.cause;
   Refusal refusal;
   if (cause.origin == client::ClientError::Origin::broker) {
-    refusal = cause.detail.empty() ? refused_by_broker(cause.code) : refused_by_broker(cause.code, cause.detail);
+    refusal = refused_by_broker(cause);
   } else if (!cause.detail.empty()) {
     refusal = refused_by_broker(api::ErrorCode::network_exception, cause.detail);
   } else if (cause.link == link::LinkError::malformed) {

@@ -55,7 +55,7 @@ class Backend {
   }
 
   io::ObjectError describe(const std::string& key, const Error& error) const {
-    // The stores begin some errors with the key or its path.
+    // Own text: the stores begin some errors with the key or its path, which is not repeated.
     const std::size_t named = error.text.find(key + ": ");
     const bool is_repeated = named == 0 || (named != std::string::npos && !key.empty());
     return {error.is_retriable() ? Kind::unavailable : Kind::refused,

@@ -52,7 +52,7 @@ const Json::Member* unknown_member(const Json& object, Names known) {
 
 Result<Json> parse_json_text(std::string_view text) {
   auto json = Json::parse(text, line_limits);
-  // The caller names the line of the file.
+  // Own text: the caller names the line of the file.
   constexpr std::string_view first_line = "line 1, ";
   if (const std::size_t at = json ? std::string::npos : json.error().text.find(first_line); at != std::string::npos)
     json.error().text.erase(at, first_line.size());

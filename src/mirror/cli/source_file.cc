@@ -142,7 +142,7 @@ class SourceReader {
       if (is_security_key && protocol.empty()) return failure(key + " is set, but security.protocol is not");
       if (const auto sentence = client::unknown_setting(key)) {
         // The second line of a value that was wrapped reads as a key, and may be a password.
-        if (sentence->contains("Did you mean")) {
+        if (!client::similar_setting(key).empty()) {
           file_.warnings.push_back(*sentence);
         } else {
           ++unknown;

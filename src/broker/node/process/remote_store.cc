@@ -57,7 +57,7 @@ StoreResult<object_store::Credentials> read_credentials_file(const ObjectStoreSe
   const std::string setting = store.prefix + "storage.aws.credentials.file";
   const auto text = io::read_credential_file(store.credentials_file);
   const auto file = text ? parse_properties(*text) : std::unexpected(text.error());
-  if (!file) return object_store::failed(fmt::format("{}: {}", setting, file.error().text));
+  if (!file) return object_store::bad_credentials(fmt::format("{}: {}", setting, file.error().text));
   const auto value = [&](const std::string& name) {
     auto found = file->find("rsm.config.storage." + name);
     if (found == file->end()) found = file->find(name);
@@ -66,7 +66,7 @@ StoreResult<object_store::Credentials> read_credentials_file(const ObjectStoreSe
   object_store::Credentials keys{value("aws.access.key.id"), value("aws.secret.access.key"),
                                  value("aws.session.token")};
   if (keys.key_id.empty() || keys.secret.empty())
-    return object_store::failed(
+    return object_store::bad_credentials(
         fmt::format("{}: {} must set aws.access.key.id and aws.secret.access.key", setting, store.credentials_file));
   return keys;
 }
@@ -162,9 +162,15 @@ std::string credentials_setting(const ObjectStoreSettings& store, std::string_vi
   return fmt::format("the AWS credentials of the environment, or set {}storage.aws.access.key.id", store.prefix);
 }
 
+using Cause = object_store::Error::Cause;
+
+bool is_about_credentials(const object_store::Error& error) {
+  return error.cause == Cause::no_credentials || error.cause == Cause::bad_credentials;
+}
+
 std::string google_or_azure_setting(const ObjectStoreSettings& store, const object_store::Error& error) {
   using Kind = object_store::Error::Kind;
-  if (error.kind == Kind::denied || error.text.contains("credentials"))
+  if (error.kind == Kind::denied || is_about_credentials(error))
     return store.credentials_key.empty() ? "the credentials of the environment" : store.credentials_key;
   if (error.code == "notFound" || error.code == "ContainerNotFound") return store.location_key;
   return error.kind == Kind::transient || !error.code.empty() ? "" : address_setting(store);
@@ -174,19 +180,19 @@ std::string google_or_azure_setting(const ObjectStoreSettings& store, const obje
 std::string setting_at_fault(const ObjectStoreSettings& store, const object_store::Error& error) {
   using Kind = object_store::Error::Kind;
   if (store.backend == Backend::directory) return store.location_key;
-  if (error.code.empty() && error.text.contains("certificate")) return store.prefix + "storage.ssl.truststore.location";
+  if (error.cause == Cause::certificate) return store.prefix + "storage.ssl.truststore.location";
   if (store.backend != Backend::s3) return google_or_azure_setting(store, error);
   const std::string& code = error.code;
   if (code == "NoSuchBucket" || code == "InvalidBucketName") return store.location_key;
   if (code == "SignatureDoesNotMatch") return credentials_setting(store, "secret.access.key");
   if (code.contains("Token")) return credentials_setting(store, "session.token");
-  if (code == "InvalidAccessKeyId" || error.kind == Kind::denied || error.text.starts_with("no credentials"))
+  if (code == "InvalidAccessKeyId" || error.kind == Kind::denied || error.cause == Cause::no_credentials)
     return credentials_setting(store, "access.key.id");
   if (code == "AuthorizationHeaderMalformed" || code == "PermanentRedirect" || code == "InvalidRegion")
     return store.region_key;
   if (code.starts_with("KMS.")) return store.prefix + "storage.s3.sse.kms.key.id";
   if (code == "InvalidStorageClass") return store.prefix + "storage.s3.storage.class";
-  if (error.kind == Kind::transient || !code.empty() || error.text.contains("credentials")) return "";
+  if (error.kind == Kind::transient || !code.empty() || is_about_credentials(error)) return "";
   return address_setting(store);
 }
 
