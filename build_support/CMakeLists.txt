@@ -1,8 +1,9 @@
 # Checks of the whole tree, and the tests of the build scripts.
 set(highwater_component build_support)
 set(here ${CMAKE_CURRENT_SOURCE_DIR})
-highwater_test(tidy LABELS guard COMMAND python3 -B ${here}/tidy/tidy.py ${CMAKE_SOURCE_DIR})
-highwater_test(tidy_rules LABELS guard COMMAND python3 -B ${here}/tidy/tidy_test.py -v)
+highwater_test(tidy LABELS guard COMMAND python3 -B -m build_support.tidy.tidy ${CMAKE_SOURCE_DIR})
+highwater_test(tidy_rules LABELS guard COMMAND python3 -B -m build_support.tidy.tidy_test -v)
+highwater_test(error_text_rule LABELS guard COMMAND python3 -B -m build_support.tidy.error_text_test -v)
 highwater_test(type_names LABELS guard COMMAND python3 -B ${here}/tidy/type_names.py)
 highwater_test(format LABELS guard COMMAND ${here}/tidy/format.sh)
 highwater_test(lint_scope LABELS guard COMMAND python3 -B -m build_support.tidy.clang_tidy_test -v)

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Sources that would disturb each other do not meet in a unity file; all others do."""
 
 import os

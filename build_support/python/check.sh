@@ -17,7 +17,7 @@ files=$(git ls-files -co --exclude-standard '*.py')
 $tools/bin/ruff check --quiet --config $here/ruff.toml --cache-dir $tools/ruff $files || status=1
 mypy=("$tools/bin/mypy" --config-file "$here/mypy.ini" --cache-dir "$tools/mypy")
 # The scripts of these folders import their neighbours by file name, so mypy reads one folder after the other. The rest are packages.
-scripts='^(build_support/(schema_compiler|tidy)|console|packaging)/'
+scripts='^(build_support/schema_compiler|console|packaging)/'
 for folder in $(grep -E "$scripts" <<< "$files" | xargs -n 1 dirname | sort -u); do
   "${mypy[@]}" "$folder"/*.py || status=1
 done

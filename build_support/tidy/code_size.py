@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """`code_size.py ROOT BUILD`: prints the sizes of files and functions beside their goals.
 
 BUILD is a configured tree whose objects were compiled (ninja's dependency log tells what each .cc really parsed).
@@ -9,7 +8,7 @@ import statistics
 import subprocess
 import sys
 
-import tidy
+from build_support.tidy import tidy
 
 # The way of one produce request, in the order in which a reader meets it (ARCHITECTURE.md draws it).
 PRODUCE_PATH_FILE = "build_support/produce_path.txt"

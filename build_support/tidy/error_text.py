@@ -8,8 +8,8 @@ Two comments exempt the lines from there to the next empty line or the end of th
 import re
 from collections.abc import Iterator
 
-from rules import Finding, is_test
-from source import Source, blank
+from build_support.tidy.rules import Finding, is_test
+from build_support.tidy.source import Source, blank
 
 FOLDERS = ("src/", "include/", "sim/", "console/src/")
 MARKER = re.compile(r"// (?:Foreign|Own) text: \S")

@@ -1,10 +1,9 @@
-#!/usr/bin/env python3
 """The rule error-text finds branches on an error's text, and leaves other uses of text alone."""
 
 import unittest
 
-from error_text import error_text
-from source import load
+from build_support.tidy.error_text import error_text
+from build_support.tidy.source import load
 
 
 def lines_found(text: str, path: str = "src/common/a.cc") -> list[int]:

@@ -4,7 +4,7 @@ import os
 import re
 from dataclasses import dataclass
 
-import standard_headers
+from build_support.tidy import standard_headers
 
 HEAVY_HEADERS = {
     "chrono", "iostream", "sstream", "regex", "filesystem", "thread", "random", "fmt/format.h",
@@ -118,6 +118,8 @@ def headers(source):
     if source.path.startswith("include/"):  # other people's programs read these
         return
     for number, included in source.system_includes():
+        if (source.path, included) == ("src/common/io/linux/wait.h", "chrono"):  # it converts the public API's durations
+            continue
         if included in HEAVY_HEADERS or included.startswith(("boost/", "openssl/", "spdlog/", "nlohmann/json.hpp", "CLI/")):
             yield Finding("heavy-header", source.path, number, f"<{included}> in a header: every reader pays; move it to the .cc")
         if included == "functional" and not source.path.startswith(FUNCTIONAL_ALLOWED):

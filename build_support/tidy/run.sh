@@ -3,9 +3,9 @@
 set -uo pipefail
 cd "$(dirname "$0")/../.."
 status=0
-python3 build_support/tidy/tidy.py . || status=1
+python3 -B -m build_support.tidy.tidy . || status=1
 build_support/tidy/format.sh || status=1
 python3 -B -m build_support.dependencies.check build/dev || status=1
 python3 -B -m build_support.tidy.clang_tidy build/dev || status=1
-python3 build_support/tidy/code_size.py . build/dev
+python3 -B -m build_support.tidy.code_size . build/dev
 exit $status

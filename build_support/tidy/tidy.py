@@ -1,5 +1,4 @@
-#!/usr/bin/env python3
-"""tidy: the linter of this tree. `tidy.py [ROOT [FILE...]]` prints what breaks a rule, by default in every tracked or new file.
+"""tidy: the linter of this tree. `python3 -m build_support.tidy.tidy [ROOT [FILE...]]` prints what breaks a rule, by default in every tracked or new file.
 
 Exit status 1 when something does. The rules are in rules.py, the terms in docs/words.md, the numbered rules in docs/rules.md.
 """
@@ -9,10 +8,11 @@ import re
 import subprocess
 import sys
 
-import rules
-import source as source_file
+from build_support.tidy import rules
+from build_support.tidy import source as source_file
+from build_support.tidy.error_text import error_text
 
-READ = (".h", ".cc", ".inc", ".py", ".sh", ".java", ".md", ".txt", ".cmake", ".schema", ".scn", ".yml", ".yaml")
+READ = (".h", ".cc", ".inc", ".py", ".sh", ".java", ".md", ".txt", ".cmake", ".schema", ".scn", ".yml", ".yaml", ".ts", ".tsx")
 SKIPPED = ("golden/", "tests/fixtures/", "build_support/tidy/fixtures/", "corpus/")
 
 
@@ -94,7 +94,7 @@ def check(root, paths, only=()):
         findings += rules.unordered_iteration(one, by_path)
         findings += rules.links(one, lambda path: os.path.exists(os.path.join(root, path)))
         for rule in (rules.outside_world, rules.sleeping, rules.coroutine_shape, rules.headers, rules.errors_are_values,
-                     rules.version_numbers, rules.silent_default, rules.names, rules.unfinished, rules.this_tree_alone):
+                     rules.version_numbers, rules.silent_default, rules.names, rules.unfinished, rules.this_tree_alone, error_text):
             findings += rule(one)
     return sources, findings
 

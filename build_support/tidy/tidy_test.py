@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Every rule of tidy fails on its fixture and passes on the sentence beside it."""
 
 import os
@@ -7,7 +6,7 @@ import subprocess
 import tempfile
 import unittest
 
-import tidy
+from build_support.tidy import tidy
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 
