@@ -1,5 +1,6 @@
 """Every link of the documentation leads to a file and a heading, in the source tree and as installed."""
 
+import os
 import re
 import tempfile
 import unittest
@@ -23,7 +24,7 @@ def dead_links(pages):
                 continue
             target = page.parent / link["path"] if link["path"] else page
             if not target.exists() or (link["anchor"] and link["anchor"] not in anchors_of(target)):
-                dead.append(f"{page.name}: {link['path']}{link['anchor'] or ''}")
+                dead.append(f"{os.path.relpath(page, ROOT)}: {link['path']}{link['anchor'] or ''}")
     return dead
 
 
@@ -31,7 +32,13 @@ class Links(unittest.TestCase):
     maxDiff = None
 
     def test_in_the_source_tree(self):
-        self.assertEqual(dead_links([*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md"), ROOT / "tests/README.md"]), [])
+        patterns = ("*.md", "docs/**/*.md", "src/**/README.md", "sim/README.md", "tests/README.md")
+        self.assertEqual(dead_links([page for pattern in patterns for page in ROOT.glob(pattern)]), [])
+
+    def test_the_architecture_links_to_the_readme_of_every_component(self) -> None:
+        architecture = (ROOT / "ARCHITECTURE.md").read_text(encoding="utf-8")
+        components = [path.parent.name for path in ROOT.glob("src/*/CMakeLists.txt")]
+        self.assertEqual([name for name in components if f"](src/{name}/README.md)" not in architecture], [])
 
     def test_in_the_package_and_the_archive(self):
         for is_archive in (False, True):
