@@ -1,4 +1,4 @@
-// Transactions at a steady rate through our public client, for bench/transactions.py:
+// Transactions at a steady rate through our public client, for bench/broker/transactions.py:
 // `txn_load SERVERS TOPIC PARTITIONS RATE SECONDS`. Each transaction writes one record to every partition. Prints how
 // many were committed, and how long it took from the begin of a transaction until a committed reader had a record of
 // it.

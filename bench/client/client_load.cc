@@ -1,4 +1,4 @@
-// Load through our public client, for bench/clients.py: `client_load produce|consume SERVERS TOPIC RECORDS BYTES
+// Load through our public client, for bench/client/clients.py: `client_load produce|consume SERVERS TOPIC RECORDS BYTES
 // CODEC`. What it costs is read from outside.
 #include <highwater/client.h>
 

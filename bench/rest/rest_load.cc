@@ -1,5 +1,5 @@
 // Sends events at a fixed rate, whether or not earlier ones are acknowledged, and prints the latency of each in
-// microseconds, counted from when it was due. For bench/rest.py:
+// microseconds, counted from when it was due. For bench/rest/rest.py:
 //
 //   rest_load RATE COUNT native SERVERS TOPIC VALUE
 //   rest_load RATE COUNT http PORT REQUEST

@@ -10,7 +10,7 @@ import sys
 
 from build_support.tidy import tidy
 
-# The way of one produce request, in the order in which a reader meets it (ARCHITECTURE.md draws it).
+# The way of one produce request, in the order in which a reader meets it (src/broker/README.md describes it).
 PRODUCE_PATH_FILE = "build_support/produce_path.txt"
 LONGEST = 6  # files and functions to name
 

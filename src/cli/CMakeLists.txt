@@ -1,4 +1,5 @@
-highwater_component(cli USES common client broker serde)
+highwater_component(cli USES common client broker serde
+  EXPORTS cli/commands cli/comparison cli/formats cli/framework cli/queries cli/service_client cli/verify)
 
 highwater_module(cli/framework COLD NO_EXCEPTIONS PARSER
   DEPS client/admin client/cluster common/auth/providers common/io common/io/linux common/link common/protocol/api)

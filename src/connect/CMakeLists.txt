@@ -1,4 +1,5 @@
-highwater_component(connect USES common client serde cli service)
+highwater_component(connect USES common client serde cli service
+  EXPORTS connect/api connect/connectors/web/client connect/runtime/cluster connect/runtime/config)
 
 highwater_module(connect/api PARSER
   DEPS common/auth/providers common/foundation/crypto common/foundation/json common/foundation/metrics common/http serde/datetime

@@ -1,4 +1,4 @@
-highwater_component(registry USES common client serde cli service)
+highwater_component(registry USES common client serde cli service EXPORTS registry/compatibility)
 
 highwater_module(registry/compatibility COLD DEPS common/foundation/json serde/avro serde/json_schema serde/protobuf serde/registry)
 highwater_module(registry/state DEPS common/foundation/crypto common/foundation/json serde/registry LIBRARIES PkgConfig::CRYPTO)

@@ -1,4 +1,4 @@
-highwater_component(sql USES common client serde cli streams service)
+highwater_component(sql USES common client serde cli streams service EXPORTS sql/expression sql/functions sql/syntax sql/types)
 
 highwater_module(sql/syntax COLD)
 highwater_module(sql/types DEPS common/foundation/crypto common/foundation/json serde/data serde/datetime sql/syntax)

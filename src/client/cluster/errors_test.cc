@@ -12,7 +12,7 @@ namespace {
 using api::ApiKey;
 using api::ErrorCode;
 
-// The fixture is the output of tests/interop/java/ErrorClasses.java; `make interop` compares the two.
+// The fixture is the output of tests/broker/interop/java/ErrorClasses.java; `make interop` compares the two.
 TEST_CASE("every error code is classified like its exception in the Java client") {
   const std::map<std::string, ErrorAction> actions = {{"None", ErrorAction::none},
                                                       {"InvalidMetadata", ErrorAction::refresh_metadata},

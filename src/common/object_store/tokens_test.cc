@@ -1,4 +1,4 @@
-// Google's and Azure's credentials. tests/interop/tiered/stores_test.py has servers that check signatures.
+// Google's and Azure's credentials. tests/broker/interop/tiered/stores_test.py has servers that check signatures.
 #include <doctest/doctest.h>
 #include <fmt/core.h>
 

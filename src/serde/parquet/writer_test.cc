@@ -1,4 +1,4 @@
-// tests/interop/serde/parquet_readers.py reads the files with pyarrow and DuckDB.
+// tests/serde/interop/parquet_readers.py reads the files with pyarrow and DuckDB.
 #include "serde/parquet/writer.h"
 
 #include <doctest/doctest.h>

@@ -1,4 +1,4 @@
-// tests/interop/connect/iceberg_scan_test.py reads the files of other writers, with the remaining encodings and codecs.
+// tests/connect/interop/iceberg_scan_test.py reads the files of other writers, with the remaining encodings and codecs.
 #include <doctest/doctest.h>
 
 #include <random>

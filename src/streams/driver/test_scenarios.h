@@ -1,5 +1,5 @@
 // One topology for each window and join, from topics "left" and "right" to "out". Aggregates concatenate their values,
-// so that results show what went in and in which order. tests/interop/streams/Scenarios.java has the same topologies.
+// so that results show what went in and in which order. tests/streams/interop/Scenarios.java has the same topologies.
 #pragma once
 
 #include <highwater/streams.h>

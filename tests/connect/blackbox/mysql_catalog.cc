@@ -1,4 +1,4 @@
-// Drives mysql_schema::Catalog for tests/support/mysql_ddl.py. Arguments: mysql or mariadb, the version and the
+// Drives mysql_schema::Catalog for tests/connect/support/mysql_ddl.py. Arguments: mysql or mariadb, the version and the
 // server's character set. Each input line is a query event as JSON; the answer is a line with all tables, or with an
 // error.
 #include <iostream>

@@ -1,4 +1,4 @@
-// What is refused before anybody is asked; what is handed on is tested with Apache's brokers (tests/interop).
+// What is refused before anybody is asked; what is handed on is tested with Apache's brokers (tests/broker/interop).
 #include "broker/server/handlers/test_asking.h"
 #include "common/protocol/messages/create_topics_request.h"
 #include "common/protocol/messages/default_principal_data.h"

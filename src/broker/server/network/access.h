@@ -49,7 +49,7 @@ namespace rule {
 
 inline constexpr AccessRule anyone{AccessRule::Kind::anyone, Operation::unknown};
 // The rights depend on the request's content, so the handler checks them with RequestContext::allows.
-// tests/support/access_matrix.py lists them, and its test fails for an API that is missing there.
+// tests/broker/support/access_matrix.py lists them, and its test fails for an API that is missing there.
 inline constexpr AccessRule per_resource{AccessRule::Kind::per_resource, Operation::unknown};
 // The pipeline checks the right; without it the handler does not run.
 constexpr AccessRule cluster(Operation operation) { return {AccessRule::Kind::cluster, operation}; }

@@ -1,4 +1,4 @@
-// tests/interop/connect/transforms.py compares all transforms with Apache's.
+// tests/connect/interop/transforms.py compares all transforms with Apache's.
 #include <doctest/doctest.h>
 #include <highwater/serde/codec.h>
 

@@ -1,4 +1,4 @@
-// tests/interop/connect/iceberg_scan_test.py reads whole tables of other writers.
+// tests/connect/interop/iceberg_scan_test.py reads whole tables of other writers.
 #include <doctest/doctest.h>
 #include <zlib.h>
 

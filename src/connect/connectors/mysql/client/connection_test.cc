@@ -1,4 +1,4 @@
-// tests/blackbox/mysql_connection_test.py starts the servers, and runs the cases that are skipped without them.
+// tests/connect/blackbox/mysql_connection_test.py starts the servers, and runs the cases that are skipped without them.
 #include "connect/connectors/mysql/client/connection.h"
 
 #include <doctest/doctest.h>
