@@ -11,6 +11,7 @@ constexpr std::size_t waiting_max = 50'000;
 constexpr std::size_t bytes_between_turns = 64 * 1024;
 
 Refusal refusal_by(const client::ClientError& error) {
+  if (error.origin == client::ClientError::Origin::broker) return refused_by_broker(error);
   return error.detail.empty() ? refused_by_broker(client::code_of(error))
                               : refused_by_broker(client::code_of(error), error.detail);
 }
