@@ -105,7 +105,7 @@ CredentialContext system_context(const ConnectionOptions& options) {
 
 StoreResult<std::string> read_token_file(const std::string& path) {
   const auto text = io::read_credential_file(path);
-  if (!text) return failed(text.error().text);
+  if (!text) return bad_credentials(text.error().text);
   return std::string(absl::StripAsciiWhitespace(*text));
 }
 
