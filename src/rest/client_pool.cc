@@ -52,12 +52,7 @@ void ClientPool::read_registry_settings(services::Context& context) {
                       .auto_register = settings.flag("schema.registry.auto.register.schemas").value_or(true),
                       .normalize = settings.flag("schema.registry.normalize.schemas").value_or(false)};
   if (registry_urls_.empty()) return;
-  if (const auto registry = serde::open_http_registry(registry_urls_, registry_http_); !registry) {
-    // Own text: reject() names the key itself.
-    constexpr std::string_view prefix = "schema.registry.url: ";
-    const std::string& reason = registry.error().text;
-    settings.reject("schema.registry.url", reason.substr(reason.starts_with(prefix) ? prefix.size() : 0));
-  }
+  if (const auto why = serde::why_invalid_registry_urls(registry_urls_)) settings.reject("schema.registry.url", *why);
 }
 
 Outcome<ClientPtr> ClientPool::open(const http::Request& request, const services::User& user) {

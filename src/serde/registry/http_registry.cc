@@ -274,7 +274,17 @@ class HttpRegistry final : public Registry, public SubjectIndex {
   std::deque<std::string> oldest_first_;
 };
 
+constexpr char no_urls[] = "schema.registry.url is not set";
+
 }  // namespace
+
+std::optional<std::string> why_invalid_registry_urls(std::string_view urls) {
+  const std::vector<std::string_view> texts = http::split_list(urls);
+  if (texts.empty()) return no_urls;
+  for (const std::string_view text : texts)
+    if (const auto url = http::Url::parse(text); !url) return url.error().text;
+  return std::nullopt;
+}
 
 Result<std::shared_ptr<Registry>> open_http_registry(std::string_view urls, http::ClientOptions options,
                                                      std::size_t cached_schemas) {
@@ -288,7 +298,7 @@ Result<std::shared_ptr<Registry>> open_http_registry(std::string_view urls, http
       server.headers.push_back({"Authorization", "Basic " + crypto::encode_base64(url->user_info)});
     servers.push_back(std::move(server));
   }
-  if (servers.empty()) return error_of(Error::Kind::config, "schema.registry.url is not set");
+  if (servers.empty()) return error_of(Error::Kind::config, no_urls);
   return std::make_shared<HttpRegistry>(std::move(servers), http::Client(std::move(options)), cached_schemas);
 }
 
