@@ -15,6 +15,7 @@
 #include "common/foundation/base/whole_number.h"
 #include "common/foundation/crypto/base64.h"
 #include "common/foundation/json/json.h"
+#include "common/foundation/json/line.h"
 #include "console/records/record_export.h"
 #include "console/records/record_text.h"
 #include "serde/plain/iso_time.h"
@@ -48,15 +49,6 @@ const Json::Member* unknown_member(const Json& object, Names known) {
   for (const Json::Member& member : object.members())
     if (std::ranges::find(known, member.key) == known.end()) return &member;
   return nullptr;
-}
-
-Result<Json> parse_json_text(std::string_view text) {
-  auto json = Json::parse(text, line_limits);
-  // Own text: the caller names the line of the file.
-  constexpr std::string_view first_line = "line 1, ";
-  if (const std::size_t at = json ? std::string::npos : json.error().text.find(first_line); at != std::string::npos)
-    json.error().text.erase(at, first_line.size());
-  return json;
 }
 
 Result<std::string> from_base64(const Json& text) {
@@ -161,7 +153,7 @@ Result<void> read_place(std::string_view partition, std::string_view timestamp, 
 
 Result<void> read_json_record(std::string_view line, ImportedRecord& record) {
   constexpr std::string_view other_format = "If each line is a value, import the file as lines";
-  const auto json = parse_json_text(line);
+  const auto json = parse_json_line(line, line_limits);
   if (!json) return failure(json.error().text + ". Each line must be one JSON object");
   if (!json->is_object()) return failure(fmt::format("expected one JSON object per line. {}", other_format));
   if (const Json::Member* member = unknown_member(*json, record_members))
@@ -257,7 +249,7 @@ class CsvColumns {
 
   Result<Json> json_cell(const tools::CsvRow& row, std::string_view name) const {
     if (cell(row, name).empty()) return Json();
-    auto json = parse_json_text(cell(row, name));
+    auto json = parse_json_line(cell(row, name), line_limits);
     if (!json) return failure(fmt::format("in the cell '{}', {}", name, json.error().text));
     return json;
   }

@@ -9,23 +9,30 @@
 #include <vector>
 
 #include "common/foundation/json/json.h"
+#include "common/foundation/json/line.h"
 #include "common/foundation/json/surrogates.h"
 
 namespace highwater {
 namespace {
 
-Failure syntax_error(std::string_view text, std::size_t offset, std::string_view reason) {
+// In a syntax error.
+enum class FirstLine : std::uint8_t { named, omitted };
+
+Failure syntax_error(std::string_view text, std::size_t offset, std::string_view reason, FirstLine first_line) {
   const std::string_view before = text.substr(0, offset);
   const std::size_t column = before.size() - (before.rfind('\n') + 1) + 1;
-  return {fmt::format("invalid JSON at line {}, column {}: {}", std::ranges::count(before, '\n') + 1, column, reason)};
+  const auto line = std::ranges::count(before, '\n') + 1;
+  const std::string place = line == 1 && first_line == FirstLine::omitted ? "" : fmt::format("line {}, ", line);
+  return {fmt::format("invalid JSON at {}column {}: {}", place, column, reason)};
 }
 
 // Implements nlohmann-json's SAX interface.
 class DocumentBuilder {
  public:
   // `zeros` says what each \u0000 of the text stands for. Without it, each stands for itself.
-  DocumentBuilder(std::string_view text, const Json::ParseOptions& options, std::span<const UnicodeEscape> zeros)
-      : text_(text), options_(options), zeros_(zeros) {}
+  DocumentBuilder(std::string_view text, const Json::ParseOptions& options, std::span<const UnicodeEscape> zeros,
+                  FirstLine first_line)
+      : text_(text), options_(options), zeros_(zeros), first_line_(first_line) {}
 
   bool null() { return store(Json()) != nullptr; }
   bool boolean(bool value) { return store(value) != nullptr; }
@@ -60,7 +67,7 @@ class DocumentBuilder {
     // Foreign text: nlohmann-json appends the input, which may hold secrets.
     reason = reason.substr(0, reason.find("; last read"));
     if (const std::size_t dash = reason.find(" - "); dash != std::string_view::npos) reason.remove_prefix(dash + 3);
-    error_ = syntax_error(text_, position - 1, reason);
+    error_ = syntax_error(text_, position - 1, reason, first_line_);
     return false;
   }
 
@@ -120,6 +127,7 @@ class DocumentBuilder {
   std::string_view text_;
   Json::ParseOptions options_;
   std::span<const UnicodeEscape> zeros_;
+  FirstLine first_line_;
   Json root_;
   std::vector<Container> open_;
   std::string key_;
@@ -128,22 +136,18 @@ class DocumentBuilder {
 };
 
 Result<Json> parse_document(std::string_view text, const Json::ParseOptions& options,
-                            std::span<const UnicodeEscape> zeros) {
-  DocumentBuilder builder(text, options, zeros);
+                            std::span<const UnicodeEscape> zeros, FirstLine first_line) {
+  DocumentBuilder builder(text, options, zeros, first_line);
   nlohmann::json::sax_parse(text, &builder, nlohmann::json::input_format_t::json, true, options.allow_comments);
   return builder.finish();
 }
 
-}  // namespace
-
-Result<Json> Json::parse(std::string_view text) { return parse(text, {}); }
-
-Result<Json> Json::parse(std::string_view text, const ParseOptions& options) {
+Result<Json> parse_text(std::string_view text, const Json::ParseOptions& options, FirstLine first_line) {
   // The lexer would take a zero byte for the end and ignore the rest.
   if (const std::size_t zero = text.find('\0'); zero != std::string_view::npos) {
-    return std::unexpected(syntax_error(text, zero, "a zero byte; JSON must be UTF-8 text"));
+    return std::unexpected(syntax_error(text, zero, "a zero byte; JSON must be UTF-8 text", first_line));
   }
-  auto document = parse_document(text, options, {});
+  auto document = parse_document(text, options, {}, first_line);
   if (document) return document;
   // The lexer refuses half of a surrogate pair, so it gets \u0000 in its place.
   std::vector<UnicodeEscape> zeros = unpaired_escapes(text);
@@ -151,7 +155,19 @@ Result<Json> Json::parse(std::string_view text, const ParseOptions& options) {
   if (std::ranges::all_of(zeros, [](const UnicodeEscape& escape) { return escape.unit == 0; })) return document;
   std::string masked(text);
   for (const UnicodeEscape& escape : zeros) masked.replace(escape.offset + 2, 4, "0000");
-  return parse_document(masked, options, zeros);
+  return parse_document(masked, options, zeros, first_line);
+}
+
+}  // namespace
+
+Result<Json> Json::parse(std::string_view text) { return parse(text, {}); }
+
+Result<Json> Json::parse(std::string_view text, const ParseOptions& options) {
+  return parse_text(text, options, FirstLine::named);
+}
+
+Result<Json> parse_json_line(std::string_view text, const Json::ParseOptions& options) {
+  return parse_text(text, options, FirstLine::omitted);
 }
 
 }  // namespace highwater
