@@ -59,7 +59,7 @@ Outcome<Target> open_target(const Arguments& arguments, MissingTopics missing) {
   target.properties = connection->properties;
   Outcome<std::unique_ptr<Session>> session = Session::open(*connection);
   // The text only says, as Apache's tools do, that no KafkaAdminClient was created. The cause says why.
-  if (!session && !session.error().cause.empty()) return terse(std::string(plain(session.error().cause)));
+  if (!session && session.error().config_error) return terse(*session.error().config_error);
   if (!session) return std::unexpected(session.error());
   target.session = std::move(*session);
   return target;

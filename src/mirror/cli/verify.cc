@@ -37,10 +37,7 @@ template <class T>
 Result<T> on_cluster(std::string_view name, tools::Outcome<T> outcome) {
   if (outcome) return std::move(*outcome);
   const tools::Refusal& refusal = outcome.error();
-  const std::string& text = refusal.cause.empty() ? refusal.text : refusal.cause;
-  // Own text: the message behind the name of a Java exception.
-  const std::size_t name_end = text.rfind("Exception: ");
-  return failure(fmt::format("On the {}: {}", name, text.substr(name_end == std::string::npos ? 0 : name_end + 11)));
+  return failure(fmt::format("On the {}: {}", name, refusal.config_error.value_or(refusal.text)));
 }
 
 // Whoever wrote the mirror's configuration must not make this machine send its files or tickets anywhere.
