@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Joins sources into unity files, so that headers and templates which they share are compiled once.
 
-`unity.py OUTPUT SIZE FOLDER...` reads lines `target;source;source...` (absolute paths) and answers in the same form, with unity files
+`python3 -m build_support.unity OUTPUT SIZE FOLDER...` reads lines `target;source;source...` (absolute paths) and answers in the same form, with unity files
 in OUTPUT in place of the sources that could be joined, at most SIZE lines to a file. Includes are looked for in the FOLDERs.
 
 What a source keeps to itself (names in an unnamed namespace, aliases, macros) is visible to all that follows it in the same unity
@@ -26,6 +25,7 @@ CALL = re.compile(MENTION.pattern + r"(?=\s*[(<])")
 QUALIFIED = re.compile(r"(?:\.|->|::)\s*~?([A-Za-z_]\w*)")
 INCLUDE = re.compile(r'(?m)^\s*#\s*include\s+(["<][^">]+[">]).*')
 DECLARED_TYPE = re.compile(r"(?m)^\s*(?:struct|class|union|enum(?: class| struct)?|using)\s+(\w+)\b(?!::)")
+NEVER_RENAMED = {"operator", "consume"}  # doctest's TEST_CASE calls the second
 FUNCTION, TYPE_NAME, OTHER = "function", "type", "other"
 
 
@@ -108,7 +108,7 @@ class Reader:
 
         def is_fixed(name: str, kind: str) -> bool:
             # Other directives may depend on the position of the includes, which move in front of the macros.
-            if own.has_other_directives or name in own.qualified or name == "operator" or is_import(kind):
+            if own.has_other_directives or name in own.qualified or name in NEVER_RENAMED or is_import(kind):
                 return True
             return any(header.may_declare(name, kind) for header in scans)
 
@@ -136,6 +136,10 @@ class Reader:
 
     def may_follow(self, later: Source, earlier: Source) -> bool:
         headers = [self.scan(header) for header in later.headers - earlier.headers]
+        # The test headers of two modules may give one name to different aliases.
+        aliases = {name: kind for header in earlier.headers - later.headers for name, kind in self.scan(header).private.items()}
+        if any(aliases.get(name, kind) != kind for header in headers for name, kind in header.private.items()):
+            return False
         for name, kind in earlier.fixed.items():
             if is_import(kind):  # it names the same thing everywhere, unless the later file declares its own
                 in_source = later.fixed.get(name, kind) != kind

@@ -2,7 +2,6 @@
 
 import os
 import subprocess
-import sys
 import tempfile
 import unittest
 
@@ -39,6 +38,12 @@ class Meeting(unittest.TestCase):
 
     def test_sources_without_a_common_name_meet(self) -> None:
         self.assertEqual(["01"], self.groups(PRIVATE.format("int one() {\n  return 1;\n}"), PRIVATE.format("int two() {\n  return 2;\n}")))
+
+    def test_sources_whose_headers_define_an_alias_differently_do_not_meet(self) -> None:
+        other = os.path.join(self.enterContext(tempfile.TemporaryDirectory()), "b.h")
+        for alias, groups in (("using Script = long;\n", ["0", "1"]), ("using Script = int;\n", ["01"])):
+            unity.write(other, alias)
+            self.assertEqual(groups, self.groups('#include "a.h"\n', f'#include "{other}"\n', header="using Script = int;\n"))
 
     def test_a_macro_call_or_the_definition_of_a_member_declares_no_name(self) -> None:
         text = PRIVATE.format('TEST_CASE("x") {\n}\n\nint Own::member() {\n  return 1;\n}')

@@ -58,7 +58,7 @@ function(highwater_blackboxes)
     endforeach()
     highwater_test(blackbox_${name} LABELS blackbox ${options} NEEDS ${product} ${needs}
       COMMAND ${CMAKE_SOURCE_DIR}/build_support/testing/with_product.sh ${CMAKE_BINARY_DIR}/bin
-        python3 -B -m tests.${highwater_component}.blackbox.${name}_test -v)
+        python3 -m tests.${highwater_component}.blackbox.${name}_test -v)
     # A test that uses a program without declaring it must fail always, not only in a new tree.
     set(build ${CMAKE_BINARY_DIR})
     if(NOT needs)

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Fails if two files define a type of the same name in the same namespace.
+"""Fails if two files define the same type or inline function in the same namespace.
 
-The linker silently keeps one copy of their inline members, which then corrupts objects of the other type.
+The linker silently keeps one copy of inline code. That of a member then corrupts objects of the other type.
 """
 
 import re
@@ -12,9 +12,10 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 DEFINITION = re.compile(r"(?:struct|class|union) (?:\[\[\w+\]\] )?(\w+)(?: final)?(?: :[^;]*| \{.*)$")
+INLINE_FUNCTION = re.compile(r"inline [^(=]*?(\w+\([^{]*)")
 
 
-def defined_types(text: str) -> Iterator[str]:
+def defined_names(text: str) -> Iterator[str]:
     """Qualified names, without those of unnamed namespaces. Reads clang-format's layout: they begin in column 0."""
     namespaces: list[str] = []
     for line in text.split("\n"):
@@ -22,8 +23,8 @@ def defined_types(text: str) -> Iterator[str]:
             namespaces.append(opened[1])
         elif line.startswith("}  // namespace") and namespaces:
             namespaces.pop()
-        elif (found := DEFINITION.match(line)) and namespaces and all(namespaces):
-            yield "::".join([*namespaces, found[1]])
+        elif (found := DEFINITION.match(line) or INLINE_FUNCTION.match(line)) and namespaces and all(namespaces):
+            yield "::".join([*namespaces, found[1].strip()])
 
 
 def main() -> int:
@@ -31,7 +32,7 @@ def main() -> int:
     for top in ("src", "sim", "include"):
         for path in (ROOT / top).rglob("*"):
             if path.suffix in (".h", ".cc"):  # tests too, since those of a component are one program
-                for name in defined_types(path.read_text(encoding="utf-8")):
+                for name in defined_names(path.read_text(encoding="utf-8")):
                     files[name].add(str(path.relative_to(ROOT)))
     repeated = {name: paths for name, paths in files.items() if len(paths) > 1}
     for name, paths in sorted(repeated.items()):

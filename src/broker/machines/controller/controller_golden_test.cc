@@ -48,7 +48,7 @@ std::string golden() {
 #pragma clang diagnostic push
 #pragma clang diagnostic ignored "-Wc23-extensions"
   static constexpr unsigned char text[] = {
-#embed "../../../golden/controller/cluster_histories.txt"
+#embed "../../../../golden/controller/cluster_histories.txt"
   };
 #pragma clang diagnostic pop
   return {reinterpret_cast<const char*>(text), sizeof(text)};

@@ -32,7 +32,7 @@ std::string golden() {
 #pragma clang diagnostic push
 #pragma clang diagnostic ignored "-Wc23-extensions"
   static constexpr unsigned char text[] = {
-#embed "../../../golden/group/classic_histories.txt"
+#embed "../../../../golden/group/classic_histories.txt"
   };
 #pragma clang diagnostic pop
   return {reinterpret_cast<const char*>(text), sizeof(text)};

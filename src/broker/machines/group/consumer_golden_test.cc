@@ -29,7 +29,7 @@ std::string_view vectors() {
 #pragma clang diagnostic push
 #pragma clang diagnostic ignored "-Wc23-extensions"
   static constexpr unsigned char text[] = {
-#embed "../../../golden/group/consumer_histories.txt"
+#embed "../../../../golden/group/consumer_histories.txt"
   };
 #pragma clang diagnostic pop
   return {reinterpret_cast<const char*>(text), sizeof(text)};

@@ -17,7 +17,7 @@ std::string_view vectors() {
 #pragma clang diagnostic push
 #pragma clang diagnostic ignored "-Wc23-extensions"
   static constexpr unsigned char text[] = {
-#embed "../../../golden/log/producer_histories.txt"
+#embed "../../../../golden/log/producer_histories.txt"
   };
 #pragma clang diagnostic pop
   return {reinterpret_cast<const char*>(text), sizeof(text)};

@@ -19,7 +19,7 @@ std::string golden_decisions() {
 #pragma clang diagnostic push
 #pragma clang diagnostic ignored "-Wc23-extensions"
   static constexpr unsigned char text[] = {
-#embed "../../../golden/access/decisions.txt"
+#embed "../../../../golden/access/decisions.txt"
   };
 #pragma clang diagnostic pop
   return {reinterpret_cast<const char*>(text), sizeof(text)};
