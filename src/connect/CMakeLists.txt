@@ -80,5 +80,9 @@ highwater_module(connect/connectors/web/http CONNECTORS http
 highwater_module(connect/cli COLD DEPS cli/comparison cli/service_client common/http common/program connect/api serde/datetime)
 
 set_property(TARGET connect_runtime_cluster APPEND PROPERTY COMPILE_DEFINITIONS HIGHWATER_VERSION="${PROJECT_VERSION}")
+# These tests validate the configurations of real connectors.
+highwater_unit_test_program(program connect/runtime/config)
+highwater_connector_table(${program} connect)
+
 highwater_subcommand(service connect connect/runtime/rest)
 highwater_subcommand(command connector connect/cli)
