@@ -15,8 +15,7 @@ Registries::Registries(services::Context& context)
   options_.connect_timeout = Duration::from_seconds(3);
   options_.timeout = Duration::from_seconds(5);
   if (urls_.empty()) return;
-  if (const auto opened = serde::open_http_registry(urls_, options_); !opened)
-    context.settings().reject("schema.registry.url", opened.error().text);
+  if (const auto why = serde::why_invalid_registry_urls(urls_)) context.settings().reject("schema.registry.url", *why);
 }
 
 std::shared_ptr<serde::Registry> Registries::of(const Caller& caller) {
