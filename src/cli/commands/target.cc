@@ -20,13 +20,6 @@ namespace {
 
 constexpr Duration leader_time_max = Duration::from_seconds(5);
 
-// Own text: the message behind the name of a Java exception.
-std::string_view plain(std::string_view cause) {
-  constexpr std::string_view sign = "Exception: ";
-  const std::size_t at = cause.rfind(sign);
-  return at == std::string_view::npos ? cause : cause.substr(at + sign.size());
-}
-
 // An empty value usually comes from a variable that a script never set. To take the default instead would be a guess.
 Outcome<void> refuse_empty(const Arguments& arguments) {
   if (arguments.text("--bootstrap-server") == "")
@@ -133,7 +126,9 @@ void tell_done(const Target& target, std::string_view participle, std::string_vi
 
 int tell_person(const Refusal& refusal) {
   // What a reader of Java's traces would find there stands in the cause.
-  const std::string_view cause = plain(refusal.cause);
+  const Refusal* root = &refusal;
+  while (root->cause) root = root->cause.get();
+  const std::string_view cause = refusal.cause ? root->text : std::string_view();
   complain("{}{}{}\n", refusal.text, cause.empty() ? "" : ": ", cause);
   return failed;
 }

@@ -30,10 +30,11 @@ Outcome<std::optional<Number>> number_of(const Outcome<std::optional<std::string
   if (digits.starts_with('+') && !digits.starts_with("+-")) digits.remove_prefix(1);
   const std::optional<Number> value = whole_number<Number>(digits);
   if (value) return value;
-  const std::string cause = fmt::format("java.lang.NumberFormatException: For input string: \"{}\"", **text);
+  const Refusal cause{.type = "java.lang.NumberFormatException",
+                      .text = fmt::format("For input string: \"{}\"", **text)};
   return thrown("joptsimple.OptionArgumentConversionException",
                 fmt::format("Cannot parse argument '{}' of option {}", **text, name),
-                fmt::format("joptsimple.internal.ReflectionException: {0}\nCaused by: {0}", cause));
+                wrapped("joptsimple.internal.ReflectionException", cause));
 }
 
 }  // namespace

@@ -92,7 +92,13 @@ std::string regular_name(std::string_view name) {
 }  // namespace
 
 std::string Refusal::as_thrown() const {
-  return type + ": " + text + suppressed + (cause.empty() ? "" : "\nCaused by: " + cause);
+  return type + ": " + text + suppressed + (cause ? "\nCaused by: " + cause->as_thrown() : "");
+}
+
+std::unexpected<Refusal> thrown(std::string type, std::string text, Refusal cause) {
+  auto refusal = thrown(std::move(type), std::move(text));
+  refusal.error().cause = std::make_shared<const Refusal>(std::move(cause));
+  return refusal;
 }
 
 Refusal refused_by_broker(ErrorCode code) {
@@ -103,7 +109,7 @@ Refusal refused_by_broker(ErrorCode code) {
 Refusal wrapped(std::string_view type, const Refusal& refusal) {
   return {.type = std::string(type),
           .text = refusal.type + ": " + refusal.text,
-          .cause = refusal.as_thrown(),
+          .cause = std::make_shared<const Refusal>(refusal),
           .suppressed = {},
           .code = refusal.code};
 }

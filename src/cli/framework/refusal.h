@@ -2,6 +2,7 @@
 #pragma once
 
 #include <expected>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -19,7 +20,7 @@ struct Refusal {
   // Java's name of what Apache's tool throws; scripts search for it. Empty: `text` and the options are told.
   std::string type;
   std::string text;
-  std::string cause;                           // what Java tells as "Caused by"
+  std::shared_ptr<const Refusal> cause;        // what Java tells as "Caused by"
   std::string suppressed;                      // lines between the text and its cause
   api::ErrorCode code = api::ErrorCode::none;  // when a broker refused
   std::optional<std::string> config_error;     // the text of the ConfigException that kept a client from being created
@@ -31,10 +32,10 @@ struct Refusal {
 template <class T>
 using Outcome = std::expected<T, Refusal>;
 
-inline std::unexpected<Refusal> thrown(std::string type, std::string text, std::string cause = {}) {
-  return std::unexpected(
-      Refusal{.type = std::move(type), .text = std::move(text), .cause = std::move(cause), .suppressed = {}});
+inline std::unexpected<Refusal> thrown(std::string type, std::string text) {
+  return std::unexpected(Refusal{.type = std::move(type), .text = std::move(text), .cause = {}, .suppressed = {}});
 }
+std::unexpected<Refusal> thrown(std::string type, std::string text, Refusal cause);
 inline std::unexpected<Refusal> misused(std::string text) {
   return std::unexpected(Refusal{.type = {}, .text = std::move(text), .cause = {}, .suppressed = {}});
 }

@@ -19,10 +19,10 @@ constexpr std::string_view errors = "org.apache.kafka.common.errors.";
 constexpr Duration absence_max = Duration::from_seconds(3);
 
 std::unexpected<Refusal> not_created(std::string_view cause) {
-  return std::unexpected(Refusal{.type = "org.apache.kafka.common.KafkaException",
-                                 .text = "Failed to create new KafkaAdminClient",
-                                 .cause = fmt::format("org.apache.kafka.common.config.ConfigException: {}", cause),
-                                 .config_error = std::string(cause)});
+  auto refusal = thrown("org.apache.kafka.common.KafkaException", "Failed to create new KafkaAdminClient",
+                        {.type = "org.apache.kafka.common.config.ConfigException", .text = std::string(cause)});
+  refusal.error().config_error = cause;
+  return refusal;
 }
 
 // The addresses behind the names, so that a wrong name is told at once.

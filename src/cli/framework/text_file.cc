@@ -37,7 +37,7 @@ Outcome<std::string> read_text_file(const std::string& path) {
 Outcome<std::string> read_whole_file(const std::string& path) {
   Outcome<std::string> text = read_text_file(path);
   if (text) return text;
-  return thrown("java.io.IOException", "Unable to read file " + path, text.error().as_thrown());
+  return thrown("java.io.IOException", "Unable to read file " + path, text.error());
 }
 
 }  // namespace highwater::tools

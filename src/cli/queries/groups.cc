@@ -8,7 +8,7 @@ Outcome<std::vector<ListedGroup>> list_groups(Session& session, const GroupFilte
   auto groups = session.call("findAllBrokers", admin::list_groups(session.admin(), filter));
   if (!groups && groups.error().type != terse_type && session.cluster().brokers().empty())
     return thrown("org.apache.kafka.common.KafkaException", "Failed to find brokers to send ListGroups",
-                  groups.error().as_thrown());
+                  groups.error());
   if (!groups) return groups;
   for (ListedGroup& group : *groups)
     if (!group.type.empty() && group.type[0] >= 'a') group.type[0] = static_cast<char>(group.type[0] - 'a' + 'A');

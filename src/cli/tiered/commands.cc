@@ -50,7 +50,7 @@ Result<void> add_assignments(const Arguments& arguments, std::string_view option
 }
 
 Failure failure_of(const Refusal& refusal) {
-  return {refusal.cause.empty() ? refusal.text : refusal.text + ": " + refusal.cause};
+  return {refusal.cause ? refusal.text + ": " + refusal.cause->as_thrown() : refusal.text};
 }
 
 Result<LiveTopics> find_live_topics(Session& session) {

@@ -28,11 +28,10 @@ Outcome<AclPattern> pattern_of(const Options& options) {
   if (!text) return std::unexpected(text.error());
   if (!*text) return AclPattern::literal;
   if (const auto pattern = find_acl_pattern(**text)) return *pattern;
-  return thrown(
-      "joptsimple.OptionArgumentConversionException",
-      fmt::format("Cannot parse argument '{}' of option resource-pattern-type", **text),
-      fmt::format("joptsimple.ValueConversionException: Value [{}] is not one of [ANY|MATCH|LITERAL|PREFIXED]",
-                  **text));
+  return thrown("joptsimple.OptionArgumentConversionException",
+                fmt::format("Cannot parse argument '{}' of option resource-pattern-type", **text),
+                {.type = "joptsimple.ValueConversionException",
+                 .text = fmt::format("Value [{}] is not one of [ANY|MATCH|LITERAL|PREFIXED]", **text)});
 }
 
 std::set<std::string> hosts_of(const Options& options, std::string_view option) {

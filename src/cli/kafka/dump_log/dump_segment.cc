@@ -179,7 +179,7 @@ Outcome<Decoder> read_decoder(std::string_view class_name) {
     if (name == "LongDecoder") return Decoder::long_integer;
   }
   return thrown("java.lang.RuntimeException", "Failed to load decoder class",
-                fmt::format("java.lang.ClassNotFoundException: {}", class_name));
+                {.type = "java.lang.ClassNotFoundException", .text = std::string(class_name)});
 }
 
 Outcome<void> print_segment(ByteView file, std::string_view name, const SegmentOptions& options, Gaps& gaps) {

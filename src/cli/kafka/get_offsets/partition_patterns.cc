@@ -26,8 +26,7 @@ Outcome<PartitionPatterns::Pattern> PartitionPatterns::parse(std::string_view te
   const auto below = high.empty() ? INT32_MAX : whole_number<std::int32_t>(high);
   if (!from || !below || *from < 0 || *below < 0) {
     const std::string why = fmt::format("Invalid rule specification: {}", text);
-    return thrown("java.lang.RuntimeException", fmt::format("{}: {}", terse_type, why),
-                  fmt::format("{}: {}", terse_type, why));
+    return std::unexpected(at_run_time(terse(why).error()));
   }
   pattern.from = *from;
   pattern.below = dash == std::string_view::npos ? *from + 1 : *below;

@@ -63,10 +63,10 @@ Outcome<std::int8_t> read_type(const Options& options) {
   if (!text) return std::unexpected(text.error());
   for (std::size_t number = 0; number < election_types.size(); ++number)
     if (lower_case(std::string(election_types[number])) == lower_case(**text)) return static_cast<std::int8_t>(number);
-  return thrown(
-      "joptsimple.OptionArgumentConversionException",
-      fmt::format("Cannot parse argument '{}' of option election-type", **text),
-      fmt::format("joptsimple.ValueConversionException: Value [{}] is not one of [[PREFERRED,UNCLEAN]]", **text));
+  return thrown("joptsimple.OptionArgumentConversionException",
+                fmt::format("Cannot parse argument '{}' of option election-type", **text),
+                {.type = "joptsimple.ValueConversionException",
+                 .text = fmt::format("Value [{}] is not one of [[PREFERRED,UNCLEAN]]", **text)});
 }
 
 Outcome<PartitionNames> read_file(const std::string& path) {
@@ -114,7 +114,7 @@ std::unexpected<Refusal> not_tried(const Refusal& why) {
     return std::unexpected(at_run_time(in_execution(why)));
   const std::string text = late ? "Timeout waiting for election results" : "Not authorized to perform leader election";
   say("{}\n", text);
-  return thrown(std::string(failed_type), text, late ? why.as_thrown() : std::string());
+  return late ? thrown(std::string(failed_type), text, why) : thrown(std::string(failed_type), text);
 }
 
 Outcome<void> elect(Session& session, std::int8_t type, const std::optional<PartitionNames>& partitions) {

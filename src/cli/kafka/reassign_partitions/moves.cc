@@ -75,7 +75,7 @@ Outcome<std::set<ReplicaName>> order_directories(Session& session, const Directo
         begun.insert(replica);
       } else if (!status.error().is(api::ErrorCode::replica_not_available)) {
         return thrown("org.apache.kafka.tools.AdminCommandFailedException", "Failed to alter dir for " + replica.text(),
-                      in_execution(session.refusal(status.error(), "alterReplicaLogDirs")).as_thrown());
+                      in_execution(session.refusal(status.error(), "alterReplicaLogDirs")));
       }
     }
   return begun;
