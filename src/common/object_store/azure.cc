@@ -43,7 +43,7 @@ StoreResult<Page> parse_page(const std::string& xml, const std::string& prefix) 
     if (const std::size_t at = blob.find(encoded_name); at != std::string::npos)
       name = http::unescape(xml_text("<Name>" + blob.substr(at + encoded_name.size()), "Name")).value_or("");
     const auto size = whole_number<std::uint64_t>(xml_text(blob, "Content-Length"));
-    if (name.empty() || !size) return failed(prefix + ": the listing of Azure lacks a name or a size");
+    if (name.empty() || !size) return about(prefix, {.text = "the listing of Azure lacks a name or a size"});
     page.objects.emplace_back(std::move(name), *size);
   }
   return page;

@@ -28,10 +28,10 @@ constexpr std::size_t key_bytes_max = 1024;
 constexpr int folder_attempts = 5;  // to put a file into a folder that others remove while it is empty
 
 std::unexpected<Error> file_error(const fs::path& path, int number = errno) {
-  Error error{.text = fmt::format("{}: {}", path.string(), std::generic_category().message(number))};
+  Error error{.text = std::generic_category().message(number)};
   if (number == EACCES || number == EPERM || number == EROFS) error.kind = Error::Kind::denied;
   if (number == ENOSPC || number == EDQUOT || number == EMFILE || number == ENFILE) error.kind = Error::Kind::transient;
-  return std::unexpected(std::move(error));
+  return about(path.string(), std::move(error));
 }
 
 std::string random_name() { return absl::BytesToHexString(crypto::secure_random(16)); }
@@ -80,7 +80,7 @@ StoreResult<std::optional<Bytes>> read_range(const fs::path& path, Range range) 
   const auto size = static_cast<std::uint64_t>(status.st_size);
   const std::uint64_t wanted = std::min(range.size, size - std::min(size, range.first));
   if (wanted > Store::get_bytes_max)
-    return failed(fmt::format("{}: read at most {} bytes at once", path.string(), Store::get_bytes_max));
+    return about(path.string(), {.text = fmt::format("read at most {} bytes at once", Store::get_bytes_max)});
   Bytes bytes;
   const MutableBytes room = make_room(bytes, wanted);
   for (std::size_t done = 0; done < wanted;) {

@@ -2,7 +2,9 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "common/foundation/base/result.h"
@@ -33,7 +35,10 @@ struct Error {
   Duration retry_after;
   std::string code;  // the server's, such as NoSuchBucket
   Cause cause = Cause::other;
+  std::optional<std::string> subject;  // the key, prefix or path that about() put before the text
 
+  // The text without its subject.
+  std::string_view reason() const { return std::string_view(text).substr(subject ? subject->size() + 2 : 0); }
   bool is_retriable() const { return kind == Kind::unreachable || kind == Kind::transient; }
 };
 
@@ -42,6 +47,11 @@ using StoreResult = Result<T, Error>;
 
 inline std::unexpected<Error> failed(std::string text, const char* code = "") {
   return std::unexpected(Error{.text = std::move(text), .code = code});
+}
+inline std::unexpected<Error> about(std::string subject, Error error) {
+  error.text = subject + ": " + error.text;
+  error.subject = std::move(subject);
+  return std::unexpected(std::move(error));
 }
 inline std::unexpected<Error> no_credentials(std::string text) {
   return std::unexpected(Error{.text = std::move(text), .cause = Error::Cause::no_credentials});

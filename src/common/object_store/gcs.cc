@@ -35,12 +35,11 @@ StoreResult<> check_stored(const std::string& key, const http::Response& respons
                            const std::string& crc) {
   const Json object = json_of(response);
   if (object["name"].text() != key)
-    return failed(fmt::format("{}: the response {} does not name the object", key, response.status));
+    return about(key, {.text = fmt::format("the response {} does not name the object", response.status)});
   if (whole_number<std::uint64_t>(object["size"].text()).value_or(0) == size &&
       (crc.empty() || object["crc32c"].text() == crc))
     return {};
-  return std::unexpected(
-      Error{.kind = Error::Kind::transient, .text = key + ": the stored object differs from what was sent"});
+  return about(key, {.kind = Error::Kind::transient, .text = "the stored object differs from what was sent"});
 }
 
 std::string parts_of(const std::string& upload) { return fmt::format("{}{}/", parts_folder, upload); }
@@ -261,7 +260,7 @@ class GcsBucket final : public HttpStore {
       if (page.token.empty()) return parts;
       query["pageToken"] = page.token;
     }
-    return failed(fmt::format("{}: the listing did not end after {} requests", parts_of(upload), requests_max));
+    return about(parts_of(upload), {.text = fmt::format("the listing did not end after {} requests", requests_max)});
   }
 
   StoreResult<> remove_parts(const Parts& parts, std::optional<std::int64_t> deadline_ms) {
@@ -283,7 +282,8 @@ class GcsBucket final : public HttpStore {
     Page page{.token = json["nextPageToken"].text()};
     for (const Json& item : json["items"].items()) {
       const auto size = whole_number<std::uint64_t>(item["size"].text());
-      if (item["name"].text().empty() || !size) return failed(prefix + ": the listing of GCS lacks a name or a size");
+      if (item["name"].text().empty() || !size)
+        return about(prefix, {.text = "the listing of GCS lacks a name or a size"});
       page.objects.emplace_back(item["name"].text(), *size);
     }
     return page;
@@ -308,7 +308,7 @@ class GcsBucket final : public HttpStore {
     if (response.body.contains("No such object")) return {};
     HW_ASSIGN(const Page page, list_objects({{"prefix", key}, {"maxResults", "1"}}, {}));
     if (page.objects.empty() || page.objects.front().first != key) return {};
-    return std::unexpected(Error{.kind = Error::Kind::transient, .text = key + ": GCS returned 404, but lists it"});
+    return about(key, {.kind = Error::Kind::transient, .text = "GCS returned 404, but lists it"});
   }
 
   Error error_in(const http::Response& response) override {

@@ -116,7 +116,7 @@ StoreResult<std::optional<std::string>> HttpStore::get(const std::string& key, s
   }
   HW_ASSIGN(http::Response response, send(download(key)));
   if (response.status == 200) return std::move(response.body);
-  if (response.ok()) return failed(fmt::format("{}: the response {} is not the object", key, response.status));
+  if (response.ok()) return about(key, {.text = fmt::format("the response {} is not the object", response.status)});
   HW_TRY(check_absent(key, response));
   return std::nullopt;
 }
@@ -127,9 +127,8 @@ StoreResult<std::optional<Slice>> HttpStore::read(const std::string& key, Range 
   RangeSink sink(range);
   HW_ASSIGN(const http::Response response, send(request, {.sink = &sink}));
   if (response.ok() && !sink.has_range(response)) {
-    return std::unexpected(
-        Error{.kind = Error::Kind::transient,
-              .text = fmt::format("{}: the response {} is not the requested range", key, response.status)});
+    return about(key, {.kind = Error::Kind::transient,
+                       .text = fmt::format("the response {} is not the requested range", response.status)});
   }
   if (response.ok() || response.status == 416) return sink.take();
   HW_TRY(check_absent(key, response));
@@ -158,7 +157,7 @@ StoreResult<Listing> HttpStore::list(const std::string& prefix, const std::strin
     }
     return listing;
   }
-  return failed(fmt::format("{}: the listing did not end after {} requests", prefix, requests_max));
+  return about(prefix, {.text = fmt::format("the listing did not end after {} requests", requests_max)});
 }
 
 StoreResult<std::unique_ptr<Writer>> HttpStore::open_writer(const std::string& key) {
@@ -205,19 +204,18 @@ StoreResult<http::Response> HttpStore::send_once(const Request& request, Duratio
 std::unexpected<Error> HttpStore::refusal(const http::Response& response, std::string_view key,
                                           std::string_view permission) {
   Error error = error_in(response);
-  error.text = fmt::format("{}: {}", key, error.text);
   if (error.kind == Error::Kind::denied) error.text += fmt::format(" (the request needs {})", permission);
-  return std::unexpected(std::move(error));
+  return about(std::string(key), std::move(error));
 }
 
 StoreResult<> check_order(const std::string& prefix, const Cursor& cursor, const Page& page) {
   if (page.objects.empty() || (cursor.token.empty() && page.token.empty())) return {};
   if (page.objects.front().first > cursor.last_key && std::ranges::is_sorted(page.objects)) return {};
-  return failed(prefix + ": the store does not list these keys in byte order");
+  return about(prefix, {.text = "the store does not list these keys in byte order"});
 }
 
 std::unexpected<Error> upload_vanished(const std::string& key) {
-  return std::unexpected(Error{.kind = Error::Kind::transient, .text = key + ": the upload was aborted"});
+  return about(key, {.kind = Error::Kind::transient, .text = "the upload was aborted"});
 }
 
 Duration retry_pause(int attempt) {

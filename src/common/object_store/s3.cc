@@ -138,7 +138,7 @@ class Bucket final : public HttpStore {
     if (!response.ok()) return refusal(response, key, "s3:PutObject");
     // A proxy or another server may answer everything with a page of its own.
     if (response.header("ETag")) return {};
-    return failed(fmt::format("{}: the response {} has no ETag, so it is not from S3", key, response.status));
+    return about(key, {.text = fmt::format("the response {} has no ETag, so it is not from S3", response.status)});
   }
 
   // A bucket with Object Lock refuses objects and parts without a checksum.
@@ -173,11 +173,12 @@ class Bucket final : public HttpStore {
     const std::vector<std::string> sizes = xml_texts(response.body, "Size");
     Page page{.token = xml_text(response.body, "NextContinuationToken")};
     if (page.token.empty() && xml_text(response.body, "IsTruncated") == "true")
-      return failed(prefix + ": the listing is truncated and cannot be continued; the server must have ListObjectsV2");
+      return about(prefix,
+                   {.text = "the listing is truncated and cannot be continued; the server must have ListObjectsV2"});
     for (std::string& key : xml_texts(response.body, "Key")) {
       const std::size_t index = page.objects.size();
       const auto size = index < sizes.size() ? whole_number<std::uint64_t>(sizes[index]) : std::nullopt;
-      if (!size) return failed(prefix + ": the listing of S3 lacks a size");
+      if (!size) return about(prefix, {.text = "the listing of S3 lacks a size"});
       page.objects.emplace_back(std::move(key), *size);
     }
     return page;

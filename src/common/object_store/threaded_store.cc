@@ -55,11 +55,10 @@ class Backend {
   }
 
   io::ObjectError describe(const std::string& key, const Error& error) const {
-    // Own text: the stores begin some errors with the key or its path, which is not repeated.
-    const std::size_t named = error.text.find(key + ": ");
-    const bool is_repeated = named == 0 || (named != std::string::npos && !key.empty());
+    // A directory names the object by its path.
+    const bool is_repeated = error.subject == key || (error.subject && !key.empty() && error.subject->ends_with(key));
     return {error.is_retriable() ? Kind::unavailable : Kind::refused,
-            name_of(key) + ": " + error.text.substr(is_repeated ? named + key.size() + 2 : 0) +
+            name_of(key) + ": " + std::string(is_repeated ? error.reason() : error.text) +
                 (options_.advise ? options_.advise(error) : "")};
   }
 

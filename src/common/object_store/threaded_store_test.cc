@@ -62,6 +62,19 @@ TEST_CASE_FIXTURE(Threaded, "a directory that is gone is refused with advice, no
   CHECK((error.kind == Kind::refused && error.text.starts_with("dir/a: ") && error.text.ends_with("; check root")));
 }
 
+TEST_CASE_FIXTURE(Threaded, "an error names the object once, and keeps any other subject") {
+  const auto text_about = [this](const char* subject) {
+    const auto failing = [subject](const auto&) -> StoreResult<std::unique_ptr<Store>> {
+      return about(subject, {.text = "broken"});
+    };
+    open({.open = failing, .masked_prefix = "secret/"});
+    return wait(store->get("secret/a", 0, 1)).error().text;
+  };
+  CHECK(text_about("secret/a") == "dir/<prefix>/a: broken");
+  CHECK(text_about("/root/secret/a") == "dir/<prefix>/a: broken");
+  CHECK(text_about("/root/.uploads") == "dir/<prefix>/a: /root/.uploads: broken");
+}
+
 // Aiven #820, KAFKA-19530
 TEST_CASE_FIXTURE(Threaded, "requests to a hanging store time out, and it holds up neither computations nor the stop") {
   struct Hang {
