@@ -104,10 +104,11 @@ Result<void> find_limited_hosts(configs::BrokerSettings& settings) {
   return {};
 }
 
-Result<configs::BrokerSettings> settings_of(const ConfigSources& sources, configs::ConfigMap given) {
+Result<configs::BrokerSettings, configs::KeyFailure> settings_of(const ConfigSources& sources,
+                                                                 configs::ConfigMap given) {
   configs::ConfigMap text = sources.preset;
   for (auto& [name, value] : given) {
-    if (auto checked = check_entry(name, value); !checked) return std::unexpected(checked.error());
+    if (auto checked = check_entry(name, value); !checked) return configs::key_failure(name, checked.error());
     text.insert_or_assign(name, std::move(value));
   }
   if (auto checked = check_spelling(text); !checked) return std::unexpected(checked.error());
@@ -183,7 +184,7 @@ std::vector<std::string> config_warnings(const configs::ConfigMap& values) {
 
 namespace {
 
-Result<LoadedConfig> load(const ConfigSources& sources) {
+Result<LoadedConfig, configs::KeyFailure> load(const ConfigSources& sources) {
   ConfigFile file;
   if (!sources.file.empty()) {
     auto read = read_properties_file(sources.file);
@@ -202,8 +203,12 @@ Result<LoadedConfig> load(const ConfigSources& sources) {
   std::ranges::move(config_warnings(*resolved), std::back_inserter(loaded.warnings));
   auto settings = settings_of(sources, std::move(*resolved));
   if (!settings && sources.file.empty()) return std::unexpected(settings.error());
-  if (!settings)
-    return failure(fmt::format("{}: {}{}", sources.file, settings.error().text, cause_of(file, settings.error().text)));
+  if (!settings) {
+    const std::string note = cause_of(file, settings.error().text);
+    // With a note it is a failure of the file, which says more than the key's own.
+    return configs::key_failure(note.empty() ? settings.error().key : "",
+                                {fmt::format("{}: {}{}", sources.file, settings.error().text, note)});
+  }
   loaded.settings = std::move(*settings);
   std::string own_name;
   for (configs::Endpoint& endpoint : loaded.settings.advertised_listeners) {
@@ -216,9 +221,9 @@ Result<LoadedConfig> load(const ConfigSources& sources) {
 
 }  // namespace
 
-Result<LoadedConfig> load_config(const ConfigSources& sources) {
+Result<LoadedConfig, configs::KeyFailure> load_config(const ConfigSources& sources) {
   auto loaded = load(sources);
-  if (!loaded) return failure(printable(loaded.error().text));
+  if (!loaded) return configs::key_failure(loaded.error().key, {printable(loaded.error().text)});
   for (auto* sentences : {&loaded->warnings, &loaded->reading})
     for (std::string& sentence : *sentences) sentence = printable(sentence);
   return loaded;

@@ -23,7 +23,7 @@ struct LoadedConfig {
 };
 
 // The failure is one sentence that names the file or key and the way out (exit status 78). All sentences are printable.
-Result<LoadedConfig> load_config(const ConfigSources& sources);
+Result<LoadedConfig, configs::KeyFailure> load_config(const ConfigSources& sources);
 
 // For a server alone; whoever only reads its file asks nothing of this machine. Log directories get the names that Java
 // has for them (their text stays as it was written); hosts of max.connections.per.ip.overrides must have an address.

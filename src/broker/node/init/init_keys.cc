@@ -73,19 +73,12 @@ KeyVerdict judge(const std::string& name, const std::string& value, const config
   return {name, shown, KeyFate::acts, ""};
 }
 
-// The key that the failure names first, or else the one that turns tiered storage on.
 void blame_tiering_key(const configs::ConfigMap& values, std::vector<KeyVerdict>& verdicts) {
   if (!configs::has_tiered_storage(values)) return;
   const auto settings = configs::resolve_tiering_settings(values);
   if (settings) return;
-  // Own text: the message is shown beside the key that it names.
-  const std::string& text = settings.error().text;
-  const auto blamed = std::ranges::min_element(verdicts, {}, [&](const KeyVerdict& verdict) {
-    const bool is_switch = verdict.key == "remote.log.storage.system.enable" || verdict.key == configs::remote_url_key;
-    const std::size_t at = std::min(text.find(verdict.key + " "), text.find(verdict.key + ":"));
-    return std::min(at, is_switch ? text.size() : std::string::npos);
-  });
-  if (blamed->fate != KeyFate::refused) *blamed = {blamed->key, blamed->value, KeyFate::refused, text};
+  const auto blamed = std::ranges::find(verdicts, settings.error().key, &KeyVerdict::key);
+  if (blamed->fate != KeyFate::refused) *blamed = {blamed->key, blamed->value, KeyFate::refused, settings.error().text};
 }
 
 }  // namespace

@@ -41,7 +41,7 @@ void print_directories(const std::vector<DirectoryVerdict>& verdicts) {
 
 // log.dirs may be readable where other keys are not: directories are told all the same.
 DirectoryQuestion question_of(const InitArguments& arguments, const configs::ConfigMap& values,
-                              const Result<LoadedConfig>& loaded) {
+                              const Result<LoadedConfig, configs::KeyFailure>& loaded) {
   DirectoryQuestion question;
   const auto text = [&values](const char* key) {
     const auto found = values.find(key);
@@ -115,11 +115,10 @@ void print_commands(const InitArguments& arguments, const LoadedConfig& loaded,
 ExitStatus tell(const InitArguments& arguments, const configs::ConfigMap& values) {
   const std::vector<KeyVerdict> keys = judge_keys(values);
   const bool key_refused = std::ranges::find(keys, KeyFate::refused, &KeyVerdict::fate) != keys.end();
-  const Result<LoadedConfig> loaded = load_config({{}, arguments.from, {}});
+  const auto loaded = load_config({{}, arguments.from, {}});
   print_keys(arguments, keys);
-  // Own text: the same message is not printed twice.
   const auto explains_failure = [&loaded](const KeyVerdict& key) {
-    return key.fate == KeyFate::refused && loaded.error().text.ends_with(key.why);
+    return key.fate == KeyFate::refused && key.key == loaded.error().key;
   };
   if (!loaded && std::ranges::none_of(keys, explains_failure)) fmt::print("  refused  {}\n", loaded.error().text);
   if (loaded && !loaded->reading.empty()) fmt::print("Notes on the file\n  {}\n", fmt::join(loaded->reading, "\n  "));

@@ -206,9 +206,10 @@ constexpr Refused refused_classes[] = {
     {"principal.builder.class", "loads no classes of Java", "users would have other names than it gives them"},
 };
 
-Result<void> check_unbuilt(const ConfigReader& config) {
+Result<void, KeyFailure> check_unbuilt(const ConfigReader& config) {
   for (const Refused& refused : refused_classes)
-    if (auto checked = check_class(refused.key, config.text(refused.key)); !checked) return checked;
+    if (auto checked = check_class(refused.key, config.text(refused.key)); !checked)
+      return key_failure(refused.key, checked.error());
   return {};
 }
 
@@ -225,7 +226,7 @@ Result<void> check_class(std::string_view key, std::string_view name) {
                   name, refused->missing, refused->danger));
 }
 
-Result<void> check_rules(const BrokerSettings& settings, const ConfigReader& config) {
+Result<void, KeyFailure> check_rules(const BrokerSettings& settings, const ConfigReader& config) {
   if (auto checked = check_numbers(settings, config); !checked) return checked;
   if (auto checked = check_cordoned(settings, config); !checked) return checked;
   if (auto checked = check_quorum(settings); !checked) return checked;

@@ -6,7 +6,7 @@
 
 namespace highwater::configs {
 
-Result<void> check_rules(const BrokerSettings& settings, const ConfigReader& config);
+Result<void, KeyFailure> check_rules(const BrokerSettings& settings, const ConfigReader& config);
 // Fails if `key` names a Java plug-in without which the node would be less safe than configured.
 Result<void> check_class(std::string_view key, std::string_view name);
 

@@ -231,7 +231,7 @@ bool BrokerSettings::is_controller_listener(std::string_view name) const {
   return std::ranges::find(controller_listener_names, name) != controller_listener_names.end();
 }
 
-Result<BrokerSettings> resolve_broker_settings(ConfigMap text) {
+Result<BrokerSettings, KeyFailure> resolve_broker_settings(ConfigMap text) {
   if (auto checked = check_values(text); !checked) return std::unexpected(checked.error());
   if (auto checked = check_required(text); !checked) return std::unexpected(checked.error());
   BrokerSettings settings;
@@ -246,7 +246,7 @@ Result<BrokerSettings> resolve_broker_settings(ConfigMap text) {
   if (!defaults) return std::unexpected(defaults.error());
   settings.topic_defaults = *defaults;
   if (auto checked = check_rules(settings, config); !checked) return std::unexpected(checked.error());
-  if (auto checked = authorizer_settings(text); !checked) return std::unexpected(checked.error());
+  if (auto checked = authorizer_settings(text); !checked) return key_failure(super_users_key, checked.error());
   if (has_tiered_storage(text)) {
     HW_TRY(resolve_tiering_settings(text));
     HW_TRY(check_local_retention(settings.topic_defaults));

@@ -12,6 +12,7 @@
 #include "common/foundation/base/ids.h"
 #include "common/foundation/base/result.h"
 #include "common/foundation/base/time.h"
+#include "common/machines/configs/key_failure.h"
 #include "common/machines/configs/topic_settings.h"
 
 namespace highwater::configs {
@@ -180,6 +181,6 @@ struct BrokerSettings {
 };
 
 // Types, bounds and the rules between keys. Fails with one sentence that names the key and what would be possible.
-Result<BrokerSettings> resolve_broker_settings(ConfigMap text);
+Result<BrokerSettings, KeyFailure> resolve_broker_settings(ConfigMap text);
 
 }  // namespace highwater::configs

@@ -56,11 +56,12 @@ class PluginKeys {
     const std::string_view value = peek(key);
     if (value.empty()) return {};
     const auto checked = check_value({.name = full, .type = type, .allowed = allowed}, value);
-    if (!checked) fail(checked.error().text);
+    if (!checked) fail(full, checked.error().text);
     return std::string(checked ? value : "");
   }
   std::string required(std::string_view key) {
-    if (!is_set(key)) fail(fmt::format("Missing required configuration \"{}\" which has no default value.", name(key)));
+    if (!is_set(key))
+      fail({}, fmt::format("Missing required configuration \"{}\" which has no default value.", name(key)));
     return text(key);
   }
   std::optional<bool> flag(std::string_view key) { return parse_boolean(text(key, ValueType::boolean)); }
@@ -75,28 +76,31 @@ class PluginKeys {
   }
 
   void refuse(std::string_view key, std::string_view why) {
-    fail(fmt::format("Invalid value {} for configuration {}: {}", peek(key), name(key), why));
+    fail(name(key), fmt::format("Invalid value {} for configuration {}: {}", peek(key), name(key), why));
+  }
+  void refuse_url(std::string_view key) {
+    fail(name(key), fmt::format("Invalid value for configuration {}: expected an http or https URL", name(key)));
   }
   // The full name of the one that is set; empty if none is.
   std::string one_of(std::initializer_list<std::string_view> choices) {
     std::string chosen;
     for (const std::string_view key : choices) {
       if (!is_set(key)) continue;
-      if (!chosen.empty()) fail(fmt::format("Set only one of {} and {}", chosen, name(key)));
+      if (!chosen.empty()) fail(chosen, fmt::format("Set only one of {} and {}", chosen, name(key)));
       chosen = name(key);
     }
     return chosen;
   }
-  void fail(std::string text) {
-    if (outcome_) outcome_ = failure(std::move(text));
+  void fail(std::string_view full_name, std::string text) {
+    if (outcome_) outcome_ = key_failure(full_name, {std::move(text)});
   }
-  const Result<void>& outcome() const { return outcome_; }
+  const Result<void, KeyFailure>& outcome() const { return outcome_; }
 
  private:
   const ConfigMap& broker_;
   std::string prefix_;
   Names& used_;
-  Result<void> outcome_;
+  Result<void, KeyFailure> outcome_;
 };
 
 bool is_http_url(std::string_view text) { return text.starts_with("http://") || text.starts_with("https://"); }
@@ -115,11 +119,11 @@ std::string_view take_until(std::string_view& text, char separator) {
 }
 
 // The failure does not quote the URL, which may hold a password.
-Result<void> read_url(std::string_view url, TieringSettings& settings) {
+Result<void, KeyFailure> read_url(std::string_view url, TieringSettings& settings) {
   ObjectStoreSettings& store = settings.store;
   store.location_key = remote_url_key;
   const auto invalid = [](std::string_view why) {
-    return failure(fmt::format("Invalid value for configuration {}: {}", remote_url_key, why));
+    return key_failure(remote_url_key, {fmt::format("Invalid value for configuration {}: {}", remote_url_key, why)});
   };
   if (url.starts_with("file:///")) {
     store.root = url.substr(std::string_view("file://").size());
@@ -200,7 +204,8 @@ void read_credentials(PluginKeys& keys, ObjectStoreSettings& store) {
   store.credentials_file = keys.text("storage.aws.credentials.file");
   const std::string provider = keys.text(provider_key);
   if ((store.access_key_id.empty() ? 0 : 1) + (store.credentials_file.empty() ? 0 : 1) + (provider.empty() ? 0 : 1) > 1)
-    keys.fail(fmt::format("Set only one of {}, {} and {}", keys.name("storage.aws.access.key.id"),
+    keys.fail(keys.name("storage.aws.credentials.file"),
+              fmt::format("Set only one of {}, {} and {}", keys.name("storage.aws.access.key.id"),
                           keys.name("storage.aws.credentials.file"), keys.name(provider_key)));
   if (provider.empty()) return;
   for (const auto& [name, source] : providers) {
@@ -216,8 +221,7 @@ void read_endpoint(PluginKeys& keys, std::string_view key, ObjectStoreSettings& 
   if (!store.endpoint.empty()) return;
   store.endpoint = keys.text(key);
   store.endpoint_key = keys.name(key);
-  if (!store.endpoint.empty() && !is_http_url(store.endpoint))
-    keys.fail(fmt::format("Invalid value for configuration {}: expected an http or https URL", keys.name(key)));
+  if (!store.endpoint.empty() && !is_http_url(store.endpoint)) keys.refuse_url(key);
 }
 
 void read_s3(PluginKeys& keys, ObjectStoreSettings& store) {
@@ -264,7 +268,8 @@ void read_azure(PluginKeys& keys, ObjectStoreSettings& store) {
     for (const std::string_view other : {"account.name", "account.key", "sas.token", "endpoint.url"})
       keys.one_of({connection_key, fmt::format("storage.azure.{}", other)});
     if (!store.account.empty() || !store.endpoint.empty())
-      keys.fail(fmt::format("With {}, {} takes no parameters", keys.name(connection_key), remote_url_key));
+      keys.fail(remote_url_key,
+                fmt::format("With {}, {} takes no parameters", keys.name(connection_key), remote_url_key));
     store.credentials_key = store.endpoint_key = keys.name(connection_key);
     return;
   }
@@ -283,9 +288,7 @@ void read_azure(PluginKeys& keys, ObjectStoreSettings& store) {
 void read_connection(PluginKeys& keys, ObjectStoreSettings& store) {
   keys.one_of({"storage.http.proxy.url", "storage.proxy.host"});
   store.proxy = keys.text("storage.http.proxy.url");
-  if (!store.proxy.empty() && !is_http_url(store.proxy))
-    keys.fail(fmt::format("Invalid value for configuration {}: expected an http or https URL",
-                          keys.name("storage.http.proxy.url")));
+  if (!store.proxy.empty() && !is_http_url(store.proxy)) keys.refuse_url("storage.http.proxy.url");
   const bool has_login = keys.is_set("storage.proxy.username") || keys.is_set("storage.proxy.password");
   if (has_login || keys.is_set("storage.proxy.host") || keys.is_set("storage.proxy.port")) {
     store.socks_host = keys.required("storage.proxy.host");
@@ -379,7 +382,7 @@ void read_metadata_topic(PluginKeys& keys, RemoteMetadataTopicSettings& topic) {
   topic.min_isr = std::min<std::int32_t>(topic.min_isr, topic.replication_factor);
 }
 
-Result<void> check_classes(const ConfigReader& config) {
+Result<void, KeyFailure> check_classes(const ConfigReader& config) {
   constexpr std::string_view storage_key = "remote.log.storage.manager.class.name";
   constexpr std::string_view metadata_key = "remote.log.metadata.manager.class.name";
   const std::string storage = config.text(storage_key);
@@ -387,15 +390,17 @@ Result<void> check_classes(const ConfigReader& config) {
     return failure(fmt::format("remote.log.storage.system.enable=true needs {}, or {}={} with that plug-in's keys",
                                remote_url_key, storage_key, aiven_manager));
   if (!storage.empty() && storage != aiven_manager)
-    return failure(fmt::format("{} asks for {}, but Highwater reads and writes only the objects of {}", storage_key,
-                               storage, aiven_manager));
+    return key_failure(
+        storage_key, {fmt::format("{} asks for {}, but Highwater reads and writes only the objects of {}", storage_key,
+                                  storage, aiven_manager)});
   if (config.text(metadata_key) != find_config(Scope::broker, metadata_key)->default_text)
-    return failure(fmt::format("{} asks for {}, but Highwater keeps remote segments only in __remote_log_metadata",
-                               metadata_key, config.text(metadata_key)));
+    return key_failure(metadata_key,
+                       {fmt::format("{} asks for {}, but Highwater keeps remote segments only in __remote_log_metadata",
+                                    metadata_key, config.text(metadata_key))});
   return {};
 }
 
-Result<void> read_all(const ConfigMap& broker, TieringSettings& settings, Names& used) {
+Result<void, KeyFailure> read_all(const ConfigMap& broker, TieringSettings& settings, Names& used) {
   const ConfigReader config(Scope::broker, broker);
   HW_TRY(check_classes(config));
   PluginKeys keys(broker, storage_prefix_key, used);
@@ -406,7 +411,8 @@ Result<void> read_all(const ConfigMap& broker, TieringSettings& settings, Names&
     HW_TRY(read_url(url, settings));
     for (const std::string_view key : {"storage.backend.class", "storage.root", "storage.s3.bucket.name",
                                        "storage.gcs.bucket.name", "storage.azure.container.name", "key.prefix"})
-      if (keys.is_set(key)) keys.fail(fmt::format("Set only one of {} and {}", remote_url_key, keys.name(key)));
+      if (keys.is_set(key))
+        keys.fail(remote_url_key, fmt::format("Set only one of {} and {}", remote_url_key, keys.name(key)));
     // So that the URL is enough in a cluster of any size.
     settings.metadata_topic.replication_factor =
         static_cast<std::int16_t>(config.integer("offsets.topic.replication.factor"));
@@ -456,7 +462,7 @@ std::string reason_for(std::string_view name, std::span<const std::pair<std::str
 
 }  // namespace
 
-Result<void> read_plugin_settings(const ConfigMap& broker, TieringSettings& settings) {
+Result<void, KeyFailure> read_plugin_settings(const ConfigMap& broker, TieringSettings& settings) {
   Names used;
   return read_all(broker, settings, used);
 }

@@ -12,7 +12,7 @@
 namespace highwater::configs {
 
 // Fills `store`, `format` and `metadata_topic` of a broker with tiered storage. The failure names the key.
-Result<void> read_plugin_settings(const ConfigMap& broker, TieringSettings& settings);
+Result<void, KeyFailure> read_plugin_settings(const ConfigMap& broker, TieringSettings& settings);
 
 bool is_tiering_plugin_key(std::string_view name, const ConfigMap& broker);
 // For such a key: nothing if it acts, or if the configuration is refused.

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "common/foundation/base/try.h"
 #include "common/machines/configs/plugin_settings.h"
 #include "common/machines/configs/values.h"
 
@@ -35,9 +34,10 @@ bool has_tiered_storage(const ConfigMap& broker) {
   return parse_boolean(written(broker, enable_key)).value_or(false) || !written(broker, remote_url_key).empty();
 }
 
-Result<TieringSettings> resolve_tiering_settings(const ConfigMap& broker) {
+Result<TieringSettings, KeyFailure> resolve_tiering_settings(const ConfigMap& broker) {
   for (const auto& [name, value] : broker)
-    if (const ConfigKey* key = find_config(Scope::broker, name)) HW_TRY(check_value(*key, value));
+    if (const ConfigKey* key = find_config(Scope::broker, name))
+      if (const auto checked = check_value(*key, value); !checked) return key_failure(name, checked.error());
   const ConfigReader config(Scope::broker, broker);
   TieringSettings settings;
   settings.task_interval = milliseconds(config, "remote.log.manager.task.interval.ms");
@@ -59,12 +59,16 @@ Result<TieringSettings> resolve_tiering_settings(const ConfigMap& broker) {
   settings.list_offsets_timeout = milliseconds(config, "remote.list.offsets.request.timeout.ms");
   if (!has_tiered_storage(broker)) return settings;
   if (config.is_set(enable_key) && !config.boolean(enable_key))
-    return failure(fmt::format("{} is set, but {} is false: remove one of them", remote_url_key, enable_key));
+    return key_failure(remote_url_key,
+                       {fmt::format("{} is set, but {} is false: remove one of them", remote_url_key, enable_key)});
   // A controller needs only the switch, for its rules on topics.
   if (config.list("process.roles") == std::vector<std::string>{"controller"}) return settings;
   settings.is_enabled = true;
-  HW_TRY(read_plugin_settings(broker, settings));
-  return settings;
+  auto read = read_plugin_settings(broker, settings);
+  if (read) return settings;
+  if (!broker.contains(read.error().key))
+    read.error().key = broker.contains(remote_url_key) ? remote_url_key : enable_key;
+  return std::unexpected(std::move(read).error());
 }
 
 }  // namespace highwater::configs

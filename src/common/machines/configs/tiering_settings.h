@@ -10,6 +10,7 @@
 
 #include "common/foundation/base/result.h"
 #include "common/foundation/base/time.h"
+#include "common/machines/configs/key_failure.h"
 #include "common/machines/configs/topic_settings.h"
 
 namespace highwater::configs {
@@ -139,7 +140,8 @@ inline constexpr std::string_view remote_url_key = "highwater.remote.storage.url
 bool has_tiered_storage(const ConfigMap& broker);
 
 // `broker` is BrokerSettings::text, with or without dynamic values on top. Cannot fail for a text that
-// resolve_broker_settings() accepted. The failure names the key.
-Result<TieringSettings> resolve_tiering_settings(const ConfigMap& broker);
+// resolve_broker_settings() accepted. The failure's key is in `broker`: the one at fault, or else the one that turns
+// tiered storage on.
+Result<TieringSettings, KeyFailure> resolve_tiering_settings(const ConfigMap& broker);
 
 }  // namespace highwater::configs

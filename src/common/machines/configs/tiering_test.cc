@@ -190,8 +190,13 @@ TEST_CASE("what cannot work is refused by name") {
             .error()
             .text.contains("secret.access"));
   CHECK(resolve_tiering_settings(with_plugin({{"encryption.enabled", "true"}})).error().text.contains("key.pair.id"));
-  for (const char* key : {"remote.log.storage.manager.class.name", "remote.log.metadata.manager.class.name"})
-    CHECK(resolve_tiering_settings(with_url("s3://bucket", {{key, "a.B"}})).error().text.starts_with(key));
+  for (const char* key : {"remote.log.storage.manager.class.name", "remote.log.metadata.manager.class.name"}) {
+    const KeyFailure error = resolve_tiering_settings(with_url("s3://bucket", {{key, "a.B"}})).error();
+    CHECK((error.key == key && error.text.starts_with(key)));
+  }
+  CHECK(resolve_tiering_settings(with_plugin({{"segment.format", "x"}})).error().key == "rsm.config.segment.format");
+  CHECK(resolve_tiering_settings(with_plugin({{"encryption.enabled", "true"}})).error().key ==
+        "remote.log.storage.system.enable");
 }
 
 TEST_CASE("a controller needs no store") {
