@@ -10,7 +10,7 @@ import textwrap
 import time
 from collections import Counter
 from collections.abc import Sequence
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import Future, ThreadPoolExecutor
 from difflib import get_close_matches
 from pathlib import Path
 from xml.etree import ElementTree
@@ -29,6 +29,13 @@ def call(function: str, *arguments: str) -> list[str]:
 def build_command(number: int, stage: Stage) -> list[str]:
     title = f"build {stage.targets[0]}" if len(stage.targets) == 1 else "build test programs"
     return call("phase", title, *(["nice", "-n", "19"] if number > 0 else []), "build_support/build.sh", "release", *stage.targets)
+
+
+def build_after(previous: Future[subprocess.CompletedProcess[str]] | None, command: list[str]) -> subprocess.CompletedProcess[str]:
+    """Starts nothing after a build that failed or was interrupted, because the run would have to wait for it before it ends."""
+    if previous and previous.result().returncode != 0:
+        return previous.result()
+    return subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
 
 
 def component_programs(component: str) -> Path:
@@ -54,12 +61,13 @@ def run_stages(plan: Sequence[Stage]) -> bool:
     if plan[0].targets and subprocess.run(build_command(0, plan[0]), check=False).returncode != 0:
         return False
     if "highwater" in plan[0].targets and not any(SERVICES in stage.targets for stage in plan):
-        component, = {test.component for stage in plan for test in stage.tests}
+        component, = {test.component for stage in plan for test in stage.tests if "highwater" in test.needs}
         environment["HIGHWATER_COMPONENT_BIN"] = str(component_programs(component))
     passed = True
     with ThreadPoolExecutor(1) as builder:
-        builds = {number: builder.submit(subprocess.run, build_command(number, stage), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-                  for number, stage in enumerate(plan) if number > 0}
+        builds: dict[int, Future[subprocess.CompletedProcess[str]]] = {}
+        for number in range(1, len(plan)):
+            builds[number] = builder.submit(build_after, builds.get(number - 1), build_command(number, plan[number]))
         try:
             for number, stage in enumerate(plan):
                 if number in builds:
