@@ -55,7 +55,7 @@ if [ -x "$build/bin/highwater-services" ]; then
   done
   for service in "console:web console" "registry:Schema Registry" "rest:REST proxy" "connect:Connect worker" "sql-server:SQL server" \
     "mirror-maker:MirrorMaker 2"; do
-    sed -e "s|@verb@|${service%:*}|g" -e "s|@title@|${service#*:}|" "$here/highwater-service.service.in" > "$work/unit"
+    sed -e "s|@subcommand@|${service%:*}|g" -e "s|@title@|${service#*:}|" "$here/highwater-service.service.in" > "$work/unit"
     fill "$work/unit" "$prefix/lib/systemd/system/highwater-${service%:*}.service"
   done
 else
