@@ -11,7 +11,7 @@ import json
 import subprocess
 
 from bench.connect.debezium_comparison import Cost, argument_parser, compare, cost_of  # also sets the path for the others
-from tests.harness.connect.connector_lab import Lab
+from tests.harness.connect.connector_fixture import Lab
 from tests.harness.databases.mysql import MySql
 from tests.harness.services import Platform
 from tests.harness.waiting import PATIENCE

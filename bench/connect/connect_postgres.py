@@ -8,7 +8,7 @@ Build first: build_support/build.sh release highwater highwater-services"""
 import argparse
 
 from bench.connect.debezium_comparison import Cost, argument_parser, compare, cost_of  # also sets the path for the others
-from tests.harness.connect.connector_lab import Lab
+from tests.harness.connect.connector_fixture import Lab
 from tests.harness.databases.postgres import Postgres
 from tests.harness.services import Platform
 

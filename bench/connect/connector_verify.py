@@ -13,7 +13,7 @@ import subprocess
 import time
 from pathlib import Path
 
-from tests.harness.connect.connector_lab import Lab, worker_settings
+from tests.harness.connect.connector_fixture import Lab, worker_settings
 from tests.harness.connect.iceberg import Catalog
 from tests.harness.cpu_time import cpu_seconds
 from tests.harness.databases.mysql import MySql

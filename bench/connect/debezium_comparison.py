@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from tests.harness import downloads
 from tests.harness.apache.apache_connect import ApacheWorker
-from tests.harness.connect.connector_lab import Lab, worker_settings
+from tests.harness.connect.connector_fixture import Lab, worker_settings
 from tests.harness.cpu_time import cpu_seconds
 from tests.harness.paths import BINARY
 from tests.harness.servers import Apache

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from bench.sql.nexmark_flink import Flink
-from bench.sql.nexmark_lab import Lab, start_query
+from bench.sql.nexmark_fixture import Lab, start_query
 from bench.sql.nexmark_queries import QUERIES
 from tests.harness.cpu_time import cpu_seconds
 from tests.harness.paths import BINARY

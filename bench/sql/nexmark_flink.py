@@ -7,7 +7,7 @@ import subprocess
 from pathlib import Path
 
 from bench.sql.nexmark_events import COLUMNS
-from bench.sql.nexmark_lab import Lab
+from bench.sql.nexmark_fixture import Lab
 from bench.sql.nexmark_queries import QUERIES
 from tests.harness import downloads
 from tests.harness.cpu_time import cpu_seconds

@@ -4,7 +4,7 @@ import re
 import unittest
 from pathlib import Path
 
-from tests.broker.support.balance_lab import TOPIC, Lab, poll
+from tests.broker.support.balance_fixture import TOPIC, Lab, poll
 from tests.harness.cases.doc_runner import DocTest
 from tests.harness.clusters import CONTROLLER
 from tests.harness.paths import BINARY, DOCS

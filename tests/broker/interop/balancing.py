@@ -5,7 +5,7 @@ import argparse
 import tempfile
 import time
 
-from tests.broker.support.balance_lab import Lab
+from tests.broker.support.balance_fixture import Lab
 from tests.harness.clusters import CONTROLLER
 from tests.harness.servers import Apache
 

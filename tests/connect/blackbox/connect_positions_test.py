@@ -18,7 +18,7 @@ from tests.harness.connect.connect_api import (
     wait_for_states,
     wait_for_task,
 )
-from tests.harness.connect.connector_lab import Lab
+from tests.harness.connect.connector_fixture import Lab
 from tests.harness.connect.connector_mocks import Bucket, FileSystem, Mock, data_files, elasticsearch, hdfs, numbered, s3
 from tests.harness.paths import BINARY
 from tests.harness.services import Platform

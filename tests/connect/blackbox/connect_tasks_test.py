@@ -19,7 +19,7 @@ from tests.harness.connect.connect_api import (
     status,
     wait_for_task,
 )
-from tests.harness.connect.connector_lab import Lab
+from tests.harness.connect.connector_fixture import Lab
 from tests.harness.connect.connector_mocks import Mock, http_sink, numbered, s3
 from tests.harness.paths import BINARY
 from tests.harness.services import Platform

@@ -5,7 +5,7 @@ import threading
 import unittest
 
 from tests.harness.connect.connect_api import JSON, STRING
-from tests.harness.connect.connector_lab import Lab, with_schema, worker_settings
+from tests.harness.connect.connector_fixture import Lab, with_schema, worker_settings
 from tests.harness.connect.connector_mocks import Bucket, FileSystem, Index, Mock, elasticsearch, hdfs, http_sink, numbered, s3
 from tests.harness.databases.postgres import PROGRAMS, Postgres
 from tests.harness.paths import BINARY

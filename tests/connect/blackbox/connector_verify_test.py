@@ -8,7 +8,7 @@ import unittest
 
 from tests.harness.cases.page_runner import commands_of
 from tests.harness.connect.connect_api import wait_for_states
-from tests.harness.connect.connector_lab import Lab, worker_settings
+from tests.harness.connect.connector_fixture import Lab, worker_settings
 from tests.harness.databases.mysql import MARIADB, MySql
 from tests.harness.databases.postgres import CLIENT, PASSWORD, PROGRAMS, Postgres
 from tests.harness.paths import BINARY, DOCS

@@ -4,7 +4,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from tests.harness.connect.connector_lab import PLAIN, Lab, with_schema, worker_settings
+from tests.harness.connect.connector_fixture import PLAIN, Lab, with_schema, worker_settings
 from tests.harness.paths import BINARY
 from tests.harness.services import Platform
 

@@ -5,7 +5,7 @@ import re
 import unittest
 
 from tests.harness.connect.connect_api import offsets, path_of, wait_for_states
-from tests.harness.connect.connector_lab import Lab, worker_settings
+from tests.harness.connect.connector_fixture import Lab, worker_settings
 from tests.harness.connect.connector_mocks import (
     Bucket,
     FileSystem,

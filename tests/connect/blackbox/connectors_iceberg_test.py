@@ -9,7 +9,7 @@ import unittest
 import urllib.parse
 
 from tests.harness.connect.connect_api import offsets, path_of, wait_for_states
-from tests.harness.connect.connector_lab import PLAIN, Lab, worker_settings
+from tests.harness.connect.connector_fixture import PLAIN, Lab, worker_settings
 from tests.harness.connect.connector_mocks import Bucket, Mock, numbered, s3_error
 from tests.harness.paths import BINARY, DOCS
 from tests.harness.security.certificates import Authority

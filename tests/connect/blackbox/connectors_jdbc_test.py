@@ -6,7 +6,7 @@ import unittest
 
 from tests.connect.support.postgres_capture import Copy
 from tests.harness.connect.connect_api import offsets, wait_for_states
-from tests.harness.connect.connector_lab import Lab, with_schema, worker_settings
+from tests.harness.connect.connector_fixture import Lab, with_schema, worker_settings
 from tests.harness.databases.pgbouncer import PGBOUNCER, PgBouncer
 from tests.harness.databases.postgres import CLIENT, PASSWORD, PROGRAMS, USER, Postgres
 from tests.harness.paths import BINARY

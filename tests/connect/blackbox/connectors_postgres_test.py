@@ -3,7 +3,7 @@
 import json
 import unittest
 
-from tests.harness.connect.connector_lab import Lab, with_schema, worker_settings
+from tests.harness.connect.connector_fixture import Lab, with_schema, worker_settings
 from tests.harness.databases.postgres import PASSWORD, PROGRAMS, Postgres
 from tests.harness.paths import BINARY
 from tests.harness.services import Platform

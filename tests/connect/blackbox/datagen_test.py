@@ -6,7 +6,7 @@ import unittest
 from pathlib import Path
 
 from tests.harness.connect.connect_api import cluster_settings, offsets, path_of, wait_for_states
-from tests.harness.connect.connector_lab import PLAIN, Lab
+from tests.harness.connect.connector_fixture import PLAIN, Lab
 from tests.harness.paths import BINARY, DOCS
 from tests.harness.services import Platform
 

@@ -8,7 +8,7 @@ import unittest
 
 from tests.connect.support.mysql_jdbc import JdbcTest
 from tests.harness.connect.connect_api import offsets
-from tests.harness.connect.connector_lab import Lab, with_schema, worker_settings
+from tests.harness.connect.connector_fixture import Lab, with_schema, worker_settings
 from tests.harness.databases.postgres import PROGRAMS, Postgres
 from tests.harness.paths import BINARY
 from tests.harness.services import Platform

@@ -8,7 +8,7 @@ import struct
 import unittest
 
 from tests.connect.support.mysql_jdbc import JdbcTest
-from tests.harness.connect.connector_lab import with_schema
+from tests.harness.connect.connector_fixture import with_schema
 from tests.harness.databases.mysql import MySql
 from tests.harness.databases.postgres import PASSWORD, PROGRAMS, USER, Postgres
 from tests.harness.paths import BINARY

@@ -6,7 +6,7 @@ import sys
 
 from tests.harness import downloads
 from tests.harness.apache.apache_connect import ApacheWorker
-from tests.harness.connect.connector_lab import Lab, worker_settings
+from tests.harness.connect.connector_fixture import Lab, worker_settings
 from tests.harness.databases.postgres import Postgres, literal
 from tests.harness.paths import BINARY
 from tests.harness.services import Platform

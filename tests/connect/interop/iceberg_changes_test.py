@@ -8,7 +8,7 @@ import subprocess
 import unittest
 import uuid
 
-from tests.connect.support.iceberg_lab import IcebergTest
+from tests.connect.support.iceberg_fixture import IcebergTest
 from tests.harness.connect.connect_api import JSON, path_of, status, wait_for_states
 from tests.harness.connect.connector_mocks import losing_response
 from tests.harness.connect.iceberg import Spark

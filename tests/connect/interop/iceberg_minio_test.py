@@ -5,7 +5,7 @@ import os
 import subprocess
 import unittest
 
-from tests.connect.support.iceberg_lab import IcebergTest
+from tests.connect.support.iceberg_fixture import IcebergTest
 from tests.harness.cases.page_runner import PageTest, commands_of
 from tests.harness.connect.connect_api import JSON
 from tests.harness.connect.iceberg import use_readers

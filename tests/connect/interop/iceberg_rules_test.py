@@ -9,10 +9,10 @@ import unittest
 import urllib.parse
 import uuid
 
-from tests.connect.support.iceberg_lab import IcebergTest
+from tests.connect.support.iceberg_fixture import IcebergTest
 from tests.harness import downloads
 from tests.harness.connect.connect_api import wait_for_states
-from tests.harness.connect.connector_lab import with_schema
+from tests.harness.connect.connector_fixture import with_schema
 from tests.harness.connect.iceberg import Spark, use_readers
 from tests.harness.waiting import PATIENCE
 

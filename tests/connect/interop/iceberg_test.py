@@ -14,7 +14,7 @@ import threading
 import unittest
 import uuid
 
-from tests.connect.support.iceberg_lab import BROKER, IcebergTest
+from tests.connect.support.iceberg_fixture import BROKER, IcebergTest
 from tests.harness.connect.connect_api import path_of, wait_for_states
 from tests.harness.connect.connector_mocks import losing_response
 from tests.harness.connect.iceberg import use_readers

@@ -6,7 +6,7 @@ import os
 import subprocess
 import unittest
 
-from tests.harness.connect.connector_lab import PLAIN, Lab, worker_settings
+from tests.harness.connect.connector_fixture import PLAIN, Lab, worker_settings
 from tests.harness.paths import BINARY
 from tests.harness.security.certificates import Authority
 from tests.harness.services import Platform

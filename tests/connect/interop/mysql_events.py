@@ -11,7 +11,7 @@ from tests.connect.interop.debezium_events import differences, parsed
 from tests.connect.interop.mysql_workload import CHANGES, TABLES, VARIANTS, setup
 from tests.harness import downloads
 from tests.harness.apache.apache_connect import ApacheWorker
-from tests.harness.connect.connector_lab import Lab, worker_settings
+from tests.harness.connect.connector_fixture import Lab, worker_settings
 from tests.harness.databases.mysql import MySql
 from tests.harness.paths import BINARY
 from tests.harness.services import Platform

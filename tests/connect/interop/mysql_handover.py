@@ -10,7 +10,7 @@ import json
 from tests.harness import downloads
 from tests.harness.apache.apache_connect import START_SECONDS, ApacheWorker
 from tests.harness.connect.connect_api import offsets, wait_for_states
-from tests.harness.connect.connector_lab import Lab, worker_settings
+from tests.harness.connect.connector_fixture import Lab, worker_settings
 from tests.harness.databases.mysql import MySql
 from tests.harness.paths import BINARY
 from tests.harness.services import Platform

@@ -7,7 +7,7 @@ import time
 from pathlib import Path
 
 from tests.harness.clusters import Cluster
-from tests.harness.connect.connector_lab import Lab, worker_settings
+from tests.harness.connect.connector_fixture import Lab, worker_settings
 from tests.harness.services import Platform
 
 LONG = 600

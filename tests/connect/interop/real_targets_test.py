@@ -8,7 +8,7 @@ import os
 import unittest
 import urllib.parse
 
-from tests.harness.connect.connector_lab import PLAIN, Lab, with_schema, worker_settings
+from tests.harness.connect.connector_fixture import PLAIN, Lab, with_schema, worker_settings
 from tests.harness.paths import BINARY
 from tests.harness.services import Platform
 from tests.harness.storage.targets import Hdfs, Minio, Search, avro_records, parquet_file

@@ -9,7 +9,7 @@ import subprocess
 import unittest
 
 from tests.harness.connect.connect_api import wait_for_states
-from tests.harness.connect.connector_lab import Lab, worker_settings
+from tests.harness.connect.connector_fixture import Lab, worker_settings
 from tests.harness.databases.mysql import MySql
 from tests.harness.databases.postgres import Postgres
 from tests.harness.paths import BINARY

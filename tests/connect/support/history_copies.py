@@ -16,7 +16,7 @@ import time
 
 from tests.connect.support.histories import History
 from tests.harness.connect.connect_api import JSON
-from tests.harness.connect.connector_lab import Lab
+from tests.harness.connect.connector_fixture import Lab
 from tests.harness.databases.mysql import DATABASE, MySql
 from tests.harness.databases.mysql_client import SqlError
 from tests.harness.databases.postgres import CLIENT, Postgres

@@ -5,7 +5,7 @@ import subprocess
 import unittest
 
 from tests.harness.connect.connect_api import offsets, path_of, wait_for_states
-from tests.harness.connect.connector_lab import PLAIN, Lab, worker_settings
+from tests.harness.connect.connector_fixture import PLAIN, Lab, worker_settings
 from tests.harness.connect.connector_mocks import Mock
 from tests.harness.connect.iceberg import Catalog
 from tests.harness.paths import BINARY

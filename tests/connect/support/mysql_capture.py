@@ -5,7 +5,7 @@ import os
 import unittest
 
 from tests.harness.connect.connect_api import JSON, offsets, wait_for_states
-from tests.harness.connect.connector_lab import Lab
+from tests.harness.connect.connector_fixture import Lab
 from tests.harness.databases.mysql import FLAVOR, MARIADB, MySql
 from tests.harness.services import Platform
 

@@ -2,7 +2,7 @@
 
 import unittest
 
-from tests.harness.connect.connector_lab import Lab, worker_settings
+from tests.harness.connect.connector_fixture import Lab, worker_settings
 from tests.harness.databases.mysql import MARIADB, MySql
 from tests.harness.databases.postgres import PASSWORD
 from tests.harness.services import Platform

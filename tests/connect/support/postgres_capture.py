@@ -6,7 +6,7 @@ import subprocess
 import unittest
 
 from tests.harness.connect.connect_api import JSON, offsets
-from tests.harness.connect.connector_lab import Lab
+from tests.harness.connect.connector_fixture import Lab
 from tests.harness.databases.postgres import PROGRAMS, Postgres, unprivileged_folder
 from tests.harness.servers import free_port
 from tests.harness.services import Platform

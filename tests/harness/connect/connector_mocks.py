@@ -8,7 +8,7 @@ import threading
 import time
 import urllib.parse
 
-from tests.harness.connect.connector_lab import PLAIN
+from tests.harness.connect.connector_fixture import PLAIN
 
 Request = collections.namedtuple("Request", "method target path query headers body time")
 

@@ -3,7 +3,7 @@
 import argparse
 import sys
 
-from bench.sql.nexmark_lab import Lab, start_query
+from bench.sql.nexmark_fixture import Lab, start_query
 from bench.sql.nexmark_queries import QUERIES
 from tests.harness.paths import BINARY
 from tests.harness.services import Platform

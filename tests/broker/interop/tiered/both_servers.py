@@ -10,7 +10,7 @@ import sys
 from contextlib import closing
 
 from tests.broker.interop.rolling_takeover import NODES, SETTINGS, Operator, replace
-from tests.broker.interop.tiered.tiered_lab import CLUSTER, TOPIC, Lab, check_manifest
+from tests.broker.interop.tiered.tiered_fixture import CLUSTER, TOPIC, Lab, check_manifest
 from tests.harness.apache.interop_node import run_alone
 from tests.harness.clusters import Cluster, placements_of
 from tests.harness.node import BOTH

@@ -5,7 +5,7 @@ import argparse
 import sys
 from pathlib import Path
 
-from tests.broker.interop.tiered.tiered_lab import TOPIC
+from tests.broker.interop.tiered.tiered_fixture import TOPIC
 from tests.harness.apache.interop_node import run_alone
 from tests.harness.node import Node
 from tests.harness.servers import Apache

@@ -9,7 +9,7 @@ import os
 import sys
 from contextlib import closing
 
-from tests.broker.interop.tiered.tiered_lab import CLUSTER, SHORT_TIMEOUT, TOPIC, Lab, check_manifest, s3_store
+from tests.broker.interop.tiered.tiered_fixture import CLUSTER, SHORT_TIMEOUT, TOPIC, Lab, check_manifest, s3_store
 from tests.broker.interop.word_count import await_in_sync
 from tests.harness.apache.interop_node import run_alone
 from tests.harness.clusters import Cluster

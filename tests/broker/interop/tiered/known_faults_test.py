@@ -10,7 +10,7 @@ from contextlib import closing
 from pathlib import Path
 from types import SimpleNamespace
 
-from tests.broker.interop.tiered.tiered_lab import SHORT_TIMEOUT, s3_store
+from tests.broker.interop.tiered.tiered_fixture import SHORT_TIMEOUT, s3_store
 from tests.harness.clusters import CONTROLLER, Cluster, placement_of
 from tests.harness.monitoring import Scrape
 from tests.harness.paths import BINARY

@@ -6,7 +6,7 @@ import os
 import sys
 from contextlib import closing
 
-from tests.broker.interop.tiered.tiered_lab import TOPIC
+from tests.broker.interop.tiered.tiered_fixture import TOPIC
 from tests.harness import corpus as corpora
 from tests.harness.apache.interop_node import Conversation, run_alone
 from tests.harness.node import Node

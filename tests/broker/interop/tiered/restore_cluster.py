@@ -12,7 +12,7 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 
-from tests.broker.interop.tiered.tiered_lab import CLUSTER, TOPIC, s3_store
+from tests.broker.interop.tiered.tiered_fixture import CLUSTER, TOPIC, s3_store
 from tests.broker.interop.word_count import await_in_sync
 from tests.harness import corpus as corpora
 from tests.harness.apache.interop_node import Conversation, run_alone

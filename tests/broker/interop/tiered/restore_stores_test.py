@@ -7,7 +7,7 @@ import unittest
 import unittest.mock
 from contextlib import closing
 
-from tests.broker.interop.tiered.tiered_lab import TOPIC, s3_store
+from tests.broker.interop.tiered.tiered_fixture import TOPIC, s3_store
 from tests.harness.node import Node
 from tests.harness.paths import BINARY
 from tests.harness.storage.cloud_mocks import isolated

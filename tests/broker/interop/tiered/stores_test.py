@@ -12,9 +12,9 @@ import unittest.mock
 import urllib.parse
 from pathlib import Path
 
-from tests.broker.interop.tiered.tiered_lab import TOPIC, s3_store
+from tests.broker.interop.tiered.tiered_fixture import TOPIC, s3_store
 from tests.connect.blackbox import connectors_iceberg_test as iceberg
-from tests.harness.connect.connector_lab import PLAIN, Lab, worker_settings
+from tests.harness.connect.connector_fixture import PLAIN, Lab, worker_settings
 from tests.harness.connect.connector_mocks import Mock, losing_response, numbered
 from tests.harness.node import Node
 from tests.harness.paths import BINARY, built_program

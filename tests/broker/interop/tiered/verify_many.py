@@ -16,7 +16,7 @@ from base64 import urlsafe_b64encode
 from collections import Counter
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
-from tests.broker.interop.tiered.tiered_lab import TOPIC
+from tests.broker.interop.tiered.tiered_fixture import TOPIC
 from tests.harness.node import Node
 from tests.harness.storage.tiered_restore import rows_of, tiered
 from tests.harness.storage.tiering import SUFFIXES, TIERED_TOPIC, Partition

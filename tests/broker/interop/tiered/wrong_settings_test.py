@@ -10,7 +10,7 @@ from contextlib import closing, suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
-from tests.broker.interop.tiered.tiered_lab import TOPIC, s3_store
+from tests.broker.interop.tiered.tiered_fixture import TOPIC, s3_store
 from tests.harness.node import Node
 from tests.harness.paths import BINARY
 from tests.harness.storage.targets import Minio
