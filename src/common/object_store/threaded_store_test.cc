@@ -71,8 +71,8 @@ TEST_CASE_FIXTURE(Threaded, "an error names the object once, and keeps any other
     return wait(store->get("secret/a", 0, 1)).error().text;
   };
   CHECK(text_about("secret/a") == "dir/<prefix>/a: broken");
-  CHECK(text_about("/root/secret/a") == "dir/<prefix>/a: broken");
-  CHECK(text_about("/root/.uploads") == "dir/<prefix>/a: /root/.uploads: broken");
+  CHECK(text_about("/etc/secret/a") == "dir/<prefix>/a: broken");
+  CHECK(text_about("/etc/.uploads") == "dir/<prefix>/a: /root/.uploads: broken");
 }
 
 // Aiven #820, KAFKA-19530

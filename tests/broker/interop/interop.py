@@ -20,7 +20,7 @@ from tests.broker.interop import (
     both_ways,
     changing_voters,
     cloud_disks,
-    cluster_fixture,
+    course_exercise,
     compacted,
     connect,
     foreign_brokers,
@@ -285,7 +285,7 @@ def start_beside(arguments, apache, folder):
         return f"{lines} command lines of Apache's tools equal, {len(excepted)} kinds of exceptions"
 
     def lab(server):
-        return lambda own, log: cluster_fixture.run(arguments.binary, apache, arguments.classes, own, server)
+        return lambda own, log: course_exercise.run(arguments.binary, apache, arguments.classes, own, server)
 
     started = [Beside(folder, "tools", alike), Beside(folder, "takeovers", takeovers), Beside(folder, "both ways from apache", in_turn("apache"))]
     if full:

@@ -1,7 +1,7 @@
 """A lab that many courses on Kafka give, command by command with Apache's own tools: brokers 1 to 3 and a controller on one
 machine, topics with and without replicas, brokers that stop and come back in another order, and an election that loses records.
 
-cluster_fixture.py --binary PATH --jars DIR --classes DIR [--server highwater|apache] [--only WORD]"""
+course_exercise.py --binary PATH --jars DIR --classes DIR [--server highwater|apache] [--only WORD]"""
 
 import argparse
 import re
