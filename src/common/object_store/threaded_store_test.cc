@@ -72,7 +72,7 @@ TEST_CASE_FIXTURE(Threaded, "an error names the object once, and keeps any other
   };
   CHECK(text_about("secret/a") == "dir/<prefix>/a: broken");
   CHECK(text_about("/etc/secret/a") == "dir/<prefix>/a: broken");
-  CHECK(text_about("/etc/.uploads") == "dir/<prefix>/a: /root/.uploads: broken");
+  CHECK(text_about("/etc/.uploads") == "dir/<prefix>/a: /etc/.uploads: broken");
 }
 
 // Aiven #820, KAFKA-19530
