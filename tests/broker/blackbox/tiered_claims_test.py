@@ -7,7 +7,8 @@ import unittest
 from pathlib import Path
 
 from tests.harness.cases.node_case import run
-from tests.harness.cases.tiered_case import DISABLED, TOPIC, OneNodeTest
+from tests.harness.cases.tiered_case import DISABLED, METADATA, TOPIC, OneNodeTest
+from tests.harness.monitoring import Scrape
 from tests.harness.node import Node
 from tests.harness.paths import BINARY
 from tests.harness.storage.tiering import EARLIEST, LATEST, LOCAL_START, Partition, directory_store, objects_in
@@ -97,6 +98,21 @@ class Claims(OneNodeTest):
         self.restart()
         self.log.wait_tiered(17)
         self.assertEqual([self.log.values(), len(self.objects())], [self.written, 9])
+
+    def test_a_claim_that_is_under_way_is_not_recorded_in_a_new_metadata_topic(self) -> None:
+        self.start({"local.retention.bytes": 1})
+        self.write(20)
+        self.log.wait_tiered(17)
+        Partition(self.node.port, METADATA).configure({"max.message.bytes": 1})  # the claim of the next start is retried
+        self.restart()
+        self.assertEqual(self.log.values(), self.written)
+        until(PATIENCE, "a refused claim", lambda: Scrape(self.http).sum("highwater_request_duration_seconds_count", request="Produce"))
+        with Connection(self.log.port) as client:
+            self.assertEqual(client.delete_topic(METADATA), 0)
+        self.process.wait_for("are lost")
+        self.write(6)
+        until(PATIENCE, "local retention", lambda: self.log.offset(LOCAL_START) > 23 or self.metric("marker_missing"))
+        self.assertEqual([self.metric("marker_missing"), self.log.values()], [0, self.written])
 
     def start_copy(self) -> Node:
         """Of the stopped node, as in a restore drill. The original then uploads more."""

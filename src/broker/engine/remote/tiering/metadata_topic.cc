@@ -179,11 +179,15 @@ io::Task<Result<void>> RemoteMetadataTopic::try_load(TopicPartition partition) {
 }
 
 io::Task<Result<void>> RemoteMetadataTopic::write(tiering::NamedPartition partition,
-                                                  std::vector<tiering::SegmentChange> changes) {
+                                                  std::vector<tiering::SegmentChange> changes,
+                                                  std::optional<Uuid> only_topic) {
   RemoteMetadataClient::Append append;
   append.partition = index_of(partition.id);
   for (const tiering::SegmentChange& change : changes) append.values.push_back(encode_record(partition, change));
   for (std::int32_t failures = 1;; ++failures) {
+    const metadata::TopicImage* topic = usable_topic();
+    if (only_topic.has_value() && topic != nullptr && topic->id != *only_topic)
+      co_return failure(fmt::format("{} was deleted and created again", tiering::metadata_topic));
     auto written = co_await try_write(append);
     if (written.has_value()) co_return written;
     const bool goes_on = co_await back_off(failures);

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -56,8 +57,10 @@ class RemoteMetadataTopic {
 
   // Both are for a partition that stays tracked, and retry for some seconds. load() succeeds when the index has all
   // records that were committed before the call. write() succeeds when it has these; they may be written twice.
+  // With `only_topic`, it fails instead of writing to a topic that has replaced the one with this id.
   io::Task<Result<void>> load(TopicPartition partition);
-  io::Task<Result<void>> write(tiering::NamedPartition partition, std::vector<tiering::SegmentChange> changes);
+  io::Task<Result<void>> write(tiering::NamedPartition partition, std::vector<tiering::SegmentChange> changes,
+                               std::optional<Uuid> only_topic = std::nullopt);
 
  private:
   using Cursor = tiering::MetadataPartition::Cursor;

@@ -232,7 +232,8 @@ io::Task<Result<void>> StoreClaims::write_claim() {
     const Uuid id = controller::random_id(deps_.reactor.random());
     const tiering::NamedPartition name{std::string(tiering::claims_topic), tiering::claims_partition};
     auto changes = claim_records(id, location_.marker, deps_.broker, deps_.reactor.wall_now());
-    const Result<void> done = co_await deps_.metadata.write(name, std::move(changes));
+    // A new topic has another folder, in which this marker would be missing for good.
+    const Result<void> done = co_await deps_.metadata.write(name, std::move(changes), location_.topic);
     if (!done.has_value()) co_return done;
     announced_ = id;
     is_reply_announced_ = owes_reply_;
