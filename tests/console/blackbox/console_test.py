@@ -441,10 +441,10 @@ class SecuredCluster(ConsoleTest):
         done = self.platform.command("console", write_properties(f"{self.platform.folder}/bad.properties", settings))
         self.assertEqual((done.returncode, "each user's own credentials" in done.stderr), (78, True), done)
 
-    def test_an_invalid_registry_url_names_its_key_once(self) -> None:
+    def test_each_error_about_the_registry_url_names_its_key_once(self) -> None:
         settings = self.platform.settings("console") | {"listeners": "http://127.0.0.1:0", "schema.registry.url": "ftp://127.0.0.1"}
         done = self.platform.command("console", write_properties(f"{self.platform.folder}/bad.properties", settings))
-        self.assertEqual((done.returncode, done.stderr.count("schema.registry.url")), (78, 1), done)
+        self.assertEqual((done.returncode, {line.count("schema.registry.url") for line in done.stderr.splitlines()}), (78, {1}), done)
 
 
 if __name__ == "__main__":
