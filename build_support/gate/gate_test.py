@@ -20,11 +20,11 @@ unittest.main()
 
 
 class Skips(ScratchRepositoryTest):
-    def run_test(self, script, allowed="", **variables):
+    def run_test(self, script, allowed="", name="database", **variables):
         self.copy("build_support/gate/phases.sh", "build_support/gate/skips.py")
         self.write("build_support/gate/allowed_skips.txt", allowed)
         self.write("script.py", script)
-        self.write("build/release/CTestTestfile.cmake", f"add_test(database {sys.executable} {self.root}/script.py -v)")
+        self.write("build/release/CTestTestfile.cmake", f"add_test({name} {sys.executable} {self.root}/script.py -v)")
         return self.execute("bash", "-ec", "source build_support/gate/phases.sh; run_ctest release all; report_skips build/release/all.xml", **variables)
 
     def test_a_skip_is_listed(self):
@@ -36,6 +36,11 @@ class Skips(ScratchRepositoryTest):
         status, output = self.run_test("print('x\\n' * 500_000, flush=True)\n" + SKIPS_ONE, HIGHWATER_STRICT_SKIPS="1")
         self.assertEqual(status, 1, output)
         self.assertIn("database: needs Debian's postgresql", output)
+
+    def test_a_black_box_that_never_starts_its_cases_fails_the_gate(self):
+        status, output = self.run_test(SKIPS_ONE.replace("unittest.main()", ""), name="blackbox_new", HIGHWATER_STRICT_SKIPS="1")
+        self.assertEqual(status, 1, output)
+        self.assertIn("blackbox_new: no test ran", output)
 
     def test_an_allowed_skip_needs_both_its_test_and_its_reason(self):
         for line, expected in (("database | needs Debian's postgresql | why", 0), ("other | needs Debian's postgresql | why", 1),

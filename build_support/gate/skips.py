@@ -40,7 +40,10 @@ def skips_of(report: Path) -> Iterator[tuple[str, str]]:
     for test in ElementTree.parse(report).iter("testcase"):
         if test.attrib["status"] not in ("run", "fail"):
             yield test.attrib["name"], "ctest did not start it"
-        yield from ((test.attrib["name"], reason) for reason in skips_in(test.findtext("system-out", "")))
+        output = test.findtext("system-out", "")
+        if test.attrib["name"].startswith("blackbox_") and test.attrib["status"] == "run" and not re.search(r"(?m)^Ran \d+ test", output):
+            yield test.attrib["name"], "no test ran; does it call unittest.main()?"
+        yield from ((test.attrib["name"], reason) for reason in skips_in(output))
 
 
 def allowed_skips() -> dict[tuple[str, str], str]:
