@@ -14,7 +14,7 @@ from build_support.tidy.source import Source, blank
 FOLDERS = ("src/", "include/", "sim/", "console/src/")
 MARKER = re.compile(r"// (?:Foreign|Own) text: \S")
 
-OWNER = r"\b\w*(?:error|failure|refusal|problem)_?(?:\(\))?(?:\.|->|\?\.)"
+OWNER = r"\b(?:\w*(?:error|failure|refusal|problem)|err|e)_?(?:\(\))?(?:\.|->|\?\.)"
 FIELD = rf"(?:{OWNER}(?:text|message|detail)\b(?:\(\))?|(?:\.|->)(?:what\(\)|failure_text\(\))|\berror_message\([^()]*\))"
 NAME = r"\b(?:message|reason|trace|error|refusal|complaint|warning|sentence|why|cause|line\.text)\b"
 ALIAS = re.compile(rf"\b(\w+) = (?:[^;]* \? [^;]* : )?[\w.>-]*{FIELD};")
@@ -30,12 +30,12 @@ ADVICE = "branches on the text of an error: give the error a cause, or mark the 
 
 def reads_error_text(code: str, text: str, aliases: list[str]) -> bool:
     """`code` is the line `text` without comments and literals; `aliases` are variables that hold an error's text."""
-    subject = "(?:" + "|".join([FIELD, NAME, *(rf"(?<![.>\w]){name}\b" for name in aliases)]) + ")"
+    subject = "(?:" + "|".join([FIELD, rf"string_view\([\w.>()-]*?{FIELD}\)", NAME, *(rf"(?<![.>\w]){name}\b" for name in aliases)]) + ")"
     if any(not PUNCTUATION.match(text, found.end()) for found in re.finditer(subject + SEARCH, code)):
         return True
     if any(SENTENCE.match(text, found.end()) for found in re.finditer(rf"(?:\.|->)body{SEARCH}", code)):
         return True
-    return bool(re.search(rf"{MATCH}{subject}|{FIELD} [!=]==? {CONSTANT}|[!=]= [\w:]+\([^()]*\)\.what\(\)", code))
+    return bool(re.search(rf"{MATCH}{subject}|{FIELD} [!=]==? {CONSTANT}|\x22 [!=]==? [\w.>()-]*?{FIELD}|[!=]= [\w:]+\([^()]*\)\.what\(\)", code))
 
 
 def error_text(source: Source) -> Iterator[Finding]:
