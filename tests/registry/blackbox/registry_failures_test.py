@@ -36,11 +36,12 @@ class Failures(unittest.TestCase):
         self.instances = [self.platform.start("registry") for _ in range(3)]
         self.acknowledged = []  # (instance, response)
         self.progress = threading.Condition()
+        self.is_over = False
 
     def register_with_retries(self, subject, schema, first):
         """As clients with several URLs do."""
         deadline = time.monotonic() + 3 * PATIENCE
-        while time.monotonic() < deadline:
+        while time.monotonic() < deadline and not self.is_over:
             instance = self.instances[first % 3]
             first += 1
             try:
@@ -68,12 +69,14 @@ class Failures(unittest.TestCase):
         frozen = self.writer_after(len(self.acknowledged) + 5)
         frozen.send(signal.SIGSTOP)
         self.failed_at.append(len(self.acknowledged))
-        other = next(one for one in self.instances if one is not frozen)
-        until(PATIENCE, "a write beside the frozen writer", lambda: other.put("/config/s0", {"compatibility": "FULL"}).status == 200)
-        leader = self.cluster.nodes[until(PATIENCE, "a leader", lambda: max(placement_of(self.cluster, "_schemas").leader, 0))]
-        leader.kill()
-        self.failed_at.append(len(self.acknowledged))
-        frozen.send(signal.SIGCONT)
+        try:
+            other = next(one for one in self.instances if one is not frozen)
+            until(PATIENCE, "a write beside the frozen writer", lambda: other.put("/config/s0", {"compatibility": "FULL"}).status == 200)
+            leader = self.cluster.nodes[until(PATIENCE, "a leader", lambda: max(placement_of(self.cluster, "_schemas").leader, 0))]
+            leader.kill()
+            self.failed_at.append(len(self.acknowledged))
+        finally:
+            frozen.send(signal.SIGCONT)
 
     def assert_one_id_per_schema(self):
         stored = until(PATIENCE, "equal answers", self.common_dump)["versions"]
@@ -105,9 +108,12 @@ class Failures(unittest.TestCase):
         random.Random(1).shuffle(work)
         with ThreadPoolExecutor(len(work)) as pool:
             calls = [pool.submit(self.register_with_retries, *job, index) for index, job in enumerate(work)]
-            self.inject_failures()
-            for call in calls:
-                call.result()
+            try:
+                self.inject_failures()
+                for call in calls:
+                    call.result()
+            finally:
+                self.is_over = True  # after a failure or Ctrl-C, the pool would wait for the retries
         print(f"acknowledged at the kill, the freeze and the broker's death: {self.failed_at}", file=sys.stderr)
         self.assert_one_id_per_schema()
 
