@@ -97,7 +97,7 @@ def print_summary(tests: Sequence[Test], reports: Sequence[Path]) -> None:
 def refuse(name: str, tests: Sequence[Test]) -> int:
     components = sorted({test.component for test in tests})
     names = sorted(test.name.removeprefix("blackbox_") for test in tests)
-    similar = get_close_matches(name.replace("/", "_"), components + names, 3)
+    similar = get_close_matches(name.replace("/", "_"), {*components, *names}, 3)
     for title, words in ((f"There is no component or test named {name}. The tests are", names), ("The components are", components),
                          ("Similar names", similar)):
         if words:
@@ -109,6 +109,10 @@ def main() -> int:
     started = time.monotonic()
     os.chdir(ROOT)
     if subprocess.run(["build_support/build.sh", "release", "generated"], check=False).returncode != 0:
+        return 1
+    # Before any selection, because the tests in a folder that is not declared would not run.
+    if subprocess.run([sys.executable, "-B", "-m", "build_support.dependencies.check", BUILD], check=False).returncode != 0:
+        print("make test FAILED: the sources do not match the declared dependencies")
         return 1
     tests = read_tests(BUILD)
     if name := "".join(sys.argv[1:]):
