@@ -98,7 +98,7 @@ def main() -> None:
     parser.add_argument("--records", type=int, default=3_000_000)
     parser.add_argument("--outage-seconds", type=int, default=10)
     arguments = parser.parse_args()
-    jars = subprocess.check_output([JARS_SCRIPT], text=True).strip()
+    jars = subprocess.check_output([JARS_SCRIPT, "4.3"], text=True).strip()  # the newest with published file connectors
     java = ["java", *JVM_OPTIONS, f"-Dlog4j2.configurationFile={APACHE}/log4j2.yaml", "-cp", os.path.join(jars, "*")]
     third = package_lines(arguments.records // 3)
     print(f"{arguments.records:,} lines of {3 * len(third) / arguments.records:.0f} bytes on average")

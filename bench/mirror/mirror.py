@@ -132,7 +132,7 @@ class Run:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--binary", default=BINARY)
-    parser.add_argument("--jars", help="Apache Kafka's jars; without them, only Highwater runs")
+    parser.add_argument("--jars", help="what `tests/harness/apache/jars.sh 4.3` prints; without them, only Highwater runs")
     parser.add_argument("--only", choices=KINDS)
     parser.add_argument("--partitions", type=int, default=12)
     parser.add_argument("--copies", type=int, default=2, help="of the index in one round")

@@ -73,11 +73,11 @@ class Cluster:
             **settings,
         })
 
-    def format(self) -> None:
+    def format(self, *options: str) -> None:
         """The first `start` does this unless the test did."""
         self.cluster_id = random_id()
         with ThreadPoolExecutor() as pool:
-            list(pool.map(lambda node: node.format(self.cluster_id), self.nodes.values()))
+            list(pool.map(lambda node: node.format(self.cluster_id, *options), self.nodes.values()))
 
     def start(self, numbers: Iterable[int] | None = None) -> None:
         """Starts these nodes, or all, and returns when they listen. Controllers start together, since they need a majority."""

@@ -16,6 +16,8 @@ BOTH = "broker,controller"
 OTHER = {"apache": "highwater", "highwater": "apache"}
 JOURNAL = "run-highwater-journal-replay"
 START_SECONDS = 3 * PATIENCE  # several JVMs may start at once
+# For `format`: feature levels that Highwater 1.0.0 and Apache Kafka 4.3 can read.
+LEVELS_OF_4_3 = ("--release-version", "4.3")
 # What a cluster of one broker needs.
 SINGLE_NODE = {
     "offsets.topic.replication.factor": "1",

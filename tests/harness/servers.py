@@ -7,7 +7,7 @@ import socket
 import subprocess
 import time
 
-from tests.harness.paths import APACHE
+from tests.harness.paths import APACHE, JARS_SCRIPT
 from tests.harness.waiting import PATIENCE
 
 RESERVATIONS = []
@@ -118,12 +118,24 @@ class Server(Process):
         return f"127.0.0.1:{self.port}"
 
 
+def apache_jars(*release):
+    """The folder that `jars.sh [RELEASE]` prints. Raises RuntimeError with the reason if the jars cannot be fetched."""
+    found = subprocess.run([JARS_SCRIPT, *release], capture_output=True, text=True)
+    if found.returncode != 0:
+        raise RuntimeError(found.stderr.strip())
+    return found.stdout.strip()
+
+
 class Apache:
     """Runs classes from the jars. `server_flags`, if given, are all the JVM flags of a Kafka server."""
 
     def __init__(self, jars, classes, flags=(), server_flags=None):
         self.jars, self.classes, self.flags, self.server_flags = jars, classes, flags, server_flags
         self.java = self.java_with("-Xmx1g", "-XX:+UseSerialGC", *flags)
+
+    def of_release(self, release):
+        """The same with the jars of an earlier release, for its servers and tools. `classes` were not compiled against it."""
+        return Apache(apache_jars(release), self.classes, self.flags, self.server_flags)
 
     def java_with(self, *flags):
         log4j = APACHE / "log4j2.yaml"

@@ -204,7 +204,8 @@ def run(binary: str, apache: Apache, folder: str, jdbc: str, count: int, rounds:
             servers = ",".join(member.bootstrap for member in quorum.brokers())
             subprocess.run([quorum.binary, "topics", "--bootstrap-server", servers, "--create", "--topic", TOPIC], check=True, capture_output=True,
                            timeout=PATIENCE)
-            workers, reader = Workers(apache, folder, servers, plugins), Reader(servers)
+            # The file connectors of 4.4 are not published.
+            workers, reader = Workers(apache.of_release("4.3"), folder, servers, plugins), Reader(servers)
             victims = itertools.cycle(VICTIMS)
             written = 0
 

@@ -17,7 +17,7 @@ from tests.broker.interop.rolling_takeover import QUESTIONS, WISHES, Operator, c
 from tests.harness.apache.interop_node import Conversation, run_alone
 from tests.harness.clusters import CONTROLLER, Cluster, placement_of
 from tests.harness.node import START_SECONDS, Node, Settings
-from tests.harness.servers import Apache, Server, free_port
+from tests.harness.servers import Apache, Server, apache_jars, free_port
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.group_client import Speaker
 from tests.harness.wire.kafka_wire import Connection, produce_when_led
@@ -131,7 +131,7 @@ def play(migration: Migration, zookeeper: Server, load: Conversation) -> str:
 
 
 def run(binary: str, apache: Apache, folder: str, log: TextIO) -> str:
-    jars, port = old_broker.jars("3.9"), free_port()
+    jars, port = apache_jars("3.9"), free_port()
     last_with_zookeeper = Apache(jars, folder, ["-XX:TieredStopAtLevel=1"])
     config = Path(folder, "zookeeper.properties")
     config.write_text(f"clientPortAddress=127.0.0.1\nclientPort={port}\ndataDir={folder}/zookeeper\n", encoding="utf-8")

@@ -15,6 +15,7 @@ from tests.harness.clusters import Cluster, placements_of
 from tests.harness.faults import damage
 from tests.harness.faults.power_cut import is_available
 from tests.harness.faults.small_disks import MIB, fill, free_bytes, start_cluster, usable_bytes, wait_writable
+from tests.harness.node import LEVELS_OF_4_3
 from tests.harness.servers import Apache
 from tests.harness.storage.tiering import Partition
 from tests.harness.waiting import PATIENCE, until
@@ -102,7 +103,7 @@ def run(binary: str, earlier: str | None, apache: Apache, folder: str, disk_byte
     records = read_index(folder, None)
     batches = [batch_of(records[at : at + RECORDS_PER_BATCH]) for at in range(0, len(records), RECORDS_PER_BATCH)]
     with ExitStack() as stack:
-        cluster = start_cluster(stack, folder, binary, dict.fromkeys((1, 2, 3), disk_bytes), {})
+        cluster = start_cluster(stack, folder, binary, dict.fromkeys((1, 2, 3), disk_bytes), {}, *LEVELS_OF_4_3)
         cluster.create_topic("probe", ASSIGNMENT)
         lines = [fill_and_free(cluster, topic, batches, remedy, disk_bytes)
                  for topic, remedy in (("retention", expire), ("topic-deletion", delete_topic), ("delete-records", delete_all_records))]

@@ -52,7 +52,7 @@ from tests.client.interop import client_versions, mixed_assignors, shared_group
 from tests.harness import corpus as corpora
 from tests.harness.node import Node
 from tests.harness.paths import DOCS, built_program
-from tests.harness.servers import Apache
+from tests.harness.servers import Apache, apache_jars
 
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
 SMOKE_RECORDS = 5_000
@@ -259,7 +259,7 @@ def start_beside(arguments, apache, folder):
         return work
 
     def old_broker(own, log):
-        jars = old_brokers.jars()
+        jars = apache_jars("old")
         return f"{old_brokers.run(arguments.binary, apache, own, jars, log)} logs of magic 0 and 1 from Kafka 2.8"
 
     def left_over(own, log):

@@ -7,12 +7,10 @@ node writes on in magic 2, and Apache's must show all of it. Once after the old 
 import glob
 import os
 import shutil
-import subprocess
 
 from tests.broker.interop import log_files
 from tests.broker.interop.both_ways import SETTINGS, read_lines
 from tests.harness.apache.interop_node import Conversation, InteropNode
-from tests.harness.paths import JARS_SCRIPT
 from tests.harness.servers import Server, free_port
 
 FORMATS = {"magic-0": "0.9.0", "magic-1": "0.10.0"}
@@ -119,11 +117,3 @@ def run(binary, apache, folder, old_jars, log):
         count += one_way(binary, apache, os.path.join(folder, how), how, old_jars)
         print(f"{how}: {count} logs so far", file=log, flush=True)
     return count
-
-
-def jars(release="old"):
-    """The folder with the old broker's jars; RuntimeError with why there is none."""
-    found = subprocess.run([JARS_SCRIPT, release], capture_output=True, text=True)
-    if found.returncode != 0:
-        raise RuntimeError(found.stderr.strip())
-    return found.stdout.strip()

@@ -24,7 +24,7 @@ from tests.harness.apache.interop_node import run_alone
 from tests.harness.clusters import Cluster, placements_of, placements_on
 from tests.harness.faults import damage
 from tests.harness.faults.power_cut import Disk, is_available
-from tests.harness.node import BOTH, JOURNAL, Node, NodeProcess
+from tests.harness.node import BOTH, JOURNAL, LEVELS_OF_4_3, Node, NodeProcess
 from tests.harness.servers import Apache
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.kafka_wire import Connection, delete_records, record_batch, string
@@ -416,7 +416,7 @@ def run_ways_back(binary: str, earlier: str | None, apache: Apache, folder: str)
 
     with closing(Disk(node.data)) as disk, ExitStack() as stack:
         stack.callback(node.kill)
-        node.format()
+        node.format(None, *LEVELS_OF_4_3)
         if earlier:
             for how in (signal.SIGKILL, signal.SIGTERM):
                 serve("highwater", earlier)

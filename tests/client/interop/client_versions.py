@@ -1,4 +1,4 @@
-"""Our library and tools produce, consume in a group and administer against Apache Kafka 2.8, 3.8 and 4.3."""
+"""Our library and tools produce, consume in a group and administer against Apache Kafka 2.8, 3.8 and 4.4."""
 
 import contextlib
 import os
@@ -7,22 +7,23 @@ import subprocess
 from tests.broker.interop import old_broker
 from tests.harness.node import Node
 from tests.harness.paths import FIXTURES
+from tests.harness.servers import apache_jars
 from tests.harness.waiting import PATIENCE, until
 
-RELEASES = ("2.8", "3.8", "4.3")
+RELEASES = ("2.8", "3.8", "4.4")
 
 
 @contextlib.contextmanager
 def broker(release, binary, apache, folder):
     """Yields the address of a running Apache broker."""
     with contextlib.ExitStack() as running:
-        if release == "4.3":
+        if release == "4.4":
             settings = {"offsets.topic.num.partitions": "3", "transaction.state.log.num.partitions": "3", "auto.create.topics.enable": "false"}
             node = Node(folder, binary, settings, apache=apache)
             node.format()
             running.callback(node.start("apache").kill)
         else:
-            node = old_broker.OldBroker(old_broker.jars("old" if release == "2.8" else release), folder)
+            node = old_broker.OldBroker(apache_jars("old" if release == "2.8" else release), folder)
             running.callback(node.stop, "killed")
         yield f"127.0.0.1:{node.port}"
 

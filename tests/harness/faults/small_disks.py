@@ -22,11 +22,12 @@ PROMPT_DELETION = {"log.retention.check.interval.ms": "100", "log.initial.task.d
                    "auto.create.topics.enable": "false"}
 
 
-def start_cluster(stack: ExitStack, folder: str, binary: str, sizes: Mapping[int, int], settings: Mapping[str, str]) -> Cluster:
+def start_cluster(stack: ExitStack, folder: str, binary: str, sizes: Mapping[int, int], settings: Mapping[str, str], *format_options: str) -> Cluster:
     """Combined nodes with disks of these sizes."""
     cluster = Cluster(folder, binary, None, dict.fromkeys(sizes, "highwater"), {**PROMPT_DELETION, "min.insync.replicas": "2", **settings}, roles=BOTH)
     for number, size in sizes.items():
         stack.enter_context(closing(Disk(cluster.nodes[number].data, size)))
+    cluster.format(*format_options)
     return stack.enter_context(cluster)
 
 

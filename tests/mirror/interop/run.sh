@@ -4,7 +4,8 @@ set -euo pipefail
 cd "$(dirname "$0")/../../.."
 here=tests/mirror/interop
 export HIGHWATER=${HIGHWATER:-build/release/bin/highwater}
-if ! APACHE_JARS=$(tests/harness/apache/jars.sh); then
+# MirrorMaker 4.4 is not published.
+if ! APACHE_JARS=$(tests/harness/apache/jars.sh 4.3); then
   echo "mirrors: NOT RUN, Apache Kafka could not be downloaded"
   exit 0
 fi
