@@ -154,7 +154,9 @@ struct StreamsGroupFacts {
     Tasks active = {};
     Tasks standby = {};
     Tasks warmup = {};
-    Partitions partitions = {};  // that the active tasks read
+    Partitions partitions = {};                    // that the active tasks read
+    std::string instance_id = {};                  // empty: no static member
+    std::map<std::string, std::string> tags = {};  // client.tag.*
   };
 
   std::string id = {};
@@ -163,6 +165,7 @@ struct StreamsGroupFacts {
   std::int32_t topology_epoch = 0;
   std::vector<Subtopology> subtopologies = {};
   std::vector<Member> members = {};
+  std::string assignor = {};  // empty before Kafka 4.4
 };
 
 struct Reassignment {
@@ -251,7 +254,7 @@ struct Acl {
   std::string name = {};  // the literal * stands for all
   Pattern pattern = Pattern::literal;
   std::string principal = {};  // as User:anna
-  std::string host = "*";
+  std::string host = "*";      // an address, or from metadata.version 4.4-IV1 a network such as 10.0.0.0/8
   Operation operation = Operation::describe;
   Permission permission = Permission::allow;
 
@@ -314,6 +317,8 @@ class Admin {
   Result<Settings> describe_settings(Owner owner, const std::string& name, const SettingQuery& query = {});
   Results<std::string, Settings> describe_settings_of(Owner owner, const std::set<std::string>& names,
                                                       const SettingQuery& query = {});
+  // The names of all owners of a kind. Of groups: those that have settings, whether they exist or not. Needs Kafka 4.1.
+  Result<std::vector<std::string>> list_setting_owners(Owner owner);
   Result<void> change_settings(Owner owner, const std::string& name, const SettingChanges& changes);
   // Tells whether change_settings() would succeed, and changes nothing.
   Result<void> validate_settings(Owner owner, const std::string& name, const SettingChanges& changes);
@@ -377,6 +382,8 @@ class Admin {
   Result<std::map<std::string, FeatureLevels>> describe_features();
   Result<void> upgrade_feature(const std::string& feature, std::int16_t level);
   Result<void> unregister_broker(std::int32_t broker);
+  // For a controller that has left the quorum for good. Needs metadata.version 4.4-IV2.
+  Result<void> unregister_controller(std::int32_t controller);
 
  private:
   friend class AdminBody;

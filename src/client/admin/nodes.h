@@ -23,6 +23,8 @@ enum class FencedBrokers : std::uint8_t { omit, include };
 io::Task<Result<ClusterDescription>> describe_cluster(Client client, FencedBrokers fenced = FencedBrokers::omit);
 
 io::Task<Status> unregister_broker(Client client, NodeId broker);
+// KIP-1312.
+io::Task<Status> unregister_controller(Client client, NodeId controller);
 
 struct VersionRange {
   std::int16_t lowest = 0;

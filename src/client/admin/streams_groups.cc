@@ -38,11 +38,13 @@ Result<StreamsGroupDescription> parse_streams_group(const messages::StreamsGroup
   if (group.topology && group.topology->subtopologies)
     for (const auto& entry : *group.topology->subtopologies)
       description.subtopologies.push_back(parse_subtopology(entry));
-  for (const auto& member : group.members)
+  for (const auto& member : group.members) {
     description.members.push_back({member.member_id.str(), member.member_epoch, member.client_id.str(),
                                    member.client_host.str(), member.process_id.str(), member.is_classic,
                                    parse_streams_assignment(member.assignment),
-                                   parse_streams_assignment(member.target_assignment)});
+                                   parse_streams_assignment(member.target_assignment), from_wire(member.instance_id)});
+    for (const auto& tag : member.client_tags) description.members.back().tags[tag.key.str()] = tag.value.str();
+  }
   std::ranges::sort(description.members, {}, &StreamsMemberDescription::id);
   return unless_failed(group, std::move(description));
 }

@@ -123,8 +123,11 @@ Result<std::map<Partition, ShareOffset>> Admin::share_group_offsets(const std::s
 Result<StreamsGroupFacts> Admin::describe_streams_group(const std::string& group) {
   HW_ASSIGN(const auto found,
             body_->run(describing_group(group), admin::describe_streams_group(body_->handle(), group)));
-  StreamsGroupFacts facts{
-      .id = group, .state = found.state, .coordinator = found.coordinator, .topology_epoch = found.topology_epoch};
+  StreamsGroupFacts facts{.id = group,
+                          .state = found.state,
+                          .coordinator = found.coordinator,
+                          .topology_epoch = found.topology_epoch,
+                          .assignor = found.assignor};
   for (const admin::Subtopology& one : found.subtopologies)
     facts.subtopologies.push_back(
         {one.id, one.sources, one.repartition_sources, one.repartition_sinks, one.changelogs});
@@ -136,7 +139,9 @@ Result<StreamsGroupFacts> Admin::describe_streams_group(const std::string& group
                              .active = member.assignment.active,
                              .standby = member.assignment.standby,
                              .warmup = member.assignment.warmup,
-                             .partitions = to_program(found.input_partitions(member.assignment.active))});
+                             .partitions = to_program(found.input_partitions(member.assignment.active)),
+                             .instance_id = member.instance_id.value_or(""),
+                             .tags = member.tags});
   return facts;
 }
 

@@ -175,6 +175,11 @@ Results<std::string, Settings> Admin::describe_settings_of(Owner owner, const st
   return results;
 }
 
+Result<std::vector<std::string>> Admin::list_setting_owners(Owner owner) {
+  return body_->run("Listing the owners of settings",
+                    admin::list_config_resources(body_->handle(), static_cast<admin::ConfigKind>(owner)));
+}
+
 Result<void> Admin::change_settings(Owner owner, const std::string& name, const SettingChanges& changes) {
   return send_settings(*body_, admin::alter_config, owner, name, changes);
 }
