@@ -24,6 +24,7 @@ COORDINATED = {
     "OffsetFetchRequest",
     "ShareGroupHeartbeatRequest",
     "StreamsGroupHeartbeatRequest",
+    "StreamsGroupTopologyDescriptionUpdateRequest",
     "SyncGroupRequest",
     "TxnOffsetCommitRequest",
 }
@@ -55,6 +56,7 @@ DECIDED = {
     "RemoveRaftVoterResponse",
     "RenewDelegationTokenResponse",
     "UnregisterBrokerResponse",
+    "UnregisterControllerResponse",
     "UpdateFeaturesResponse",
     "UpdateRaftVoterResponse",
 }

@@ -27,6 +27,7 @@ namespace {
 // transaction.version 2.
 constexpr std::int16_t add_partitions_highest = 3;
 constexpr std::int16_t offset_commit_before_joining = 4;
+constexpr std::int16_t offset_commit_by_name = 5;
 constexpr std::int16_t end_before_new_epochs = 4;
 
 std::unexpected<ClientError> refused(ErrorCode code) { return std::unexpected(ClientError::of(code)); }
@@ -181,7 +182,7 @@ io::Task<ClientResult<void>> Transactions::add_offsets(std::string group, Member
   request.group_id = wire::Text(group);
   request.producer_id = identity_.id;
   request.producer_epoch = identity_.epoch;
-  request.generation_id = who.generation;
+  request.generation_id_or_member_epoch = who.generation;
   request.member_id = wire::Text(who.member_id);
   if (who.instance_id.has_value()) request.group_instance_id = wire::Text(*who.instance_id);
   for (const auto& [partition, offset] : offsets) {
@@ -194,8 +195,7 @@ io::Task<ClientResult<void>> Transactions::add_offsets(std::string group, Member
   }
   if (group_ == nullptr || group_->key() != group)
     group_ = std::make_unique<Coordinator>(*cluster_, CoordinatedKey::group, group);
-  link::CallOptions options;
-  if (!joins_) options.highest_version = offset_commit_before_joining;
+  const link::CallOptions options{.highest_version = joins_ ? offset_commit_by_name : offset_commit_before_joining};
   messages::MetadataRequest check = topic_id_request(offsets);
   const bool has_ids = !check.topics->empty();
   // A topic that a consumer has read is not too new for the coordinator, so waiting for it is pointless.

@@ -245,11 +245,11 @@ void Offsets::on_commit(RequestId request, const Caller& caller, const OffsetCom
 // Transactions do not ask how far a rebalance is, and old clients do not say who they are.
 ErrorCode Offsets::check_transactional_commit(const Caller& caller, const TxnOffsetCommitRequest& what) const {
   const Group* const group = book_.find(what.group_id.view());
-  if (group == nullptr) return what.generation_id < 0 ? ErrorCode::none : ErrorCode::illegal_generation;
+  if (group == nullptr) return what.generation_id_or_member_epoch < 0 ? ErrorCode::none : ErrorCode::illegal_generation;
   Committer who;
   who.member_id = what.member_id.view();
   if (what.group_instance_id) who.instance_id = what.group_instance_id->view();
-  who.generation_or_epoch = what.generation_id;
+  who.generation_or_epoch = what.generation_id_or_member_epoch;
   who.is_transactional = true;
   who.version = caller.version;
   ErrorCode error = group->check_commit(who);

@@ -69,7 +69,7 @@ Outcome<metadata::MetadataVersion> parse_version(const std::string& text) {
   if (const auto version = metadata::parse_release(text)) return *version;
   std::vector<std::string> known;
   for (const metadata::MetadataVersion& one : metadata::metadata_versions()) known.push_back(one.text());
-  known.emplace_back("4.4-IV0");  // nodes take it only with unstable.feature.versions.enable
+  known.emplace_back("4.5-IV0");  // nodes take it only with unstable.feature.versions.enable
   return terse(
       fmt::format("Unknown metadata.version '{}'. Supported metadata.version are: {}", text, fmt::join(known, ", ")));
 }

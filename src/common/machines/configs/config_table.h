@@ -1,4 +1,4 @@
-// The one table of every configuration key that Kafka 4.3 knows, and of ours: what it is called, what it may be, who
+// The one table of every configuration key that Kafka 4.4 knows, and of ours: what it is called, what it may be, who
 // may change it when, and whether Highwater acts on it yet. Defaults and bounds are facts of Kafka's ConfigDefs; the
 // words are ours. DescribeConfigs, the start-up warnings and docs/configuration.md are made from it.
 #pragma once

@@ -142,7 +142,7 @@ ConfigMap effective_broker_configs(const BrokerLayers& layers) {
 bool acts_while_running(const ConfigKey& key) {
   // Those of tiered storage are warned about, as in the file.
   if (key.support != Support::built) return key.support == Support::without_effect && !key.name.starts_with("remote.");
-  if (key.name.starts_with("highwater.auto.balance")) return true;
+  if (key.name.starts_with("highwater.auto.balance") || key.name.starts_with("errors.deadletterqueue.")) return true;
   if (key.name.starts_with("remote.") || key.name == "follower.fetch.last.tiered.offset.enable")
     return key.dynamic != DynamicMode::read_only && !key.name.starts_with("remote.log.index.");
   if (key.name.starts_with("ssl.")) return key.dynamic == DynamicMode::per_broker;

@@ -1,4 +1,4 @@
-// Logs, their retention and compaction, and their replicas. Facts from the ConfigDefs of Kafka 4.3; one row per key:
+// Logs, their retention and compaction, and their replicas. Facts from the ConfigDefs of Kafka 4.4; one row per key:
 // name, type, default, allowed values, importance, who may change it, whether it acts here, words.
 #include "common/machines/configs/config_rows.h"
 
@@ -101,6 +101,8 @@ constexpr ConfigKey log_rows[] = {
      "Size at which a new segment begins."},
     {"log.segment.delete.delay.ms", int64, "60000", "0..", high, cluster_wide, built,
      "Delay between marking a file for deletion and removing it."},
+    {"max.decompressed.message.bytes", int32, "2147483639", "1..2147483639", medium, cluster_wide, built,
+     "Largest record that is accepted in a compressed batch, after decompression."},
     {"message.max.bytes", int32, "1048588", "0..", high, cluster_wide, built,
      "Largest batch that is accepted, after compression."},
     {"min.insync.replicas", int32, "1", "1..", high, cluster_wide, built,

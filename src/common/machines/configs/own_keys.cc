@@ -1,4 +1,4 @@
-// Keys that Kafka does not have. Facts from the ConfigDefs of Kafka 4.3; one row per key:
+// Keys that Kafka does not have. Facts from the ConfigDefs of Kafka 4.4; one row per key:
 // name, type, default, allowed values, importance, who may change it, whether it acts here, words.
 #include "common/machines/configs/config_rows.h"
 

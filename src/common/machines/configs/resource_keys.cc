@@ -1,4 +1,4 @@
-// Keys of topics, of groups and of client metrics subscriptions. Facts from the ConfigDefs of Kafka 4.3; one row per
+// Keys of topics, of groups and of client metrics subscriptions. Facts from the ConfigDefs of Kafka 4.4; one row per
 // key: name, type, default, allowed values, importance, who may change it, whether it acts here, words.
 #include "common/machines/configs/config_rows.h"
 
@@ -40,6 +40,8 @@ constexpr ConfigKey topic_rows[] = {
      "How schema validation derives the subject of values.", where_set},
     {"delete.retention.ms", int64, "86400000", "0..", medium, cluster_wide, built,
      "How long tombstones stay readable in a compacted topic."},
+    {"errors.deadletterqueue.group.enable", boolean, "false", "", medium, cluster_wide, built,
+     "Whether share groups may use the topic as their dead-letter topic."},
     {"file.delete.delay.ms", int64, "60000", "0..", medium, cluster_wide, built,
      "Delay between marking a file for deletion and removing it."},
     {"flush.messages", int64, "9223372036854775807", "1..", medium, cluster_wide, built,
@@ -68,6 +70,8 @@ constexpr ConfigKey topic_rows[] = {
      where_set},
     {"max.compaction.lag.ms", int64, "9223372036854775807", "1..", medium, cluster_wide, built,
      "Longest time that a record stays out of compaction."},
+    {"max.decompressed.message.bytes", int32, "2147483639", "1..2147483639", medium, cluster_wide, built,
+     "Largest record that is accepted in a compressed batch, after decompression."},
     {"max.message.bytes", int32, "1048588", "0..", medium, cluster_wide, built,
      "Largest batch that is accepted, after compression."},
     {"message.timestamp.after.max.ms", int64, "3600000", "0..", medium, cluster_wide, built,
@@ -85,6 +89,12 @@ constexpr ConfigKey topic_rows[] = {
     {"preallocate", boolean, "false", "", medium, cluster_wide, without_effect,
      "Whether Kafka gives a new segment its full length. That helps on Windows; on Linux the file is sparse and no "
      "space is reserved."},
+    {"remote.copy.lag.bytes", int64, "-1", "-1..", medium, cluster_wide, built,
+     "A closed segment is copied to remote storage once this many newer bytes follow it, or by its age; -1 follows the "
+     "local retention size."},
+    {"remote.copy.lag.ms", int64, "0", "-1..", medium, cluster_wide, built,
+     "A closed segment is copied to remote storage at this age, or by the bytes that follow it; -1 follows the local "
+     "retention time."},
     {"remote.log.copy.disable", boolean, "false", "", medium, cluster_wide, built,
      "Whether the tiered part of the topic becomes read-only."},
     {"remote.log.delete.on.disable", boolean, "false", "", medium, cluster_wide, built,
@@ -109,12 +119,20 @@ constexpr ConfigKey topic_rows[] = {
 constexpr ConfigKey group_resource_rows[] = {
     {"consumer.assignment.interval.ms", int32, "1000", "0..", medium, cluster_wide, built,
      "Shortest time between two assignments of the group."},
+    {"consumer.assignor.offload.enable", boolean, "true", "", medium, cluster_wide, without_effect,
+     "Whether Kafka computes assignments on background threads.", internal},
     {"consumer.heartbeat.interval.ms", int32, "5000", "1..", medium, cluster_wide, built,
      "Time between two heartbeats of a member."},
     {"consumer.session.timeout.ms", int32, "45000", "1..", medium, cluster_wide, built,
      "Without a heartbeat for this long a member leaves the group."},
+    {"errors.deadletterqueue.copy.record.enable", boolean, "false", "", medium, cluster_wide, built,
+     "Whether a dead letter has the key and value of the record, and not only headers that name it."},
+    {"errors.deadletterqueue.topic.name", string, "", "", medium, cluster_wide, built,
+     "Topic for the records that the share group rejects or gives up; empty is none."},
     {"share.assignment.interval.ms", int32, "1000", "0..", medium, cluster_wide, built,
      "Shortest time between two assignments of the group."},
+    {"share.assignor.offload.enable", boolean, "true", "", medium, cluster_wide, without_effect,
+     "Whether Kafka computes assignments on background threads.", internal},
     {"share.auto.offset.reset", string, "latest", "#offset-reset", medium, cluster_wide, built,
      "Where a share group begins when it has no state: `latest`, `earliest` or by_duration:PnDTnHnMn.nS."},
     {"share.delivery.count.limit", int32, "5", "2..", medium, cluster_wide, built,
@@ -131,15 +149,27 @@ constexpr ConfigKey group_resource_rows[] = {
      "Whether consumers may extend the lock of a record."},
     {"share.session.timeout.ms", int32, "45000", "1..", medium, cluster_wide, built,
      "Without a heartbeat for this long a member leaves the group."},
+    {"streams.acceptable.recovery.lag", int64, "10000", "0..", medium, cluster_wide, built,
+     "Largest changelog lag at which a task counts as caught up.", internal},
     {"streams.assignment.interval.ms", int32, "1000", "0..", medium, cluster_wide, built,
      "Shortest time between two assignments of the group."},
+    {"streams.assignor.name", string, nullptr, "", medium, cluster_wide, built,
+     "Task assignor of the group, one of `group.streams.assignors`."},
+    {"streams.assignor.offload.enable", boolean, "true", "", medium, cluster_wide, without_effect,
+     "Whether Kafka computes assignments on background threads.", internal},
     {"streams.heartbeat.interval.ms", int32, "5000", "1..", medium, cluster_wide, built,
      "Time between two heartbeats of a member."},
     {"streams.initial.rebalance.delay.ms", int32, "3000", "0..", medium, cluster_wide, built,
      "How long an empty group waits for more members before its first assignment."},
     {"streams.num.standby.replicas", int32, "0", "0..", medium, cluster_wide, built, "Standby replicas per task."},
+    {"streams.num.warmup.replicas", int32, "2", "0..", medium, cluster_wide, built, "Most warm-up tasks of the group.",
+     internal},
+    {"streams.rack.aware.assignment.tags", list, "", "", low, cluster_wide, built,
+     "Client tags that members are expected to have, for the placement of standby tasks."},
     {"streams.session.timeout.ms", int32, "45000", "1..", medium, cluster_wide, built,
      "Without a heartbeat for this long a member leaves the group."},
+    {"streams.task.offset.interval.ms", int32, "60000", "1..", medium, cluster_wide, built,
+     "Time between two reports of task offsets by a member.", internal},
 };
 
 constexpr ConfigKey client_metrics_rows[] = {

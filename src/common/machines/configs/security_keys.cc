@@ -1,4 +1,4 @@
-// TLS, SASL, delegation tokens and authorization. Facts from the ConfigDefs of Kafka 4.3; one row per key:
+// TLS, SASL, delegation tokens and authorization. Facts from the ConfigDefs of Kafka 4.4; one row per key:
 // name, type, default, allowed values, importance, who may change it, whether it acts here, words.
 #include "common/machines/configs/config_rows.h"
 
@@ -68,6 +68,10 @@ constexpr ConfigKey security_rows[] = {
      "SASL mechanism towards controllers."},
     {"sasl.mechanism.inter.broker.protocol", string, "GSSAPI", "", medium, per_broker, built,
      "SASL mechanism between brokers."},
+    {"sasl.oauthbearer.allow.unverified.audience", boolean, "false", "", low, read_only, built,
+     "Whether tokens of any audience are meant to be accepted while `sasl.oauthbearer.expected.audience` is not set."},
+    {"sasl.oauthbearer.allow.unverified.issuer", boolean, "false", "", low, read_only, built,
+     "Whether tokens of any issuer are meant to be accepted while `sasl.oauthbearer.expected.issuer` is not set."},
     {"sasl.oauthbearer.assertion.algorithm", string, "RS256", "~ES256|RS256", medium, read_only, built,
      "Signature algorithm of the assertion for a token."},
     {"sasl.oauthbearer.assertion.claim.aud", string, nullptr, "", medium, read_only, built,

@@ -1,4 +1,4 @@
-// Tiered storage. Facts from the ConfigDefs of Kafka 4.3; one row per key:
+// Tiered storage. Facts from the ConfigDefs of Kafka 4.4; one row per key:
 // name, type, default, allowed values, importance, who may change it, whether it acts here, words.
 #include "common/machines/configs/config_rows.h"
 
@@ -18,6 +18,12 @@ constexpr ConfigKey tiering_rows[] = {
      "Size of the local part of a tiered log; -2 follows `log.retention.bytes`."},
     {"log.local.retention.ms", int64, "-2", "-2..", medium, cluster_wide, built,
      "Age up to which records of a tiered log are kept locally; -2 follows `log.retention.ms`."},
+    {"log.remote.copy.lag.bytes", int64, "-1", "-1..", medium, cluster_wide, built,
+     "A closed segment is copied to remote storage once this many newer bytes follow it, or by its age; -1 follows the "
+     "local retention size."},
+    {"log.remote.copy.lag.ms", int64, "0", "-1..", medium, cluster_wide, built,
+     "A closed segment is copied to remote storage at this age, or by the bytes that follow it; -1 follows the local "
+     "retention time."},
     {"remote.fetch.max.wait.ms", int32, "500", "1..", medium, cluster_wide, built,
      "Longest wait of a fetch for tiered data."},
     {"remote.list.offsets.request.timeout.ms", int64, "30000", "1..", medium, cluster_wide, built,

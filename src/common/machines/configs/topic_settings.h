@@ -34,7 +34,8 @@ struct TopicSettings {
   bool preallocate = false;
 
   // What may be appended.
-  std::int32_t max_message_bytes = 1'048'588;  // of one batch, header included
+  std::int32_t max_message_bytes = 1'048'588;                   // of one batch, header included
+  std::int32_t max_decompressed_message_bytes = 2'147'483'639;  // of one record in a compressed batch
   TimestampType message_timestamp_type = TimestampType::create_time;
   std::int64_t message_timestamp_before_max_ms = INT64_MAX;
   std::int64_t message_timestamp_after_max_ms = 3'600'000;
@@ -42,7 +43,8 @@ struct TopicSettings {
   std::int32_t compression_gzip_level = -1;
   std::int32_t compression_lz4_level = 9;
   std::int32_t compression_zstd_level = 3;
-  std::string mirror = {};  // `highwater.mirror`; unless it is empty, only this mirror may append
+  std::string mirror = {};          // `highwater.mirror`; unless it is empty, only this mirror may append
+  bool takes_dead_letters = false;  // errors.deadletterqueue.group.enable
 
   // Replication.
   std::int32_t min_insync_replicas = 1;
@@ -57,6 +59,8 @@ struct TopicSettings {
   std::int64_t local_retention_bytes = -2;
   bool remote_storage = false;
   bool remote_copy_disabled = false;
+  std::int64_t remote_copy_lag_ms = 0;  // -1: as the local retention
+  std::int64_t remote_copy_lag_bytes = -1;
 
   // Compaction.
   double min_cleanable_dirty_ratio = 0.5;

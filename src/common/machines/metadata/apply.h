@@ -28,6 +28,7 @@ struct RecordApplier {
   Outcome operator()(const messages::UnfenceBrokerRecord& record) const;
   Outcome operator()(const messages::BrokerRegistrationChangeRecord& record) const;
   Outcome operator()(const messages::RegisterControllerRecord& record) const;
+  Outcome operator()(const messages::UnregisterControllerRecord& record) const;
   Outcome operator()(const messages::FeatureLevelRecord& record) const;
   Outcome operator()(const messages::ProducerIdsRecord& record) const;
   Outcome operator()(const messages::ZkMigrationStateRecord& record) const;

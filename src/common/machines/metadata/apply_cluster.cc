@@ -110,6 +110,12 @@ Result<void> RecordApplier::operator()(const messages::RegisterControllerRecord&
   return {};
 }
 
+Result<void> RecordApplier::operator()(const messages::UnregisterControllerRecord& record) const {
+  image().controllers_.erase(record.controller_id);
+  delta.controllers_changed_ = true;
+  return {};
+}
+
 Result<void> RecordApplier::operator()(const messages::FeatureLevelRecord& record) const {
   const std::string name = record.name.str();
   if (record.feature_level == 0) {

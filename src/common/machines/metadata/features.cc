@@ -11,13 +11,14 @@ namespace highwater::metadata {
 namespace {
 
 constexpr auto its_own = RecordsOf::its_own;
-constexpr std::array<MetadataVersion, 24> versions = {{
-    {7, "3.3", "IV3", its_own},  {8, "3.4", "IV0", its_own}, {9, "3.5", "IV0"},           {10, "3.5", "IV1"},
-    {11, "3.5", "IV2", its_own}, {12, "3.6", "IV0"},         {13, "3.6", "IV1", its_own}, {14, "3.6", "IV2", its_own},
-    {15, "3.7", "IV0", its_own}, {16, "3.7", "IV1"},         {17, "3.7", "IV2", its_own}, {18, "3.7", "IV3"},
-    {19, "3.7", "IV4"},          {20, "3.8", "IV0"},         {21, "3.9", "IV0"},          {22, "4.0", "IV0"},
-    {23, "4.0", "IV1", its_own}, {24, "4.0", "IV2"},         {25, "4.0", "IV3"},          {26, "4.1", "IV0"},
-    {27, "4.1", "IV1"},          {28, "4.2", "IV0"},         {29, "4.2", "IV1"},          {30, "4.3", "IV0", its_own},
+constexpr std::array<MetadataVersion, 27> versions = {{
+    {7, "3.3", "IV3", its_own},  {8, "3.4", "IV0", its_own},  {9, "3.5", "IV0"},           {10, "3.5", "IV1"},
+    {11, "3.5", "IV2", its_own}, {12, "3.6", "IV0"},          {13, "3.6", "IV1", its_own}, {14, "3.6", "IV2", its_own},
+    {15, "3.7", "IV0", its_own}, {16, "3.7", "IV1"},          {17, "3.7", "IV2", its_own}, {18, "3.7", "IV3"},
+    {19, "3.7", "IV4"},          {20, "3.8", "IV0"},          {21, "3.9", "IV0"},          {22, "4.0", "IV0"},
+    {23, "4.0", "IV1", its_own}, {24, "4.0", "IV2"},          {25, "4.0", "IV3"},          {26, "4.1", "IV0"},
+    {27, "4.1", "IV1"},          {28, "4.2", "IV0"},          {29, "4.2", "IV1"},          {30, "4.3", "IV0", its_own},
+    {31, "4.4", "IV0"},          {32, "4.4", "IV1", its_own}, {33, "4.4", "IV2", its_own},
 }};
 
 // In the order in which Kafka declares them.
@@ -27,7 +28,7 @@ const std::array<Feature, 6>& features() {
       {"transaction.version", {7, 24, 24}, {0, 0, 0}},
       {"group.version", {7, 22}, {0, 0}},
       {elr_feature, {7, 26}, {0, 23}},
-      {"share.version", {7, 28}, {0, 0}},
+      {share_version_feature, {7, 28, 31}, {0, 0, 0}},
       {"streams.version", {7, 29}, {0, 0}},
   }};
   return all;
@@ -134,6 +135,9 @@ bool has_controller_registration(std::int16_t metadata_version) { return metadat
 bool has_directory_assignment(std::int16_t metadata_version) { return metadata_version >= 17; }
 bool has_elr(std::int16_t metadata_version) { return metadata_version >= 23; }
 bool has_cordoned_directories(std::int16_t metadata_version) { return metadata_version >= 30; }
+bool has_cidr_acls(std::int16_t metadata_version) { return metadata_version >= 32; }
+bool has_controller_unregistration(std::int16_t metadata_version) { return metadata_version >= 33; }
+bool has_dead_letter_topics(std::int16_t share_version) { return share_version >= 2; }
 bool bumps_leader_epoch_on_isr_shrink(std::int16_t metadata_version) { return metadata_version < 12; }
 
 std::int16_t register_broker_record_version(std::int16_t metadata_version) {

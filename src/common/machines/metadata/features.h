@@ -18,6 +18,7 @@ namespace highwater::metadata {
 inline constexpr std::string_view metadata_version_feature = "metadata.version";
 inline constexpr std::string_view kraft_version_feature = "kraft.version";
 inline constexpr std::string_view elr_feature = "eligible.leader.replicas.version";
+inline constexpr std::string_view share_version_feature = "share.version";
 
 // Whether a step changed what is written, or only what is allowed.
 enum class RecordsOf : std::uint8_t { predecessor, its_own };
@@ -33,7 +34,7 @@ struct MetadataVersion {
 };
 
 inline constexpr std::int16_t oldest_metadata_version = 7;   // 3.3-IV3
-inline constexpr std::int16_t newest_metadata_version = 30;  // 4.3-IV0
+inline constexpr std::int16_t newest_metadata_version = 33;  // 4.4-IV2
 
 // Whether a step down may forget something that was written: a version in between changed a record.
 bool loses_metadata(std::int16_t from, std::int16_t to);
@@ -50,10 +51,15 @@ bool has_directory_assignment(std::int16_t metadata_version);
 bool has_scram(std::int16_t metadata_version);
 bool has_elr(std::int16_t metadata_version);
 bool has_cordoned_directories(std::int16_t metadata_version);
+bool has_cidr_acls(std::int16_t metadata_version);
+bool has_controller_unregistration(std::int16_t metadata_version);
 bool bumps_leader_epoch_on_isr_shrink(std::int16_t metadata_version);
 std::int16_t register_broker_record_version(std::int16_t metadata_version);
 std::int16_t partition_record_version(std::int16_t metadata_version);
 std::int16_t partition_change_record_version(std::int16_t metadata_version);
+
+// What a share.version allows.
+bool has_dead_letter_topics(std::int16_t share_version);
 
 // Every feature but metadata.version. by_release[level] is the metadata.version from which on `format` sets that level.
 struct Feature {

@@ -1,5 +1,5 @@
 // A record of the metadata log as a value, and its frame: unsigned varint 1 (frame version), api key, version, message.
-// A frame that is not exactly that, of a type or version that Kafka 4.3 does not know, is refused: guessing would lose
+// A frame that is not exactly that, of a type or version that Kafka 4.4 does not know, is refused: guessing would lose
 // metadata. Decoded records borrow the bytes they were read from.
 // Kafka: MetadataRecordSerde, AbstractApiMessageSerde, MetadataRecordType.
 #pragma once
@@ -35,6 +35,7 @@
 #include "common/protocol/messages/topic_record.h"
 #include "common/protocol/messages/unfence_broker_record.h"
 #include "common/protocol/messages/unregister_broker_record.h"
+#include "common/protocol/messages/unregister_controller_record.h"
 #include "common/protocol/messages/user_scram_credential_record.h"
 #include "common/protocol/messages/zk_migration_state_record.h"
 
@@ -49,7 +50,8 @@ using RecordValue =
                  messages::AccessControlEntryRecord, messages::RemoveAccessControlEntryRecord, messages::NoOpRecord,
                  messages::ZkMigrationStateRecord, messages::RemoveUserScramCredentialRecord,
                  messages::BeginTransactionRecord, messages::EndTransactionRecord, messages::AbortTransactionRecord,
-                 messages::RemoveDelegationTokenRecord, messages::RegisterControllerRecord, messages::ClearElrRecord>;
+                 messages::RemoveDelegationTokenRecord, messages::RegisterControllerRecord, messages::ClearElrRecord,
+                 messages::UnregisterControllerRecord>;
 
 struct MetadataRecord {
   RecordValue value;

@@ -1,4 +1,4 @@
-// What unstable.feature.versions.enable adds to features.h: in Kafka 4.3, one step of metadata.version that changes
+// What unstable.feature.versions.enable adds to features.h: in Kafka 4.4, one step of metadata.version that changes
 // neither records nor behaviour. Kafka: MetadataVersion.latestTesting.
 #pragma once
 
@@ -6,7 +6,7 @@
 
 namespace highwater::metadata {
 
-inline constexpr MetadataVersion unstable_metadata_version = {31, "4.4", "IV0"};
+inline constexpr MetadataVersion unstable_metadata_version = {34, "4.5", "IV0"};
 
 struct FeatureScope {
   bool with_unstable = false;

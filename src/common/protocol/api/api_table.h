@@ -1,4 +1,4 @@
-// Every API of Kafka 4.3 with the versions that its messages have, generated from the schemas. What a node advertises
+// Every API of Kafka 4.4 with the versions that its messages have, generated from the schemas. What a node advertises
 // is decided elsewhere: this says only what can be spoken (Kafka: ApiKeys, ApiMessageType).
 #pragma once
 

@@ -7,7 +7,7 @@
 namespace highwater::api {
 namespace {
 
-TEST_CASE("the table holds keys 0 to 3 and 8 to 92, ascending") {
+TEST_CASE("the table holds keys 0 to 3 and 8 to 94, ascending") {
   std::int16_t expected = 0;
   for (const Api& api : all_apis()) {
     CHECK(static_cast<std::int16_t>(api.key) == expected);
@@ -15,15 +15,15 @@ TEST_CASE("the table holds keys 0 to 3 and 8 to 92, ascending") {
     CHECK(api.lowest <= api.highest);
     expected = expected == 3 ? 8 : static_cast<std::int16_t>(expected + 1);
   }
-  CHECK(expected == 93);
-  constexpr std::int16_t absent_keys[] = {-1, 4, 5, 6, 7, 93, 32767};
+  CHECK(expected == 95);
+  constexpr std::int16_t absent_keys[] = {-1, 4, 5, 6, 7, 95, 32767};
   for (const std::int16_t absent : absent_keys) CHECK(find_api(absent) == nullptr);
 }
 
-TEST_CASE("the pairs of message and version are 604") {
+TEST_CASE("the pairs of message and version are 618") {
   int requests = 0;
   for (const Api& api : all_apis()) requests += api.highest - api.lowest + 1;
-  CHECK(requests * 2 == 604);
+  CHECK(requests * 2 == 618);
 }
 
 TEST_CASE("Produce is served by brokers from version 3 to 13") {
@@ -66,7 +66,7 @@ TEST_CASE("errors have Kafka's names, and unknown numbers are the unknown error"
   CHECK(wire_code(ErrorCode::kafka_storage_error) == 56);
   CHECK(wire_code(ErrorCode::unknown_topic_id) == 100);
   CHECK(wire_code(ErrorCode::share_session_limit_reached) == 133);
-  CHECK(error_from_wire(134) == ErrorCode::unknown_server_error);
+  CHECK(error_from_wire(137) == ErrorCode::unknown_server_error);
   CHECK(error_from_wire(-2) == ErrorCode::unknown_server_error);
   for (std::int16_t code = 1; code <= highest_error_code; ++code)
     CHECK_FALSE(error_text(error_from_wire(code)).empty());

@@ -143,7 +143,7 @@ constexpr Description descriptions[] = {
     {"INVALID_RECORD_STATE", "the record is not in a state that can be acknowledged"},
     {"SHARE_SESSION_NOT_FOUND", "no such share session"},
     {"INVALID_SHARE_SESSION_EPOCH", "the share session is at another epoch"},
-    {"FENCED_STATE_EPOCH", "the share group's state is at another epoch"},
+    {"FENCED_STATE_EPOCH", "the coordinator's state is at another epoch"},
     {"INVALID_VOTER_KEY", "the voter key is not the receiver's"},
     {"DUPLICATE_VOTER", "the voter is in the set already"},
     {"VOTER_NOT_FOUND", "the voter is not in the set"},
@@ -153,6 +153,9 @@ constexpr Description descriptions[] = {
     {"STREAMS_INVALID_TOPOLOGY_EPOCH", "the streams topology epoch is not allowed"},
     {"STREAMS_TOPOLOGY_FENCED", "the streams topology epoch is outdated"},
     {"SHARE_SESSION_LIMIT_REACHED", "the broker has as many share sessions as it may"},
+    {"GROUP_DELETION_FAILED", "the group could not be deleted"},
+    {"STREAMS_TOPOLOGY_DESCRIPTION_UPDATE_FAILED", "the description of the streams topology could not be stored"},
+    {"CONTROLLER_ID_NOT_REGISTERED", "no controller of this id is registered"},
 };
 static_assert(std::size(descriptions) == highest_error_code - lowest_error_code + 1);
 

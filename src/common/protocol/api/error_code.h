@@ -1,4 +1,4 @@
-// All error codes of Kafka 4.3 (Kafka: org.apache.kafka.common.protocol.Errors). The names and numbers are Kafka's, the
+// All error codes of Kafka 4.4 (Kafka: org.apache.kafka.common.protocol.Errors). The names and numbers are Kafka's, the
 // texts are ours. This enum is the wire's: rooms below the server speak in small enums of their own.
 #pragma once
 
@@ -143,14 +143,17 @@ enum class ErrorCode : std::int16_t {
   streams_invalid_topology_epoch = 131,
   streams_topology_fenced = 132,
   share_session_limit_reached = 133,
+  group_deletion_failed = 134,
+  streams_topology_description_update_failed = 135,
+  controller_id_not_registered = 136,
 };
 
 inline constexpr std::int16_t lowest_error_code = -1;
-inline constexpr std::int16_t highest_error_code = 133;
+inline constexpr std::int16_t highest_error_code = 136;
 
 // The number as message fields carry it.
 constexpr std::int16_t wire_code(ErrorCode code) { return static_cast<std::int16_t>(code); }
-// What a peer sent; a number that Kafka 4.3 does not know is unknown_server_error, as in Kafka's clients.
+// What a peer sent; a number that Kafka 4.4 does not know is unknown_server_error, as in Kafka's clients.
 ErrorCode error_from_wire(std::int16_t code);
 
 // Kafka's name, as in "NOT_LEADER_OR_FOLLOWER".

@@ -44,6 +44,9 @@ constexpr bool produce_knows_abortable(std::int16_t version) { return version >=
 constexpr bool txn_offset_commit_joins_transaction(std::int16_t version) { return version >= 5; }
 constexpr bool txn_offset_commit_knows_abortable(std::int16_t version) { return version >= 4; }
 constexpr bool txn_offset_commit_knows_loading(std::int16_t version) { return version >= 2; }
+// KIP-1319: topics by id; GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH, which older clients get as ILLEGAL_GENERATION.
+constexpr bool txn_offset_commit_uses_topic_ids(std::int16_t version) { return version >= 6; }
+constexpr bool txn_offset_commit_knows_group_errors(std::int16_t version) { return version >= 6; }
 constexpr bool end_txn_raises_epoch(std::int16_t version) { return version >= 5; }
 constexpr bool init_producer_id_knows_fenced(std::int16_t version) { return version >= 4; }
 // Of AddPartitionsToTxn, AddOffsetsToTxn and EndTxn.
@@ -112,6 +115,12 @@ constexpr bool consumer_heartbeat_requires_member_id(std::int16_t version) { ret
 constexpr bool describe_groups_has_operations(std::int16_t version) { return version >= 3; }
 // KIP-1043: a group that is missing is an error and no longer called Dead alone.
 constexpr bool describe_groups_knows_not_found(std::int16_t version) { return version >= 6; }
+// KAFKA-20744: older members do not know the status MISSING_CLIENT_TAGS.
+constexpr bool streams_heartbeat_knows_missing_client_tags(std::int16_t version) { return version >= 1; }
+// The acceptable recovery lag is in a field of 64 bits.
+constexpr bool streams_heartbeat_has_long_recovery_lag(std::int16_t version) { return version >= 1; }
+// KIP-1331: GROUP_DELETION_FAILED, with a message.
+constexpr bool delete_groups_knows_deletion_failed(std::int16_t version) { return version >= 3; }
 
 // KIP-919; older clients do not know the codes for a wrong one either.
 constexpr bool describe_cluster_knows_endpoint_types(std::int16_t version) { return version >= 1; }
@@ -120,5 +129,7 @@ constexpr bool describe_cluster_knows_endpoint_types(std::int16_t version) { ret
 constexpr bool api_versions_lists_zero_minimum(std::int16_t version) { return version >= 4; }
 // KIP-511: the client tells its software's name and version, which must look like one.
 constexpr bool api_versions_names_software(std::int16_t version) { return version >= 3; }
+// KIP-1242: the client may tell which node of which cluster it means to reach.
+constexpr bool api_versions_names_node(std::int16_t version) { return version >= 5; }
 
 }  // namespace highwater::api
