@@ -1,6 +1,7 @@
 #include "common/machines/access/acl_decision.h"
 
 #include <algorithm>
+#include <optional>
 #include <span>
 #include <utility>
 #include <vector>
@@ -11,6 +12,7 @@ namespace {
 using api::AclOperation;
 using metadata::AclImage;
 using metadata::AclKey;
+using metadata::AddressRange;
 using AclMap = metadata::AclIndex::Map;
 
 constexpr std::string_view any_user = "User:*";
@@ -53,12 +55,32 @@ const std::string* find_super_principal(const Policy& policy, const Subject& sub
   return nullptr;
 }
 
+// The host of a subject. It is parsed only if some ACL names a range.
+struct Origin {
+  Origin(const metadata::AclIndex& acls, const Subject& subject)
+      : host(subject.host), address(acls.by_range().empty() ? std::nullopt : parse_origin(host)) {}
+
+  static std::optional<AddressRange> parse_origin(std::string_view text) {
+    return text.contains('/') ? AddressRange::parse(text) : AddressRange::of_address(text);
+  }
+
+  bool is_named_by(const metadata::IndexedAcl& acl) const {
+    if (acl.range) return address && acl.range->contains(*address);
+    return acl.host == host || acl.host == wildcard;
+  }
+
+  std::string_view host;
+  std::optional<AddressRange> address;
+};
+
 // Collects the subject's ACLs from the patterns that cover a resource.
 struct Search {
-  const AclMap& acls;
+  const metadata::AclIndex& index;
   const Subject& subject;
   AclOperation operation;
   std::int8_t resource_type;
+  const AclMap& acls = index.by_resource();
+  Origin origin{index, subject};
   bool covered = false;  // by anybody's ACL
   const AclImage* allow = nullptr;
   const AclImage* deny = nullptr;
@@ -107,21 +129,35 @@ struct Search {
     for (auto at = acls.lower_bound(probe); at != acls.end(); ++at) {
       const auto& [key, acl] = *at;
       if (!same_pattern(key, probe) || !key.principal.starts_with(group_prefix)) return;
-      if ((key.host == subject.host || key.host == wildcard) && !is_allow(*acl) && applies_to(*acl, operation))
-        deny = acl.get();
+      if (origin.is_named_by(*acl) && !is_allow(*acl) && applies_to(*acl, operation)) deny = acl.get();
     }
   }
 
   void add_principal(AclKey probe, std::string_view principal, bool may_grant) {
     probe.principal = principal;
+    if (origin.address) add_ranges(probe, may_grant && index.ranges_grant());
     for (const std::string_view host : {subject.host, wildcard}) {
       probe.host = host;
-      add_entries(probe, may_grant);
+      // A range is looked up only as a range.
+      if (!origin.address || !host.contains('/')) add_entries(acls, probe, may_grant);
     }
   }
 
-  void add_entries(const AclKey& probe, bool may_grant) {
-    for (auto at = acls.lower_bound(probe); at != acls.end(); ++at) {
+  // Only one range of each prefix length holds the address, so there is a lookup for each length that is in use.
+  void add_ranges(AclKey probe, bool may_grant) {
+    const AclMap& ranges = index.by_range();
+    for (int bits = 0; bits <= origin.address->prefix_bits();) {
+      const AddressRange around = origin.address->widened_to(bits);
+      probe.host = around.key();
+      const auto at = ranges.lower_bound(probe);
+      if (at == ranges.end() || !same_pattern(at->first, probe) || at->first.principal != probe.principal) return;
+      if (at->first.host == probe.host) add_entries(ranges, probe, may_grant);
+      bits = std::max(bits + 1, at->second->range->prefix_bits());
+    }
+  }
+
+  void add_entries(const AclMap& from, const AclKey& probe, bool may_grant) {
+    for (auto at = from.lower_bound(probe); at != from.end(); ++at) {
       const auto& [key, acl] = *at;
       if (!same_pattern(key, probe) || key.principal != probe.principal || key.host != probe.host) return;
       if (applies_to(*acl, operation) && (may_grant || !is_allow(*acl))) (is_allow(*acl) ? allow : deny) = acl.get();
@@ -151,7 +187,7 @@ Uuid Subject::groups_digest() const {
 Decision decide(const Policy& policy, const metadata::AclIndex& acls, const Subject& subject, const Action& action) {
   if (const std::string* super = find_super_principal(policy, subject))
     return {.allowed = true, .super_user = true, .super_principal = *super};
-  Search search{acls.by_resource(), subject, action.operation, std::to_underlying(action.resource)};
+  Search search{acls, subject, action.operation, std::to_underlying(action.resource)};
   search.add_literal(action.name);
   search.add_literal(wildcard);
   search.add_prefixes_of(action.name);
@@ -165,7 +201,7 @@ bool allows_any(const Policy& policy, const metadata::AclIndex& acls, const Subj
   // Kafka probes this very name, which admits super users and allow.everyone.if.no.acl.found.
   if (decide(policy, acls, subject, {operation, resource, "hardcode"}).allowed) return true;
   const std::int8_t type = std::to_underlying(resource);
-  Search search{acls.by_resource(), subject, operation, type};
+  Search search{acls, subject, operation, type};
   search.add_literal(wildcard);
   if (search.deny != nullptr) return false;
   const auto groups = granting_groups(subject);
@@ -174,9 +210,9 @@ bool allows_any(const Policy& policy, const metadata::AclIndex& acls, const Subj
   if (!groups.empty()) principals.push_back(any_group);
   for (const std::string_view principal : principals) {
     for (auto at = acls.by_principal().lower_bound(AclKey{principal, type}); at != std::default_sentinel; ++at) {
-      const AclImage& acl = *at->second;
+      const metadata::IndexedAcl& acl = *at->second;
       if (acl.principal != principal || acl.resource_type != type) break;
-      if (acl.host != subject.host && acl.host != wildcard) continue;
+      if (!search.origin.is_named_by(acl) || (acl.range && !acls.ranges_grant())) continue;
       if (is_allow(acl) && names_operation(acl, operation) && !is_overruled(acl, search)) return true;
     }
   }

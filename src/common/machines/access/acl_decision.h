@@ -1,5 +1,6 @@
 // Decides whether a principal may perform an operation on a resource. A decision costs O(log n) for each resource
-// pattern that covers the name, and for each of the subject's groups that the pattern's ACLs could name.
+// pattern that covers the name, and for each of the subject's groups that the pattern's ACLs could name. Address
+// ranges cost as much again for each prefix length that those ACLs use.
 // Kafka, which has no groups: StandardAuthorizerData, Authorizer.authorizeByResourceType.
 #pragma once
 
@@ -23,8 +24,9 @@ struct Policy {
 };
 
 struct Subject {
-  std::string_view principal;      // "User:name"
-  std::string_view host;           // as Java prints it: "0:0:0:0:0:0:0:1", not "::1"
+  std::string_view principal;  // "User:name"
+  // As Java prints it: "0:0:0:0:0:0:0:1", not "::1". A range stands for its addresses that no narrower ACL names.
+  std::string_view host;
   const Groups* groups = nullptr;  // null: none
   bool groups_grant = true;        // false: only the DENY of a group counts
 

@@ -5,11 +5,13 @@
 #include <compare>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "common/foundation/base/persistent_map.h"
 #include "common/foundation/base/uuid.h"
+#include "common/machines/metadata/address_range.h"
 
 namespace highwater::metadata {
 
@@ -25,14 +27,18 @@ struct AclImage {
   bool operator==(const AclImage&) const = default;
 };
 
+struct IndexedAcl : AclImage {
+  std::optional<AddressRange> range;  // if the host is one
+};
+
 // A key with only its leading fields set sorts before all ACLs that share them. A stored key borrows from its value.
 struct AclKey {
-  std::string_view section;  // empty in by_resource(), the principal in by_principal()
+  std::string_view section;  // the principal in by_principal(), otherwise empty
   std::int8_t resource_type = 0;
   std::int8_t pattern_type = 0;
   std::string_view resource_name;
   std::string_view principal;
-  std::string_view host;
+  std::string_view host;  // the key of the range in by_range()
   std::int8_t operation = 0;
   std::int8_t permission_type = 0;
   Uuid id;
@@ -42,7 +48,7 @@ struct AclKey {
 
 class AclIndex {
  public:
-  using Map = PersistentMap<AclKey, std::shared_ptr<const AclImage>>;
+  using Map = PersistentMap<AclKey, std::shared_ptr<const IndexedAcl>>;
 
   void add(const Uuid& id, const AclImage& acl);
   void remove(const Uuid& id, const AclImage& acl);
@@ -50,12 +56,24 @@ class AclIndex {
 
   const Map& by_resource() const { return by_resource_; }
   const Map& by_principal() const { return by_principal_; }
+  // Those ACLs of by_resource() whose host is an address range.
+  const Map& by_range() const { return by_range_; }
+
+  // Whether an ALLOW for a range counts; a DENY always does. Earlier releases stored such ACLs and ignored them, so
+  // they grant only from the metadata.version that has ranges, and an upgrade alone widens nobody's access.
+  bool ranges_grant() const { return ranges_grant_; }
+  void set_ranges_grant(bool grant) { ranges_grant_ = grant; }
+
   // True if nothing changed since one was copied from the other.
-  bool is_same_as(const AclIndex& other) const { return by_resource_.is_same_as(other.by_resource_); }
+  bool is_same_as(const AclIndex& other) const {
+    return by_resource_.is_same_as(other.by_resource_) && ranges_grant_ == other.ranges_grant_;
+  }
 
  private:
   Map by_resource_;
   Map by_principal_;
+  Map by_range_;
+  bool ranges_grant_ = false;
 };
 
 }  // namespace highwater::metadata
