@@ -98,11 +98,6 @@ constexpr ConfigKey own_rows[] = {
      "Memory per core for the newest bytes of its logs, from which readers at the end are served."},
     {"log.durability", string, "fsync", "fsync|page-cache", high, cluster_wide, built,
      "What an acknowledgement promises: `fsync` waits for the disk, `page-cache` trusts the page cache as Kafka does."},
-    // Kafka has these two after 4.3.
-    {"sasl.oauthbearer.allow.unverified.audience", boolean, "false", "", medium, read_only, built,
-     "Accepts tokens with any audience or none if `sasl.oauthbearer.expected.audience` is not set."},
-    {"sasl.oauthbearer.allow.unverified.issuer", boolean, "false", "", medium, read_only, built,
-     "Accepts tokens with any issuer or none if `sasl.oauthbearer.expected.issuer` is not set."},
 };
 
 }  // namespace
