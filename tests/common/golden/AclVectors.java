@@ -10,7 +10,7 @@ import org.apache.kafka.common.metrics.Metrics;
 import org.apache.kafka.common.metrics.internals.PluginMetricsImpl;
 import org.apache.kafka.common.resource.*;
 import org.apache.kafka.common.security.auth.*;
-import org.apache.kafka.common.utils.SecurityUtils;
+import org.apache.kafka.common.utils.internals.SecurityUtils;
 import org.apache.kafka.metadata.authorizer.*;
 import org.apache.kafka.server.authorizer.*;
 
@@ -20,6 +20,7 @@ public class AclVectors {
 
     static final Random random = new Random(1);
     static final StringBuilder out = new StringBuilder();
+    static boolean withRanges;
 
     @SafeVarargs
     static <T> T pick(T... choices) {
@@ -50,6 +51,20 @@ public class AclVectors {
         return AclOperation.fromCode(pick(3, 4, 8, pick(6, 7, 10, 11), 3 + random.nextInt(13)).byteValue());
     }
 
+    static String aclHost() {
+        if (!withRanges) return pick("*", "*", "*", "10.0.0.1", pick("::1", "0:0:0:0:0:0:0:1"));
+        return pick("10.0.0.1", "10.0.0.0/24", "10.0.0.77/24", "10.0.0.0/31", "10.0.0.1/32", "10.0.0.128/25", "10.0.0.0/7", "0.0.0.0/0",
+            "128.0.0.0/1", "::/0", "::1/128", "2001:db8::/32", "2001:DB8:0:0:0:0:0:5/127", "2001:db8:8000::/33", "fe80::/10",
+            // Not valid, but a release before 4.4 stores any host.
+            pick("10.0.0.0/33", "10.0.0/24", "10.0.0.0/", "/0", "::/129", "*/0"));
+    }
+
+    static String clientHost() {
+        if (!withRanges) return pick("10.0.0.1", "10.0.0.1", "10.0.0.2", "::1");
+        return pick("10.0.0.0", "10.0.0.1", "10.0.0.2", "10.0.0.127", "10.0.0.128", "10.0.0.255", "10.0.1.0", "9.255.255.255", "11.255.255.255",
+            "12.0.0.0", "192.168.0.1", "::1", "::2", "2001:db8::4", "2001:db8::6", "2001:db8:8000::", "2001:db9::", "febf::1");
+    }
+
     static void change(StandardAuthorizer authorizer, TreeMap<Integer, StandardAcl> acls, int id) {
         if (!acls.isEmpty() && random.nextInt(5) == 0) {
             int old = pick(acls.keySet().toArray(new Integer[0]));
@@ -59,7 +74,7 @@ public class AclVectors {
         }
         var acl = new StandardAcl(type(), name(3), pick(PatternType.LITERAL, PatternType.PREFIXED),
             pick("User:a", "User:a", "User:b", "User:*", "User:*", pick("User:root", "Group:a", "Group:*")),
-            pick("*", "*", "*", "10.0.0.1", pick("::1", "0:0:0:0:0:0:0:1")), pick(operation(), operation(), AclOperation.ALL),
+            aclHost(), pick(operation(), operation(), AclOperation.ALL),
             pick(AclPermissionType.ALLOW, AclPermissionType.ALLOW, AclPermissionType.DENY));
         if (acls.containsValue(acl)) return;
         acls.put(id, acl);
@@ -69,7 +84,7 @@ public class AclVectors {
 
     static void decide(StandardAuthorizer authorizer, String kind) throws Exception {
         String principal = pick("User:a", "User:a", "User:a", "User:b", pick("User:c", "User:root", "Group:a"));
-        InetAddress host = InetAddress.getByName(pick("10.0.0.1", "10.0.0.1", "10.0.0.2", "::1"));
+        InetAddress host = InetAddress.getByName(clientHost());
         var client = new Client(SecurityUtils.parseKafkaPrincipal(principal), host, "", SecurityProtocol.PLAINTEXT, 0, 0, "", 0);
         // Apache skips wildcard ACLs, DENY included, for a longer name that starts with '*'. Highwater applies them.
         var resource = new ResourcePattern(type(), name(4).replaceFirst("^[*].+", "*"), PatternType.LITERAL);
@@ -84,7 +99,7 @@ public class AclVectors {
     static void filter(StandardAuthorizer authorizer) {
         var pattern = new ResourcePatternFilter(pick(type(), ResourceType.ANY), pick(name(3), null),
                                                 PatternType.fromCode((byte) (1 + random.nextInt(4))));
-        var entry = new AccessControlEntryFilter(pick(null, null, "User:a", "User:*"), pick(null, null, "*"),
+        var entry = new AccessControlEntryFilter(pick(null, null, "User:a", "User:*"), withRanges ? pick(null, aclHost(), clientHost()) : pick(null, null, "*"),
             pick(AclOperation.ANY, AclOperation.ANY, operation()), AclPermissionType.fromCode(pick(1, 1, 2, 3).byteValue()));
         int count = 0;
         for (AclBinding unused : authorizer.acls(new AclBindingFilter(pattern, entry))) count++;
@@ -93,7 +108,8 @@ public class AclVectors {
     }
 
     public static void main(String[] arguments) throws Exception {
-        for (int history = 0; history < 40; history++) {
+        for (int history = 0; history < 52; history++) {
+            withRanges = history >= 40;
             var authorizer = new StandardAuthorizer();
             authorizer.configure(Map.of("super.users", "User:root", "allow.everyone.if.no.acl.found", history % 2 == 1));
             authorizer.withPluginMetrics(new PluginMetricsImpl(new Metrics(), Map.of()));

@@ -1,6 +1,6 @@
 // Writes classic_histories.txt: random histories of one classic group, with what Apache Kafka's group coordinator
 // answers and writes at each step. Members mostly behave; some crash, come back or speak another protocol, and the
-// coordinator itself begins anew. Run with the jars of Apache Kafka 4.3 on the class path; the output is deterministic.
+// coordinator itself begins anew. Run with the jars of Apache Kafka on the class path; the output is deterministic.
 // Arguments: the first history and the one after the last.
 //
 //   history N GROUP.MAX.SIZE
@@ -31,6 +31,7 @@ import org.apache.kafka.common.protocol.*;
 import org.apache.kafka.common.requests.*;
 import org.apache.kafka.common.security.auth.*;
 import org.apache.kafka.common.utils.*;
+import org.apache.kafka.common.utils.internals.LogContext;
 import org.apache.kafka.coordinator.common.runtime.*;
 import org.apache.kafka.coordinator.group.*;
 import org.apache.kafka.coordinator.group.classic.ClassicGroup;
@@ -198,7 +199,7 @@ public class ClassicGroupVectors {
         set(builder, "withTimer", timers);
         set(builder, "withExecutor", new Worker());
         set(builder, "withConfig", config);
-        set(builder, "withGroupConfigManager", new GroupConfigManager(config.extractGroupConfigMap(share), config, share));
+        set(builder, "withGroupConfigManager", new GroupConfigManager(config, share));
         set(builder, "withGroupCoordinatorMetricsShard",
             new GroupCoordinatorMetricsShard(snapshots, sensors, new TopicPartition("__consumer_offsets", 0)));
         Method build = builder.getClass().getDeclaredMethod("build");
@@ -243,7 +244,7 @@ public class ClassicGroupVectors {
         try {
             CoordinatorResult<?, CoordinatorRecord> result = call.get();
             write(result);
-            if (!future.isDone() && result.response() != null) future.complete((T) result.response());
+            if (!future.isDone() && result.response() instanceof ApiMessage answer) future.complete((T) answer);
         } catch (Exception e) {
             try {
                 onError.getClass().getMethod("setErrorCode", short.class).invoke(onError, Errors.forException(e).code());
@@ -356,7 +357,7 @@ public class ClassicGroupVectors {
         client.consumes = false;
         client.syncs = null;
         client.joins = ask("join", request, client.version, future, new JoinGroupResponseData(), () -> {
-            var result = manager.classicGroupJoin(new Context((short) client.version), request, future);
+            var result = manager.classicGroupJoin(new Context((short) client.version), request, future, true);
             return isRefused(future) ? completeWhenJoined() : result;
         });
 

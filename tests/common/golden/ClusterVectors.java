@@ -1,6 +1,6 @@
 // Writes cluster_histories.txt: random lives of a cluster, with what the control managers of Apache Kafka's controller
 // answer and write at each step. Brokers come, go, stop and start anew; leaders propose ISRs; partitions move, are elected
-// and deleted. Run with the jars of Apache Kafka 4.3 on the class path; the output is deterministic.
+// and deleted. Run with the jars of Apache Kafka on the class path; the output is deterministic.
 // Arguments: the first history and the one after the last.
 //
 //   history N ELR
@@ -27,6 +27,7 @@ import org.apache.kafka.common.metadata.*;
 import org.apache.kafka.common.protocol.*;
 import org.apache.kafka.common.security.auth.KafkaPrincipal;
 import org.apache.kafka.common.utils.*;
+import org.apache.kafka.common.utils.internals.LogContext;
 import org.apache.kafka.controller.*;
 import org.apache.kafka.metadata.*;
 import org.apache.kafka.server.common.ApiMessageAndVersion;

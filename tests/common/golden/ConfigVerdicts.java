@@ -1,5 +1,5 @@
 // Fills in the first column of golden/configuration/settings.txt: what Apache Kafka's own classes say to the settings of a line.
-// Run with the jars of Apache Kafka 4.3 on the class path and the file as the argument; the output is deterministic.
+// Run with the jars of Apache Kafka on the class path and the file as the argument; the output is deterministic.
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,6 +1,6 @@
 // Writes consumer_histories.txt: random histories of consumer groups (KIP-848), with what Apache Kafka's group coordinator
 // answers and writes at each step. Members mostly behave, forget things and come back, and some speak the classic
-// protocol. Run with the jars of Apache Kafka 4.3 on the class path; the output is deterministic. Arguments: the first
+// protocol. Run with the jars of Apache Kafka on the class path; the output is deterministic. Arguments: the first
 // history and the one after the last.
 //
 //   history N
@@ -32,6 +32,7 @@ import org.apache.kafka.common.protocol.*;
 import org.apache.kafka.common.requests.*;
 import org.apache.kafka.common.security.auth.*;
 import org.apache.kafka.common.utils.*;
+import org.apache.kafka.common.utils.internals.LogContext;
 import org.apache.kafka.coordinator.common.runtime.*;
 import org.apache.kafka.coordinator.group.*;
 import org.apache.kafka.coordinator.group.generated.*;
@@ -156,7 +157,7 @@ public class ConsumerGroupVectors {
             set(builder, "withExecutor", worker);
             set(builder, "withConfig", config);
             set(builder, "withGroupConfigManager",
-                new GroupConfigManager(config.extractGroupConfigMap(share), config, share));
+                new GroupConfigManager(config, share));
             set(builder, "withGroupCoordinatorMetricsShard",
                 new GroupCoordinatorMetricsShard(snapshots, sensors, new TopicPartition("__consumer_offsets", 0)));
             Method build = builder.getClass().getDeclaredMethod("build");
@@ -312,7 +313,7 @@ public class ConsumerGroupVectors {
             try {
                 CoordinatorResult<?, CoordinatorRecord> result = call.get();
                 write(result);
-                if (!future.isDone() && result.response() != null) future.complete((T) result.response());
+                if (!future.isDone() && result.response() instanceof ApiMessage answer) future.complete((T) answer);
             } catch (Exception e) {
                 try {
                     setError.invoke(onError, Errors.forException(e).code());
@@ -338,7 +339,7 @@ public class ConsumerGroupVectors {
         JoinGroupResponseData join(JoinGroupRequestData request) {
             var future = new CompletableFuture<JoinGroupResponseData>();
             return classic("join", request, (short) 9, future,
-                () -> manager.classicGroupJoin(new Context((short) 9, "client"), request, future),
+                () -> manager.classicGroupJoin(new Context((short) 9, "client"), request, future, true),
                 new JoinGroupResponseData(), errorOf(JoinGroupResponseData.class));
         }
 

@@ -1,5 +1,5 @@
 // Writes producer_histories.txt: random histories of producers in one partition, with what Apache Kafka's producer state
-// says to each step. Compile and run with the jars of Apache Kafka 4.3 on the class path; the output is deterministic.
+// says to each step. Compile and run with the jars of Apache Kafka on the class path; the output is deterministic.
 //
 //   reset
 //   data PID EPOCH SEQUENCE COUNT TRANSACTIONAL | ok, dup FIRST LAST TIMESTAMP, or an error code | UNSTABLE

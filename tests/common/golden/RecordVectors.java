@@ -1,5 +1,5 @@
 // Writes record_batches.txt: what Apache Kafka's own classes build, and what they say to good and bad batches.
-// Compile and run with the jars of Apache Kafka 4.3 on the class path; the output is deterministic.
+// Compile and run with the jars of Apache Kafka on the class path; the output is deterministic.
 import java.lang.reflect.Proxy;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -14,10 +14,10 @@ import org.apache.kafka.common.protocol.Errors;
 import org.apache.kafka.common.record.TimestampType;
 import org.apache.kafka.common.record.internal.*;
 import org.apache.kafka.common.requests.ProduceRequest;
-import org.apache.kafka.common.utils.BufferSupplier;
-import org.apache.kafka.common.utils.Crc32C;
-import org.apache.kafka.common.utils.PrimitiveRef;
 import org.apache.kafka.common.utils.Time;
+import org.apache.kafka.common.utils.internals.BufferSupplier;
+import org.apache.kafka.common.utils.internals.Crc32C;
+import org.apache.kafka.common.utils.internals.PrimitiveRef;
 import org.apache.kafka.storage.internals.log.AppendOrigin;
 import org.apache.kafka.storage.internals.log.LogValidator;
 import org.apache.kafka.storage.internals.log.RecordValidationException;
@@ -148,8 +148,8 @@ public class RecordVectors {
     }
 
     static byte[] compressed(Compression compression, byte[] records) throws Exception {
-        org.apache.kafka.common.utils.ByteBufferOutputStream out =
-            new org.apache.kafka.common.utils.ByteBufferOutputStream(1 << 16);
+        org.apache.kafka.common.utils.internals.ByteBufferOutputStream out =
+            new org.apache.kafka.common.utils.internals.ByteBufferOutputStream(1 << 16);
         try (java.io.OutputStream stream = compression.wrapForOutput(out, RecordBatch.MAGIC_VALUE_V2)) {
             stream.write(records);
         }

@@ -59,7 +59,7 @@ TEST_CASE("every message of every version has Apache's bytes, and every truncati
       "{} flips taken and steady\n",
       tally.spoken.size(), tally.records.size(), tally.headers.size(), tally.lines, tally.truncations,
       tally.accepted_flips);
-  CHECK(tally.spoken.size() >= 604);
+  CHECK(tally.spoken.size() >= 618);
   CHECK(tally.records.size() >= 120);
   CHECK(tally.headers.size() == 4);
   CHECK(tally.accepted_flips > 10'000);
