@@ -11,6 +11,8 @@ TIMES = [
 ]
 # A UUID as Kafka prints it; not the name of an API or of a field.
 ID = re.compile(r"(?<![\w.-])(?=[\w-]*[a-z])(?=[\w-]*[A-Z0-9])[\w-]{22}(?![\w-]|\(|\":)")
+# One id in 60,000 has no small letter, and a metadata log holds hundreds.
+ID_FIELD = re.compile(r'(?<=Id":")[\w-]{22}(?=")')
 MEMBER = re.compile(r"\b[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\b")
 # Which thread completes a future decides what stands in a trace.
 FRAME = re.compile(r"\s+(at |\.\.\. \d+ (common )?more)")
@@ -38,13 +40,14 @@ LATENCY = re.compile(r"(?<=\t)[\d.E-]+$|(?<=latency: )[\d.]+|(?<= = )\d+")
 AGE = re.compile(r"(TIME +\t)\d+ *|(?<=\t)[3-9]\d{6}(?= *$)")
 PLACEHOLDER = re.compile(r"(?<=[:,\[])(TIME|PORT|CPORT)\b")
 RANDOM_OF_SCRAM = ("salt", "storedKey", "serverKey")
+REPEATED = ("REGISTER_BROKER_RECORD", "REGISTER_CONTROLLER_RECORD", "BROKER_REGISTRATION_CHANGE_RECORD")
 
 
 def normal(command, text, names):
     """The lines of `text`; `names` says what stands for the places and ports of this node."""
     for place, name in names.items():
         text = re.sub(rf"(?<![\w]){re.escape(place)}(?![\w])", name, text)
-    for pattern, name in TIMES + [(ID, "ID"), (MEMBER, "MEMBER")]:
+    for pattern, name in TIMES + [(ID, "ID"), (ID_FIELD, "ID"), (MEMBER, "MEMBER")]:
         text = pattern.sub(name, text)
     lines = [line.rstrip() for line in text.split("\n")]
     if " --help" in command and any(line.startswith("usage: ") for line in lines):
@@ -52,8 +55,6 @@ def normal(command, text, names):
     lines = [line for line in without_help(lines) if line and not FRAME.match(line)]
     for pattern, name in ends_told(command):
         lines = [pattern.sub(name, line) for line in lines]
-    if "kafka-dump-log" in command or "kafka-metadata-shell" in command:  # it has no client: one that an earlier tool left in its virtual machine misses the node
-        lines = [line for line in lines if " clientId=" not in line]
     if "kafka-producer-perf-test" in command:
         lines = [SPEED.sub("N", line) if " records sent, " in line else line for line in lines]
     if "kafka-e2e-latency" in command:
@@ -138,5 +139,8 @@ def metadata_records(lines):
         for name in RANDOM_OF_SCRAM:
             if name in data:
                 data[name] = name
-        records.append(json.dumps(payload))
+        record = json.dumps(payload)
+        # A node may send its registration or its last heartbeat twice, and a controller records both.
+        if not (payload["type"] in REPEATED and record in records[-1:]):
+            records.append(record)
     return records

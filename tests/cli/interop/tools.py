@@ -176,6 +176,12 @@ class Side:
             out, err = (normal(line, text, self.names) for text in (out, err))
             self.kept_in.append((line, (status, out if ordered else sorted(out), err if ordered else sorted(err))))
 
+    def restart_tools(self):
+        """Failed tools leave their clients running, which would log into the output of later tools."""
+        if not self.own:
+            self.runner.close()
+            self.runner = Runner(self.options.jars, self.options.classes)
+
     def begin_rights(self):
         self.kept_in = self.rights
 
@@ -359,11 +365,10 @@ def play(side, scenes):
         side.run(lines_of(tool_misuse.MISUSE))
         side.run(lines_of(tool_misuse.UNREACHABLE))
         side.run(lines_of(acl_lines.MISUSE))
-        if not side.own:  # failed tools leave their clients running, which would log into the output of later tools
-            side.runner.close()
-            side.runner = Runner(side.options.jars, side.options.classes)
+        side.restart_tools()
         side.run(lines_of(tool_records.RECORDS))
     if "cluster" in scenes:
+        side.restart_tools()
         side.stop()
         if side.own:
             side.compare_decoders(tool_lines.DECODED)
@@ -385,7 +390,7 @@ def play(side, scenes):
 
 
 def compare(theirs, ours, own, out):
-    """(lines that differ, how many are equal but for each exception), of the answers of two sides; `own` are our tools'."""
+    """(lines that differ with their first changes, how many are equal but for each exception), of the answers of two sides; `own` are our tools'."""
     different, excepted = [], {}
     for (line, left), (_, right) in zip(theirs, ours, strict=True):
         if left == right:
@@ -399,7 +404,8 @@ def compare(theirs, ours, own, out):
         if left == right:
             excepted[reason] = excepted.get(reason, 0) + 1
             continue
-        different.append(line)
+        changes = difflib.unified_diff(left[1] + left[2], right[1] + right[2], lineterm="", n=0)
+        different.append((line, [change[:200] for change in itertools.islice(changes, 3, 6)]))
         print(f"--- {line}\n  Apache ends with {left[0]}, Highwater with {right[0]}", file=out)
         for name, one, other in (("stdout", left[1], right[1]), ("stderr", left[2], right[2])):
             for changed in list(difflib.unified_diff(one, other, f"{name} Apache", f"{name} Highwater", lineterm="", n=1))[:40]:
