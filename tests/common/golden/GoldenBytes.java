@@ -200,6 +200,7 @@ public final class GoldenBytes {
                     if (!generated || !name.endsWith(".class") || name.contains("$")) continue;
                     Class<?> type = Class.forName(name.substring(0, name.length() - 6).replace('/', '.'));
                     if (type.isInterface() || !Message.class.isAssignableFrom(type)) continue;
+                    if (type.getSimpleName().equals("AbortedTxn")) continue;  // an index entry, which has no schema here
                     found.put(messageName(type), type);
                 }
             }
