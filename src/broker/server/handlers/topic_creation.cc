@@ -118,7 +118,7 @@ io::Task<void> TopicCreation::create_and_tell(std::uint64_t waiter, io::Task<voi
 
 io::Task<void> TopicCreation::create(std::vector<std::string> topics, engine::ControllerCaller caller) {
   messages::CreateTopicsRequest request;
-  for (const std::string& topic : topics) request.topics.push_back(wanted_topic(topic, settings_.state_topics));
+  for (const std::string& topic : topics) request.topics.push_back(wanted_topic(topic, settings_));
   caller.request_bytes = topics.size() * controller::topic_name_length_max;
 
   const messages::CreateTopicsResponse response =

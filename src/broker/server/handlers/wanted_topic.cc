@@ -19,11 +19,15 @@ void shape(Topic& topic, const configs::StateTopicSettings& settings) {
 
 }  // namespace
 
-Topic wanted_topic(std::string_view name, const configs::StateTopics& shapes) {
+Topic wanted_topic(std::string_view name, const configs::BrokerSettings& settings) {
+  const configs::StateTopics& shapes = settings.state_topics;
   Topic topic;
   topic.name = name;
-  topic.num_partitions = -1;  // the broker's num.partitions and default.replication.factor
+  topic.num_partitions = -1;  // the controller's default
   topic.replication_factor = -1;
+  if (settings.text.contains("num.partitions")) topic.num_partitions = settings.topics.num_partitions;
+  if (settings.text.contains("default.replication.factor"))
+    topic.replication_factor = settings.topics.default_replication_factor;
   if (name == api::group_offsets_topic) {
     shape(topic, shapes.group_offsets);
     set(topic, "cleanup.policy", "compact");
