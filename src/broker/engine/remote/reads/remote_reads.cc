@@ -135,12 +135,11 @@ io::Task<OffsetResult> RemoteReads::look_up(OffsetQuery query, Isolation isolati
     if (!serving.has_value()) co_return OffsetResult{.error = serving.error()};
     HostedPartition& hosted = **serving;
     Partition& partition = *hosted.partition;
-    if (const ErrorCode error = partition.check_leader(query.current_leader_epoch); error != ErrorCode::none)
+    if (const ErrorCode error = partition.check_lookup(query); error != ErrorCode::none)
       co_return OffsetResult{.error = error};
     const LogStore& store = partition.store();
     if (const auto& found = done.found; found.has_value() && found->offset >= store.start()) {
-      const Offset limit =
-          isolation == Isolation::read_committed ? partition.last_stable_offset() : partition.high_watermark();
+      const Offset limit = partition.lookup_limit(query, isolation);
       // What was uploaded was stable, so this leader is only not sure yet.
       if (found->offset >= limit) co_return OffsetResult{.error = ErrorCode::offset_not_available};
       co_return OffsetResult{ErrorCode::none, found->timestamp, found->offset, found->leader_epoch};

@@ -204,6 +204,10 @@ class Partition final : private StoreListener {
   void check_follower_lag();
   void on_in_sync_answer(Epoch asked_in, const replica::InSyncAnswer& answer);
   void add_aborted(Offset from, Offset upper, ReadOutcome& outcome) const;
+  // Like check_leader(), but lets tools ask a follower.
+  ErrorCode check_lookup(const OffsetQuery& query) const;
+  // A lookup by time finds only records below this offset.
+  Offset lookup_limit(const OffsetQuery& query, Isolation isolation) const;
   io::Task<OffsetResult> find_offset(OffsetQuery query, Isolation isolation);
   // Validates a DeleteRecords offset and returns the resulting log start offset.
   Result<Offset, ErrorCode> start_without(Offset before) const;

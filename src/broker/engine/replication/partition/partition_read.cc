@@ -146,16 +146,25 @@ ErrorCode Partition::find_latest(Isolation isolation, OffsetResult& answer) cons
   return ErrorCode::none;
 }
 
+ErrorCode Partition::check_lookup(const OffsetQuery& query) const {
+  // Tools ask any replica with this id. Kafka: ListOffsetsRequest.DEBUGGING_REPLICA_ID.
+  constexpr NodeId debugging_replica = -2;
+  const ErrorCode error = check_leader(query.current_leader_epoch);
+  if (error != ErrorCode::not_leader_or_follower || query.replica != debugging_replica) return error;
+  const bool reads_records = query.timestamp >= 0 || query.timestamp == max_timestamp;
+  return reads_records && truncating_to_.has_value() ? ErrorCode::offset_not_available : ErrorCode::none;
+}
+
+Offset Partition::lookup_limit(const OffsetQuery& query, Isolation isolation) const {
+  if (query.replica != no_node) return store_.written_end();
+  return isolation == Isolation::read_committed ? last_stable_offset() : high_watermark_;
+}
+
 io::Task<OffsetResult> Partition::find_offset(OffsetQuery query, Isolation isolation) {
   OffsetResult answer;
-  answer.error = check_leader(query.current_leader_epoch);
-  // Tools ask any replica for its log end with this id. Kafka: ListOffsetsRequest.DEBUGGING_REPLICA_ID.
-  constexpr NodeId debugging_replica = -2;
-  const bool asks_log_end = query.timestamp == latest_timestamp && query.replica != no_node;
-  if (asks_log_end && query.replica == debugging_replica && answer.error == ErrorCode::not_leader_or_follower)
-    answer.error = ErrorCode::none;
+  answer.error = check_lookup(query);
   if (answer.error != ErrorCode::none) co_return answer;
-  if (asks_log_end) {
+  if (query.timestamp == latest_timestamp && query.replica != no_node) {
     answer.offset = store_.end();
     answer.leader_epoch = leader_epoch_;
     co_return answer;
@@ -180,7 +189,7 @@ io::Task<OffsetResult> Partition::find_offset(OffsetQuery query, Isolation isola
     answer.error = ErrorCode::unsupported_version;
     co_return answer;
   }
-  const Offset limit = isolation == Isolation::read_committed ? last_stable_offset() : high_watermark_;
+  const Offset limit = lookup_limit(query, isolation);
   Result<std::optional<LogStore::Found>, StoreError> found = std::optional<LogStore::Found>{};
   if (query.timestamp == max_timestamp) {
     found = co_await store_.find_largest_time();
@@ -194,8 +203,8 @@ io::Task<OffsetResult> Partition::find_offset(OffsetQuery query, Isolation isola
     answer.offset = (*found)->offset;
     answer.leader_epoch = (*found)->leader_epoch;
   } else if (!leader_.has_value()) {
-    answer.error = ErrorCode::not_leader_or_follower;
-  } else if (!leader_->watermark_is_ours()) {
+    answer.error = check_lookup(query);
+  } else if (query.replica == no_node && !leader_->watermark_is_ours()) {
     answer.error = ErrorCode::offset_not_available;
   }
   co_return answer;
