@@ -8,7 +8,7 @@ import unittest
 
 from tests.harness.cases.node_case import NodeTest
 from tests.harness.waiting import PATIENCE, until
-from tests.harness.wire.kafka_wire import delete_records, produce_when_led, record_batch, string
+from tests.harness.wire.kafka_wire import UNKNOWN_TOPIC, delete_records, produce_when_led, record_batch, string
 
 NONE, OUT_OF_RANGE, STORAGE_ERROR, DIRECTORY_NOT_FOUND = 0, 1, 56, 57
 # What a Fetch of an old version hears instead of KAFKA_STORAGE_ERROR.
@@ -90,6 +90,24 @@ class LogDirectories(NodeTest):
                 self.assertEqual(client.fetch("plain", 0, 0, 0)[1], 21)
                 self.assertEqual(describe_directories(client)[after][1], {("plain", 0): size})
         self.assertEqual(glob.glob(os.path.join(self.data, "*", "*-future")), [])
+
+    def test_a_replica_is_created_in_the_directory_that_was_named_for_it_once(self):
+        def places():
+            client.create_topic("planned", count)
+            for partition in range(count):
+                produce_when_led(client, "planned", partition, [b"x"])
+            return {self.place_of("planned", partition) for partition in range(count)}
+
+        count = 16
+        with self.node.connect() as client:
+            for partition in range(count):
+                self.assertEqual(move(client, "planned", partition, self.places[1]), UNKNOWN_TOPIC)
+            self.assertEqual(places(), {self.places[1]})
+            for partition in range(count):
+                self.assertEqual(move(client, "planned", partition, self.places[1]), NONE)
+            client.delete_topic("planned")
+            until(PATIENCE, "the folders going", lambda: not any(self.place_of("planned", partition) for partition in range(count)))
+            self.assertEqual(places(), set(self.places))
 
     def test_a_directory_is_called_by_its_path_without_what_the_file_adds(self):
         first, second = self.places

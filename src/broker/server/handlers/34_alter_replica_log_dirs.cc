@@ -1,5 +1,7 @@
-// AlterReplicaLogDirs (KIP-113): logs move to another directory of this node. v2 flexible
+// AlterReplicaLogDirs (KIP-113): logs move to another directory of this node, or will be created there.
+// v2 flexible
 #include <map>
+#include <utility>
 
 #include "broker/engine/log/storage/file_names.h"
 #include "broker/engine/replication/replica_manager/partition_router.h"
@@ -52,19 +54,27 @@ io::Task<AlterReplicaLogDirsResponse> alter_replica_log_dirs(const AlterReplicaL
   const CordonedDirectories cordoned(*context.doors.settings, *context.image);
   Moves moves = wanted_moves(request);
   std::vector<engine::MoveQuery> queries;
-  std::vector<Move*> asked;
+  std::vector<std::pair<std::string_view, std::int32_t>> asked;
   for (auto& [topic, partitions] : moves) {
     for (auto& [index, move] : partitions) {
       move.error = allowed ? check_partition(topic, index, move.path, cordoned, context)
                            : ErrorCode::cluster_authorization_failed;
+      if (move.error != ErrorCode::none && move.error != ErrorCode::unknown_topic_or_partition) continue;
+      const std::size_t directory = *context.doors.partitions->find_directory(move.path);
+      // Before the query, because the replica may be created right after it.
+      context.doors.partitions->prefer_directory(topic, index, directory);
       if (move.error != ErrorCode::none) continue;
-      queries.push_back(
-          {{context.image->find_topic(topic)->id, index}, *context.doors.partitions->find_directory(move.path)});
-      asked.push_back(&move);
+      queries.push_back({{context.image->find_topic(topic)->id, index}, directory});
+      asked.emplace_back(topic, index);
     }
   }
   const auto answers = co_await context.doors.partitions->move_logs(std::move(queries));
-  for (std::size_t i = 0; i < answers.size(); ++i) asked[i]->error = answers[i];
+  for (std::size_t i = 0; i < answers.size(); ++i) {
+    const auto [topic, index] = asked[i];
+    moves[topic][index].error = answers[i];
+    if (answers[i] != ErrorCode::replica_not_available)
+      context.doors.partitions->clear_preferred_directory(topic, index);
+  }
 
   AlterReplicaLogDirsResponse response;
   for (const auto& [topic, partitions] : moves) {

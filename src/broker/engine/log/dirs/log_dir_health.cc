@@ -15,8 +15,8 @@ LogDirHealth::LogDirHealth(const std::vector<LogDirs::Directory>& directories, L
       unclean_(directories.size()),
       cordoned_(directories.size()) {}
 
-std::size_t LogDirHealth::choose(const TopicPartition& partition, const Uuid& assigned,
-                                 const std::vector<bool>& full) const {
+std::size_t LogDirHealth::choose(const TopicPartition& partition, const Uuid& assigned, const std::vector<bool>& full,
+                                 std::optional<std::size_t> preferred) const {
   for (std::size_t i = 0; i < directories_.size(); ++i)
     if (directories_[i].id == assigned) return i;
   std::vector<std::size_t> online;
@@ -27,6 +27,7 @@ std::size_t LogDirHealth::choose(const TopicPartition& partition, const Uuid& as
   if (!std::ranges::all_of(online, is_cordoned)) std::erase_if(online, is_cordoned);
   const auto is_full = [&full](std::size_t number) -> bool { return number < full.size() && full[number]; };
   if (!std::ranges::all_of(online, is_full)) std::erase_if(online, is_full);
+  if (preferred.has_value() && std::ranges::find(online, *preferred) != online.end()) return *preferred;
   return online[Cores::spread(partition, online.size())];
 }
 

@@ -27,8 +27,10 @@ class LogDirHealth {
   const LogDirs::Directory& directory(std::size_t number) const { return directories_[number]; }
 
   // Returns the directory for a new log: the assigned one if this node has it, else an online one, which is
-  // cordoned only if all are, and among the `full` ones only if all that remain are.
-  std::size_t choose(const TopicPartition& partition, const Uuid& assigned, const std::vector<bool>& full = {}) const;
+  // cordoned only if all are, and among the `full` ones only if all that remain are. Of these it takes the
+  // `preferred` one.
+  std::size_t choose(const TopicPartition& partition, const Uuid& assigned, const std::vector<bool>& full = {},
+                     std::optional<std::size_t> preferred = std::nullopt) const;
   void set_cordoned(std::vector<bool> cordoned) { cordoned_ = std::move(cordoned); }
 
   // Returns false if the directory had already failed.

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "broker/engine/log/dirs/lost_logs.h"
+#include "broker/engine/log/dirs/preferred_directories.h"
 #include "broker/engine/log/storage/checkpoint_text.h"
 #include "broker/engine/routing/cores.h"
 #include "common/foundation/base/ids.h"
@@ -85,6 +86,8 @@ class LogDirs {
   // epoch).
   std::optional<BrokerEpoch> previous_broker_epoch() const { return previous_epoch_; }
   const std::vector<Directory>& all() const { return all_; }
+  // Any core may use it.
+  PreferredDirectories& preferred() { return preferred_; }
 
   // Exclusive right to write checkpoints. Hold it from collecting the log positions until they are written, so that
   // stale positions cannot undo a forget().
@@ -244,6 +247,7 @@ class LogDirs {
   bool is_locked_ = false;
   std::vector<io::Promise<io::Done>> lock_waiters_;
   LostLogs lost_logs_;
+  PreferredDirectories preferred_;
   std::vector<ReplicaList> present_;  // by directory, during the start: the logs that were found or created
   std::vector<ListLines> unwritten_;  // by directory, after it
   std::vector<Forgotten> forgotten_;

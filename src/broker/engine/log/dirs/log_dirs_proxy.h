@@ -16,6 +16,8 @@ class LogDirsProxy {
   LogDirsProxy(Cores& cores, CoreIndex self, LogDirs& directories)
       : cores_(cores), self_(self), directories_(directories) {}
 
+  PreferredDirectories& preferred() { return directories_.preferred(); }
+
   // See the methods of LogDirs. The futures complete on the calling core.
   io::Future<io::Done> lock_name(LogDirs::LogName name) {
     return cores_.call<io::Done>(self_, 0, [&target = directories_, name = std::move(name)](Reply<io::Done> reply) {

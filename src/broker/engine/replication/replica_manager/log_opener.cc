@@ -100,7 +100,9 @@ io::Task<State> LogOpener::open(HostedPartition& hosted) {
     identity.directory = hosted.found.log->directory;
     identity.path = hosted.found.log->path;
   } else {
-    std::size_t chosen = health_.choose(assignment.partition, assignment.directory, folders_.full_directories());
+    const auto preferred = folders_.log_dirs().preferred().take(assignment.topic, assignment.partition.index);
+    std::size_t chosen =
+        health_.choose(assignment.partition, assignment.directory, folders_.full_directories(), preferred);
     // A retry stays with the folder that it has begun.
     if (hosted.has_folder && hosted.partition != nullptr && !health_.has_failed(hosted.partition->identity().directory))
       chosen = hosted.partition->identity().directory;

@@ -74,6 +74,9 @@ class PartitionRouter {
   // Returns the index of the log directory configured with exactly this path.
   std::optional<std::size_t> find_directory(std::string_view path) const;
   bool directory_failed(std::size_t number) const;
+  // Sets or clears the directory in which a replica that this node does not have yet will be created.
+  void prefer_directory(std::string_view topic, std::int32_t index, std::size_t directory);
+  void clear_preferred_directory(std::string_view topic, std::int32_t index);
   replica::DiskState disk_state() const;
   // Starts the moves, which continue in the background.
   io::Task<std::vector<ErrorCode>> move_logs(std::vector<MoveQuery> queries);

@@ -66,6 +66,14 @@ std::optional<std::size_t> PartitionRouter::find_directory(std::string_view path
 
 bool PartitionRouter::directory_failed(std::size_t number) const { return managers_[self_]->directory_failed(number); }
 
+void PartitionRouter::prefer_directory(std::string_view topic, std::int32_t index, std::size_t directory) {
+  managers_[self_]->preferred_directories().set(topic, index, directory);
+}
+
+void PartitionRouter::clear_preferred_directory(std::string_view topic, std::int32_t index) {
+  managers_[self_]->preferred_directories().take(topic, index);
+}
+
 io::Task<std::vector<DirectoryDescription>> PartitionRouter::describe_directories() {
   using Logs = std::vector<LogDescription>;
   const std::vector<LogDirs::Directory>& directories = managers_[self_]->directories();

@@ -438,6 +438,8 @@ void ReplicaManager::restart(const TopicPartition& partition, RemoteHistory hist
 
 std::vector<LogDescription> ReplicaManager::describe_logs() const { return impl_->queries.describe_logs(); }
 
+PreferredDirectories& ReplicaManager::preferred_directories() { return impl_->log_dirs.preferred(); }
+
 void ReplicaManager::move_logs(std::vector<MoveQuery> queries, Reply<std::vector<ErrorCode>> reply) {
   std::vector<ErrorCode> results;
   results.reserve(queries.size());

@@ -215,6 +215,7 @@ class ReplicaManager {
   void describe_producers(std::vector<ProducersQuery> queries, Reply<std::vector<ProducersResult>> reply);
   std::vector<LogDescription> describe_logs() const;
   bool directory_failed(std::size_t number) const;
+  PreferredDirectories& preferred_directories();
   void move_logs(std::vector<MoveQuery> queries, Reply<std::vector<ErrorCode>> reply);
 
  private:
