@@ -8,7 +8,10 @@ namespace highwater::node {
 class NodeLog final : public LogSink {
  public:
   // `below` outlives this; its threshold is the level of the root at first.
-  explicit NodeLog(LogSink& below) : below_(below), levels_(below.threshold()) {}
+  explicit NodeLog(LogSink& below) : below_(below), levels_(below.threshold()) {
+    // They write nothing themselves, but give their level to the loggers below them.
+    for (const char* parent : {"kafka", "org.apache.kafka", "highwater"}) levels_.cell(parent);
+  }
 
   LogLevels& levels() { return levels_; }
   LogLevel threshold() const override { return below_.threshold(); }

@@ -107,6 +107,15 @@ class Configs(NodeTest):
         until(PATIENCE, "the line of the second change", lambda: len(self.lines_with(waits)) >= 1)
         self.assertEqual(len(self.lines_with(waits)), 1)
 
+    def test_loggers_follow_the_level_of_their_parent(self):
+        children = {"kafka": "kafka.server.BrokerServer", "org.apache.kafka": "org.apache.kafka.raft.KafkaRaftClient", "highwater": "highwater.DiskMonitor"}
+        for parent in children:
+            self.assertEqual(self.value_of(BROKER_LOGGER, "1", parent), "INFO")
+            self.alter(BROKER_LOGGER, "1", (parent, SET, "ERROR"))
+            levels = {name: self.value_of(BROKER_LOGGER, "1", child) for name, child in children.items()}
+            self.assertEqual(levels, dict.fromkeys(children, "INFO") | {parent: "ERROR"})
+            self.alter(BROKER_LOGGER, "1", (parent, DELETE, None))
+
     def test_topics_of_coordinators_made_on_demand_have_their_own_shape(self):
         # With one partition, or with retention, they would lose what coordinators write.
         leader_of(self.connection, "__consumer_offsets", 49)
