@@ -101,6 +101,14 @@ class BeforeLogin(SaslTest):
                 client.socket.sendall(APIS[name].frame(APIS[name].request.versions.highest, {}))
                 self.assertTrue(client.closes_silently(), name)
 
+    def test_a_request_that_precedes_the_handshake_is_an_illegal_state_after_it(self):
+        self.start()
+        for name, version, fields in (("ApiVersions", 0, {}), ("ApiVersions", 3, {}), ("SaslHandshake", 1, {"Mechanism": "PLAIN"})):
+            client = self.connect()
+            client.handshake("PLAIN")
+            self.assertEqual(client.request(name, version, **fields)["ErrorCode"], ILLEGAL_STATE)
+            self.assertTrue(client.closes_silently(), name)
+
     def test_a_request_pipelined_behind_a_login_shares_its_fate(self):
         self.start()
         for topic in ("wrong", "ann"):

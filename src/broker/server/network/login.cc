@@ -6,6 +6,7 @@
 #include "broker/server/network/peer_text.h"
 #include "common/protocol/api/error_code.h"
 #include "common/protocol/api/sasl_versions.h"
+#include "common/protocol/messages/api_versions_response.h"
 #include "common/protocol/messages/sasl_authenticate_request.h"
 #include "common/protocol/messages/sasl_authenticate_response.h"
 #include "common/protocol/messages/sasl_handshake_request.h"
@@ -58,6 +59,15 @@ Answer failure_response(RequestContext& context, const std::string& message,
   return then_close(encoded(response, context));
 }
 
+template <class Response>
+Answer illegal_state_response(RequestContext& context) {
+  // ApiVersions gets here in any version.
+  if (context.version() < 0 || context.version() > Response::highest_version) return then_close();
+  Response response;
+  response.error_code = api::wire_code(api::ErrorCode::illegal_sasl_state);
+  return then_close(encoded(response, context));
+}
+
 }  // namespace
 
 sasl::Verdict Login::admit(const RequestHeader& header, Instant now) { return session_.admit(frame_kind(header), now); }
@@ -70,6 +80,11 @@ io::Task<Answer> Login::serve(sasl::Verdict verdict, RequestContext& context, Re
   } else if (verdict == sasl::Verdict::unauthenticated) {
     outcome.complaint = fmt::format("unexpected {} request before the SASL login; check the client's security.protocol",
                                     is_raw(context) ? "raw" : context.header.api->name);
+  } else if (verdict == sasl::Verdict::illegal_state) {
+    outcome.answer = frame_kind(context.header) == FrameKind::handshake
+                         ? illegal_state_response<messages::SaslHandshakeResponse>(context)
+                         : illegal_state_response<messages::ApiVersionsResponse>(context);
+    outcome.complaint = fmt::format("unexpected {} request during the SASL login", context.header.api->name);
   } else if (frame_kind(context.header) == FrameKind::handshake) {
     outcome = handshake(context);
   } else {

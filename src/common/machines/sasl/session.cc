@@ -18,7 +18,7 @@ constexpr std::int64_t century_ms = std::int64_t{100} * 365 * 86'400'000;
 
 Verdict Session::admit(FrameKind frame, Instant now) {
   const Verdict verdict = judge(frame, now);
-  if (verdict == Verdict::unauthenticated || verdict == Verdict::expired) fail();
+  if (verdict != Verdict::serve && verdict != Verdict::login) fail();
   return verdict;
 }
 
@@ -30,6 +30,9 @@ Verdict Session::judge(FrameKind frame, Instant now) {
       break;
     case State::exchanging:
       if (frame == carrier_ && ++frames_ <= exchange_messages_max) return Verdict::login;
+      // Other requests get no response, which would mean parsing them for a client that is not logged in.
+      if (carrier_ == FrameKind::authenticate && (frame == FrameKind::api_versions || frame == FrameKind::handshake))
+        return Verdict::illegal_state;
       break;
     case State::authenticated:
       if (frame == FrameKind::raw_message) break;

@@ -22,6 +22,7 @@ enum class Verdict : std::uint8_t {
   serve,            // an ordinary request
   login,            // a step of the login
   unauthenticated,  // close the connection
+  illegal_state,    // respond with ILLEGAL_SASL_STATE, then close the connection
   expired,          // close the connection
 };
 
