@@ -14,6 +14,8 @@
 #include "common/protocol/messages/remove_raft_voter_response.h"
 #include "common/protocol/messages/unregister_broker_request.h"
 #include "common/protocol/messages/unregister_broker_response.h"
+#include "common/protocol/messages/unregister_controller_request.h"
+#include "common/protocol/messages/unregister_controller_response.h"
 #include "common/protocol/messages/update_features_request.h"
 #include "common/protocol/messages/update_features_response.h"
 
@@ -36,6 +38,11 @@ io::Task<Result<ClusterDescription>> describe_cluster(Client client, FencedBroke
 io::Task<Status> unregister_broker(Client client, NodeId broker) {
   return call<messages::UnregisterBrokerResponse>(client, Target::any_broker(),
                                                   messages::UnregisterBrokerRequest{.broker_id = broker});
+}
+
+io::Task<Status> unregister_controller(Client client, NodeId controller) {
+  return call<messages::UnregisterControllerResponse>(
+      client, Target::any_broker(), messages::UnregisterControllerRequest{.controller_id = controller});
 }
 
 io::Task<Result<NodeVersions>> describe_versions(Client client, NodeId node) {

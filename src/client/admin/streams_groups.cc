@@ -35,6 +35,7 @@ Result<StreamsGroupDescription> parse_streams_group(const messages::StreamsGroup
   const auto& group = response.groups[0];
   StreamsGroupDescription description{group.group_state.str(), group.group_epoch, group.assignment_epoch,
                                       group.topology ? group.topology->epoch : 0, node};
+  description.assignor = from_wire(group.assignor_name).value_or("");
   if (group.topology && group.topology->subtopologies)
     for (const auto& entry : *group.topology->subtopologies)
       description.subtopologies.push_back(parse_subtopology(entry));
@@ -47,6 +48,36 @@ Result<StreamsGroupDescription> parse_streams_group(const messages::StreamsGroup
   }
   std::ranges::sort(description.members, {}, &StreamsMemberDescription::id);
   return unless_failed(group, std::move(description));
+}
+
+TopologyDescription::Node parse_topology_node(const auto& entry) {
+  const auto names = [](const std::vector<wire::Text>& texts) {
+    std::set<std::string> all;
+    for (const wire::Text& text : texts) all.insert(text.str());
+    return all;
+  };
+  return {.kind = static_cast<TopologyDescription::Node::Kind>(entry.node_type),
+          .name = entry.name.str(),
+          .source_topics = names(entry.source_topics),
+          .sink_topic = from_wire(entry.sink_topic),
+          .stores = names(entry.stores),
+          .successors = names(entry.successors)};
+}
+
+Result<TopologyDescription> parse_topology_description(const messages::StreamsGroupDescribeResponse& response,
+                                                       NodeId /*node*/) {
+  if (response.groups.size() != 1) return malformed();
+  const auto& group = response.groups[0];
+  TopologyDescription topology{.status = static_cast<TopologyDescription::Status>(group.topology_description_status)};
+  if (topology.status != TopologyDescription::Status::available) return unless_failed(group, std::move(topology));
+  if (!group.topology_description) return malformed();
+  for (const auto& entry : group.topology_description->subtopologies) {
+    topology.subtopologies.push_back({.id = entry.subtopology_id.str()});
+    for (const auto& node : entry.nodes) topology.subtopologies.back().nodes.push_back(parse_topology_node(node));
+  }
+  for (const auto& store : group.topology_description->global_stores)
+    topology.global_stores.push_back({parse_topology_node(store.source), parse_topology_node(store.processor)});
+  return unless_failed(group, std::move(topology));
 }
 
 }  // namespace
@@ -67,6 +98,13 @@ io::Task<Result<StreamsGroupDescription>> describe_streams_group(Client client, 
   const messages::StreamsGroupDescribeRequest request{.group_ids = {wire::Text(group)}};
   return call<messages::StreamsGroupDescribeResponse, StreamsGroupDescription>(client, Target::group_coordinator(group),
                                                                                request, parse_streams_group);
+}
+
+io::Task<Result<TopologyDescription>> describe_streams_topology(Client client, const std::string& group) {
+  const messages::StreamsGroupDescribeRequest request{.group_ids = {wire::Text(group)},
+                                                      .include_topology_description = true};
+  return call<messages::StreamsGroupDescribeResponse, TopologyDescription>(client, Target::group_coordinator(group),
+                                                                           request, parse_topology_description);
 }
 
 io::Task<Status> remove_members(Client client, const std::string& group,

@@ -244,8 +244,11 @@ io::Task<ClientResult<void>> Cluster::load_metadata(TopicNames topics, ClusterOp
 void Cluster::store(const messages::MetadataResponse& response, std::uint64_t connection_failures) {
   shared_->rebootstrap_at = Instant::never();
   shared_->brokers.clear();
-  for (const auto& broker : response.brokers)
+  shared_->racks.clear();
+  for (const auto& broker : response.brokers) {
     shared_->brokers[broker.node_id] = {broker.host.str(), static_cast<std::uint16_t>(broker.port)};
+    if (broker.rack) shared_->racks[broker.node_id] = broker.rack->str();
+  }
   shared_->controller = response.controller_id;
   if (response.cluster_id.has_value()) shared_->cluster_id = response.cluster_id->str();
   for (const auto& each : response.topics) {

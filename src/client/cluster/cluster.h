@@ -61,6 +61,7 @@ struct SharedCluster {
   };
 
   std::map<NodeId, io::Address> brokers;
+  std::map<NodeId, std::string> racks;  // of the brokers that have one
   NodeId controller = no_node;
   std::string cluster_id;
   std::map<Uuid, std::weak_ptr<std::vector<PartitionLeader>>> leaders;  // by topic id
@@ -83,6 +84,7 @@ class Cluster {
   io::Reactor& reactor() { return *reactor_; }
   const ClusterOptions& options() const { return options_; }
   const std::map<NodeId, io::Address>& brokers() const { return shared_->brokers; }
+  const std::map<NodeId, std::string>& racks() const { return shared_->racks; }
   void set_auto_create(ClusterOptions::Creation creation) { options_.auto_create = creation; }
   NodeId controller() const { return shared_->controller; }
   const std::string& cluster_id() const { return shared_->cluster_id; }

@@ -42,4 +42,9 @@ Result<void> Admin::unregister_broker(std::int32_t broker) {
   return body_->run(fmt::format("Unregistering broker {}", broker), admin::unregister_broker(body_->handle(), broker));
 }
 
+Result<void> Admin::unregister_controller(std::int32_t controller) {
+  return body_->run(fmt::format("Unregistering controller {}", controller),
+                    admin::unregister_controller(body_->handle(), controller));
+}
+
 }  // namespace highwater::kafka

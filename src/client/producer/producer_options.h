@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string>
 
 #include "client/producer/record_accumulator.h"
 #include "client/producer/transactions.h"
@@ -27,6 +28,7 @@ struct ProducerOptions {
   Duration backoff_max = Duration::from_seconds(1);
   Duration topic_idle_max = Duration::from_seconds(300);  // then its metadata is no longer refreshed
   TransactionOptions transactions = {};                   // without an id there are none
+  std::string preferred_rack = {};                        // sticky partitioning prefers the leaders in it (KIP-1123)
 };
 
 }  // namespace highwater::client

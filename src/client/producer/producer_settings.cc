@@ -31,6 +31,12 @@ void read_batching(SettingReader& reader, ProducerOptions& producer) {
   if (reader.flag("partitioner.ignore.keys", "false")) producer.partitioning = Partitioning::sticky;
   if (reader.word("partitioner.class", "").ends_with("RoundRobinPartitioner"))
     producer.partitioning = Partitioning::round_robin;
+  if (!reader.flag("partitioner.rack.aware", "false")) return;
+  const std::string rack = reader.text("client.rack", "");
+  if (rack.empty())
+    reader.refuse(
+        {.key = "partitioner.rack.aware", .value = "true", .why = Why::invalid, .reason = "it needs client.rack"});
+  if (producer.partitioning != Partitioning::round_robin) producer.preferred_rack = rack;
 }
 
 }  // namespace

@@ -91,7 +91,7 @@ class RecordAccumulator {
 
   // The rest is for the producer.
 
-  // `available` lists the partitions that have a leader; records without a key avoid the others.
+  // `available` lists the partitions for records without a key: those that have a leader, or one in the preferred rack.
   void set_partitions(std::string_view topic, std::int32_t count, std::vector<std::int32_t> available);
   // Those that have not expired.
   std::vector<std::string> topics() const;

@@ -310,6 +310,14 @@ ErrorCode Sender::publish_partitions(const std::string& topic) {
   if (available.size() < facts->partitions.size())
     metadata_due_ = std::min(metadata_due_, now() + options_->backoff_max);
   metadata_due_ = std::min(metadata_due_, now() + cluster_->options().metadata_age_max);
+  if (!options_->preferred_rack.empty()) {
+    std::vector<std::int32_t> near = available;
+    std::erase_if(near, [&](std::int32_t index) {
+      const auto rack = cluster_->racks().find(facts->partitions[static_cast<std::size_t>(index)].node);
+      return rack == cluster_->racks().end() || rack->second != options_->preferred_rack;
+    });
+    if (!near.empty()) available = std::move(near);
+  }
   accumulator_->set_partitions(topic, static_cast<std::int32_t>(facts->partitions.size()), std::move(available));
   wake();
   return ErrorCode::none;
