@@ -9,9 +9,9 @@ highwater_module(cli/formats NO_EXCEPTIONS
   GENERATED ${SCHEMA_SHAPE_SOURCES})
 highwater_module(cli/kafka/acls COLD NO_EXCEPTIONS DEPS cli/formats cli/framework client/admin client/rights)
 highwater_module(cli/queries COLD NO_EXCEPTIONS DEPS cli/framework client/admin common/foundation/regex LIBRARIES PkgConfig::RE2)
-highwater_module(cli/kafka/broker_api_versions COLD NO_EXCEPTIONS DEPS cli/framework cli/queries common/protocol/api)
+highwater_module(cli/kafka/broker_api_versions COLD NO_EXCEPTIONS DEPS cli/framework cli/queries client/admin common/protocol/api)
 highwater_module(cli/kafka/client_metrics COLD NO_EXCEPTIONS DEPS cli/framework cli/queries)
-highwater_module(cli/kafka/cluster COLD NO_EXCEPTIONS DEPS cli/framework client/admin)
+highwater_module(cli/kafka/cluster COLD NO_EXCEPTIONS DEPS cli/framework cli/kafka/broker_api_versions client/admin)
 highwater_module(cli/kafka/configs COLD NO_EXCEPTIONS
   DEPS cli/framework cli/queries client/admin common/foundation/crypto common/io/linux common/machines/configs)
 highwater_module(cli/record_io NO_EXCEPTIONS DEPS cli/framework cli/queries client/consumer client/producer common/io common/io/linux)

@@ -31,6 +31,14 @@ std::string json_text(std::string_view text) {
   return result + '"';
 }
 
+std::string transaction_status_text(std::int8_t status) {
+  constexpr std::array<std::string_view, 8> names = {"Empty",        "Ongoing",          "PrepareCommit",
+                                                     "PrepareAbort", "CompleteCommit",   "CompleteAbort",
+                                                     "Dead",         "PrepareEpochFence"};
+  const auto index = static_cast<std::uint8_t>(status);
+  return index < names.size() ? json_text(names[index]) : json_text(std::to_string(status));
+}
+
 class Teller {
  public:
   Teller(std::int16_t version, const MessageShape& shape, std::span<const Embedded> embedded)
@@ -88,7 +96,7 @@ class Teller {
       case FieldType::boolean:
         return reader.boolean() ? "true" : "false";
       case FieldType::i8:
-        return std::to_string(reader.i8());
+        return field.name == "transactionStatus" ? transaction_status_text(reader.i8()) : std::to_string(reader.i8());
       case FieldType::i16:
         return std::to_string(reader.i16());
       case FieldType::u16:

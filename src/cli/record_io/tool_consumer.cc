@@ -14,7 +14,6 @@ namespace highwater::tools {
 namespace {
 
 constexpr Duration poll_wait = Duration::from_ms(100);
-constexpr Duration close_wait = Duration::from_seconds(10);
 constexpr Duration stuck_after = Duration::from_seconds(5);
 constexpr std::size_t stuck_warnings_max = 100;
 
@@ -91,11 +90,11 @@ void ToolConsumer::warn_if_stuck() {
   write_log(Weight::warning, message, "highwater");
 }
 
-void ToolConsumer::close() {
+void ToolConsumer::close(Duration limit) {
   std::optional<client::ConsumerResult<void>> committed;
   io::TaskGroup closing(session_->reactor().ready());
   closing.spawn(close_consumer(consumer_, committed));
-  session_->reactor().run_until([&closing] { return closing.size() == 0; }, close_wait);
+  session_->reactor().run_until([&closing] { return closing.size() == 0; }, limit);
   if (committed && *committed) return;
   const std::string why = committed ? consumer_refusal(committed->error()).text : "the coordinator did not respond";
   write_log(Weight::warning, "The last offsets may not be committed: " + why, "highwater");

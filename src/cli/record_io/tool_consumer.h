@@ -27,8 +27,8 @@ class ToolConsumer {
   client::Consumer* operator->() { return &consumer_; }
   // Waits for a fraction of a second at most.
   io::Task<Outcome<client::ConsumerEvent>> poll(client::RecordSink& sink);
-  // Commits and leaves the group, or gives up with a warning after a few seconds. Runs the reactor.
-  void close();
+  // Commits and leaves the group, or gives up with a warning after `limit`. Runs the reactor.
+  void close(Duration limit = Duration::from_seconds(10));
 
  private:
   void warn_if_stuck();

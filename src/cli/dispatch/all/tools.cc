@@ -64,7 +64,7 @@ constexpr std::array of_kafka = {
     schema_tool<1>("Write lines of JSON as Avro records"),
     Tool{"broker-api-versions", "List the API versions of each broker", run_broker_api_versions},
     Tool{"client-metrics", "Choose which metrics clients send to the brokers", run_client_metrics},
-    Tool{"cluster", "Show the cluster ID and endpoints; unregister a broker", run_cluster},
+    Tool{"cluster", "Show the cluster ID, endpoints and API versions; unregister a node", run_cluster},
     Tool{"configs", "Show and change configurations of topics, brokers and groups, quotas, SCRAM credentials",
          run_configs},
     Tool{"console-consumer", "Print records", run_console_consumer},

@@ -65,18 +65,8 @@ Outcome<void> print_versions(Session& session, std::string_view servers) {
     return thrown("java.lang.RuntimeException",
                   fmt::format("Request METADATA failed on brokers {}", bootstrap_nodes(servers)));
   if (!catalog) return std::unexpected(catalog.error());
-  for (const auto& [node, broker] : catalog->brokers) {
-    const std::string name = fmt::format("{}:{} (id: {} rack: {} isFenced: false)", broker.host, broker.port, node,
-                                         broker.rack.value_or("null"));
-    const auto reply = session.call("apiVersions", admin::describe_versions(session.admin(), node));
-    if (!reply) {
-      say("{} -> ERROR: {}\n", name, reply.error().as_thrown());
-      continue;
-    }
-    std::vector<std::string> lines;
-    for (const auto& [key, line] : describe(*reply)) lines.push_back(line);
-    say("{} -> (\n\t{}\n)\n", name, fmt::join(lines, ",\n\t"));
-  }
+  for (const auto& [node, broker] : catalog->brokers)
+    print_api_versions(session, {.id = node, .host = broker.host, .port = broker.port, .rack = broker.rack});
   return {};
 }
 
@@ -88,7 +78,20 @@ Refusal bare(const Refusal& refusal) {
 
 }  // namespace
 
+void print_api_versions(Session& session, const admin::Node& node) {
+  const std::string name =
+      fmt::format("{}:{} (id: {} rack: {} isFenced: false)", node.host, node.port, node.id, node.rack.value_or("null"));
+  const auto reply = session.call("describeFeatures", admin::describe_versions(session.admin(), node.id));
+  if (!reply) return say("{} -> ERROR: {}\n", name, reply.error().as_thrown());
+  std::vector<std::string> lines;
+  for (const auto& [key, line] : describe(*reply)) lines.push_back(line);
+  say("{} -> (\n\t{}\n)\n", name, fmt::join(lines, ",\n\t"));
+}
+
 int run_broker_api_versions(std::span<const std::string> arguments) {
+  complain(
+      "WARNING: kafka-broker-api-versions.sh is deprecated and will be removed in the next major release. Use "
+      "'kafka-cluster.sh api-versions' instead.\n");
   const Outcome<Options> options = Options::read(option_rules, arguments);
   if (!options) return tell_thrown(options.error());
   if (const auto ended = help_or_version(*options, purpose_text)) return *ended;

@@ -5,7 +5,13 @@
 #include <span>
 #include <string>
 
+#include "cli/framework/session.h"
+#include "client/admin/nodes.h"
+
 namespace highwater::tools {
+
+// Also for kafka-cluster api-versions. A node that does not respond gets a line with the error.
+void print_api_versions(Session& session, const admin::Node& node);
 
 int run_broker_api_versions(std::span<const std::string> arguments);
 

@@ -9,6 +9,7 @@
 #include "cli/framework/console.h"
 #include "cli/framework/endings.h"
 #include "cli/framework/session.h"
+#include "cli/kafka/broker_api_versions/broker_api_versions.h"
 #include "client/admin/nodes.h"
 
 namespace highwater::tools {
@@ -24,6 +25,9 @@ constexpr std::array id_arguments = {server, controller, old_config, config};
 constexpr std::array unregister_arguments = {
     server, controller, old_config, config,
     ArgumentRule{"--id", "-i", Takes::integer, Need::required, "The number of the broker."}};
+constexpr std::array unregister_controller_arguments = {
+    server, controller, old_config, config,
+    ArgumentRule{"--id", "-i", Takes::integer, Need::required, "The number of the controller."}};
 constexpr std::array endpoint_arguments = {
     server, controller, old_config, config,
     ArgumentRule{"--include-fenced-brokers", "", Takes::nothing, Need::none, "Brokers that are fenced too."}};
@@ -31,7 +35,10 @@ constexpr std::array endpoint_arguments = {
 constexpr std::array subcommands = {
     CommandRule{"cluster-id", "Print the id of the cluster.", id_arguments},
     CommandRule{"unregister", "Let the cluster forget a broker that will not come back.", unregister_arguments},
+    CommandRule{"unregister-controller", "Let the cluster forget a controller that has left the quorum.",
+                unregister_controller_arguments},
     CommandRule{"list-endpoints", "List the nodes and where they listen.", endpoint_arguments},
+    CommandRule{"api-versions", "List the API versions of each broker, or of each controller.", id_arguments},
 };
 
 constexpr ProgramRule program_rule{"kafka-cluster", "The Kafka cluster tool.", {}, subcommands};
@@ -51,6 +58,26 @@ Outcome<void> unregister(Session& session, std::int32_t id) {
   }
   if (!done) return std::unexpected(in_execution(done.error()));
   say("Broker {} is no longer registered.\n", id);
+  return {};
+}
+
+Outcome<void> remove_controller_registration(Session& session, std::int32_t id) {
+  const Outcome<void> done = session.call("unregisterController", admin::unregister_controller(session.admin(), id));
+  if (!done && done.error().code == api::ErrorCode::unsupported_version) {
+    say("The target cluster does not support the controller unregistration API.\n");
+    write_log(Weight::warning, "Nothing was changed. It needs Kafka 4.4 and metadata.version 4.4-IV2", "highwater");
+    return {};
+  }
+  if (!done) return std::unexpected(in_execution(done.error()));
+  say("Controller {} is no longer registered.\n", id);
+  return {};
+}
+
+Outcome<void> list_api_versions(Session& session) {
+  Outcome<Description> description = ask_description(session, false);
+  if (!description) return std::unexpected(description.error());
+  std::ranges::sort(description->nodes, {}, &admin::Node::id);
+  for (const admin::Node& node : description->nodes) print_api_versions(session, node);
   return {};
 }
 
@@ -97,6 +124,9 @@ Outcome<void> work(const Arguments& arguments) {
   const auto session = Session::open(*connection);
   if (!session) return std::unexpected(session.error());
   if (arguments.command() == "unregister") return unregister(**session, *arguments.integer("--id"));
+  if (arguments.command() == "unregister-controller")
+    return remove_controller_registration(**session, *arguments.integer("--id"));
+  if (arguments.command() == "api-versions") return list_api_versions(**session);
   if (arguments.command() == "list-endpoints")
     return list_endpoints(**session, arguments.has("--include-fenced-brokers"));
   const Outcome<Description> description = ask_description(**session, false);

@@ -15,6 +15,7 @@
 #include "cli/kafka/configs/quotas.h"
 #include "cli/queries/catalog.h"
 #include "cli/queries/groups.h"
+#include "common/machines/configs/java_order.h"
 
 namespace highwater::tools {
 namespace {
@@ -59,7 +60,7 @@ Outcome<std::vector<ConfigChange>> read_changes(const Options& options) {
       const std::vector<std::string_view> pieces = split_outside_brackets(pair, '=');
       if (pieces.size() != 2)
         return refused(
-            "requirement failed: Invalid entity config: all configs to be added must be in the format \"key=val\" or  "
+            "Invalid entity config: all configs to be added must be in the format \"key=val\" or  "
             "\"key=[val1,val2]\" to group values which contain commas.");
       std::string value(pieces[1]);
       std::erase_if(value, [](char c) { return c == '[' || c == ']'; });
@@ -87,6 +88,11 @@ Outcome<void> check_loggers(Session& session, const ConfigResource& resource,
                 fmt::format("Invalid broker logger(s): {}", fmt::join(unknown, ",")));
 }
 
+std::string hashed_names(const std::vector<std::string>& names, std::string_view separator) {
+  const std::set<std::string_view> distinct(names.begin(), names.end());
+  return fmt::format("{}", fmt::join(configs::java_order(std::vector(distinct.begin(), distinct.end())), separator));
+}
+
 // The keys that users, clients and addresses may have; in the words of Apache's tool.
 Outcome<void> check_keys(const Entities& entities, const std::vector<ConfigChange>& changes) {
   const bool is_ip = entities.type() == ips_type;
@@ -102,14 +108,12 @@ Outcome<void> check_keys(const Entities& entities, const std::vector<ConfigChang
     added.insert(added.end(), deleted.begin(), deleted.end());
     return refused(fmt::format(
         "Only connection quota configs can be added for 'ips' using --bootstrap-server. Unexpected config names: {}",
-        fmt::join(added, ",")));
+        hashed_names(added, ", ")));
   }
   return refused(
-      fmt::format("Only quota {}configs can be {} for '{}' using --bootstrap-server. Unexpected config names: "
-                  "{}({})",
+      fmt::format("Only quota {}configs can be {} for '{}' using --bootstrap-server. Unexpected config names: {}",
                   with_client ? "" : "and SCRAM credential ", added.empty() ? "deleted" : "added",
-                  with_client ? clients_type : users_type, added.empty() ? "ArrayBuffer" : "Set",
-                  fmt::join(added.empty() ? deleted : added, ", ")));
+                  with_client ? clients_type : users_type, hashed_names(added.empty() ? deleted : added, ",")));
 }
 
 Outcome<void> alter_clients(Session& session, const Entities& entities, const std::vector<ConfigChange>& changes) {

@@ -1,5 +1,5 @@
 // kafka-configs: shows and changes the configurations of topics, brokers, groups and clients, and the quotas and SCRAM
-// credentials of users. Kafka: kafka.admin.ConfigCommand.
+// credentials of users. Kafka: org.apache.kafka.tools.ConfigCommand.
 #pragma once
 
 #include <span>

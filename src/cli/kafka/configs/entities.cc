@@ -61,8 +61,8 @@ constexpr std::array<Flag, 4> default_flags = {{{"client-defaults", clients_type
                                                 {"user-defaults", users_type},
                                                 {"broker-defaults", brokers_type},
                                                 {"ip-defaults", ips_type}}};
-constexpr std::array<std::string_view, 8> all_types = {topics_type, clients_type,        users_type,  brokers_type,
-                                                       ips_type,    client_metrics_type, groups_type, loggers_type};
+constexpr std::array<std::string_view, 8> all_types = {loggers_type, topics_type, clients_type,        users_type,
+                                                       brokers_type, ips_type,    client_metrics_type, groups_type};
 
 std::unexpected<Refusal> refused(std::string text) {
   return thrown("java.lang.IllegalArgumentException", std::move(text));

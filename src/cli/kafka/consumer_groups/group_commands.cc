@@ -104,7 +104,7 @@ Outcome<void> remove_offsets(Session& session, const std::string& group, const s
 
 Outcome<void> check_describe_only(const Options& options) {
   std::vector<std::string_view> unavailable;
-  for (const std::string_view name : {"members", "offsets", "state", "verbose"})
+  for (const std::string_view name : {"members", "offsets", "state", "topology", "verbose"})
     if (options.has(name) && !options.has("describe") && !(name == "state" && options.has("list")))
       unavailable.push_back(name);
   if (unavailable.empty()) return {};
@@ -115,7 +115,7 @@ Outcome<void> check_describe_only(const Options& options) {
 
 Outcome<std::vector<ListedGroup>> groups_of_kind(Session& session, const GroupKind& kind) {
   auto groups = list_groups(session, {.types = {std::string(kind.type)}});
-  if (!groups) return std::unexpected(at_run_time(in_execution(groups.error())));
+  if (!groups && !kind.is_share()) return std::unexpected(at_run_time(in_execution(groups.error())));
   return groups;
 }
 
@@ -154,7 +154,9 @@ Outcome<RefusedGroups> undeletable_groups(Session& session, const std::vector<st
   for (const std::string& id : ids) {
     const auto found = std::ranges::lower_bound(*groups, id, {}, &ListedGroup::id);
     if (found == groups->end() || found->id != id) {
-      refused[id] = {"java.lang.IllegalArgumentException", fmt::format("Group '{}' {}.", id, kind.not_found)};
+      const std::string text = fmt::format("Group '{}' {}.", id, kind.not_found);
+      refused[id] = kind.is_share() ? refused_by_broker(api::ErrorCode::group_id_not_found, text)
+                                    : Refusal{"java.lang.IllegalArgumentException", text};
     } else if (found->state != "Empty") {
       refused[id] =
           refused_by_broker(api::ErrorCode::non_empty_group, fmt::format("{} group '{}' is not EMPTY.", kind.type, id));
@@ -175,7 +177,7 @@ std::vector<std::string> delete_groups_of_kind(Session& session, const std::vect
     }
   }
   const std::string type = lower_case(std::string(kind.type));
-  const bool is_share = type == "share";
+  const bool is_share = kind.is_share();
   if (refused.empty()) {
     say("Deletion of requested {} groups ({}) was successful.\n", type,
         deleted.empty() && is_share ? "" : quoted_names(deleted));

@@ -26,6 +26,9 @@ struct GroupKind {
   std::string_view type;  // "Share"
   std::span<const std::string_view> states;
   std::string_view not_found;  // "is not a share group"
+
+  // Apache's tools for the two kinds differ in some messages.
+  bool is_share() const { return type == "Share"; }
 };
 
 // Refuses --members and the like without --describe.

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
 
 #include "cli/framework/console.h"
@@ -68,8 +69,11 @@ Outcome<void> check_reset(const Options& options) {
 Outcome<void> check_describe(const Options& options) {
   if (options.count({"group", "all-groups"}) == 0)
     return misused("Option [describe] takes one of these options: [all-groups], [group]");
-  if (options.count({"members", "offsets", "state"}) > 1)
-    return misused("Option [describe] takes at most one of these options: [members], [offsets], [state]");
+  if (options.count({"members", "offsets", "state", "topology"}) > 1) {
+    const bool has_topology = std::ranges::count(options.rules(), "topology", &OptionRule::name) > 0;
+    return misused(std::string("Option [describe] takes at most one of these options: [members], [offsets], [state]") +
+                   (has_topology ? ", [topology]" : ""));
+  }
   if (!options.values("state").empty()) return misused("Option [describe] does not take a value for [state]");
   return {};
 }

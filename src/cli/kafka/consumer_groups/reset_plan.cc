@@ -36,10 +36,10 @@ Outcome<ResetPlan> within_logs(Session& session, const ResetPlan& wanted) {
     plan[partition] = std::clamp(offset, starts->at(partition), ends->at(partition));
     if (plan[partition] == offset) continue;
     write_log(Weight::warning,
-              fmt::format("New offset ({}) is {} offset for topic partition {}. Value will be set to {}", offset,
+              fmt::format("New offset ({}) is {} offset for topic partition {}. Value will be set to {}.", offset,
                           offset > plan[partition] ? "higher than latest" : "lower than earliest", partition.text(),
                           plan[partition]),
-              "org.apache.kafka.tools.OffsetsUtils");
+              "org.apache.kafka.tools.GroupOffsetsResetter");
   }
   return plan;
 }
@@ -76,20 +76,9 @@ Outcome<ResetPlan> shifted(Session& session, const std::string& group, const Par
 Outcome<ResetPlan> current(Session& session, const std::string& group, const PartitionNames& partitions) {
   const Outcome<GroupOffsets> committed = committed_offsets(session, group);
   if (!committed) return std::unexpected(at_run_time(in_execution(committed.error())));
-  ResetPlan plan;
-  PartitionNames others;
-  for (const PartitionName& partition : partitions) {
-    const auto found = committed->find(partition);
-    if (found == committed->end()) {
-      others.insert(partition);
-    } else {
-      plan[partition] = found->second.offset;
-    }
-  }
-  const Outcome<Offsets> ends = ask_all_offsets(session, others, OffsetTime::latest);
-  if (!ends) return std::unexpected(at_run_time(in_execution(ends.error())));
-  plan.insert(ends->begin(), ends->end());
-  return plan;
+  ResetPlan known;
+  for (const auto& [partition, entry] : *committed) known[partition] = entry.offset;
+  return plan_current(session, partitions, known);
 }
 
 Outcome<ResetPlan> ends_of(Session& session, const PartitionNames& partitions, OffsetTime time) {
@@ -113,7 +102,7 @@ std::string partition_problem(const Catalog& catalog, const PartitionName& parti
 Outcome<ResetPlan> plan_from_file(Session& session, const OffsetsFile& file, const std::string& group) {
   const auto entries = file.groups.find(group);
   if (entries == file.groups.end()) {
-    say("\nError: No reset plan for group {} found\n", group);
+    say("\nError: No reset plan for group {} found.\n", group);
     return ResetPlan{};
   }
   std::set<std::string> topics;
@@ -200,6 +189,17 @@ Outcome<ResetPlan> plan_reset(Session& session, const Options& options, const st
   return misused(
       "Option '[reset-offsets]' requires one of the following scenarios: [[to-earliest], [to-current], [to-latest], "
       "[by-duration], [to-datetime], [from-file], [shift-by], [to-offset]]");
+}
+
+Outcome<ResetPlan> plan_current(Session& session, const PartitionNames& partitions, const ResetPlan& known) {
+  PartitionNames others;
+  for (const PartitionName& partition : partitions)
+    if (!known.contains(partition)) others.insert(partition);
+  Outcome<ResetPlan> plan = ends_of(session, others, OffsetTime::latest);
+  if (!plan) return plan;
+  for (const auto& entry : known)
+    if (partitions.contains(entry.first)) plan->insert(entry);
+  return plan;
 }
 
 void print_reset_csv(const ResetPlans& plans, const Options& options) {

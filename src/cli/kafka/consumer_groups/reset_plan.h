@@ -1,5 +1,5 @@
 // The offsets that --to-earliest, --shift-by and the other reset options mean, for the tools of all kinds of groups.
-// Kafka: org.apache.kafka.tools.OffsetsUtils.
+// Kafka: org.apache.kafka.tools.GroupOffsetsResetter.
 #pragma once
 
 #include <map>
@@ -22,6 +22,8 @@ Outcome<void> check_partitions(Session& session, const PartitionNames& partition
 Outcome<OffsetsFile> read_offsets_file(const Options& options, const std::vector<std::string>& groups);
 Outcome<ResetPlan> plan_reset(Session& session, const Options& options, const std::string& group,
                               const OffsetsFile& file, const PartitionNames& partitions);
+// For --to-current: the known offset of each partition, or else its end.
+Outcome<ResetPlan> plan_current(Session& session, const PartitionNames& partitions, const ResetPlan& known);
 
 // Rows begin with the group, unless there is exactly one --group.
 void print_reset_csv(const ResetPlans& plans, const Options& options);

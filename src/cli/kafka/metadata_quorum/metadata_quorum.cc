@@ -35,6 +35,7 @@ constexpr std::array remove_arguments = {
     ArgumentRule{"--controller-directory-id", "-d", Takes::text, Need::required, "The id of its metadata directory."},
     ArgumentRule{"--controller-id", "-i", Takes::integer, Need::required, "The number of the controller."},
     dry_run,
+    ArgumentRule{"--unregister", "", Takes::nothing, Need::none, "Then remove its registration too."},
 };
 constexpr std::array subcommands = {
     CommandRule{"describe", "Describe the metadata quorum info", describe_arguments},
@@ -154,6 +155,13 @@ Outcome<void> add_controller(Session& session, const Arguments& arguments, const
   return {};
 }
 
+std::unexpected<Refusal> still_registered(std::string_view step, NodeId id, const Refusal& refusal) {
+  return terse(
+      fmt::format("Failed to {0} {1}: {2}. To unregister the controller from the cluster, run `kafka-cluster.sh "
+                  "unregister-controller --id {1}`.",
+                  step, id, refusal.text));
+}
+
 Outcome<void> remove_controller(Session& session, const Arguments& arguments) {
   const NodeId id = *arguments.integer("--controller-id");
   if (id < 0) return terse(fmt::format("Invalid negative --controller-id: {}", id));
@@ -163,20 +171,30 @@ Outcome<void> remove_controller(Session& session, const Arguments& arguments) {
     return terse(fmt::format("Failed to parse --controller-directory-id: {}",
                              text.size() < 2 ? "Input byte[] should at least have 2 bytes for base64 bytes"
                                              : "Input string with incorrect length"));
-  const bool dry = arguments.has("--dry-run");
+  const bool dry = arguments.has("--dry-run"), unregisters = arguments.has("--unregister");
   if (!dry) {
     const auto removed = session.call("removeRaftVoter", admin::remove_voter(session.admin(), id, *directory));
+    if (!removed && unregisters &&
+        (removed.error().code == api::ErrorCode::unsupported_version ||
+         removed.error().code == api::ErrorCode::voter_not_found))
+      return still_registered("remove KRaft voter", id, removed.error());
     if (!removed) return std::unexpected(in_execution(removed.error()));
   }
-  say("{} KRaft controller {} with directory id {}\n", dry ? "DRY RUN of removing " : "Removed ", id,
+  say("{} KRaft controller {} with directory id {}\n", dry ? "DRY RUN of removing" : "Removed", id,
       directory->to_text());
+  if (!unregisters) return {};
+  if (!dry) {
+    const auto done = session.call("unregisterController", admin::unregister_controller(session.admin(), id));
+    if (!done) return still_registered("unregister controller", id, done.error());
+  }
+  say("{} KRaft controller {}\n", dry ? "DRY RUN of unregistering" : "Unregistered", id);
   return {};
 }
 
 Outcome<void> work(const Arguments& arguments) {
   Outcome<Connection> connection = read_connection(arguments);
   if (!connection && connection.error().type == "java.nio.file.NoSuchFileException")
-    return terse(fmt::format("Properties file {} does not exists!", connection.error().text));
+    return terse(fmt::format("Properties file {} does not exist.", connection.error().text));
   if (!connection) return std::unexpected(connection.error());
   const auto session = Session::open(*connection);
   if (!session) return std::unexpected(session.error());

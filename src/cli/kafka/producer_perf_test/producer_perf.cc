@@ -39,6 +39,10 @@ constexpr std::array option_rules = {
     ArgumentRule{"--warmup-records", "", Takes::long_integer, Need::none,
                  "The first records count for the whole, and not for the steady state (0)."},
     ArgumentRule{"--reporting-interval", "", Takes::long_integer, Need::none, "ms between lines of progress (5000)."},
+    ArgumentRule{"--record-key-range", "", Takes::integer, Need::none, "Keys are the numbers from 0 to below this."},
+    ArgumentRule{"--key-distribution", "", Takes::text, Need::none,
+                 "none (default), range for each key in turn, or random."},
+    ArgumentRule{"--random-seed", "", Takes::long_integer, Need::none, "The seed of random keys and values (0)."},
 };
 constexpr ProgramRule program_rule{
     "kafka-producer-perf-test", "This tool is used to verify the producer performance.", option_rules, {}};
@@ -56,10 +60,27 @@ struct Plan {
   std::optional<Duration> transaction;  // that was asked for
   Properties properties;
   ProducerSettings settings;
+  std::int32_t key_count = 0;  // 0: records have no key
+  bool has_random_keys = false;
+  std::uint64_t seed = 0;
 };
 
 std::unexpected<Misread> misread(std::string text) {
   return std::unexpected(Misread{.text = std::move(text), .usage = {}});
+}
+
+std::expected<void, Misread> check_key_options(const Arguments& arguments) {
+  const std::string distribution = arguments.text("--key-distribution").value_or("none");
+  if (distribution != "none" && distribution != "range" && distribution != "random")
+    return misread(fmt::format("argument --key-distribution: invalid choice: '{}' (choose from {{none,range,random}})",
+                               distribution));
+  const std::optional<std::int32_t> range = arguments.integer("--record-key-range");
+  if (range.value_or(1) <= 0) return misread("--record-key-range should be greater than zero.");
+  if (distribution != "none" && !range)
+    return misread("--record-key-range is required when --key-distribution is 'range' or 'random'.");
+  if (distribution == "none" && range)
+    return misread("--key-distribution must be 'range' or 'random' when --record-key-range is specified.");
+  return {};
 }
 
 std::expected<void, Misread> check_options(const Arguments& arguments) {
@@ -83,7 +104,7 @@ std::expected<void, Misread> check_options(const Arguments& arguments) {
     return misread("--transaction-duration-ms should be greater than zero.");
   if (arguments.long_integer("--reporting-interval").value_or(1) <= 0)
     return misread("--reporting-interval should be greater than zero.");
-  return {};
+  return check_key_options(arguments);
 }
 
 Outcome<std::vector<std::string>> read_payloads(const Arguments& arguments) {
@@ -139,7 +160,10 @@ Outcome<Plan> read_plan(const Arguments& arguments) {
               .interval = Duration::from_ms(arguments.long_integer("--reporting-interval").value_or(5'000)),
               .transaction = transaction,
               .properties = std::move(*properties),
-              .settings = *settings};
+              .settings = *settings,
+              .key_count = arguments.integer("--record-key-range").value_or(0),
+              .has_random_keys = arguments.text("--key-distribution") == "random",
+              .seed = static_cast<std::uint64_t>(arguments.long_integer("--random-seed").value_or(0))};
 }
 
 class Load final : private Outbox::Listener {
@@ -147,7 +171,7 @@ class Load final : private Outbox::Listener {
   Load(Session& session, Plan plan)
       : reactor_(&session.reactor()),
         plan_(std::move(plan)),
-        random_(0),
+        random_(plan_.seed),
         all_(plan_.records, plan_.interval, Latencies::Part::all, reactor_->now()),
         outbox_(session, plan_.topic, plan_.settings, *this) {}
 
@@ -165,6 +189,7 @@ class Load final : private Outbox::Listener {
       if (!ready) break;
       client::Message message;
       message.value = payload(number);
+      if (plan_.key_count > 0) message.key = key(number);
       co_await outbox_.send(std::move(message));
       ready = co_await outbox_.commit_after(plan_.transaction.value_or(transaction_duration));
       co_await pace.wait();
@@ -179,6 +204,10 @@ class Load final : private Outbox::Listener {
   }
 
  private:
+  std::string key(std::int64_t number) {
+    if (!plan_.has_random_keys) return std::to_string(number % plan_.key_count);
+    return std::to_string(random_.below(static_cast<std::uint64_t>(plan_.key_count)));
+  }
   std::string payload(std::int64_t number) {
     if (!plan_.payloads.empty()) return plan_.payloads[random_.below(plan_.payloads.size())];
     if (!plan_.record_size) return std::to_string(number);

@@ -58,7 +58,7 @@ Outcome<void> print_share_state(Session& session, const Options& options, const 
 
 Outcome<void> print_share_offsets(Session& session, const Options& options, const std::string& id) {
   const auto offsets = session.call("describeShareGroupOffsets", admin::list_share_group_offsets(session.admin(), id));
-  if (!offsets) return std::unexpected(at_run_time(in_execution(offsets.error())));
+  if (!offsets) return std::unexpected(offsets.error());
   if (offsets->empty()) {
     say("\nShare group '{}' has no offset information.\n", shown(id));
     return {};

@@ -36,6 +36,11 @@ constexpr std::array option_rules = {
     OptionRule{"all-topics", Takes::nothing, "", "With --reset-offsets: all topics of the group."},
     OptionRule{"dry-run", Takes::nothing, "", "With --reset-offsets: show the offsets and set nothing."},
     OptionRule{"execute", Takes::nothing, "", "With --reset-offsets: set the offsets."},
+    OptionRule{"export", Takes::nothing, "", "With --reset-offsets: print the offsets as CSV."},
+    OptionRule{"to-offset", Takes::long_integer, "offset", "With --reset-offsets: to this offset."},
+    OptionRule{"from-file", Takes::text, "file",
+               "With --reset-offsets: to the offsets of a CSV file, such as a consumer group's export."},
+    OptionRule{"to-current", Takes::nothing, "", "With --reset-offsets: to the group's start offsets."},
     OptionRule{"to-datetime", Takes::text, "2026-01-31T12:00:00.000",
                "With --reset-offsets: to the first record that is not older."},
     OptionRule{"to-earliest", Takes::nothing, "", "With --reset-offsets: to the beginning."},
@@ -52,24 +57,33 @@ constexpr std::string_view purpose_text =
 constexpr std::array<std::string_view, 3> states = {"Stable", "Dead", "Empty"};
 constexpr GroupKind share_kind{"Share", states, "is not a share group"};
 
+// Apache's tool refuses these command lines since 4.4. Scripts that have them keep working.
+void warn_of_all_topics() { write_log(Weight::warning, "The option --all-topics has no effect here", "highwater"); }
+
 Outcome<void> check_reset_options(const Options& options) {
   if (options.count({"dry-run", "execute"}) == 2)
     return misused("Option [reset-offsets] only accepts one of [execute] and [dry-run]");
   if (options.count({"dry-run", "execute"}) == 0)
     return misused("Option [reset-offsets] takes the option: [execute] or [dry-run]");
   if (!options.has("group")) return misused("Option [reset-offsets] takes the option: [group]");
-  if (options.count({"topic", "all-topics"}) == 0)
-    return misused("Option [reset-offsets] takes one of these options: [all-topics], [topic]");
-  if (options.count({"to-datetime", "to-earliest", "to-latest"}) == 0)
-    return misused("Option [reset-offsets] takes one of these options: [to-datetime], [to-earliest], [to-latest]");
+  if (options.count({"topic", "all-topics", "from-file"}) == 0)
+    return misused("Option [reset-offsets] takes one of these options: [all-topics], [from-file], [topic]");
+  for (const std::string_view scope : {"topic", "all-topics"})
+    if (auto alone = exclude(options, scope, {"from-file"}); !alone) return alone;
+  if (options.count({"topic", "all-topics"}) == 2) warn_of_all_topics();
+  if (options.count({"to-offset", "to-datetime", "to-earliest", "to-latest", "to-current", "from-file"}) == 0)
+    return misused(
+        "Option [reset-offsets] takes one of these options: [from-file], [to-current], [to-datetime], [to-earliest], "
+        "[to-latest], [to-offset]");
   return check_one_scenario(options);
 }
 
 Outcome<void> check_delete_options(const Options& options) {
   const std::size_t scopes = options.count({"group", "all-groups"});
-  if (scopes == 0) return misused("Option [delete] takes the options [group] or [all-groups]");
+  if (scopes == 0) return misused("Option [delete] takes the options [group] or [all-groups].");
   if (scopes == 2) return misused("Option [delete] takes either [group] or [all-groups], not both.");
-  if (options.has("topic")) return misused("Option [delete] does not take the option: [topic]");
+  if (options.has("topic")) return misused("Option [delete] does not take the options [topic] or [all-topics].");
+  if (options.has("all-topics")) warn_of_all_topics();
   return {};
 }
 
@@ -114,14 +128,25 @@ Outcome<void> delete_share_offsets(Session& session, const std::string& group, c
   return {};
 }
 
-Outcome<PartitionNames> reset_scope(Session& session, const Options& options, const std::string& group) {
-  if (options.has("topic")) return parse_partitions(session, options.values("topic"));
-  const auto offsets =
-      session.call("describeShareGroupOffsets", admin::list_share_group_offsets(session.admin(), group));
-  if (!offsets) return std::unexpected(offsets.error());
-  PartitionNames partitions;
-  for (const auto& [partition, offset] : *offsets) partitions.insert(partition);
-  return partitions;
+Outcome<ResetPlan> plan_share_reset(Session& session, const Options& options, const std::string& group) {
+  const Outcome<OffsetsFile> file = read_offsets_file(options, {group});
+  if (!file) return std::unexpected(file.error());
+  if (options.has("from-file")) return plan_reset(session, options, group, *file, {});
+  Outcome<PartitionNames> partitions = parse_partitions(session, options.values("topic"));
+  if (!partitions) return std::unexpected(partitions.error());
+  ResetPlan starts;
+  if (!options.has("topic") || options.has("to-current")) {
+    const auto offsets =
+        session.call("describeShareGroupOffsets", admin::list_share_group_offsets(session.admin(), group));
+    if (!offsets) return std::unexpected(offsets.error());
+    for (const auto& [partition, offset] : *offsets) {
+      if (!options.has("topic")) partitions->insert(partition);
+      if (offset.start) starts[partition] = *offset.start;
+    }
+  }
+  if (const auto checked = check_partitions(session, *partitions); !checked) return std::unexpected(checked.error());
+  return options.has("to-current") ? plan_current(session, *partitions, starts)
+                                   : plan_reset(session, options, group, *file, *partitions);
 }
 
 Outcome<void> alter_share_offsets(Session& session, const std::string& group, const ResetPlan& plan) {
@@ -143,14 +168,16 @@ Outcome<void> reset_share_offsets(Session& session, const Options& options, cons
   if (!described && described.error().code != api::ErrorCode::group_id_not_found) return terse(described.error().text);
   if (described && described->state != "Empty" && described->state != "Dead")
     return terse(fmt::format("Share group '{}' is not empty.", group));
-  const Outcome<PartitionNames> partitions = reset_scope(session, options, group);
-  if (!partitions) return std::unexpected(partitions.error());
-  if (auto checked = check_partitions(session, *partitions); !checked) return checked;
-  const Outcome<ResetPlan> plan = plan_reset(session, options, group, {}, *partitions);
+  const Outcome<ResetPlan> plan = plan_share_reset(session, options, group);
   if (!plan) return std::unexpected(plan.error());
   if (options.has("execute"))
     if (auto altered = alter_share_offsets(session, group, *plan); !altered) return altered;
-  print_reset_table({{group, *plan}});
+  const ResetPlans plans = plan->empty() ? ResetPlans{} : ResetPlans{{group, *plan}};
+  if (options.has("export")) {
+    print_reset_csv(plans, options);
+  } else {
+    print_reset_table(plans);
+  }
   return {};
 }
 

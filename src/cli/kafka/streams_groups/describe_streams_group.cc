@@ -49,12 +49,14 @@ Outcome<void> print_streams_state(Session& session, const std::string& id, const
   const std::string members = std::to_string(group.members.size());
   if (verbose) {
     print_columns(
-        {{"GROUP", "COORDINATOR (ID)", "STATE", "GROUP-EPOCH", "TARGET-ASSIGNMENT-EPOCH", "#MEMBERS"},
-         {id, coordinator, group.state, std::to_string(group.epoch), std::to_string(group.target_epoch), members}},
-        {{15}, {25}, {25}, {15}, {25}});
+        {{"GROUP", "COORDINATOR (ID)", "ASSIGNOR", "STATE", "GROUP-EPOCH", "TARGET-ASSIGNMENT-EPOCH", "#MEMBERS"},
+         {id, coordinator, group.assignor, group.state, std::to_string(group.epoch), std::to_string(group.target_epoch),
+          members}},
+        {{15}, {25}, {15}, {25}, {15}, {25}});
   } else {
-    print_columns({{"GROUP", "COORDINATOR (ID)", "STATE", "#MEMBERS"}, {id, coordinator, group.state, members}},
-                  {{15}, {25}, {25}});
+    print_columns({{"GROUP", "COORDINATOR (ID)", "ASSIGNOR", "STATE", "#MEMBERS"},
+                   {id, coordinator, group.assignor, group.state, members}},
+                  {{15}, {25}, {15}, {25}});
   }
   return {};
 }

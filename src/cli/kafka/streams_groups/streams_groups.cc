@@ -15,6 +15,7 @@
 #include "cli/kafka/streams_groups/describe_streams_group.h"
 #include "cli/kafka/streams_groups/internal_topics.h"
 #include "cli/kafka/streams_groups/streams_options.h"
+#include "cli/kafka/streams_groups/topology_text.h"
 
 namespace highwater::tools {
 namespace {
@@ -197,6 +198,24 @@ Outcome<void> run_streams_action(Session& session, const Options& options) {
   return {};
 }
 
+// Returns the exit status.
+Outcome<int> run_streams_command(Session& session, const Options& options) {
+  if (!options.has("topology")) {
+    const Outcome<void> done = run_streams_action(session, options);
+    if (!done) return std::unexpected(done.error());
+    return success;
+  }
+  const auto groups = selected_groups(session, options, streams_kind);
+  if (!groups) return std::unexpected(groups.error());
+  int status = success;
+  for (const std::string& id : *groups) {
+    const Outcome<bool> printed = print_topology(session, id);
+    if (!printed) return std::unexpected(printed.error());
+    if (!*printed) status = failed;
+  }
+  return status;
+}
+
 }  // namespace
 
 int run_streams_groups(std::span<const std::string> arguments) {
@@ -210,8 +229,8 @@ int run_streams_groups(std::span<const std::string> arguments) {
   if (const auto checked = check_streams_options(*options); !checked)
     return tell_refusal(streams_group_rules(), checked.error());
   const auto session = open_group_session(*options);
-  const Outcome<void> done = session ? run_streams_action(**session, *options) : std::unexpected(session.error());
-  if (done) return success;
+  const Outcome<int> done = session ? run_streams_command(**session, *options) : std::unexpected(session.error());
+  if (done) return *done;
   const Refusal& refusal = done.error();
   if (refusal.type.empty() || refusal.type.starts_with("joptsimple."))
     return tell_usage(streams_group_rules(), refusal.text);

@@ -46,6 +46,8 @@ constexpr std::array streams_rules = {
     OptionRule{"offsets", Takes::nothing, "", "With --describe: the lags of the active tasks (the default)."},
     OptionRule{"state", Takes::text_or_nothing, "states",
                "With --describe: the state of the group. With --list: states too, or only groups in these states."},
+    OptionRule{"topology", Takes::nothing, "",
+               "With --describe: the processors, if the brokers store their description."},
     OptionRule{"verbose", Takes::nothing, "", "With --describe: more columns."},
 };
 

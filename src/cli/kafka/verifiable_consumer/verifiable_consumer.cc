@@ -29,6 +29,8 @@ constexpr std::array option_rules = {
     ArgumentRule{"--verbose", "", Takes::nothing, Need::none, "A line for each record."},
     ArgumentRule{"--enable-autocommit", "", Takes::nothing, Need::none,
                  "Commit now and then instead of after each poll."},
+    ArgumentRule{"--close-timeout", "", Takes::integer, Need::none,
+                 "ms to commit and leave the group at the end (30000)."},
     ArgumentRule{"--reset-policy", "", Takes::text, Need::none, "earliest (default), latest or none."},
     ArgumentRule{"--assignment-strategy", "", Takes::text, Need::none,
                  "A class of Kafka's: RangeAssignor, RoundRobinAssignor, StickyAssignor or CooperativeStickyAssignor."},
@@ -46,9 +48,11 @@ struct Plan {
   Properties properties;
   std::int32_t messages = -1;
   bool tells_records = false;
+  Duration close_timeout;
 };
 
 std::expected<Plan, Misread> read_plan(const Arguments& arguments) {
+  if (arguments.integer("--close-timeout").value_or(0) < 0) return misread("--close-timeout cannot be negative.");
   auto properties = read_command_config(arguments, "--consumer.config");
   if (!properties) return std::unexpected(properties.error());
   (*properties)["group.id"] = *arguments.text("--group-id");
@@ -67,7 +71,8 @@ std::expected<Plan, Misread> read_plan(const Arguments& arguments) {
               .topics = {.topics = {*arguments.text("--topic")}},
               .properties = std::move(*properties),
               .messages = arguments.integer("--max-messages").value_or(-1),
-              .tells_records = arguments.has("--verbose")};
+              .tells_records = arguments.has("--verbose"),
+              .close_timeout = Duration::from_ms(arguments.integer("--close-timeout").value_or(30'000))};
 }
 
 Json text_or_null(const records::Nullable& value) { return value.present ? Json(as_text(value.bytes)) : Json(nullptr); }
@@ -93,7 +98,7 @@ class Reader final : private client::RecordSink {
   void finish() {
     consumer_->acknowledge_event();
     print_partitions("partitions_revoked", consumer_->buffer().assignment());
-    consumer_.close();
+    consumer_.close(plan_.close_timeout);
     print_event(reactor_->wall_now(), "shutdown_complete");
   }
   void tell_stop() { print_event(reactor_->wall_now(), "shutdown_requested"); }
