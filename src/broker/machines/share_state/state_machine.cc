@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 #include <variant>
 
 #include "broker/machines/share_state/batches.h"
@@ -19,7 +20,7 @@ constexpr std::size_t keys_per_tick = 500;
 Outcome refused(ErrorCode error) { return {.error = error, .message = std::string(api::error_text(error))}; }
 Outcome invalid(std::string message) { return {.error = ErrorCode::invalid_request, .message = std::move(message)}; }
 
-bool is_fenced(std::int32_t epoch, std::int32_t highest) { return epoch != -1 && epoch < highest; }
+Outcome negative(std::string_view epoch) { return invalid(fmt::format("The {} cannot be a negative number.", epoch)); }
 
 }  // namespace
 
@@ -29,12 +30,13 @@ Outcome StateMachine::apply(const Key& key, const Operation& operation, Now now)
 }
 
 Outcome StateMachine::run(const Key& key, const Initialize& initialize, Now now) {
+  if (initialize.state_epoch < 0) return negative("state epoch");
   const State* const old = find(key);
-  if (old != nullptr && is_fenced(initialize.state_epoch, old->highest_state_epoch))
+  if (old != nullptr && initialize.state_epoch < old->highest_state_epoch)
     return refused(ErrorCode::fenced_state_epoch);
   if (!exists(key.partition)) return refused(ErrorCode::unknown_topic_or_partition);
   // A delayed retry must not discard what was acknowledged since the first attempt.
-  const bool is_repeated = old != nullptr && initialize.state_epoch != -1 && initialize.state_epoch == old->state_epoch;
+  const bool is_repeated = old != nullptr && initialize.state_epoch == old->state_epoch;
   if (is_repeated && initialize.start_offset == -1) return {};
   if (key.group.size() > group_bytes_max)
     return invalid(fmt::format("A group id has at most {} bytes.", group_bytes_max));
@@ -52,9 +54,10 @@ Outcome StateMachine::run(const Key& key, const Initialize& initialize, Now now)
 }
 
 Outcome StateMachine::run(const Key& key, const Read& read, Now now) {
+  if (read.leader_epoch < 0) return negative("leader epoch");
   const State* const state = find(key);
   if (state == nullptr) return invalid("Read operation on uninitialized share partition not allowed.");
-  if (is_fenced(read.leader_epoch, state->highest_leader_epoch)) return refused(ErrorCode::fenced_leader_epoch);
+  if (read.leader_epoch < state->highest_leader_epoch) return refused(ErrorCode::fenced_leader_epoch);
   if (!exists(key.partition)) return refused(ErrorCode::unknown_topic_or_partition);
   if (read.leader_epoch > state->highest_leader_epoch) {
     const Write change{.leader_epoch = read.leader_epoch,
@@ -66,18 +69,19 @@ Outcome StateMachine::run(const Key& key, const Read& read, Now now) {
 }
 
 Outcome StateMachine::run(const Key& key, const Write& write, Now now) {
+  if (write.leader_epoch < 0) return negative("leader epoch");
+  if (write.state_epoch < 0) return negative("state epoch");
   const State* const state = find(key);
   if (state == nullptr) return invalid("Write operation on uninitialized share partition not allowed.");
-  if (is_fenced(write.leader_epoch, state->highest_leader_epoch)) return refused(ErrorCode::fenced_leader_epoch);
-  if (is_fenced(write.state_epoch, state->highest_state_epoch)) return refused(ErrorCode::fenced_state_epoch);
+  if (write.leader_epoch < state->highest_leader_epoch) return refused(ErrorCode::fenced_leader_epoch);
+  if (write.state_epoch < state->highest_state_epoch) return refused(ErrorCode::fenced_state_epoch);
   if (!exists(key.partition)) return refused(ErrorCode::unknown_topic_or_partition);
   if (!std::ranges::all_of(write.batches, is_valid)) return invalid("A state batch has an invalid offset range.");
   // A delayed write must not lower the start offset: the states below it are gone, so records would be redelivered.
-  const bool is_delayed = write.start_offset != -1 && write.start_offset < state->start_offset;
-  Write change{.leader_epoch = state->leader_epoch,
-               .start_offset = is_delayed ? state->start_offset : write.start_offset,
-               .delivery_complete_count = is_delayed ? state->delivery_complete_count : write.delivery_complete_count};
-  const Offset start = std::max(change.start_offset, state->start_offset);
+  // The count is relative to the start offset, and only rises while that stays.
+  const auto [start, complete] = std::max(std::pair(write.start_offset, write.delivery_complete_count),
+                                          std::pair(state->start_offset, state->delivery_complete_count));
+  Write change{.leader_epoch = state->leader_epoch, .start_offset = start, .delivery_complete_count = complete};
   change.batches = merged({}, write.batches, start);
   // Each added range can split a known one in two.
   if (state->batches.size() + 2 * change.batches.size() > batches_max &&

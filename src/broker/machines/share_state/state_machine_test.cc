@@ -116,12 +116,12 @@ TEST_CASE("merged ranges give each offset its highest delivery count and state")
 
 TEST_CASE("a share partition must be initialized and exist") {
   Shard shard;
-  CHECK(shard.apply(Read{}).error == ErrorCode::invalid_request);
-  CHECK(shard.apply(Write{}).error == ErrorCode::invalid_request);
+  CHECK(shard.apply(Read{0}).error == ErrorCode::invalid_request);
+  CHECK(shard.apply(Write{1, 0}).error == ErrorCode::invalid_request);
   CHECK(shard.apply(ReadSummary{}).start_offset == -1);
   CHECK(shard.apply(Delete{}).error == ErrorCode::none);
-  CHECK(shard.apply(Initialize{}, {"workers", {jobs, 3}}).error == ErrorCode::unknown_topic_or_partition);
-  CHECK(shard.apply(Initialize{}, {"workers", {jobs, -1}}).error == ErrorCode::invalid_request);
+  CHECK(shard.apply(Initialize{1}, {"workers", {jobs, 3}}).error == ErrorCode::unknown_topic_or_partition);
+  CHECK(shard.apply(Initialize{1}, {"workers", {jobs, -1}}).error == ErrorCode::invalid_request);
   CHECK(shard.log.empty());
 }
 
@@ -142,30 +142,55 @@ TEST_CASE("lower leader and state epochs are fenced, also after a reload") {
 TEST_CASE("only Initialize lowers the start offset") {
   Shard shard;
   shard.apply(Initialize{1, 0});
-  shard.apply(Write{.start_offset = 20});
-  shard.apply(Write{.start_offset = 10, .batches = {{15, 25, acknowledged, 1}}});
+  shard.apply(Write{.state_epoch = 1, .leader_epoch = 0, .start_offset = 20});
+  shard.apply(Write{.state_epoch = 1, .leader_epoch = 0, .start_offset = 10, .batches = {{15, 25, acknowledged, 1}}});
   shard.load();
-  CHECK(shard.apply(Read{}).start_offset == 20);
-  CHECK(shard.apply(Read{}).batches == std::vector<Batch>{{20, 25, acknowledged, 1}});
+  CHECK(shard.apply(Read{0}).start_offset == 20);
+  CHECK(shard.apply(Read{0}).batches == std::vector<Batch>{{20, 25, acknowledged, 1}});
   shard.apply(Initialize{2, 5});
-  CHECK(shard.apply(Read{}).start_offset == 5);
-  CHECK(shard.apply(Read{}).batches.empty());
+  CHECK(shard.apply(Read{0}).start_offset == 5);
+  CHECK(shard.apply(Read{0}).batches.empty());
+}
+
+TEST_CASE("negative epochs are refused") {
+  Shard shard;
+  shard.apply(Initialize{1, 0});
+  for (const Operation& operation : std::vector<Operation>{Initialize{-1}, Read{-1}, Write{-1, 0}, Write{1, -1}})
+    CHECK(shard.apply(operation).error == ErrorCode::invalid_request);
+  CHECK(shard.apply(ReadSummary{-1}).start_offset == 0);
+  CHECK(shard.log.size() == 1);
+}
+
+TEST_CASE("the count of complete deliveries falls only with a higher start offset") {
+  Shard shard;
+  shard.apply(Initialize{1, 0});
+  const auto count_after = [&](Offset start, std::int32_t count) {
+    shard.apply(Write{1, 0, start, count});
+    return shard.apply(ReadSummary{}).delivery_complete_count;
+  };
+  CHECK(count_after(10, 5) == 5);
+  CHECK(count_after(10, 3) == 5);
+  CHECK(count_after(9, 8) == 5);
+  CHECK(count_after(10, 6) == 6);
+  CHECK(count_after(11, 1) == 1);
 }
 
 TEST_CASE("a repeated Initialize keeps the progress made since the first") {
   Shard shard;
   shard.apply(Initialize{1, -1});
-  shard.apply(Write{.start_offset = 20});
+  shard.apply(Write{.state_epoch = 1, .leader_epoch = 0, .start_offset = 20});
   CHECK(shard.apply(Initialize{1, -1}).error == ErrorCode::none);
-  CHECK(shard.apply(Read{}).start_offset == 20);
+  CHECK(shard.apply(Read{0}).start_offset == 20);
 }
 
 TEST_CASE("invalid ranges and too many ranges change nothing") {
   Shard shard;
   shard.apply(Initialize{1, 0});
-  CHECK(shard.apply(Write{.batches = {{5, 4}}}).error == ErrorCode::invalid_request);
-  CHECK(shard.apply(Write{.batches = {{0, INT64_MAX}}}).error == ErrorCode::invalid_request);
-  Write many;
+  CHECK(shard.apply(Write{.state_epoch = 1, .leader_epoch = 0, .batches = {{5, 4}}}).error ==
+        ErrorCode::invalid_request);
+  CHECK(shard.apply(Write{.state_epoch = 1, .leader_epoch = 0, .batches = {{0, INT64_MAX}}}).error ==
+        ErrorCode::invalid_request);
+  Write many{1, 0};
   for (Offset i = 0; many.batches.size() <= batches_max; i += 2) many.batches.push_back({i, i});
   CHECK(shard.apply(many).error == ErrorCode::invalid_request);
   CHECK(shard.log.size() == 1);
@@ -174,7 +199,8 @@ TEST_CASE("invalid ranges and too many ranges change nothing") {
 TEST_CASE("a snapshot follows the configured number of updates") {
   Shard shard({.updates_per_snapshot = 2});
   shard.apply(Initialize{1, 0});
-  for (Offset start = 1; start <= 6; ++start) shard.apply(Write{.start_offset = start});
+  for (Offset start = 1; start <= 6; ++start)
+    shard.apply(Write{.state_epoch = 1, .leader_epoch = 0, .start_offset = start});
   std::vector<int> types;
   for (const auto& record : shard.log) types.push_back(coordination::record_type(record.key));
   CHECK(types == std::vector{0, 1, 1, 0, 1, 1, 0});
@@ -198,7 +224,7 @@ TEST_CASE("an idle share partition does not prevent pruning, and an idle log doe
   shard.apply(Initialize{1, 42}, {"idle", {jobs, 1}});
   shard.apply(Initialize{1, 0});
   for (Offset round = 1; round <= 10; ++round) {
-    for (int i = 0; i < 20; ++i) shard.apply(Write{.start_offset = round});
+    for (int i = 0; i < 20; ++i) shard.apply(Write{.state_epoch = 1, .leader_epoch = 0, .start_offset = round});
     shard.advance(shard.settings.prune_interval);
   }
   CHECK(std::ssize(shard.log) - shard.start < 50);
@@ -206,7 +232,7 @@ TEST_CASE("an idle share partition does not prevent pruning, and an idle log doe
   for (int i = 0; i < 5; ++i) shard.advance(shard.settings.prune_interval);
   CHECK(shard.log.size() == records);
   shard.load();
-  CHECK(shard.apply(Read{}, {"idle", {jobs, 1}}).start_offset == 42);
+  CHECK(shard.apply(Read{0}, {"idle", {jobs, 1}}).start_offset == 42);
 }
 
 TEST_CASE("a machine loaded from the pruned log equals one that never stopped") {
@@ -223,8 +249,8 @@ TEST_CASE("a machine loaded from the pruned log equals one that never stopped") 
       if (choice == 3) reloaded.load();
       if (choice == 4 || choice == 5) reloaded.advance(reloaded.settings.prune_interval);
       REQUIRE(steady.apply(operation, to).error == reloaded.apply(operation, to).error);
-      const Outcome expected = steady.apply(Read{}, to);
-      const Outcome actual = reloaded.apply(Read{}, to);
+      const Outcome expected = steady.apply(Read{0}, to);
+      const Outcome actual = reloaded.apply(Read{0}, to);
       REQUIRE(actual.start_offset == expected.start_offset);
       REQUIRE(actual.state_epoch == expected.state_epoch);
       REQUIRE(actual.batches == expected.batches);
