@@ -160,8 +160,12 @@ void CoreRooms::connect_share_state(const Hosts& hosts) {
   coordination_.use_share_persister(*share_persister_);
   doors_.share_state = &*share_state_;
   doors_.share_persister = &*share_persister_;
+  dead_letter_client_.emplace(engine::DeadLetterClient::Deps{
+      reactor_, *controller_, publisher_.image(), deps_.settings.text, deps_.settings.node_id,
+      deps_.settings.inter_broker_listener_name, deps_.security.inter_broker()});
   share_partitions_.emplace(engine::SharePartitions::Deps{
       deps_.cores, deps_.self, hosts.shares, publisher_.image(), host_, *partitions_, *share_persister_,
+      *dead_letter_client_,
       deps_.log.named("kafka.server.share.SharePartition", broker_context(deps_.settings, "SharePartition"))});
   doors_.share_partitions = &*share_partitions_;
 }

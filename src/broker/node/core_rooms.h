@@ -32,6 +32,7 @@
 #include "broker/engine/replication/replica_manager/partition_router.h"
 #include "broker/engine/replication/replica_manager/replica_manager.h"
 #include "broker/engine/routing/cores.h"
+#include "broker/engine/share/dead_letter_client.h"
 #include "broker/engine/share/share_partitions.h"
 #include "broker/node/components.h"
 #include "broker/node/connection_feed.h"
@@ -145,6 +146,7 @@ class CoreRooms {
   std::optional<engine::TxnWrites> txn_writes_;
   std::optional<engine::ShareStateRouter> share_state_;
   std::optional<engine::ShareStateClient> share_persister_;
+  std::optional<engine::DeadLetterClient> dead_letter_client_;
   std::optional<engine::SharePartitions> share_partitions_;
   std::optional<engine::InSyncChanges> in_sync_changes_;
   std::optional<engine::RemoteStorage> remote_storage_;  // these only with tiered storage

@@ -6,6 +6,7 @@
 #include "broker/engine/share/share_leader.h"
 #include "broker/engine/share/share_node.h"
 #include "broker/engine/share/share_partitions.h"
+#include "broker/engine/share/test_dead_letter_topics.h"
 
 namespace highwater::engine {
 namespace {
@@ -31,8 +32,9 @@ io::Task<void> share_remote_records(TestNode& node) {
   co_await tier.lead(log);
   const metadata::ImageHandle image = std::make_shared<const metadata::MetadataImage>();
   NewGroups persister;
+  TestDeadLetterTopics dead_letters;
   SharePartitions shares({node.cores(), 0, std::make_shared<ShareNode>(node.cores(), configs::ConfigMap()), image,
-                          node.host(), node.router(), persister, Logger(silent_log_sink(), "test")});
+                          node.host(), node.router(), persister, dead_letters, Logger(silent_log_sink(), "test")});
   ShareNode::Connection connection;
   ShareCaller caller{shares.node().begin_fetch({"group", "member"}, connection)->member, {}};
   caller.settings.read_committed = true;

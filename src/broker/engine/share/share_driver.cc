@@ -29,6 +29,7 @@ ShareDriver::ShareDriver(const Deps& deps, share_state::Key key, Epoch leader_ep
 void ShareDriver::configure(const share::GroupSettings& settings) {
   settings_ = settings;
   if (state_) state_->configure(settings);
+  update_dead_letter_setting();
 }
 
 void ShareDriver::join(const ShareCaller& caller) {
@@ -37,11 +38,14 @@ void ShareDriver::join(const ShareCaller& caller) {
   if (is_new) user->second.holder = ++last_holder_;
   user->second.session = std::max(user->second.session, caller.member->session);
   if (!state_ && !is_loading_ && !load_error_) deps_.tasks.spawn(load(shared_from_this()));
+  if (is_new && users_.size() == 1 && is_loaded() && state_->records_archiving() > 0)
+    deps_.tasks.spawn(confirm_for_member(shared_from_this()));
 }
 
 void ShareDriver::leave(const share::Member& member) {
   const auto user = users_.find(member.id);
   if (user == users_.end() || user->second.session > member.session) return;
+  update_dead_letter_setting();
   if (state_) state_->release_all(user->second.holder);
   users_.erase(user);
   after_change();
@@ -72,6 +76,7 @@ io::Task<void> ShareDriver::load([[maybe_unused]] std::shared_ptr<ShareDriver> s
   if (!start) co_return fail_load(start.error());
   state_epoch_ = stored.state_epoch;
   state_.emplace(*start, stored.batches, settings_);
+  update_dead_letter_setting();
   deps_.counters.load_time.record(deps_.reactor.now() - begun);
   // A fetch with a minimum of zero bytes has waited for this alone.
   for (ShareWaiter* waiter : waiters_) waiter->wake();
@@ -125,7 +130,10 @@ io::Future<ShareError> ShareDriver::acknowledge(const ShareCaller& caller,
 void ShareDriver::after_change() {
   if (state_ && state_->has_changes() && !is_writing_) deps_.tasks.spawn(write(shared_from_this()));
   if (is_retired_) return;
-  if (users_.empty() && !is_loading_ && !is_writing_) return retire();
+  const bool is_busy = is_loading_ || is_writing_ || (state_ && state_->records_archiving() > 0);
+  if (users_.empty() && !is_busy) return retire();
+  if (state_ && state_->has_due_dead_letters() && !is_archiving_)
+    deps_.tasks.spawn(write_dead_letters(shared_from_this()));
   if (state_ && state_->next_expiry() < timer_) {
     timer_ = state_->next_expiry();
     deps_.deadlines.set(timer_, *this);
@@ -165,6 +173,7 @@ void ShareDriver::on_deadline() {
   const auto self = shared_from_this();
   timer_ = Instant::never();
   if (!check_leadership()) return;
+  update_dead_letter_setting();
   expired_locks_ += static_cast<std::uint64_t>(state_->expire(deps_.reactor.now()));
   after_change();
 }
@@ -178,7 +187,7 @@ void ShareDriver::retire() {
 
 SharePartitionSample ShareDriver::sample() const {
   if (!state_) return {};
-  return {state_->records_in_flight(), state_->range_count(), expired_locks_};
+  return {state_->records_in_flight(), state_->range_count(), expired_locks_, state_->records_archiving(), obstacle_};
 }
 
 }  // namespace highwater::engine

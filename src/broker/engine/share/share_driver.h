@@ -1,5 +1,6 @@
 // Drives one share::SharePartition on the core of its partition: loads and writes its state, reads the log for it, runs
-// its lock timer and wakes the fetches that wait for it. Owned by a ShareLeader; its running tasks keep it alive.
+// its lock timer, has its dead letters written and wakes the fetches that wait for it. Owned by a ShareLeader; its
+// running tasks keep it alive.
 #pragma once
 
 #include <cstdint>
@@ -14,9 +15,11 @@
 #include "broker/engine/share/share_metrics.h"
 #include "common/foundation/base/log.h"
 #include "common/io/wait_group.h"
+#include "common/machines/metadata/image.h"
 
 namespace highwater::engine {
 
+class DeadLetterWriter;
 class FetchedBatches;
 class Partition;
 class PartitionRouter;
@@ -51,6 +54,8 @@ class ShareDriver final : public std::enable_shared_from_this<ShareDriver>, priv
     ReplicaManager& replicas;
     PartitionRouter& partitions;
     SharePersister& persister;
+    const metadata::ImageHandle& image;
+    DeadLetterWriter& dead_letters;
     Deadlines& deadlines;
     io::TaskGroup& tasks;
     ShareCounters& counters;
@@ -62,10 +67,10 @@ class ShareDriver final : public std::enable_shared_from_this<ShareDriver>, priv
   const share_state::Key& key() const { return key_; }
   // False if another broker may have led since the state was loaded. The driver has then removed itself.
   bool check_leadership();
-  bool is_loaded() const { return state_.has_value(); }
+  bool is_loaded() const { return state_.has_value() && !is_loading_; }
 
-  // The first member starts the load. Without members the driver removes itself when its writes are done, so that a
-  // reset of the group's offsets takes effect.
+  // The first member starts the load. Without members the driver removes itself when its writes and dead letters are
+  // done, so that a reset of the group's offsets takes effect.
   void join(const ShareCaller& caller);
   // Releases the member's records, unless it has joined again in a later session.
   void leave(const share::Member& member);
@@ -98,6 +103,12 @@ class ShareDriver final : public std::enable_shared_from_this<ShareDriver>, priv
   void configure(const share::GroupSettings& settings);
   share::Holder holder_of(const share::Member& member) const;
 
+  // share_driver_archive.cc
+  void update_dead_letter_setting();
+  io::Task<void> write_dead_letters(std::shared_ptr<ShareDriver> self);
+  io::Task<bool> confirm_state();
+  io::Task<void> confirm_for_member(std::shared_ptr<ShareDriver> self);
+
   // share_driver_read.cc
   Partition* led_partition();
   Offset readable_end(const Partition& partition) const;
@@ -116,6 +127,7 @@ class ShareDriver final : public std::enable_shared_from_this<ShareDriver>, priv
   std::optional<api::ErrorCode> load_error_;    // for the next fetch
   bool is_loading_ = false;
   bool is_writing_ = false;
+  bool is_archiving_ = false;
   bool is_waiting_for_log_ = false;
   bool is_waiting_for_remote_ = false;
   bool is_retired_ = false;
@@ -131,6 +143,8 @@ class ShareDriver final : public std::enable_shared_from_this<ShareDriver>, priv
   Offset empty_read_end_ = no_offset;
   Offset remote_read_from_ = no_offset;  // the last read found that remote storage is being read from here
   std::uint64_t expired_locks_ = 0;
+  Offset image_offset_ = no_offset;  // of the metadata that the dead-letter setting comes from
+  share::DeadLetterObstacle obstacle_ = share::DeadLetterObstacle::none;
 };
 
 }  // namespace highwater::engine

@@ -46,8 +46,8 @@ io::Task<ShareFetchOutcome> ShareDriver::acquire(const ShareCaller& caller, Shar
     outcome.error = *load_error_;
     retire();
   }
-  outcome.awaits_load = !state_;
-  if (!state_) co_return outcome;
+  outcome.awaits_load = !is_loaded();
+  if (!is_loaded()) co_return outcome;
   // Two reads at once would begin at the same offset, and the second would find its records taken.
   co_await reading_.wait(deps_.reactor);
   const Partition* partition = led_partition();

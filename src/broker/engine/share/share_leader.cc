@@ -33,8 +33,10 @@ struct ShareLeader::Watch final : ShareWaiter {
 
 ShareLeader::ShareLeader(const Deps& deps)
     : deadlines_(deps.reactor),
-      deps_{deps.reactor, deps.replicas, deps.partitions, deps.persister, deadlines_,
-            tasks_,       counters_,     *this,           deps.logger},
+      dead_letters_(
+          {deps.reactor, deps.image, deps.replicas, deps.partitions, deps.dead_letter_topics, counters_, deps.logger}),
+      deps_{deps.reactor, deps.replicas, deps.partitions, deps.persister, deps.image, dead_letters_,
+            deadlines_,   tasks_,        counters_,       *this,          deps.logger},
       tasks_(deps.reactor.ready()) {}
 
 ShareLeader::~ShareLeader() = default;

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "broker/engine/routing/cores.h"
+#include "broker/engine/share/dead_letter_writer.h"
 #include "broker/engine/share/share_driver.h"
 
 namespace highwater::engine {
@@ -21,6 +22,8 @@ class ShareLeader final : private ShareDriverOwner {
     ReplicaManager& replicas;
     PartitionRouter& partitions;
     SharePersister& persister;
+    const metadata::ImageHandle& image;
+    DeadLetterTopics& dead_letter_topics;
     Logger logger;
   };
   // Orders keys, and finds them without a copy of the group id.
@@ -75,6 +78,7 @@ class ShareLeader final : private ShareDriverOwner {
 
   ShareCounters counters_;
   Deadlines deadlines_;
+  DeadLetterWriter dead_letters_;
   ShareDriver::Deps deps_;
   Drivers drivers_;
   std::map<WatchId, std::unique_ptr<Watch>> watches_;

@@ -66,8 +66,9 @@ class SharePartitions::Wait final : private Deadline {
 SharePartitions::SharePartitions(Deps deps)
     : deps_(std::move(deps)),
       reactor_(deps_.cores.reactor(deps_.self)),
-      leader_(std::make_unique<ShareLeader>(
-          ShareLeader::Deps{reactor_, deps_.replicas, deps_.partitions, deps_.persister, deps_.logger})),
+      leader_(
+          std::make_unique<ShareLeader>(ShareLeader::Deps{reactor_, deps_.replicas, deps_.partitions, deps_.persister,
+                                                          deps_.image, deps_.dead_letter_topics, deps_.logger})),
       deadlines_(reactor_),
       tasks_(reactor_.ready()) {
   node().on(deps_.self) = this;

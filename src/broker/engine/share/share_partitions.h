@@ -18,6 +18,7 @@
 
 namespace highwater::engine {
 
+class DeadLetterTopics;
 class PartitionRouter;
 class ReplicaManager;
 class ShareLeader;
@@ -40,6 +41,7 @@ class SharePartitions {
     ReplicaManager& replicas;
     PartitionRouter& partitions;
     SharePersister& persister;
+    DeadLetterTopics& dead_letter_topics;
     Logger logger;
   };
   explicit SharePartitions(Deps deps);

@@ -11,6 +11,7 @@
 #include "broker/engine/coordination/share_persister.h"
 #include "broker/engine/share/share_leader.h"
 #include "broker/engine/share/share_node.h"
+#include "broker/engine/share/test_dead_letter_topics.h"
 #include "broker/engine/test_node/test_rig.h"
 
 namespace highwater::engine {
@@ -53,7 +54,7 @@ struct Worker {
       : node(on),
         persister(on.reactor()),
         shares({on.cores(), 0, std::make_shared<ShareNode>(on.cores(), configs::ConfigMap()), image, on.host(),
-                on.router(), persister, Logger(silent_log_sink(), "test")}),
+                on.router(), persister, dead_letters, Logger(silent_log_sink(), "test")}),
         caller{shares.node().begin_fetch({"group", "member"}, connection)->member, {}} {}
 
   io::Task<ShareFetchOutcome> fetch(std::int64_t records) {
@@ -77,6 +78,7 @@ struct Worker {
   TestNode& node;
   metadata::ImageHandle image = std::make_shared<const metadata::MetadataImage>();
   HeldWrites persister;
+  TestDeadLetterTopics dead_letters;
   SharePartitions shares;
   ShareNode::Connection connection;
   ShareCaller caller;

@@ -15,11 +15,6 @@ Settings::Bounds bounds_of(const configs::ConfigReader& config, const std::strin
   return {config.integer("group.share.min." + key), config.integer("group.share.max." + key)};
 }
 
-std::string_view text_of(const metadata::ConfigValues& set, std::string_view key) {
-  const auto found = set.find(key);
-  return found == set.end() ? std::string_view() : configs::trim(found->second);
-}
-
 std::int64_t bounded(std::string_view text, Settings::Bounds bounds, std::int64_t otherwise) {
   const std::optional<std::int64_t> value = configs::parse_integer(text);
   return value ? std::min(std::max(*value, bounds.lowest), bounds.highest) : otherwise;
@@ -34,6 +29,11 @@ void apply_reset(std::string_view text, GroupSettings& settings) {
 }
 
 }  // namespace
+
+std::string_view text_of(const configs::ConfigMap& set, std::string_view key) {
+  const auto found = set.find(key);
+  return found == set.end() ? std::string_view() : configs::trim(found->second);
+}
 
 Settings share_settings(const configs::ConfigMap& broker) {
   const configs::ConfigReader config(configs::Scope::broker, broker);

@@ -39,6 +39,9 @@ struct Settings {
   std::size_t sessions_max = 0;
 };
 
+// The trimmed value, or an empty one.
+std::string_view text_of(const configs::ConfigMap& set, std::string_view key);
+
 Settings share_settings(const configs::ConfigMap& broker);
 
 // A group's value outside this broker's bounds is replaced by the nearest bound.

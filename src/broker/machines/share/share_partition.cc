@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/foundation/base/check.h"
+#include "common/foundation/base/planted.h"
 
 namespace highwater::share {
 namespace {
@@ -37,6 +38,14 @@ SharePartition::SharePartition(Offset start, std::span<const share_state::Batch>
     range.delivery_count = std::max<std::int16_t>(batch.delivery_count, 0);
     range.unit_first = first;
     range.unit_last = last;
+    if (batch.state != share_state::archiving) continue;
+    // The cause is not stored.
+    range.cause = is_at_limit(range) ? DeadLetterCause::delivery_limit : DeadLetterCause::rejected;
+    if (HW_PLANTED("archiving_not_resumed")) {
+      range.state = State::done;
+    } else {
+      begin_archiving(first, range);
+    }
   }
   merge_done(start_, end_);
   advance_start();
@@ -86,10 +95,11 @@ void SharePartition::apply(Offset first, Offset last, AckType type, Instant now)
       case AckType::accept:
         return change(from, range, share_state::acknowledged);
       case AckType::release:
-        return change(from, range, state_after_release(range));
+        return release(from, range);
       case AckType::gap:
-      case AckType::reject:
         return change(from, range, share_state::archived);
+      case AckType::reject:
+        return give_up(from, range, DeadLetterCause::rejected);
       case AckType::renew:
         range.lock_expiry = now + settings_.lock_duration;
         next_expiry_ = std::min(next_expiry_, range.lock_expiry);
@@ -97,8 +107,9 @@ void SharePartition::apply(Offset first, Offset last, AckType type, Instant now)
   });
 }
 
-std::int8_t SharePartition::state_after_release(const Range& range) const {
-  return range.delivery_count >= settings_.delivery_limit ? share_state::archived : share_state::available;
+void SharePartition::release(Offset first, Range& range) {
+  if (is_at_limit(range)) return give_up(first, range, DeadLetterCause::delivery_limit);
+  change(first, range, share_state::available);
 }
 
 void SharePartition::change(Offset first, Range& range, std::int8_t stored_state) {
@@ -115,26 +126,30 @@ void SharePartition::change(Offset first, Range& range, std::int8_t stored_state
 
 void SharePartition::release_all(Holder holder) {
   for (auto& [first, range] : ranges_)
-    if (range.state == State::acquired && range.holder == holder) change(first, range, state_after_release(range));
+    if (range.state == State::acquired && range.holder == holder) release(first, range);
 }
 
 std::int64_t SharePartition::expire(Instant now) {
   std::int64_t expired = 0;
   next_expiry_ = Instant::never();
   for (auto& [first, range] : ranges_) {
-    if (range.state != State::acquired) continue;
+    const bool awaits_retry = range.state == State::archiving && range.has_dead_letter;
+    if (range.state != State::acquired && !awaits_retry) continue;
     if (range.lock_expiry > now) {
       next_expiry_ = std::min(next_expiry_, range.lock_expiry);
-      continue;
+    } else if (awaits_retry) {
+      change(first, range, share_state::archived);
+    } else {
+      expired += range.last - first + 1;
+      release(first, range);
     }
-    expired += range.last - first + 1;
-    change(first, range, state_after_release(range));
   }
   return expired;
 }
 
 void SharePartition::move_start(Offset log_start) {
   if (log_start <= start_) return;
+  if (has_dead_letter_topic_ || archiving_ > 0) return skip(start_, log_start - 1);
   const auto kept = split_at(log_start);
   ranges_.erase(ranges_.begin(), kept);
   start_ = log_start;
@@ -162,6 +177,8 @@ share_state::Write SharePartition::begin_write() {
 }
 
 void SharePartition::settle(Offset first, Range& range, std::int8_t stored_state) {
+  if (stored_state == share_state::archiving) return begin_archiving(first, range);
+  if (range.has_dead_letter) archiving_ -= range.last - first + 1;
   range.state = is_terminal(stored_state) ? State::done : State::available;
   if (range.state == State::available) available_from_ = std::min(available_from_, first);
 }
@@ -177,12 +194,14 @@ void SharePartition::write_succeeded() {
 void SharePartition::write_failed(Instant now) {
   for (const share_state::Batch& batch : std::exchange(being_written_, {})) {
     for_each_between(batch.first, batch.last, [&](Offset first, Range& range) {
-      if (range.lock_expiry <= now) {
-        if (state_after_release(range) == share_state::available) return settle(first, range, share_state::available);
+      if (range.has_dead_letter) {
+        range.lock_expiry = now + archive_retry_pause;
+      } else if (range.lock_expiry <= now) {
+        if (!is_at_limit(range)) return settle(first, range, share_state::available);
         // The start offset must not pass it yet: acknowledgements below that are confirmed without a write.
         range.lock_expiry = now + archive_retry_pause;
       }
-      range.state = State::acquired;
+      range.state = range.has_dead_letter ? State::archiving : State::acquired;
       next_expiry_ = std::min(next_expiry_, range.lock_expiry);
     });
   }

@@ -5,6 +5,9 @@
 //       ^                     |
 //       +--release, expiry----+   (done instead, at the delivery limit)
 //
+// With a dead-letter topic (KIP-1191), a record that is rejected or reaches the limit is `archiving` first. It holds
+// the start offset back until its dead letter is written.
+//
 // Acquisitions are not stored. Every way out of `acquired` takes effect only when its write has finished; until then
 // the range can be neither acquired nor acknowledged. Kafka: kafka.server.share.SharePartition.
 #pragma once
@@ -18,6 +21,7 @@
 #include <vector>
 
 #include "broker/machines/share/acknowledgements.h"
+#include "broker/machines/share/dead_letters.h"
 #include "broker/machines/share/settings.h"
 #include "broker/machines/share_state/operations.h"
 #include "common/foundation/base/ids.h"
@@ -64,6 +68,8 @@ class SharePartition {
   SharePartition(Offset start, std::span<const share_state::Batch> stored, const GroupSettings& settings);
 
   void configure(const GroupSettings& settings) { settings_ = settings; }
+  // Applies to records that are given up from now on.
+  void set_dead_letter_topic(bool has_one) { has_dead_letter_topic_ = has_one; }
 
   // The offset to read from. Nothing while the in-flight limit is reached and no record awaits redelivery.
   std::optional<Offset> next_offset() const;
@@ -80,7 +86,7 @@ class SharePartition {
   std::int64_t expire(Instant now);
   // No lock expires earlier.
   Instant next_expiry() const { return next_expiry_; }
-  // Forgets the records below the log start offset.
+  // Forgets the records below the log start offset, except those that may still need a dead letter.
   void move_start(Offset log_start);
 
   // One write at a time carries all changes since the last one. The caller sets its epochs.
@@ -90,12 +96,23 @@ class SharePartition {
   // The records return to their holders; those whose lock has expired are released all the same.
   void write_failed(Instant now);
 
+  bool has_due_dead_letters() const { return dead_letters_due_ > 0; }
+  // The first `most` records that are stored as archiving and have no dead letter yet.
+  std::vector<DeadLetters> due_dead_letters(std::int64_t most) const;
+  // Their dead letters are durable, or no longer wanted.
+  void archive(std::span<const DeadLetters> written);
+  // The number of records that are stored as archiving, and the first of them or no_offset.
+  std::int64_t records_archiving() const { return archiving_; }
+  Offset first_archiving() const;
+  // Whether `stored` continues this state. `archiving` was first_archiving() before it was read.
+  bool is_stored_as(const share_state::Outcome& stored, Offset archiving) const;
+
   Offset start() const { return start_; }
   std::int64_t records_in_flight() const { return end_ - start_; }
   std::size_t range_count() const { return ranges_.size(); }
 
  private:
-  enum class State : std::uint8_t { available, acquired, writing, done };
+  enum class State : std::uint8_t { available, acquired, writing, archiving, done };
   struct Range {
     Offset last = 0;
     State state = State::available;
@@ -104,7 +121,9 @@ class SharePartition {
     Offset unit_first = 0;
     Offset unit_last = -1;
     Holder holder = 0;
-    Instant lock_expiry = {};
+    Instant lock_expiry = {};  // with has_dead_letter: when a failed write is repeated
+    DeadLetterCause cause = DeadLetterCause::rejected;
+    bool has_dead_letter = false;
 
     std::int64_t unit_size() const { return unit_last - unit_first + 1; }
   };
@@ -133,11 +152,16 @@ class SharePartition {
   void lock(Offset first, Offset last, Acquisition& acquisition);
   std::vector<Acquired> without_aborted(const Acquisition& acquisition);
 
+  // archiving.cc
+  void give_up(Offset first, Range& range, DeadLetterCause cause);
+  void begin_archiving(Offset first, Range& range);
+
   // share_partition.cc
   AckResult check(Holder holder, const AckBatch& batch) const;
   void apply(Offset first, Offset last, AckType type, Instant now);
   void change(Offset first, Range& range, std::int8_t stored_state);
-  std::int8_t state_after_release(const Range& range) const;
+  bool is_at_limit(const Range& range) const { return range.delivery_count >= settings_.delivery_limit; }
+  void release(Offset first, Range& range);
   void settle(Offset first, Range& range, std::int8_t stored_state);
 
   GroupSettings settings_;
@@ -146,6 +170,9 @@ class SharePartition {
   Ranges ranges_;
   mutable Offset available_from_;  // no record below it is available
   Instant next_expiry_ = Instant::never();
+  bool has_dead_letter_topic_ = false;
+  std::int64_t archiving_ = 0;         // records that are stored as archiving; none lies below start_
+  std::int64_t dead_letters_due_ = 0;  // those of them without has_dead_letter
   std::vector<share_state::Batch> changes_;
   std::vector<share_state::Batch> being_written_;
 };

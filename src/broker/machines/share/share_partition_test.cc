@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <vector>
 
 #include "common/foundation/base/random.h"
@@ -157,6 +158,61 @@ TEST_CASE("compacted and aborted offsets are skipped") {
   CHECK(queue.state.start() == 6000);
 }
 
+using Letters = std::vector<DeadLetters>;
+
+TEST_CASE("rejected records hold the start offset back until their dead letters are written and that is stored") {
+  Queue queue;
+  queue.state.set_dead_letter_topic(true);
+  queue.fetch(ann, 10);
+  queue.state.acknowledge(ann, std::vector<AckBatch>{{0, 9, {3, 3, 3, 0, 1, 1, 1, 1, 1, 1}}}, queue.now);
+  CHECK_FALSE(queue.state.has_due_dead_letters());
+  CHECK(queue.write() == Stored{{0, 2, 3, 1}, {3, 3, 4, 1}, {4, 9, 2, 1}});
+  CHECK(queue.acknowledge(ann, {ack(0, 0, AckType::accept)}) == ErrorCode::invalid_record_state);
+  CHECK(queue.fetch(bob, 10) == Ranges{{10, 19, 1}});
+  REQUIRE(queue.state.due_dead_letters(2) == Letters{{0, 1, 1}});
+  queue.state.archive(queue.state.due_dead_letters(2));
+  CHECK(queue.state.begin_write().delivery_complete_count == 9);
+  queue.state.write_failed(queue.now);
+  CHECK(queue.state.start() == 0);
+  CHECK(queue.state.due_dead_letters(9) == Letters{{2, 2, 1}});
+  CHECK(queue.state.expire(queue.state.next_expiry()) == 0);
+  CHECK(queue.write() == Stored{{0, 1, 4, 1}});
+  CHECK(queue.state.start() == 2);
+  CHECK(queue.state.records_archiving() == 1);
+}
+
+TEST_CASE("at the delivery limit a release, a closed session and an expired lock each cause a dead letter") {
+  Queue queue({}, {{0, 2, share_state::available, 4}});
+  queue.state.set_dead_letter_topic(true);
+  for (const Holder holder : {ann, bob, ann}) queue.fetch(holder, 1);
+  queue.state.acknowledge(ann, std::vector{ack(0, 0, AckType::release)}, queue.now);
+  queue.state.release_all(bob);
+  queue.state.expire(queue.state.next_expiry());
+  CHECK(queue.write() == Stored{{0, 2, 3, 5}});
+  constexpr auto cause = DeadLetterCause::delivery_limit;
+  CHECK(queue.state.due_dead_letters(9) == Letters{{0, 0, 5, cause}, {1, 1, 5, cause}, {2, 2, 5, cause}});
+}
+
+TEST_CASE("stored dead letters are due again, with the cause that their delivery count suggests") {
+  const Queue queue({}, {{0, 1, 3, 2}, {5, 5, 3, 5}});
+  CHECK(queue.state.due_dead_letters(9) == Letters{{0, 1, 2}, {5, 5, 5, DeadLetterCause::delivery_limit}});
+  CHECK(queue.state.next_offset() == 2);
+}
+
+TEST_CASE("records that retention deletes while they are acquired or archiving still get their dead letters") {
+  Queue queue({}, {{0, 0, 3, 1}});
+  queue.state.set_dead_letter_topic(true);
+  queue.fetch(ann, 9);
+  queue.state.move_start(500);
+  CHECK(queue.acknowledge(ann, {ack(1, 1, AckType::reject), ack(2, 9, AckType::release)}) == ErrorCode::none);
+  queue.state.move_start(500);
+  CHECK(queue.state.next_offset() == 500);
+  CHECK(queue.state.due_dead_letters(9) == Letters{{0, 0, 1}, {1, 1, 1}});
+  queue.state.archive(queue.state.due_dead_letters(9));
+  queue.write();
+  CHECK(queue.state.start() == 500);
+}
+
 TEST_CASE("malformed acknowledgement batches are recognized") {
   const auto is_good = [](const std::vector<AckBatch>& batches) { return is_well_formed(batches, AckType::reject); };
   CHECK(is_good({{0, 5, {1}}, {6, 7, {0, 3}}}));
@@ -170,7 +226,10 @@ TEST_CASE("malformed acknowledgement batches are recognized") {
 
 // Random members, failing writes and new leaders, checked record by record.
 struct History {
-  explicit History(std::uint64_t seed) : random(seed), queue(settings) { queue.log.resize(20); }
+  explicit History(std::uint64_t seed) : has_dead_letter_topic(seed % 2 == 1), random(seed), queue(settings) {
+    queue.log.resize(20);
+    queue.state.set_dead_letter_topic(has_dead_letter_topic);
+  }
 
   void fetch(Holder holder) {
     const auto mode = static_cast<AcquireMode>(random.below(2));
@@ -207,26 +266,41 @@ struct History {
     stored_start = written.start_offset;
     for (const share_state::Batch& batch : written.batches) {
       for (Offset offset = batch.first; offset <= batch.last; ++offset) {
-        REQUIRE(held.erase(offset) == 1);
+        const bool needs_letter = has_dead_letter_topic && batch.state == share_state::archived;
+        REQUIRE((needs_letter ? dead_letters.contains(offset) : held.erase(offset) == 1));
         stored[offset] = {offset, offset, batch.state, batch.delivery_count};
       }
     }
+  }
+
+  void write_dead_letters() {
+    const Letters due = queue.state.due_dead_letters(random.between(1, 5));
+    for (const DeadLetters& letters : due) {
+      for (Offset offset = letters.first; offset <= letters.last; ++offset) {
+        REQUIRE(stored.at(offset).state == share_state::archiving);
+        dead_letters.insert(offset);
+      }
+    }
+    queue.state.archive(due);
   }
 
   void change_leader() {
     Stored batches;
     for (const auto& [offset, batch] : stored) batches.push_back(batch);
     queue.state = SharePartition(stored_start, batches, settings);
+    queue.state.set_dead_letter_topic(has_dead_letter_topic);
     held.clear();
   }
 
   const GroupSettings settings{.record_locks_max = 60};
+  const bool has_dead_letter_topic;
   Random random;
   Queue queue;
   Offset stored_start = 0;
   std::map<Offset, share_state::Batch> stored;
   std::map<Offset, Holder> held;
   std::map<Offset, int> deliveries;
+  std::set<Offset> dead_letters;
 };
 
 TEST_CASE("every record is delivered to one member at a time, and never after its stored end") {
@@ -240,10 +314,13 @@ TEST_CASE("every record is delivered to one member at a time, and never after it
       if (action >= 16 && action < 36) history.acknowledge(holder);
       if (action >= 36 && action < 39) history.queue.state.release_all(holder);
       if (action == 39) history.change_leader();
+      if (action % 3 == 0) history.write_dead_letters();
       history.write();
     }
     CHECK(history.queue.state.start() == 200);
     CHECK(history.deliveries.size() == 200);
+    CHECK(history.dead_letters.empty() != history.has_dead_letter_topic);
+    for (const auto& [offset, batch] : history.stored) CHECK(batch.state != share_state::archiving);
   }
 }
 

@@ -26,6 +26,7 @@ std::string coordinator_key(const Key& key);
 // Stored values of Batch::state. An acquired record is stored as available.
 inline constexpr std::int8_t available = 0;
 inline constexpr std::int8_t acknowledged = 2;
+inline constexpr std::int8_t archiving = 3;  // its dead letter may not be written yet (KIP-1191)
 inline constexpr std::int8_t archived = 4;
 
 struct Batch {

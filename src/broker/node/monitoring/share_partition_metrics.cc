@@ -1,4 +1,6 @@
+#include <array>
 #include <string>
+#include <utility>
 
 #include "broker/node/monitoring/node_metrics.h"
 
@@ -13,6 +15,38 @@ void write_share_traffic(const engine::ShareTraffic& traffic, Report& out) {
       .add(traffic.acknowledgements);
   out.meter(prefix + "failedshareacknowledgementrequests", "Failed acknowledgements.")
       .add(traffic.failed_acknowledgements);
+}
+
+void write_dead_letter_counters(const engine::ShareCounters& counters, Report& out) {
+  const std::string prefix = "kafka_server_sharegroupmetrics_deadletterqueue";
+  metrics::Family& records = out.meter(prefix + "recordcount", "Dead letters that were written.");
+  metrics::Family& produces = out.meter(prefix + "totalproducerequests", "Produce requests with dead letters.");
+  metrics::Family& failed = out.meter(prefix + "failedproducerequests", "Failed produce requests with dead letters.");
+  metrics::Family& missing = out.counter("highwater_share_dead_letters_without_copy_total",
+                                         "Dead letters whose record was deleted or too large to copy.");
+  for (const auto& [group, counted] : counters.dead_letters) {
+    const metrics::Labels labels{{"group", group}};
+    records.add(labels, counted.records);
+    produces.add(labels, counted.produces);
+    failed.add(labels, counted.failed_produces);
+    missing.add(labels, counted.missing_copies);
+  }
+}
+
+void write_pending_dead_letters(const Snapshot& node, Report& out) {
+  constexpr std::array obstacles = {
+      "none", "invalid_name", "topic_missing", "topic_not_enabled", "source_unreadable", "produce_failed"};
+  metrics::Family& pending = out.gauge("highwater_share_dead_letters_pending",
+                                       "Records that wait for their dead letter, with the last attempt's obstacle.");
+  for (const SharePartitionEntry& entry : node.share_partitions) {
+    const metadata::TopicImage* topic = node.image->find_topic(entry.partition.topic_id);
+    if (topic == nullptr || entry.sample.records_archiving == 0) continue;
+    pending.add({{"group", entry.group},
+                 {"topic", topic->name},
+                 {"partition", std::to_string(entry.partition.index)},
+                 {"obstacle", obstacles.at(std::to_underlying(entry.sample.obstacle))}},
+                entry.sample.records_archiving);
+  }
 }
 
 void write_share_partitions(const Snapshot& node, Report& out) {
@@ -37,6 +71,8 @@ void write_share_partitions(const Snapshot& node, Report& out) {
 void write_share_partition_metrics(const Snapshot& node, Report& out) {
   write_share_traffic(node.shares.traffic, out);
   write_share_partitions(node, out);
+  write_dead_letter_counters(node.shares, out);
+  write_pending_dead_letters(node, out);
   metrics::Family& acknowledged =
       out.meter("kafka_server_sharegroupmetrics_recordacknowledgements", "Confirmed acknowledgements, in records.");
   std::size_t type = 0;
