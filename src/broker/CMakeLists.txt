@@ -28,7 +28,7 @@ highwater_module(broker/machines/schema NO_EXCEPTIONS PARSER
   DEPS common/foundation/json common/machines/configs common/protocol/records
   LIBRARIES PkgConfig::ABSL)
 highwater_module(broker/machines/share NO_EXCEPTIONS
-  DEPS broker/machines/share_state common/machines/configs common/machines/metadata common/protocol/api)
+  DEPS broker/machines/share_state common/machines/configs common/machines/metadata common/protocol/api common/protocol/records)
 highwater_module(broker/machines/tiering NO_EXCEPTIONS
   DEPS broker/machines/log common/foundation/wire common/protocol/messages common/protocol/records
   LIBRARIES PkgConfig::ABSL)
@@ -138,8 +138,9 @@ highwater_module(broker/engine/replication/repair COLD NO_EXCEPTIONS
     common/link common/machines/metadata common/protocol/api common/protocol/messages
   TEST_DEPS common/protocol/records)
 highwater_module(broker/engine/share NO_EXCEPTIONS
-  DEPS broker/engine/coordination broker/engine/replication/partition broker/engine/replication/replica_manager broker/engine/routing
-    broker/machines/log broker/machines/share common/foundation/metrics common/io common/machines/metadata
+  DEPS broker/engine/coordination broker/engine/quorum/membership broker/engine/replication/partition
+    broker/engine/replication/replica_manager broker/engine/routing broker/machines/log broker/machines/share broker/machines/share_state
+    common/foundation/metrics common/io common/link common/machines/metadata common/protocol/api common/protocol/messages
   TEST_DEPS broker/engine/remote/reads broker/engine/test_node)
 highwater_module(broker/engine/test_node FOR_TESTS
   DEPS broker/engine/log/cleaner broker/engine/log/dirs broker/engine/log/storage broker/engine/replication/replica_manager
