@@ -1,4 +1,4 @@
-#compdef highwater schema-registry-start ksql ksql-server-start -P kafka-* connect-distributed* connect-standalone* connect-mirror-maker*
+#compdef highwater schema-registry-start ksql ksql-server-start -P kafka-* connect-distributed* connect-standalone* connect-internal-topics* connect-mirror-maker*
 # What is offered is read from the --help of the program itself.
 
 # Lines `name:meaning` of what --help of these words offers: options, or commands when the first word is `commands`.

@@ -117,7 +117,7 @@ add_custom_command(TARGET highwater_run POST_BUILD COMMAND ln -sf
 set(scripts ${kafka_tools} server-start server-stop storage)
 list(TRANSFORM scripts PREPEND kafka-)
 list(TRANSFORM scripts REPLACE _ -)
-list(APPEND scripts connect-distributed connect-standalone connect-mirror-maker)
+list(APPEND scripts connect-distributed connect-standalone connect-internal-topics connect-mirror-maker)
 list(TRANSFORM scripts APPEND .sh OUTPUT_VARIABLE with_suffix)
 foreach(script ${scripts} ${with_suffix} schema-registry-start kafka-rest-start ksql-server-start ksql)
   add_custom_command(TARGET highwater POST_BUILD COMMAND ln -sf highwater $<TARGET_FILE_DIR:highwater>/${script})

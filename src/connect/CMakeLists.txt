@@ -78,6 +78,8 @@ highwater_module(connect/connectors/web/elasticsearch CONNECTORS elasticsearch
 highwater_module(connect/connectors/web/http CONNECTORS http
   DEPS common/foundation/regex common/http connect/api connect/connectors/web/client)
 highwater_module(connect/cli COLD DEPS cli/comparison cli/service_client common/http common/program connect/api serde/datetime)
+highwater_module(connect/internal_topics COLD
+  DEPS cli/framework common/auth/providers common/protocol/api connect/runtime/config service/host)
 
 set_property(TARGET connect_runtime_cluster APPEND PROPERTY COMPILE_DEFINITIONS HIGHWATER_VERSION="${PROJECT_VERSION}")
 # These tests validate the configurations of real connectors.
@@ -86,3 +88,4 @@ highwater_connector_table(${program} connect)
 
 highwater_subcommand(service connect connect/runtime/rest)
 highwater_subcommand(command connector connect/cli)
+highwater_subcommand(command connect-internal-topics connect/internal_topics)

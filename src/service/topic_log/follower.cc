@@ -170,7 +170,10 @@ kafka::Result<bool> LogFollower::discover() {
   const auto topic = admin_.describe_topic(options_.topic);
   const auto settings =
       topic ? admin_.describe_settings(kafka::Owner::topic, options_.topic) : std::unexpected(topic.error());
-  if (!settings && settings.error().code == api::wire_code(api::ErrorCode::unknown_topic_or_partition)) return false;
+  if (!settings && settings.error().code == api::wire_code(api::ErrorCode::unknown_topic_or_partition)) {
+    if (!options_.missing_topic_advice) return false;
+    return fail(fmt::format("Topic {} does not exist. {}", options_.topic, *options_.missing_topic_advice));
+  }
   if (!settings) return std::unexpected(settings.error());
   if (const auto reason = check_log_topic(options_, *topic, *settings)) return fail(*reason);
   HW_TRY(adopt(*topic));

@@ -29,6 +29,8 @@ struct TopicLogOptions {
   std::optional<std::int32_t> partitions = {};  // only without needs_total_order
   std::optional<std::int16_t> replicas = {};    // lowered, with a warning, to the number of registered brokers
   kafka::Config topic_config = {};
+  // If set, the topic is never created. A missing one is a failure, whose reason ends with this sentence.
+  std::optional<std::string> missing_topic_advice = {};
 
   kafka::Config client = {};
   std::optional<kafka::Runtime> runtime = {};  // nothing: the log opens one

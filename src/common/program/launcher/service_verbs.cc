@@ -33,9 +33,10 @@ std::span<const ServiceVerb> service_verbs() {
 
 std::string_view resolve_service_alias(std::string_view word) {
   static constexpr std::pair<std::string_view, std::string_view> aliases[] = {
-      {"schema-registry-start", "registry"},    {"kafka-rest-start", "rest"},        {"connect-distributed", "connect"},
-      {"connect-standalone", "connect"},        {"ksql-server-start", "sql-server"}, {"ksql", "sql"},
-      {"connect-mirror-maker", "mirror-maker"},
+      {"schema-registry-start", "registry"},    {"kafka-rest-start", "rest"},
+      {"connect-distributed", "connect"},       {"connect-standalone", "connect"},
+      {"ksql-server-start", "sql-server"},      {"ksql", "sql"},
+      {"connect-mirror-maker", "mirror-maker"}, {"connect-internal-topics", "connect"},
   };
   for (const auto& [alias, verb] : aliases)
     if (alias == word) return verb;

@@ -5,6 +5,7 @@
 #include "common/foundation/base/whole_number.h"
 #include "common/http/url.h"
 #include "connect/api/config.h"
+#include "connect/runtime/config/internal_topics.h"
 #include "connect/runtime/config/worker_host.h"
 
 namespace highwater::connect {
@@ -26,28 +27,21 @@ void read_address(WorkerConfig& config, const services::Context& context, Settin
   config.id = fmt::format("{}:{}", url.host, url.port);
 }
 
-// `kind` is config, offset or status. Without `partitions`, the topic has one.
-services::TopicLogOptions read_topic(const WorkerHost& host, const std::string& kind, const char* default_name,
-                                     std::optional<std::int32_t> partitions) {
-  Settings& settings = host.settings;
-  const std::string prefix = kind + ".storage.";
-  services::TopicLogOptions options{
-      .topic = settings.text(prefix + "topic", default_name), .needs_total_order = !partitions, .client = host.client};
-  if (options.topic.empty()) settings.reject(prefix + "topic", "it must not be empty");
-  if (const auto replicas = settings.integer(prefix + "replication.factor", 3, -1, INT16_MAX); replicas > 0)
-    options.replicas = static_cast<std::int16_t>(replicas);
-  if (partitions)
-    if (const auto count = settings.integer(prefix + "partitions", *partitions, -1); count > 0)
-      options.partitions = static_cast<std::int32_t>(count);
-  for (const auto& [key, value] : settings.all()) {
-    const std::string name = key.starts_with(prefix) ? key.substr(prefix.size()) : "";
-    const bool is_topic_key =
-        name.contains('.') && name != "replication.factor" && name != "cleanup.policy" && name != "file.filename";
-    if (is_topic_key) options.topic_config[name] = settings.text(key);
+void read_topics(WorkerConfig& config, const WorkerHost& host) {
+  InternalTopics topics = read_internal_topics(host.settings);
+  const bool creates = host.settings.flag("internal.topics.automatic.creation.enable").value_or(true);
+  for (services::TopicLogOptions* options : {&topics.config, &topics.offset, &topics.status}) {
+    options->client = host.client;
+    options->runtime = host.context.runtime();
+    options->on_failure = [&context = host.context](const std::string& reason) { context.fail(reason); };
+    if (!creates)
+      options->missing_topic_advice =
+          "With internal.topics.automatic.creation.enable=false, create it yourself with cleanup.policy=compact; "
+          "connect-internal-topics creates the worker's three topics";
   }
-  options.runtime = host.context.runtime();
-  options.on_failure = [&context = host.context](const std::string& reason) { context.fail(reason); };
-  return options;
+  config.config_topic = std::move(topics.config);
+  config.offset_topic = std::move(topics.offset);
+  config.status_topic = std::move(topics.status);
 }
 
 void read_cluster(WorkerConfig& config, const WorkerHost& host) {
@@ -63,13 +57,7 @@ void read_cluster(WorkerConfig& config, const WorkerHost& host) {
   config.rebalance_delay_ms = settings.integer("scheduled.rebalance.max.delay.ms", 300'000);
   const std::string mode = settings.choice("exactly.once.source.support", {"disabled", "preparing", "enabled"});
   if (mode != "disabled") config.exactly_once = mode == "enabled" ? ExactlyOnce::enabled : ExactlyOnce::preparing;
-  config.config_topic = read_topic(host, "config", "connect-configs", std::nullopt);
-  config.offset_topic = read_topic(host, "offset", "connect-offsets", 25);
-  config.status_topic = read_topic(host, "status", "connect-status", 5);
-  const std::string& offsets = config.offset_topic.topic;
-  if (config.config_topic.topic == offsets || config.status_topic.topic == offsets ||
-      config.config_topic.topic == config.status_topic.topic)
-    settings.reject("config.storage.topic", "the config, offset and status topics must differ");
+  read_topics(config, host);
 }
 
 void read_converters(WorkerConfig& config, Settings& settings) {

@@ -18,7 +18,7 @@ Reply get_root(Api& api, const Request& /*request*/) {
                                   api.context().runtime());
   const auto cluster = admin ? admin->describe_cluster() : std::unexpected(admin.error());
   // Tools choose their requests by the version, so it is that of Apache's API.
-  return ok(Json::object({{"version", "4.3.0"},
+  return ok(Json::object({{"version", "4.4.0"},
                           {"commit", fmt::format("highwater-{}", plugin_version())},
                           {"kafka_cluster_id", cluster ? Json(cluster->id) : Json()}}));
 }
