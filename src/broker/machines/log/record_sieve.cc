@@ -1,5 +1,6 @@
 #include "broker/machines/log/record_sieve.h"
 
+#include <algorithm>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -59,6 +60,10 @@ CompactionTxns::Marker marker_in(BatchView batch) {
 
 }  // namespace
 
+records::ReadLimits RecordSieve::read_limits() const {
+  return {.record_max = std::min(terms_.record_bytes_max, records::ReadLimits{}.record_max)};
+}
+
 RecordSieve::RecordFacts RecordSieve::record_facts(const Record& record) const {
   return {record.offset, record.key.present, record.value.present, keys_.hash_of(record.key.bytes)};
 }
@@ -68,6 +73,9 @@ Result<void> RecordSieve::read_some(Reader& reader) {
   read_ahead_.clear();
   while (read_ahead_.size() < read_ahead_max) {
     const auto record = reader.next();
+    if (!record && record.error() == records::RecordError::too_large &&
+        terms_.record_bytes_max <= records::ReadLimits{}.record_max)
+      return failure(Failure::Cause::invalid_value, "a record is larger than max.decompressed.message.bytes");
     if (!record) return unreadable(record.error());
     if (!record->has_value()) break;
     read_ahead_.push_back(record_facts(**record));
@@ -99,7 +107,7 @@ Result<RecordSieve::Room> RecordSieve::note_keys(const RawBatch& batch) {
   } else if (facts.kind == BatchKind::control) {
     txns_.meet_control(facts, marker_in(batch.view()));
   } else if (!txns_.meet_data(facts)) {
-    room = note_all(RecordReader(batch.view(), {}, &shelf_));
+    room = note_all(RecordReader(batch.view(), read_limits(), &shelf_));
   }
   if (room && *room == Room::left && facts.last_offset >= terms_.first_dirty) keys_.cover(facts.last_offset + 1);
   return room;
@@ -145,7 +153,7 @@ Result<Sifted> RecordSieve::sift_current(BatchView batch, const Judged& judged) 
   std::size_t kept = 0;
   bool has_tombstones = false;
   if (!judged.drops_records) {
-    RecordReader reader(batch, {}, &shelf_);
+    RecordReader reader(batch, read_limits(), &shelf_);
     do {
       if (auto read = read_some(reader); !read) return std::unexpected(std::move(read.error()));
       for (const RecordFacts& record : read_ahead_) {

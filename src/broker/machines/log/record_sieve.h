@@ -25,6 +25,7 @@
 #include "common/foundation/compress/context_shelf.h"
 #include "common/protocol/records/batch_scan.h"
 #include "common/protocol/records/record.h"
+#include "common/protocol/records/record_reader.h"
 
 namespace highwater::log {
 
@@ -32,8 +33,9 @@ struct SieveTerms {
   Offset first_dirty = 0;
   Offset end = 0;  // of the pass: the base of the first segment that is not looked at
   std::int64_t delete_retention_ms = 0;
-  WallTime now;         // a new delete horizon is this plus delete_retention_ms
-  WallTime expiry_now;  // a delete horizon has passed when this reaches it (ExpiryClock)
+  WallTime now;                             // a new delete horizon is this plus delete_retention_ms
+  WallTime expiry_now;                      // a delete horizon has passed when this reaches it (ExpiryClock)
+  std::size_t record_bytes_max = SIZE_MAX;  // max.decompressed.message.bytes
 };
 
 struct SieveCounts {
@@ -50,6 +52,7 @@ class RecordSieve {
   void expect_aborted(std::vector<CompletedTxn> aborted) { txns_.expect_aborted(std::move(aborted)); }
 
   // Batches are whole, and have a whole header if their magic is 2. A failure says what is wrong with the bytes.
+  // Its cause is invalid_value if they are sound, but a record exceeds SieveTerms::record_bytes_max.
   enum class Room : std::uint8_t { left, none };
   Result<Room> note_keys(const records::RawBatch& batch);
   // One past the last offset up to which the keys are known.
@@ -84,6 +87,7 @@ class RecordSieve {
     bool has_value;
     NewestOffsets::Hash key;
   };
+  records::ReadLimits read_limits() const;
   RecordFacts record_facts(const records::Record& record) const;
   // Reads the next records into read_ahead_: as many as are looked up at the same time, or fewer at the end.
   template <class Reader>

@@ -128,6 +128,7 @@ void BatchValidation::begin_records() {
   if (view.record_count() == 0) verdict_.target_codec = view.codec();
   if (verdict_.target_codec != view.codec()) verdict_.keeping = Keeping::rewrite;
   scan_.emplace(view, rules_.output_bytes_max, terms_.shelf);
+  scan_->limit_records(rules_.record_bytes_max);
   if (terms_.schemas.checks_any()) {
     scan_->read_schema_ids();
     schemas_.emplace(terms_.schemas);
@@ -147,7 +148,10 @@ void BatchValidation::records_some(std::size_t work_bytes) {
         return finish_records();
       case ScanStep::error:
         verdict_.record_issues.clear();
-        return refuse(reason_of(*scan_));
+        if (scan_->oversized_bytes() == 0) return refuse(reason_of(*scan_));
+        return refuse(RejectReason::record_too_large,
+                      fmt::format("a record decompresses to {} bytes, max.decompressed.message.bytes is {}",
+                                  scan_->oversized_bytes(), rules_.record_bytes_max));
     }
   }
 }

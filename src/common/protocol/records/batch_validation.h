@@ -32,6 +32,7 @@ namespace highwater::records {
 struct TopicRules {
   std::int64_t batch_bytes_max = 1'048'588;                   // max.message.bytes
   std::uint64_t output_bytes_max = std::uint64_t{1} << 31;    // highwater.max.decompressed.batch.bytes
+  std::int32_t record_bytes_max = INT32_MAX;                  // max.decompressed.message.bytes
   bool compacted = false;                                     // cleanup.policy contains compact
   TimestampType timestamp_type = TimestampType::create_time;  // message.timestamp.type
   std::int64_t timestamp_before_max_ms = INT64_MAX;           // message.timestamp.before.max.ms

@@ -58,6 +58,25 @@ TEST_CASE("output over the limit is message too large, found before the rest is 
   }
 }
 
+TEST_CASE("max.decompressed.message.bytes limits each record of a compressed batch") {
+  // Attributes, two deltas, the key's length, the value's length of two bytes and the count of headers.
+  constexpr std::int32_t body = 1000 + 7;
+  for (const Codec codec : codecs) {
+    CAPTURE(static_cast<int>(codec));
+    const Bytes batch = one_large_record(codec, 1000);
+    CHECK_FALSE(validate_whole(batch, {.record_bytes_max = body}, {}).reject.has_value());
+    const Verdict verdict = validate_whole(batch, {.record_bytes_max = body - 1}, {});
+    CHECK(verdict.reject == RejectReason::record_too_large);
+    CHECK(verdict.message == "a record decompresses to 1007 bytes, max.decompressed.message.bytes is 1006");
+    CHECK(validate_whole(batch, {.record_bytes_max = 100, .compression = Codec::none}, {}).reject == verdict.reject);
+    CHECK_FALSE(validate_whole(many_records(codec, 1000), {.record_bytes_max = 100}, {}).reject.has_value());
+  }
+  CHECK(kafka_error(RejectReason::record_too_large) == api::ErrorCode::invalid_record);
+  const Bytes plain = one_large_record(Codec::none, 1000);
+  CHECK_FALSE(validate_whole(plain, {.record_bytes_max = 100}, {}).reject.has_value());
+  CHECK_FALSE(validate_whole(plain, {.record_bytes_max = 100, .compression = Codec::lz4}, {}).reject.has_value());
+}
+
 TEST_CASE("many small records are sliced by their number") {
   const Bytes batch = many_records(Codec::none, 50'000);
   BatchValidation validation(batch, {.batch_bytes_max = INT32_MAX}, {});

@@ -83,6 +83,10 @@ ScanStep RecordScan::begin_record(std::size_t& budget) {
   }
   std::int32_t length = 0;
   if (!take_varint(length) || length < 0) return fail(RecordError::malformed);
+  if (length > record_max_ && inflate_ != nullptr) {
+    oversized_bytes_ = length;
+    return fail(RecordError::too_large);
+  }
   record_left_ = static_cast<std::size_t>(length);
   spend(budget, cost_per_record);
   if (inflate_ != nullptr && record_left_ > window_size) {

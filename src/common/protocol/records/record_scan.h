@@ -44,6 +44,10 @@ class RecordScan {
   // Call before the first next(). schema_ids() then belongs to record().
   void read_schema_ids() { schemas_ = Schemas{}; }
   const RecordSchemaIds& schema_ids() const { return schemas_->ids; }
+  // Call before the first next(). A longer record of a compressed batch is too_large before it is decompressed.
+  void limit_records(std::int32_t bytes_max) { record_max_ = bytes_max; }
+  // The declared size of the record that exceeded that limit, or 0.
+  std::int32_t oversized_bytes() const { return oversized_bytes_; }
   RecordError error() const { return error_; }
   // What the codec said, when error() is undecodable or too_large.
   compress::CompressError codec_error() const { return codec_error_; }
@@ -89,6 +93,8 @@ class RecordScan {
   std::size_t cursor_ = 0;
   std::uint64_t consumed_ = 0;
 
+  std::int32_t record_max_ = INT32_MAX;
+  std::int32_t oversized_bytes_ = 0;
   std::int32_t left_ = 0;  // records
   Stage stage_ = Stage::length;
   std::size_t record_left_ = 0;  // bytes of the record that are still to come

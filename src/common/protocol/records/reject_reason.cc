@@ -58,6 +58,7 @@ api::ErrorCode kafka_error(RejectReason reason) {
     case RejectReason::control_batch:
     case RejectReason::bad_sequence:
     case RejectReason::malformed_record:
+    case RejectReason::record_too_large:
     case RejectReason::records_remain:
     case RejectReason::invalid_record:
       return api::ErrorCode::invalid_record;
@@ -115,6 +116,8 @@ std::string_view explain(RejectReason reason) {
       return "the batch cannot be decompressed";
     case RejectReason::malformed_record:
       return "a record of the batch is malformed";
+    case RejectReason::record_too_large:
+      return "a record of the batch is larger than max.decompressed.message.bytes";
     case RejectReason::records_remain:
       return "bytes are left after the last record of the batch";
     case RejectReason::invalid_record:

@@ -36,6 +36,7 @@ enum class RejectReason : std::uint8_t {
   codec_not_allowed,   // UNSUPPORTED_COMPRESSION_TYPE 76: zstd before Produce v7
   undecodable,         // UNKNOWN_SERVER_ERROR -1, as Apache (KafkaException from the decompressor)
   malformed_record,    // INVALID_RECORD 87
+  record_too_large,    // INVALID_RECORD 87: a compressed record exceeds max.decompressed.message.bytes
   records_remain,      // INVALID_RECORD 87: bytes after the declared number of records
   invalid_record,      // INVALID_RECORD 87: per-record errors, see the verdict's list
   invalid_timestamp,   // INVALID_TIMESTAMP 32: per-record errors, at least one about time

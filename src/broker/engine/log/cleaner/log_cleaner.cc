@@ -13,6 +13,7 @@ namespace highwater::engine {
 namespace {
 
 constexpr std::size_t segments_per_slice = 200;  // between yields (rule L1)
+constexpr Duration over_limit_pause = Duration::from_seconds(600);
 constexpr Duration least_pause = Duration::from_ms(10);
 constexpr Duration least_rest = Duration::from_ms(5);  // shorter rests are added up
 constexpr Duration longest_rest = Duration::from_ms(100);
@@ -73,6 +74,7 @@ io::Task<void> LogCleaner::run(std::uint64_t generation) {
     pausing_ = true;
     skipped_.clear();
     std::erase_if(postponed_, [this](const auto& one) { return one.second.until <= reactor_.now(); });
+    std::erase_if(over_limit_, [this](const auto& one) { return one.second.until <= reactor_.now(); });
     const Duration pause = std::max(settings_.backoff, least_pause);
     co_await reactor_.sleep_until(reactor_.now() + pause);
   }
@@ -105,13 +107,20 @@ io::Task<std::optional<log::DirtyPart>> LogCleaner::evaluate(TopicPartition id) 
   const bool may_begin = hosted != nullptr && hosted->settings.cleanup_compact && hosted->is_online() &&
                          !hosted->future.has_value() && !hosted->users.is_awaited() &&
                          !hosted->partition->is_uncleanable && hosted->partition->integrity.damaged.empty() &&
-                         !skipped_.contains(id) && !is_postponed(*hosted->partition);
+                         !skipped_.contains(id) && !is_postponed(*hosted->partition) &&
+                         !is_over_limit(*hosted->partition);
   if (!may_begin) co_return std::nullopt;
   hosted->users.begin();
   co_await roll_on_full_disk(hosted->partition->store());
   const auto dirty = co_await find_due(*hosted->partition);
   hosted->users.end();
   co_return dirty;
+}
+
+bool LogCleaner::is_over_limit(const Partition& partition) const {
+  const auto found = over_limit_.find(partition.identity().id);
+  return found != over_limit_.end() &&
+         partition.store().settings().max_decompressed_message_bytes <= found->second.limit;
 }
 
 io::Task<std::optional<log::DirtyPart>> LogCleaner::find_due(Partition& partition) {
@@ -234,6 +243,10 @@ io::Task<void> LogCleaner::record_result(Partition& partition, Offset begin, Com
       skipped_.insert(partition.identity().id);
       logger_.warn("Cleaning of log {} has ended and is tried again: {}", name, report.trouble);
       partitions_.report_suspect(partition.identity().id, no_offset);
+      co_return;
+    case CompactionPass::End::over_limit:
+      over_limit_[partition.identity().id] = {report.record_bytes_max, reactor_.now() + over_limit_pause};
+      logger_.warn("The log {} is not compacted until its limit is raised: {}", name, report.trouble);
       co_return;
     case CompactionPass::End::no_room:
       logger_.warn("Cleaning of log {} ended for want of space; it is tried again", name);

@@ -48,6 +48,12 @@ class LogCleaner final : private CompactionGuide {
     Instant until;                // or at this time, since the log may have become easier to compact
   };
 
+  // After a pass that met a record above max.decompressed.message.bytes.
+  struct OverLimit {
+    std::int32_t limit = 0;  // it is tried again once the limit is higher,
+    Instant until;           // or at this time, since the record may have been deleted
+  };
+
   io::Task<void> run(std::uint64_t generation);
   io::Task<std::optional<Choice>> choose();
   // Returns the range that a pass would compact now, or nothing if the log is busy or not eligible.
@@ -60,6 +66,7 @@ class LogCleaner final : private CompactionGuide {
   bool may_continue() const;
   io::Task<bool> has_space();
   bool is_postponed(const Partition& partition) const;
+  bool is_over_limit(const Partition& partition) const;
 
   io::Reactor& reactor_;
   Logger logger_;
@@ -77,6 +84,7 @@ class LogCleaner final : private CompactionGuide {
   bool lacks_space_ = false;          // has ended the running pass
   std::set<TopicPartition> skipped_;  // logs whose last pass was aborted; cleared at the next backoff
   std::map<TopicPartition, Postponed> postponed_;
+  std::map<TopicPartition, OverLimit> over_limit_;
   io::TaskGroup tasks_;
 };
 

@@ -57,7 +57,7 @@ struct CompactionPass::Work {
   Offset next_offset = 0;  // the least that the next batch of the segment may have
   Offset segment_end = 0;
   bool is_full = false;
-  std::optional<std::pair<std::size_t, std::string>> trouble;  // where in the window, and what
+  std::optional<std::pair<std::size_t, Failure>> trouble;  // where in the window, and what
   std::vector<log::BatchFacts> kept;
   bool is_changed = false;  // the window: sizes alone do not tell
   // What stays of the window goes into `steps` when a new file is being written. Until the first change it waits in
@@ -73,7 +73,7 @@ struct CompactionPass::Work {
   bool is_in_order(const records::RawBatch& raw) {
     const Offset last = raw.has_header() ? raw.view().last_offset() : raw.first_field();
     if (raw.first_field() < next_offset || last < next_offset || last >= segment_end) {
-      trouble.emplace(raw.position, "its offsets are out of order");
+      trouble.emplace(raw.position, Failure{"its offsets are out of order"});
       return false;
     }
     next_offset = last + 1;
@@ -85,7 +85,7 @@ struct CompactionPass::Work {
       if (!is_in_order(batch.raw)) return;
       const auto room = sieve->note_keys(batch.raw);
       if (!room.has_value()) {
-        trouble.emplace(batch.raw.position, room.error().text);
+        trouble.emplace(batch.raw.position, room.error());
         return;
       }
       is_full = *room == log::RecordSieve::Room::none;
@@ -115,7 +115,7 @@ struct CompactionPass::Work {
       if (!is_in_order(batch.raw)) return;
       auto sifted = sieve->sift(batch.raw, batch.producers);
       if (!sifted.has_value()) {
-        trouble.emplace(batch.raw.position, sifted.error().text);
+        trouble.emplace(batch.raw.position, sifted.error());
         return;
       }
       if (is_unapplied(batch.raw, *sifted)) {
@@ -207,6 +207,8 @@ void CompactionPass::expect_aborted(Offset from, Offset end) {
 io::Task<CompactionPass::Report> CompactionPass::run() {
   work_->terms = {terms_.dirty.begin, terms_.dirty.end, store_.settings().delete_retention_ms, reactor_.wall_now(),
                   reactor_.expiry_now()};
+  report_.record_bytes_max = store_.settings().max_decompressed_message_bytes;
+  work_->terms.record_bytes_max = static_cast<std::size_t>(report_.record_bytes_max);
   work_->log_start = store_.start();
   work_->limits = terms_.table;
   work_->keys_max = static_cast<std::uint64_t>(terms_.dirty.end - terms_.dirty.begin);
@@ -323,7 +325,8 @@ bool CompactionPass::ended_well(Segment& segment, const SegmentScanner& scanner)
   if (work_->trouble.has_value()) {
     const std::uint64_t window_start = scanner.batch_position() - work_->batches.back().raw.position;
     trouble = fmt::format("{}: the batch at byte {} cannot be compacted: {}", segment.log.path(),
-                          window_start + work_->trouble->first, work_->trouble->second);
+                          window_start + work_->trouble->first, work_->trouble->second.text);
+    if (work_->trouble->second.cause == Failure::Cause::invalid_value) return stop(End::over_limit, std::move(trouble));
   } else if (scanner.end() != records::ScanEnd::clean) {
     trouble = fmt::format("{} holds no whole batch at byte {}", segment.log.path(), scanner.position());
   }

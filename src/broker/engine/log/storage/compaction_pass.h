@@ -36,12 +36,14 @@ class CompactionPass {
     no_room,     // on the disk, or for another open file
     damaged,     // the log holds what no pass can get by
     unreadable,  // a read failed, which the next one need not
+    over_limit,  // a record exceeds max.decompressed.message.bytes
     fenced,
   };
   struct Report {
     End end = End::cut_short;
-    Offset cleaned_to = 0;  // when done
-    std::string trouble;    // when damaged or unreadable: the file, the place and what is wrong
+    Offset cleaned_to = 0;              // when done
+    std::string trouble;                // when damaged, unreadable or over_limit: the file, the place and what is wrong
+    std::int32_t record_bytes_max = 0;  // max.decompressed.message.bytes when the pass began
     std::uint64_t bytes_read = 0;
     std::uint64_t bytes_written = 0;
     std::uint64_t bytes_of_keys = 0;  // read for the keys

@@ -67,6 +67,7 @@ records::TopicRules rules_of(const configs::TopicSettings& settings, std::uint64
   records::TopicRules rules;
   rules.batch_bytes_max = settings.max_message_bytes;
   rules.output_bytes_max = inflated_max;
+  rules.record_bytes_max = settings.max_decompressed_message_bytes;
   rules.compacted = settings.cleanup_compact;
   rules.timestamp_type = settings.message_timestamp_type == configs::TimestampType::log_append_time
                              ? records::TimestampType::log_append_time
