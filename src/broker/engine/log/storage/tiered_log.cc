@@ -126,6 +126,13 @@ io::Task<Offset> TieredLog::start_with_epoch() {
   co_return batch.has_value() && batch->first_field() == first ? first : no_offset;
 }
 
+io::Task<io::IoResult<std::int64_t>> TieredLog::newest_timestamp(Offset offset) {
+  Segment& segment = *store_.segment_at(offset);
+  const Segment::Pin pin(segment);
+  auto newest = co_await store_.newest_in(segment);
+  co_return newest;
+}
+
 void TieredLog::restore_epochs(log::EpochCache remote, Offset end) {
   log::EpochCache& known = store_.admission_.mutable_epochs();
   known = join_epochs(std::move(remote), end, known);

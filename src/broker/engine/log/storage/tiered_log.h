@@ -45,6 +45,10 @@ class TieredLog {
   // The epochs of the offsets below `end`, which is at or below the local start, from a remote segment.
   void restore_epochs(log::EpochCache remote, Offset end);
 
+  log::RetentionLimits local_retention() const { return store_.retention_limits(); }
+  // The newest timestamp of the segment that holds `offset`, as retention counts it.
+  io::Task<io::IoResult<std::int64_t>> newest_timestamp(Offset offset);
+
   // tiered_log_producers.cc
   bool starts_below_first_segment() const { return store_.start() < store_.first_segment_base(); }
   // A TxnIndexCheck from this offset covers the transactions that began in remote records.

@@ -16,7 +16,7 @@ struct TieredPartitionStats {
   bool leads = false;
   std::uint64_t remote_bytes = 0;  // of the finished segments, as local files
   std::uint64_t remote_segments = 0;
-  std::uint64_t copy_lag_bytes = 0;  // closed segments that are not uploaded
+  std::uint64_t copy_lag_bytes = 0;  // closed segments that are not uploaded; 0 while the first waits for its copy lag
   std::uint64_t copy_lag_segments = 0;
   std::uint64_t delete_lag_bytes = 0;  // segments that are due and not deleted
   std::uint64_t delete_lag_segments = 0;

@@ -64,6 +64,7 @@ void TieredPartition::assume(TieringRole role) {
     next_audit_ = listing_expires_ = {};
     replaced_.clear();
     abandoned_ = {};
+    waiting_ = {};
     uploaded_.reset();
     stats_.copy_lag_bytes = stats_.copy_lag_segments = stats_.delete_lag_bytes = stats_.delete_lag_segments = 0;
     stats_.has_gap = false;
@@ -169,8 +170,9 @@ void TieredPartition::update_leader(const Leading& leader) {
   LogStore& store = leader.partition.store();
   const Offset uploaded = upload_position(leader.index, leader.log);
   store.set_uploaded_end(uploaded);
-  const LogStore::Backlog lag =
-      store.settings().remote_copy_disabled ? LogStore::Backlog() : store.backlog_from(uploaded);
+  warn_about_unused_lag(leader);
+  const bool is_intended = store.settings().remote_copy_disabled || copy_time(leader) == tiering::CopyTime::later;
+  const LogStore::Backlog lag = is_intended ? LogStore::Backlog() : store.backlog_from(uploaded);
   stats_.copy_lag_bytes = lag.closed_bytes;
   stats_.copy_lag_segments = lag.closed_segments;
   const tiering::Due due = find_due(leader, 0, tiering::Count::all);
@@ -193,8 +195,9 @@ bool TieredPartition::has_work() {
   if (role_.kind == Kind::leader) {
     const std::optional<Leading> leader = leading();
     const bool deletes = !is_deletion_stopped() && (stats_.delete_lag_segments > 0 || !replaced_.empty());
-    return leader.has_value() && (deletes || next_upload(*leader).has_value() ||
-                                  retained_start(*leader) > leader->log.start || !due_abandoned().empty());
+    return leader.has_value() &&
+           (deletes || copy_time(*leader).value_or(tiering::CopyTime::later) != tiering::CopyTime::later ||
+            retained_start(*leader) > leader->log.start || !due_abandoned().empty());
   }
   return role_.kind == Kind::disabling ? !index().empty() : !is_collected_;
 }

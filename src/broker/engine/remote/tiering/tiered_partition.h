@@ -29,6 +29,7 @@
 #include "broker/engine/remote/tiering/work_slots.h"
 #include "broker/engine/replication/replica_manager/replica_manager.h"
 #include "broker/machines/quota/replication_throttle.h"
+#include "broker/machines/tiering/copy_lag.h"
 #include "broker/machines/tiering/decisions.h"
 #include "common/machines/configs/tiering_settings.h"
 #include "common/protocol/api/log_faults.h"
@@ -59,6 +60,7 @@ struct TieringShared {
   std::uint64_t hung_checks = 0;  // when it rises, those that wait for a slot give up
   quota::ReplicationThrottle upload_quota = {};
   Instant next_quota_notice = {};
+  Instant next_lag_warning = {};
 };
 
 struct TieringRole {
@@ -148,6 +150,10 @@ class TieredPartition {
     std::set<Uuid> seen;
     std::optional<std::pair<Uuid, std::string>> incomplete;
   };
+  struct NewestTimestamp {
+    Offset segment_end = no_offset;
+    std::int64_t ms = 0;
+  };
   // In task intervals: how often a finding is checked again.
   static constexpr std::int64_t finding_period = 10;
   static constexpr Duration reminder_interval = Duration::from_seconds(600);
@@ -176,7 +182,11 @@ class TieredPartition {
   io::Task<Result<void>> fence(std::vector<Uuid> ids, tiering::Standing standing);
 
   // tiered_partition_upload.cc
-  static std::optional<Offset> next_upload(const Leading& leader);
+  void warn_about_unused_lag(const Leading& leader);
+  // For the first segment that is not uploaded. Nothing while it is open or has records above the last stable offset.
+  std::optional<tiering::CopyTime> copy_time(const Leading& leader) const;
+  std::optional<Offset> next_upload(const Leading& leader) const;
+  io::Task<void> read_newest_timestamp();
   Step upload_next();
   io::Task<void> wait_for_quota();
   io::Task<Result<void>> upload(Offset offset);
@@ -247,6 +257,7 @@ class TieredPartition {
   io::Promise<Offset> retention_;
   std::vector<Uuid> replaced_;  // the last audit has found that they can be deleted
   tiering::AbandonedCopies abandoned_;
+  NewestTimestamp waiting_;                         // of the segment that waits for remote.copy.lag.ms
   std::optional<tiering::RemoteSegment> uploaded_;  // its objects are complete, but that is not recorded yet
   // Never empty; last, so that their frames go first.
   std::optional<io::TaskGroup> task_;

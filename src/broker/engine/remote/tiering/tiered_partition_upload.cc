@@ -1,8 +1,10 @@
 // The uploads of a TieredPartition.
 #include <fmt/format.h>
 
+#include <memory>
 #include <utility>
 
+#include "broker/engine/log/storage/tiered_log.h"
 #include "broker/engine/remote/tiering/tiered_partition.h"
 #include "broker/engine/replication/partition/hosted_partitions.h"
 #include "broker/machines/controller/random_id.h"
@@ -14,6 +16,13 @@ namespace {
 
 // Each failed upload leaves one, and they cannot be deleted while the store is down.
 constexpr std::size_t unfinished_max = 1000;
+
+tiering::CopyLag copy_lag_of(LogStore& store) {
+  const configs::TopicSettings& settings = store.settings();
+  const tiering::CopyLag lag{settings.remote_copy_lag_ms, settings.remote_copy_lag_bytes};
+  const tiering::CopyLag local = lag.within(TieredLog(store).local_retention());
+  return settings.cleanup_delete ? local.within({settings.retention_ms, settings.retention_bytes}) : local;
+}
 
 tiering::RemoteSegment describe(const UploadSource& source) {
   tiering::RemoteSegment segment;
@@ -37,16 +46,54 @@ SegmentUpload upload_of(RemoteSegmentKey key, const UploadSource& source) {
 
 }  // namespace
 
-std::optional<Offset> TieredPartition::next_upload(const Leading& leader) {
-  const LogStore& store = leader.partition.store();
+// The upload interval bounds what is lost with the cluster, so no topic may extend it.
+void TieredPartition::warn_about_unused_lag(const Leading& leader) {
+  const Instant now = shared_.reactor.now();
+  if (!shared_.settings.upload_interval.has_value() || now < shared_.next_lag_warning) return;
+  if (!copy_lag_of(leader.partition.store()).delays()) return;
+  shared_.next_lag_warning = now + Duration::from_seconds(3600);
+  shared_.logger.warn(
+      "remote.copy.lag.ms and remote.copy.lag.bytes have no effect on {} or any other topic, because "
+      "highwater.remote.upload.interval.ms is set",
+      name_.topic);
+}
+
+std::optional<tiering::CopyTime> TieredPartition::copy_time(const Leading& leader) const {
+  LogStore& store = leader.partition.store();
   if (store.settings().remote_copy_disabled) return std::nullopt;
-  const Offset offset = upload_position(leader.index, leader.log);
-  const std::optional<LogStore::SegmentSpan> span = store.closed_segment_at(offset);
-  return span.has_value() && span->end <= leader.partition.last_stable_offset() ? std::optional(offset) : std::nullopt;
+  const std::optional<LogStore::SegmentSpan> span = store.closed_segment_at(upload_position(leader.index, leader.log));
+  if (!span.has_value() || span->end > leader.partition.last_stable_offset()) return std::nullopt;
+  const tiering::CopyLag lag = copy_lag_of(store);
+  if (!lag.delays() || shared_.settings.upload_interval.has_value()) return tiering::CopyTime::now;
+  const LogStore::Backlog newer = store.backlog_from(span->end);
+  tiering::WaitingSegment segment{.newer_bytes = newer.closed_bytes + newer.active_bytes};
+  if (waiting_.segment_end == span->end) segment.newest_ms = waiting_.ms;
+  return tiering::copy_time(lag, segment, shared_.reactor.wall_now());
+}
+
+std::optional<Offset> TieredPartition::next_upload(const Leading& leader) const {
+  if (copy_time(leader) != tiering::CopyTime::now) return std::nullopt;
+  return upload_position(leader.index, leader.log);
+}
+
+// A segment that cannot be read is due, so that its upload reports the damage.
+io::Task<void> TieredPartition::read_newest_timestamp() {
+  const std::optional<Leading> leader = leading();
+  LogStore& store = leader->partition.store();
+  const LogStore::SegmentSpan span = *store.closed_segment_at(upload_position(leader->index, leader->log));
+  io::WaitGroup& users = shared_.replicas.hosted().at(name_.id).users;
+  users.begin();
+  const auto end_use = [](io::WaitGroup* group) { group->end(); };
+  const std::unique_ptr<io::WaitGroup, decltype(end_use)> use(&users);
+  TieredLog tiered(store);
+  const auto newest = co_await tiered.newest_timestamp(span.base);
+  waiting_ = {span.end, newest.value_or(INT64_MIN)};
 }
 
 TieredPartition::Step TieredPartition::upload_next() {
-  const auto find_next = [this] { return leading().and_then(next_upload); };
+  const auto find_time = [this] { return leading().and_then([this](const Leading& one) { return copy_time(one); }); };
+  const auto find_next = [this] { return leading().and_then([this](const Leading& one) { return next_upload(one); }); };
+  if (find_time() == tiering::CopyTime::ask_newest) co_await read_newest_timestamp();
   Result<void> done;
   if (!uploaded_.has_value()) {
     if (!find_next().has_value()) co_return false;
