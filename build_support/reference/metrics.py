@@ -12,8 +12,9 @@ from tests.harness.services import Http
 from tests.harness.waiting import PATIENCE, until
 
 # Whether these are served depends on the machine.
-LEFT_OUT = ("highwater_log_dir_time_until_full_seconds", "kafka_server_kafkaserver_linux_disk_read_bytes",
-            "kafka_server_kafkaserver_linux_disk_write_bytes")
+LEFT_OUT = ("highwater_log_dir_time_until_full_seconds",
+            *(f"kafka_server_kafkaserver_linux_disk_{field}"
+              for field in ("read_bytes", "write_bytes", "cancelled_write_bytes", "rchar", "wchar", "syscr", "syscw")))
 # By service, the metrics that appear only some time after the work has begun.
 AWAITED = {
     "Schema Registry": [],

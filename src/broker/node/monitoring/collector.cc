@@ -260,6 +260,7 @@ bool Collector::copy_groups(const CoreComponents& core, Snapshot& out) {
       const group::GroupMachine* machine = coordinator->loaded_groups();
       if (machine == nullptr) continue;
       ++out.loaded_group_partitions;
+      out.committed_offsets += machine->offsets().size();
       if (!machine->groups().empty()) pending.push_back(id);
     }
   });

@@ -55,14 +55,20 @@ void write_certificates(const NodeSecurity& security, Report& out) {
 }
 
 void write_disk_transfers(metrics::TextWriter& out) {
+  constexpr std::pair<std::string_view, const char*> fields[] = {
+      {"read_bytes", "Bytes read from disks since the start."},
+      {"write_bytes", "Bytes written to disks since the start."},
+      {"cancelled_write_bytes", "Bytes that were deleted before they reached a disk."},
+      {"rchar", "Bytes of read system calls, also from the page cache; without io_uring."},
+      {"wchar", "Bytes of write system calls; without io_uring."},
+      {"syscr", "Read system calls; without io_uring."},
+      {"syscw", "Write system calls; without io_uring."}};
   std::ifstream transfers("/proc/self/io");
   std::string key;
-  for (std::int64_t bytes = 0; transfers >> key >> bytes;) {
-    if (key == "read_bytes:")
-      out.gauge("kafka_server_kafkaserver_linux_disk_read_bytes", "Bytes read from disks since the start.").add(bytes);
-    if (key == "write_bytes:")
-      out.gauge("kafka_server_kafkaserver_linux_disk_write_bytes", "Bytes written to disks since the start.")
-          .add(bytes);
+  for (std::int64_t count = 0; transfers >> key >> count;) {
+    key.pop_back();  // the colon
+    for (const auto& [name, help] : fields)
+      if (key == name) out.gauge("kafka_server_kafkaserver_linux_disk_" + key, help).add(count);
   }
 }
 

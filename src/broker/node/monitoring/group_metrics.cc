@@ -20,6 +20,13 @@ void write_group_protocols(const Snapshot& node, Report& out) {
   metrics::Family& all = out.gauge(prefix + "group_count", "Groups that this broker coordinates.");
   for (const char* type : {"classic", "consumer", "share", "streams"})
     all.add(metrics::Labels{{"protocol", type}}, count_groups(node, type));
+  out.gauge(prefix + "offset_count", "Committed offsets of those groups.").add(node.committed_offsets);
+  metrics::Family& classic = out.gauge(prefix + "classic_group_count", "Classic groups by state.");
+  for (const char* state : {"Empty", "PreparingRebalance", "CompletingRebalance", "Stable"})
+    classic.add(metrics::Labels{{"state", state}}, count_groups(node, "classic", state));
+  metrics::Family& consumer = out.gauge(prefix + "consumer_group_count", "Consumer groups by state.");
+  for (const char* state : {"Empty", "Assigning", "Reconciling", "Stable"})
+    consumer.add(metrics::Labels{{"state", state}}, count_groups(node, "consumer", state));
   metrics::Family& share = out.gauge(prefix + "share_group_count", "Share groups by state.");
   for (const char* state : {"Empty", "Stable"})
     share.add(metrics::Labels{{"state", state}}, count_groups(node, "share", state));

@@ -130,6 +130,7 @@ struct Snapshot {
 
   std::deque<GroupSample> groups;
   std::map<std::string, std::map<std::string, std::size_t>> groups_by_state;  // by type, then by state
+  std::size_t committed_offsets = 0;
   std::uint64_t share_rebalances = 0;
   std::uint64_t streams_rebalances = 0;
   std::size_t group_label_bytes = 0;
