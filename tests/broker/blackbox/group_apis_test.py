@@ -60,7 +60,7 @@ class GroupApis(NodeTest):
         answer = self.speaker.call(API_VERSIONS, 3, {"ClientSoftwareName": "test", "ClientSoftwareVersion": "1"})
         ranges = {api["ApiKey"]: (api["MinVersion"], api["MaxVersion"]) for api in answer["ApiKeys"]}
         wanted = {8: (2, 10), 9: (1, 10), 10: (0, 6), 11: (0, 9), 12: (0, 4), 13: (0, 5), 14: (0, 5), 15: (0, 6), 16: (0, 5),
-                  42: (0, 2), 47: (0, 0), 68: (0, 1), 69: (0, 1)}
+                  42: (0, 3), 47: (0, 0), 68: (0, 1), 69: (0, 1)}
         self.assertEqual({key: ranges.get(key) for key in wanted}, wanted)
 
     def test_commits_are_fetched_in_every_version(self) -> None:

@@ -47,7 +47,7 @@ class Transactions(NodeTest):
     def test_api_versions_reach_as_far_as_those_of_apache(self) -> None:
         answer = self.speaker.call(API_VERSIONS, 3, {"ClientSoftwareName": "test", "ClientSoftwareVersion": "1"})
         ranges = {api["ApiKey"]: (api["MinVersion"], api["MaxVersion"]) for api in answer["ApiKeys"]}
-        wanted = {22: (0, 5), 24: (0, 5), 25: (0, 4), 26: (0, 5), 27: (1, 2), 28: (0, 5), 65: (0, 0), 66: (0, 2)}
+        wanted = {22: (0, 5), 24: (0, 5), 25: (0, 4), 26: (0, 5), 27: (1, 2), 28: (0, 6), 65: (0, 0), 66: (0, 2)}
         self.assertEqual({key: ranges.get(key) for key in wanted}, wanted)
 
     def test_a_transaction_is_seen_as_a_whole_or_not_at_all(self) -> None:

@@ -95,7 +95,7 @@ class Producer:
         def attempt() -> int:
             answer = self.speaker.call(TXN_OFFSET_COMMIT, 5 if self.joins else 3, {
                 "TransactionalId": self.identity, "GroupId": group, "ProducerId": self.id, "ProducerEpoch": self.epoch,
-                "GenerationId": -1, "MemberId": "", "GroupInstanceId": None,
+                "GenerationIdOrMemberEpoch": -1, "MemberId": "", "GroupInstanceId": None,
                 "Topics": [{"Name": topic, "Partitions": [{"PartitionIndex": partition, "CommittedOffset": offset,
                                                            "CommittedLeaderEpoch": -1, "CommittedMetadata": ""}]}]})
             return int(answer["Topics"][0]["Partitions"][0]["ErrorCode"])

@@ -332,4 +332,17 @@ TEST_CASE("who ends a subscription gives its partitions up even before the next 
   CHECK(group.describe().members.at(0).assignment.topic_partitions.size() == 2);  // until it says that it did
 }
 
+TEST_CASE("an empty group has equal epochs, and its next member does not wait for the assignment interval") {
+  Coordinator group;
+  group.set_topic("one", 2);
+  group.beat(joining("m1"));
+  group.beat({.member = "m1", .epoch = left_epoch});
+  const auto loaded = group.reloaded();
+  for (Coordinator* each : {&group, loaded.get()}) {
+    CHECK(each->describe().group_epoch == 3);
+    CHECK(each->describe().assignment_epoch == 3);
+    CHECK(Coordinator::assigned(each->beat(joining("m2"))) == group.partitions("one", {0, 1}));
+  }
+}
+
 }  // namespace highwater::group

@@ -106,7 +106,9 @@ ConsumerGroups::Change ConsumerGroups::update_member(ConsumerGroup& group, std::
   const std::string assignor = details.assignor.value_or("");
   Change change{.subscription = topics_changed, .epoch_due = topics_changed};
   if (!group.wishes_for(assignor)) change.new_assignor = assignor;
+  const Assignor assignor_before = assignor_of(group);
   write(key_of<ConsumerGroupMemberMetadataKey>(group, id), value_of(details));
+  if (assignor_of(group, change.new_assignor) != assignor_before) change.epoch_due = true;
   if (topics_changed) {
     book_.log.debug("[GroupId {}] Member {} updated its subscribed topics to: {}.", group.id(), id,
                     fmt::join(*details.topics, ", "));
@@ -123,7 +125,7 @@ ConsumerGroups::Change ConsumerGroups::update_member(ConsumerGroup& group, std::
   const bool is_known =
       details.pattern.empty() || (!pattern_is_new && group.resolved_patterns().contains(details.pattern));
   change.subscription = true;
-  change.epoch_due = topics_changed || is_known;
+  change.epoch_due = change.epoch_due || is_known;
   change.new_pattern = pattern_is_new && !details.pattern.empty();
   return change;
 }
@@ -234,6 +236,10 @@ void ConsumerGroups::remove_members(ConsumerGroup& group, const std::set<std::st
     erase<ConsumerGroupRegularExpressionValue>(key);
   }
   begin_epoch(group);
+  // Without a time, the assignment interval does not delay the next member.
+  if (group.is_empty())
+    write(key_of<ConsumerGroupTargetAssignmentMetadataKey>(group),
+          ConsumerGroupTargetAssignmentMetadataValue{group.epoch(), 0});
 }
 
 void ConsumerGroups::set_timer(TimerKey::Kind kind, const ConsumerGroup& group, std::string_view member, Duration after,

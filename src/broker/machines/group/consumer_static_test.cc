@@ -84,4 +84,49 @@ TEST_CASE("a static member that comes back into a full group takes its own place
   CHECK(group.error(joining_as("i", "m2")) == ErrorCode::none);
 }
 
+TEST_CASE("static members that come back with another assignor get a new assignment once they are the majority") {
+  Coordinator group;
+  group.set_topic("one", 3);
+  const auto join_with = [&](const std::string& instance, const std::string& assignor) {
+    Beat say = joining_as(instance, instance + assignor);
+    say.assignor = assignor;
+    REQUIRE(group.error(say) == ErrorCode::none);
+    group.pass_ms(1000);
+  };
+  const auto restart = [&](const std::string& instance) {
+    group.beat({.member = instance + "uniform", .epoch = static_left_epoch, .instance = instance});
+    join_with(instance, "range");
+  };
+  for (const char* instance : {"a", "b", "c"}) join_with(instance, "uniform");
+  const std::int32_t epoch = group.describe().group_epoch;
+  restart("a");
+  CHECK(group.describe().group_epoch == epoch);
+  restart("b");
+  CHECK(group.describe().group_epoch == epoch + 1);
+  CHECK(group.describe().assignment_epoch == epoch + 1);
+  CHECK(group.journal.has("with 'range' assignor"));
+  restart("c");
+  CHECK(group.describe().group_epoch == epoch + 1);
+}
+
+TEST_CASE("a static member that names the default assignor begins no epoch") {
+  Coordinator group;
+  group.set_topic("one", 1);
+  const std::int32_t epoch = group.beat(joining_as("i", "m1")).member_epoch;
+  group.beat({.member = "m1", .epoch = static_left_epoch, .instance = "i"});
+  Beat say = joining_as("i", "m2");
+  say.assignor = "uniform";
+  CHECK(group.beat(say).member_epoch == epoch);
+  CHECK(group.describe().group_epoch == epoch);
+}
+
+TEST_CASE("a member that joins again with another instance id releases the old one") {
+  Coordinator group;
+  group.set_topic("one", 1);
+  group.beat(joining_as("old", "m1"));
+  CHECK(group.error(joining_as("new", "m1")) == ErrorCode::none);
+  CHECK(group.error(joining_as("old", "m2")) == ErrorCode::none);
+  CHECK(group.describe().members.size() == 2);
+}
+
 }  // namespace highwater::group

@@ -245,7 +245,11 @@ void Offsets::on_commit(RequestId request, const Caller& caller, const OffsetCom
 // Transactions do not ask how far a rebalance is, and old clients do not say who they are.
 ErrorCode Offsets::check_transactional_commit(const Caller& caller, const TxnOffsetCommitRequest& what) const {
   const Group* const group = book_.find(what.group_id.view());
-  if (group == nullptr) return what.generation_id_or_member_epoch < 0 ? ErrorCode::none : ErrorCode::illegal_generation;
+  const bool knows_group_errors = api::txn_offset_commit_knows_group_errors(caller.version);
+  if (group == nullptr) {
+    if (what.generation_id_or_member_epoch < 0) return ErrorCode::none;
+    return knows_group_errors ? ErrorCode::group_id_not_found : ErrorCode::illegal_generation;
+  }
   Committer who;
   who.member_id = what.member_id.view();
   if (what.group_instance_id) who.instance_id = what.group_instance_id->view();
@@ -254,15 +258,13 @@ ErrorCode Offsets::check_transactional_commit(const Caller& caller, const TxnOff
   who.version = caller.version;
   ErrorCode error = group->check_commit(who);
   for (const auto& topic : what.topics) {
-    const Uuid* const id = book_.image->topic_names().find(topic.name.view());
     for (const auto& partition : topic.partitions) {
       if (error != ErrorCode::none) break;
       if (partition.committed_metadata && !metadata_fits(partition.committed_metadata->view())) continue;
-      error = group->check_partition_commit(who, {topic.name.view(), id == nullptr ? Uuid() : *id},
-                                            partition.partition_index);
+      error = group->check_partition_commit(who, {topic.name.view(), topic.topic_id}, partition.partition_index);
     }
   }
-  return error == ErrorCode::stale_member_epoch ? ErrorCode::illegal_generation : error;
+  return error == ErrorCode::stale_member_epoch && !knows_group_errors ? ErrorCode::illegal_generation : error;
 }
 
 void Offsets::on_transactional_commit(RequestId request, const Caller& caller, const TxnOffsetCommitRequest& what,
@@ -277,6 +279,7 @@ void Offsets::on_transactional_commit(RequestId request, const Caller& caller, c
   for (const auto& asked : what.topics) {
     auto& topic = response.topics.emplace_back();
     topic.name = asked.name.owned();
+    topic.topic_id = value.topic_id = asked.topic_id;
     for (const auto& partition : asked.partitions) {
       const std::int32_t index = partition.partition_index;
       value.metadata =
@@ -380,12 +383,17 @@ bool Offsets::expire(const Group& group, Now now) {
 void Offsets::on_image(const metadata::ImageHandle& before) {
   if (before->topic_names().is_same_as(book_.image->topic_names())) return;
   const std::size_t known = gone_.size();
-  for (const auto& [name, uses] : topic_uses_) {
+  const auto note_if_gone = [&](std::string_view name) {
     const Uuid* was = before->topic_names().find(name);
-    if (was == nullptr) continue;
+    if (was == nullptr) return;
     const Uuid* is = book_.image->topic_names().find(name);
-    if (is == nullptr || *is != *was) gone_.push_back({name, *was});
-  }
+    if (is == nullptr || *is != *was) gone_.push_back({std::string(name), *was});
+  };
+  for (const auto& [name, uses] : topic_uses_) note_if_gone(name);
+  std::set<std::string_view> only_pending;
+  for (const auto& [place, producers] : open_)
+    if (!topic_uses_.contains(place.topic)) only_pending.insert(place.topic);
+  for (const std::string_view name : only_pending) note_if_gone(name);
   if (gone_.size() != known) cleaned_up_to_.clear();
 }
 

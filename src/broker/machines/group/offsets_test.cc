@@ -387,4 +387,38 @@ TEST_CASE("all offsets go with their group, those of open transactions too") {
   CHECK(node.committed("alpha", 1) == no_offset);
 }
 
+TEST_CASE("an offset of a transaction is stored with its topic id, in every version") {
+  for (const std::int16_t version : {std::int16_t{5}, std::int16_t{6}}) {
+    Node node;
+    node.start();
+    CHECK(node.commit_in_transaction(77, {.offset = 8, .version = version}) == ErrorCode::none);
+    node.machine.replay_marker(77, TransactionEnd::committed);
+    const auto loaded = Node::loaded(node.log());
+    for (Node* each : {&node, loaded.get()}) {
+      CHECK(each->fetch("alpha", 0, alpha).committed_offset == 8);
+      CHECK(each->fetch("alpha", 0, beta).committed_offset == no_offset);
+    }
+  }
+}
+
+TEST_CASE("from version 6 on a transaction learns that its group does not exist") {
+  Node node;
+  node.start();
+  CHECK(node.commit_in_transaction(77, {.member = "m", .generation = 1, .version = 5}) ==
+        ErrorCode::illegal_generation);
+  CHECK(node.commit_in_transaction(77, {.member = "m", .generation = 1, .version = 6}) ==
+        ErrorCode::group_id_not_found);
+  CHECK(node.log().empty());
+}
+
+TEST_CASE("a deleted topic loses offsets that only an open transaction has") {
+  Node node;
+  node.start();
+  node.commit_in_transaction(77, {.offset = 8, .version = 6});
+  node.machine.on_image(test::cluster_with({{"beta", beta}}, 6), node.now);
+  node.pass(Duration{});
+  node.machine.replay_marker(77, TransactionEnd::committed);
+  CHECK(node.committed("alpha", 0) == no_offset);
+}
+
 }  // namespace highwater::group

@@ -168,9 +168,31 @@ TEST_CASE("a silent share member is removed, also after a load, and the empty gr
   start_share_group(first);
   const auto node = first.reloaded();
   node->pass_ms(45'000);
-  CHECK(node->written_types() == std::vector{-14, -13, -10, 11});
+  CHECK(node->written_types() == std::vector{-14, -13, -10, 11, 12});
   node->pass(Duration::from_seconds(30 * 86'400));
   CHECK(node->machine.describe_share_group("g").group_state == "Empty");
+}
+
+TEST_CASE("an empty share group has equal epochs, and its next member does not wait for the assignment interval") {
+  Coordinator node;
+  start_share_group(node);
+  share_beat(node, "a", -1);
+  CHECK(node.machine.describe_share_group("g").group_epoch == 4);
+  CHECK(node.machine.describe_share_group("g").assignment_epoch == 4);
+  CHECK(shared_partitions(share_beat(node, "b", 0)) == node.partitions("one", {0, 1}));
+}
+
+TEST_CASE("a failed deletion of a share group reports the share coordinator's message") {
+  Coordinator node;
+  start_share_group(node);
+  share_beat(node, "a", -1);
+  request_deletion(node);
+  auto job = node.machine.take_share_state_job();
+  REQUIRE(job.has_value());
+  job->calls.back().outcome.error = ErrorCode::coordinator_not_available;
+  job->calls.back().outcome.message = "no leader";
+  node.machine.on_share_state_job_done(*job, node.now);
+  CHECK(only_answer<messages::DeleteGroupsResponse>(node).results.at(0).error_message == wire::Text("no leader"));
 }
 
 TEST_CASE("a share group is deleted only after its state") {

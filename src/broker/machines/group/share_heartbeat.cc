@@ -195,6 +195,8 @@ void ShareGroups::remove_member(ShareGroup& group, const std::string& member) {
   for (StateRecord& record : share_records::member_tombstones(group.id(), member)) write(std::move(record));
   book_.timers.cancel({TimerKey::Kind::share_session, group.id(), member});
   begin_epoch(group);
+  // Without a time, the assignment interval does not delay the next member.
+  if (group.is_empty()) write(share_records::assignment_epoch(group.id(), group.epochs().group, WallTime{0}));
 }
 
 void ShareGroups::on_session_timeout(const TimerKey& key) {

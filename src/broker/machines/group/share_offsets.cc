@@ -277,9 +277,10 @@ void ShareGroups::on_delete_offsets(RequestId request, const messages::DeleteSha
 
 void ShareGroups::on_delete_group(RequestId request, const std::string& id) {
   if (defer(id, [this, request, id] { on_delete_group(request, id); })) return;
-  const auto respond = [this, request, id](ErrorCode error) {
+  const auto respond = [this, request, id](ErrorCode error, const std::string& message = {}) {
     messages::DeleteGroupsResponse response;
     response.results.push_back({id, api::wire_code(error)});
+    if (!message.empty()) response.results.back().error_message = message;
     book_.answer(request, std::move(response));
   };
   const ShareGroup* group = find(id);
@@ -290,9 +291,11 @@ void ShareGroups::on_delete_group(RequestId request, const std::string& id) {
   for (const auto& [topic, name] : group->state().names) mark_deleting(index, topic);
   ShareStateJob job{id, {}};
   for (const auto& [topic, name] : index.deleting) add_deletions(job, topic);
-  if (!write_state(id, index)) return respond(ErrorCode::unknown_server_error);
+  if (!write_state(id, index))
+    return respond(ErrorCode::unknown_server_error, record_too_large("list of share partitions").message);
   start_job(std::move(job), [this, respond](const ShareStateJob& done, Now) {
-    if (const auto failed = failed_topics(done); !failed.empty()) return respond(failed.begin()->second->error);
+    if (const auto failed = failed_topics(done); !failed.empty())
+      return respond(failed.begin()->second->error, failed.begin()->second->message);
     const ShareGroup& same = *find(done.group);
     if (!same.is_empty()) return respond(ErrorCode::non_empty_group);
     book_.log.info("The share group {} was deleted.", done.group);

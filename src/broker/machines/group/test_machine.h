@@ -20,6 +20,7 @@
 #include "common/protocol/messages/offset_commit_request.h"
 #include "common/protocol/messages/offset_delete_request.h"
 #include "common/protocol/messages/offset_fetch_request.h"
+#include "common/protocol/messages/txn_offset_commit_request.h"
 
 namespace highwater::group::test {
 
@@ -91,6 +92,20 @@ class Node {
     topic.partitions.push_back({what.partition, what.offset, 3, wire::Text(what.metadata)});
     machine.on_offset_commit(++last_, {"c", "/127.0.0.1", what.version}, request, now);
     return ErrorCode{answer<messages::OffsetCommitResponse>().topics.at(0).partitions.at(0).error_code};
+  }
+
+  ErrorCode commit_in_transaction(ProducerId producer, const Commit& what) {
+    messages::TxnOffsetCommitRequest request;
+    request.group_id = what.group;
+    request.producer_id = producer;
+    request.member_id = what.member;
+    request.generation_id_or_member_epoch = what.generation;
+    auto& topic = request.topics.emplace_back();
+    topic.name = what.topic;
+    topic.topic_id = what.topic_id;
+    topic.partitions.push_back({what.partition, what.offset, 3, wire::Text(what.metadata)});
+    machine.on_transactional_commit(++last_, {"c", "/127.0.0.1", what.version}, request, now);
+    return ErrorCode{answer<messages::TxnOffsetCommitResponse>().topics.at(0).partitions.at(0).error_code};
   }
 
   using Fetched = messages::OffsetFetchResponse::OffsetFetchResponsePartitions;

@@ -1,6 +1,6 @@
 // TxnOffsetCommit: how far a group has read, which counts once the transaction is committed.
 // v2 leader epochs · v3 flexible, the member of the group (KIP-447) · v4 TRANSACTION_ABORTABLE (KIP-1050) ·
-// v5 the transaction gets the group's partition by this request (KIP-890)
+// v5 the transaction gets the group's partition by this request (KIP-890) · v6 topic ids (KIP-1319)
 #include <optional>
 #include <utility>
 
@@ -24,6 +24,7 @@ void set_error(const TxnOffsetCommitRequest::TxnOffsetCommitRequestTopic& asked,
                TxnOffsetCommitResponse& response) {
   auto& topic = response.topics.emplace_back();
   topic.name = asked.name;
+  topic.topic_id = asked.topic_id;
   for (const auto& partition : asked.partitions)
     topic.partitions.push_back({partition.partition_index, api::wire_code(error)});
 }
@@ -42,13 +43,22 @@ ErrorCode refusal_of(const TxnOffsetCommitRequest& request, const RequestContext
   return ErrorCode::none;
 }
 
-// What goes to the group: topics and partitions that exist. All others are answered here.
+// What goes to the group: topics and partitions that exist, with name and id. All others are answered here.
 TxnOffsetCommitRequest sift(const TxnOffsetCommitRequest& request, const RequestContext& context,
                             TxnOffsetCommitResponse& response) {
   TxnOffsetCommitRequest known = request;
   known.topics.clear();
-  for (const auto& asked : request.topics) {
-    const metadata::TopicImage* const topic = context.image->find_topic(asked.name.view());
+  const bool by_id = api::txn_offset_commit_uses_topic_ids(context.version());
+  for (auto asked : request.topics) {
+    const metadata::TopicImage* const topic =
+        by_id ? context.image->find_topic(asked.topic_id) : context.image->find_topic(asked.name.view());
+    if (topic != nullptr) {
+      asked.name = wire::Text(topic->name);
+      asked.topic_id = topic->id;
+    } else if (by_id) {
+      set_error(asked, ErrorCode::unknown_topic_id, response);
+      continue;
+    }
     if (!context.allows(Operation::read, Resource::topic, asked.name.view())) {
       set_error(asked, ErrorCode::topic_authorization_failed, response);
       continue;
@@ -118,8 +128,8 @@ io::Task<TxnOffsetCommitResponse> txn_offset_commit(const TxnOffsetCommitRequest
       answer.has_value() ? std::move(*answer) : refused(known, told_to_clients(answer.error(), context.version()));
   // A topic that is answered in part here is answered once.
   for (auto& topic : rest.topics) {
-    const auto same =
-        std::ranges::find(response.topics, topic.name, &TxnOffsetCommitResponse::TxnOffsetCommitResponseTopic::name);
+    const auto same = std::ranges::find(response.topics, topic.topic_id,
+                                        &TxnOffsetCommitResponse::TxnOffsetCommitResponseTopic::topic_id);
     if (same == response.topics.end()) {
       response.topics.push_back(std::move(topic));
     } else {

@@ -1,4 +1,4 @@
-// DeleteGroups (KIP-229): empty groups go with their offsets. v2 flexible
+// DeleteGroups (KIP-229): empty groups go with their offsets. v2 flexible · v3 error messages
 #include <set>
 #include <utility>
 #include <vector>
@@ -32,7 +32,11 @@ io::Task<DeleteGroupsResponse> delete_groups(const DeleteGroupsRequest& request,
   DeleteGroupsResponse response;
   for (std::size_t i = 0; i < asked.size(); ++i) {
     engine::Coordinated<DeleteGroupsResponse> answer = co_await std::move(asked[i]);
-    response.results.push_back({*names[i], answer ? answer->results[0].error_code : api::wire_code(answer.error())});
+    if (answer) {
+      response.results.push_back(std::move(answer->results[0]));
+    } else {
+      response.results.push_back({*names[i], api::wire_code(answer.error())});
+    }
   }
   for (const wire::Text* name : denied)
     response.results.push_back({*name, api::wire_code(ErrorCode::group_authorization_failed)});
