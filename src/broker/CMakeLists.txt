@@ -119,8 +119,9 @@ highwater_module(broker/engine/remote/copies NO_EXCEPTIONS
     common/machines/configs common/machines/metadata common/protocol/records
   TEST_DEPS broker/engine/log/integrity broker/engine/replication/repair broker/engine/test_node common/io/sim)
 highwater_module(broker/engine/remote/tiering COLD NO_EXCEPTIONS
-  DEPS broker/engine/coordination broker/engine/log/integrity broker/engine/quorum/membership broker/engine/quorum/metadata_log
-    broker/engine/remote/storage broker/engine/replication/partition broker/engine/replication/replica_manager broker/engine/routing
+  DEPS broker/engine/coordination broker/engine/log/integrity broker/engine/log/storage broker/engine/quorum/membership
+    broker/engine/quorum/metadata_log broker/engine/remote/storage
+    broker/engine/replication/partition broker/engine/replication/replica_manager broker/engine/routing
     broker/machines/controller broker/machines/quota broker/machines/tiering common/io common/link common/machines/configs
     common/machines/metadata common/protocol/api common/protocol/messages common/protocol/records)
 highwater_module(broker/engine/replication/fetcher NO_EXCEPTIONS
