@@ -34,6 +34,14 @@ const configs::ConfigKey* find_list(ResourceType type, std::string_view name) {
   return key != nullptr && key->name == name && key->type == configs::ValueType::list ? key : nullptr;
 }
 
+// Brokers also have the keys of listeners and plug-ins.
+std::optional<configs::Scope> scope_with_fixed_keys(ResourceType type) {
+  if (type == ResourceType::topic) return configs::Scope::topic;
+  if (type == ResourceType::group) return configs::Scope::group;
+  if (type == ResourceType::client_metrics) return configs::Scope::client_metrics;
+  return std::nullopt;
+}
+
 std::string changed_list(const configs::ConfigKey& key, const std::string* current, AlterOp op,
                          std::string_view items) {
   std::string_view list;
@@ -133,6 +141,10 @@ Controller::ConfigChange Controller::config_change(std::int8_t type, std::string
   change.name = std::string(name);
   change.before = &image_->configs(change.type, name);
   change.after = *change.before;
+  // A stored key that an earlier release had, or a later one has, must not block other changes (KAFKA-19851).
+  if (const auto scope = scope_with_fixed_keys(change.type))
+    std::erase_if(change.after,
+                  [&](const auto& entry) { return configs::find_config(*scope, entry.first) == nullptr; });
   return change;
 }
 

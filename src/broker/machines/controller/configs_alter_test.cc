@@ -73,6 +73,25 @@ World with_topic() {
 
 }  // namespace
 
+TEST_CASE("a stored key that this release does not know blocks no other change, and can be deleted") {
+  for (const auto& [type, key] :
+       {std::pair(ResourceType::topic, "retention.ms"), std::pair(ResourceType::group, "consumer.session.timeout.ms"),
+        std::pair(ResourceType::client_metrics, "interval.ms")}) {
+    World world = with_topic();
+    messages::ConfigRecord record;
+    record.resource_type = static_cast<std::int8_t>(type);
+    record.resource_name = "t";
+    record.name = "message.format.version";
+    record.value = "2.8";
+    world.apply({{record, 0}});
+    CHECK(alter(world, type, "t", {{key, set, "50000"}}) == fine);
+    CHECK(stored(world, type, "t", key) == "50000");
+    CHECK(alter(world, type, "t", {{"message.format.version", set, "3.0"}}).error != ErrorCode::none);
+    CHECK(alter(world, type, "t", {{"message.format.version", remove, std::nullopt}}) == fine);
+    CHECK(stored(world, type, "t", "message.format.version") == "(none)");
+  }
+}
+
 TEST_CASE("keys of a topic are set, grown, shortened and deleted") {
   World world = with_topic();
   CHECK(alter(world, ResourceType::topic, "t", {{"retention.ms", set, "5"}, {"cleanup.policy", append, "compact"}}) ==

@@ -127,6 +127,13 @@ TEST_CASE("a limit of a host without an address stops a server, not a look at it
   CHECK(refused.error().text.find("max.connections.per.ip.overrides: nohost.invalid: ") != std::string::npos);
 }
 
+TEST_CASE("what Kafka 4.4 deprecates or refuses, but an earlier release accepted, is warned about") {
+  CHECK(config_warnings({{"broker.id", "1"}}).at(0).contains("'broker.id' is deprecated"));
+  const std::string range = "org.apache.kafka.coordinator.group.assignor.RangeAssignor";
+  CHECK(config_warnings({{"group.consumer.assignors", "uniform," + range}}).empty());
+  CHECK(config_warnings({{"group.consumer.assignors", "range," + range}}).at(0).contains("Kafka 4.4 refuses"));
+}
+
 TEST_CASE("reporters of metrics that are foreign are told to hear nothing") {
   CHECK(config_warnings({{"metric.reporters", "org.apache.kafka.common.metrics.JmxReporter"}}).empty());
   CHECK(config_warnings({{"metric.reporters", ""}}).empty());

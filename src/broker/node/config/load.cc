@@ -15,6 +15,7 @@
 #include "common/foundation/base/utf8.h"
 #include "common/machines/configs/authorizer_settings.h"
 #include "common/machines/configs/config_table.h"
+#include "common/machines/configs/coordinator_rules.h"
 #include "common/machines/configs/plugin_settings.h"
 #include "common/machines/configs/values.h"
 #include "common/machines/configs/waiting.h"
@@ -139,6 +140,11 @@ bool is_plugin_key(std::string_view name) {
 std::vector<std::string> config_warnings(const configs::ConfigMap& values) {
   const auto providers = auth::ConfigProviders::read(values, auth::ReferenceSource::server_file);
   std::vector<std::string> warnings = doubtful_values(values);
+  std::ranges::move(configs::repeated_assignor_warnings({configs::Scope::broker, values}),
+                    std::back_inserter(warnings));
+  if (values.contains("broker.id"))
+    warnings.emplace_back(
+        "Configuration 'broker.id' is deprecated, and Apache Kafka 5.0 will remove it; use 'node.id'.");
   for (const auto& [name, value] : values) {
     if (auth::is_provider_key(name)) {
       if (!providers || !providers->uses(name))

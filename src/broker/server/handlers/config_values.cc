@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/machines/configs/dynamic_broker.h"
+#include "common/machines/configs/resource_rules.h"
 #include "common/machines/configs/values.h"
 
 namespace highwater::server {
@@ -33,6 +34,12 @@ std::string multiplied(const std::string& text, std::int64_t factor) {
   const auto value = configs::parse_integer(text);
   if (factor == 1 || !value) return text;
   return std::to_string(*value < 0 ? -1 : *value * factor);
+}
+
+// An internal key of a group is shown once the broker's key behind it is set (KAFKA-20409).
+bool is_inherited(const ConfigKey& key, const ConfigMap& broker) {
+  return std::ranges::any_of(configs::broker_synonyms(key.name),
+                             [&](const configs::Synonym& synonym) { return broker.contains(synonym.broker_key); });
 }
 
 Scope scope_of(ResourceType type) {
@@ -131,6 +138,7 @@ ConfigValues::Inherited ConfigValues::inherit(const ConfigKey& key, Levels level
     inherited.value = configs::canonical_text(key, multiplied(set->second, synonym.factor));
     break;
   }
+  if (key.name == configs::streams_assignor_key) inherited.value = configs::sticky_assignor;
   if (!synonyms.empty()) {
     inherited.found = broker_values(synonyms.front().broker_key);
   } else if (levels.type == ResourceType::group && key.default_text != nullptr) {
@@ -156,7 +164,8 @@ std::vector<ShownConfig> ConfigValues::of_resource(Levels levels, std::string_vi
   std::vector<ShownConfig> all;
   for (const ConfigKey& key : configs::config_keys(scope_of(levels.type))) {
     const bool shown = key.visibility == configs::Visibility::visible || own.contains(key.name) ||
-                       (key.visibility == configs::Visibility::where_set && wanted.is_named(key.name));
+                       (key.visibility == configs::Visibility::where_set && wanted.is_named(key.name)) ||
+                       (key.visibility == configs::Visibility::internal && is_inherited(key, effective_));
     if (shown && wanted(key.name)) all.push_back(of_resource(key, levels, own));
   }
   return all;

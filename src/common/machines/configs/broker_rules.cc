@@ -122,7 +122,8 @@ Result<void> check_numbers(const BrokerSettings& settings, const ConfigReader& c
       {topic.min_compaction_lag_ms <= topic.max_compaction_lag_ms,
        "log.cleaner.min.compaction.lag.ms must not be larger than log.cleaner.max.compaction.lag.ms"},
       {!config.is_set("node.id") || !config.is_set("broker.id") || config.int32("broker.id") == settings.node_id,
-       "You must set `node.id` to the same value as `broker.id`."},
+       "`node.id` and `broker.id` must be set to the same value. `broker.id` is deprecated, please use `node.id` "
+       "instead."},
       {cleaners >= 1, "log.cleaner.threads must be at least 1"},
       {config.integer("log.cleaner.dedupe.buffer.size") / std::max<std::int64_t>(cleaners, 1) > 1 << 20,
        "log.cleaner.dedupe.buffer.size must be at least 1MB per cleaner thread."},

@@ -170,7 +170,7 @@ void fill_identity(BrokerSettings& settings, const ConfigReader& config) {
 }
 
 // Brokers advertise advertised.listeners or their listeners; a controller listener that is not advertised speaks for
-// itself, or as its voter entry says when it listens on every interface.
+// itself. If the first of them listens on every interface, the node's voter entry speaks for it (KAFKA-20380).
 void add_controller_endpoints(BrokerSettings& settings) {
   for (const Endpoint& listener : settings.listeners) {
     if (!settings.is_controller_listener(listener.name)) continue;
@@ -179,7 +179,9 @@ void add_controller_endpoints(BrokerSettings& settings) {
       continue;
     Endpoint advertised = listener;
     const auto voter = std::ranges::find(settings.quorum.voters, settings.node_id, &QuorumVoter::id);
-    if ((advertised.host.empty() || advertised.host == "0.0.0.0") && voter != settings.quorum.voters.end()) {
+    if (advertised.host == "0.0.0.0") advertised.host.clear();
+    if (advertised.host.empty() && voter != settings.quorum.voters.end() &&
+        listener.name == settings.controller_listener_names.front()) {
       advertised.host = voter->host;
       advertised.port = voter->port;
     }

@@ -30,9 +30,9 @@ ConfigMap single_node_with(const std::string& key, const std::string& value) {
 
 }  // namespace
 
-TEST_CASE("every key of kafka 4.3 is in the table once and its default is a legal value") {
-  CHECK(config_keys(Scope::topic).size() == 42);
-  CHECK(config_keys(Scope::broker).size() == 424);
+TEST_CASE("every key of kafka 4.4 is in the table once and its default is a legal value") {
+  CHECK(config_keys(Scope::topic).size() == 46);
+  CHECK(config_keys(Scope::broker).size() == 441);
   for (const Scope scope : {Scope::broker, Scope::topic, Scope::group, Scope::client_metrics}) {
     const auto keys = config_keys(scope);
     CHECK(std::ranges::adjacent_find(keys, std::ranges::greater_equal{}, &ConfigKey::name) == keys.end());
@@ -42,6 +42,18 @@ TEST_CASE("every key of kafka 4.3 is in the table once and its default is a lega
       CHECK_MESSAGE(check_value(key, key.default_text).has_value(), key.name);
     }
   }
+}
+
+TEST_CASE("only the first controller listener is advertised as the voter entry says") {
+  ConfigMap text = single_node();
+  text["controller.listener.names"] = "CONTROLLER,SECOND";
+  text["listeners"] = "PLAINTEXT://:9092,SECOND://0.0.0.0:9094,CONTROLLER://0.0.0.0:9093";
+  text["controller.quorum.voters"] = "1@voter:19093";
+  CHECK(resolve_broker_settings(text).value().advertised_listeners ==
+        std::vector<Endpoint>{{"PLAINTEXT", "", 9092}, {"SECOND", "", 9094}, {"CONTROLLER", "voter", 19093}});
+  text.erase("controller.quorum.voters");
+  text["controller.quorum.bootstrap.servers"] = "voter:19093";
+  CHECK(resolve_broker_settings(text).value().advertised_listeners.back() == Endpoint{"CONTROLLER", "", 9093});
 }
 
 TEST_CASE("every broker synonym of a topic key exists") {
@@ -197,7 +209,9 @@ TEST_CASE("what is missing or contradictory is one sentence with the key") {
   CHECK(sentence(single_node_with("authorizer.class.name", "a.B")).starts_with("authorizer.class.name asks for a.B"));
   CHECK(sentence(single_node_with("log.retention.ms", "-5")).empty());
   CHECK(sentence(single_node_with("log.retention.ms", "0")).starts_with("log.retention.ms must be unlimited"));
-  CHECK(sentence(single_node_with("broker.id", "2")) == "You must set `node.id` to the same value as `broker.id`.");
+  CHECK(sentence(single_node_with("broker.id", "2")) ==
+        "`node.id` and `broker.id` must be set to the same value. `broker.id` is deprecated, please use `node.id` "
+        "instead.");
 }
 
 TEST_CASE("limits of single addresses that cannot be read stop the node") {

@@ -56,6 +56,8 @@ Result<void> check_kind(const ConfigReader& config, std::string_view kind) {
 
 constexpr Pair single_pairs[] = {
     {"group.streams.num.standby.replicas", Order::at_most, "group.streams.max.standby.replicas"},
+    {"group.streams.task.offset.interval.ms", Order::at_least, "group.streams.min.task.offset.interval.ms"},
+    {"group.streams.num.warmup.replicas", Order::at_most, "group.streams.max.warmup.replicas"},
     {"group.share.max.share.sessions", Order::at_least, "group.share.max.size"},
 };
 
@@ -65,6 +67,8 @@ constexpr std::array<std::string_view, 4> consumer_assignors = {
     "org.apache.kafka.coordinator.group.assignor.RangeAssignor"};
 constexpr std::array<std::string_view, 2> share_assignors = {
     "simple", "org.apache.kafka.coordinator.group.assignor.SimpleAssignor"};
+constexpr std::array<std::string_view, 2> streams_assignors = {
+    "sticky", "org.apache.kafka.coordinator.group.streams.assignor.StickyTaskAssignor"};
 
 template <std::size_t count>
 Result<void> check_assignors(const ConfigReader& config, std::string_view key,
@@ -74,6 +78,18 @@ Result<void> check_assignors(const ConfigReader& config, std::string_view key,
       return failure(fmt::format("Invalid value {} for configuration {}: Class {} cannot be found, use {}", name, key,
                                  name, fmt::join(std::span(known).first(count / 2), " or ")));
   return {};
+}
+
+template <std::size_t count>
+void warn_of_repeats(const ConfigReader& config, std::string_view key, const std::array<std::string_view, count>& known,
+                     std::vector<std::string>& warnings) {
+  const auto names = config.list(key);
+  for (std::size_t i = 0; i < count / 2; ++i) {
+    if (std::ranges::count(names, known[i]) == 0 || std::ranges::count(names, known[i + count / 2]) == 0) continue;
+    warnings.push_back(fmt::format(
+        "Configuration '{}' lists the assignor '{}' by its name and by its class; Apache Kafka 4.4 refuses that.", key,
+        known[i]));
+  }
 }
 
 // CompressionType.forId.
@@ -104,10 +120,27 @@ Result<void> check_coordinators(const ConfigReader& config) {
     if (auto checked = check_pair(config, pair); !checked) return checked;
   if (auto checked = check_assignors(config, "group.consumer.assignors", consumer_assignors); !checked) return checked;
   if (auto checked = check_assignors(config, "group.share.assignors", share_assignors); !checked) return checked;
+  if (auto checked = check_assignors(config, "group.streams.assignors", streams_assignors); !checked) return checked;
+  if (auto checked = check_assignment_tags(config, "group.streams.rack.aware.assignment.tags"); !checked)
+    return checked;
   for (const std::string_view key :
        {"offsets.topic.compression.codec", "share.coordinator.state.topic.compression.codec"})
     if (auto checked = check_codec(config, key); !checked) return checked;
   return check_protocols(config);
+}
+
+Result<void> check_assignment_tags(const ConfigReader& config, std::string_view key) {
+  std::vector<std::string> tags = config.list(key);
+  std::ranges::sort(tags);
+  if (std::ranges::adjacent_find(tags) == tags.end()) return {};
+  return failure(fmt::format("{} must not contain duplicate tag keys.", key));
+}
+
+std::vector<std::string> repeated_assignor_warnings(const ConfigReader& config) {
+  std::vector<std::string> warnings;
+  warn_of_repeats(config, "group.consumer.assignors", consumer_assignors, warnings);
+  warn_of_repeats(config, "group.streams.assignors", streams_assignors, warnings);
+  return warnings;
 }
 
 }  // namespace highwater::configs

@@ -91,6 +91,9 @@ Result<void> check_reachable(const BrokerStep& step, const BrokerSettings& setti
   for (const std::string_view pool : pools)
     if (auto checked = check_pool(pool, before.integer(pool), after.integer(pool)); !checked) return checked;
   if (auto checked = check_retention(settings); !checked) return checked;
+  // A lag that the file has, and that nothing checks at the start, must not block changes of other keys.
+  if (topic_defaults(step.before).value_or(TopicSettings{}) != settings.topic_defaults)
+    if (auto checked = check_copy_lag(settings.topic_defaults, "log."); !checked) return checked;
   if (auto checked = check_listener_limits(step.after, settings); !checked) return checked;
   // Without a compactor nobody asks how its threads grow.
   if (!before.boolean("log.cleaner.enable") || !changed(step, "log.cleaner.threads")) return {};

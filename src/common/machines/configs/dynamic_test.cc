@@ -3,6 +3,7 @@
 #include "common/machines/configs/alter_op.h"
 #include "common/machines/configs/dynamic_broker.h"
 #include "common/machines/configs/resource_rules.h"
+#include "common/machines/configs/tiered_topic_rules.h"
 #include "common/machines/configs/values.h"
 #include "common/machines/configs/waiting.h"
 
@@ -131,14 +132,53 @@ TEST_CASE("limits of connections are positive for every listener") {
 TEST_CASE("a group stays within the bounds of the broker") {
   CHECK(group_problem({{"consumer.session.timeout.ms", "50000"}}).empty());
   CHECK(group_problem({{"consumer.session.timeout.ms", "1"}}) ==
-        "consumer.session.timeout.ms must be greater than or equal to group.consumer.min.session.timeout.ms");
+        "consumer.session.timeout.ms must be in the range 45000 to 60000 inclusive.");
   CHECK(group_problem({{"share.heartbeat.interval.ms", "15001"}}) ==
-        "share.heartbeat.interval.ms must be less than or equal to group.share.max.heartbeat.interval.ms");
+        "share.heartbeat.interval.ms must be in the range 5000 to 15000 inclusive.");
   CHECK(group_problem({{"nobody", "1"}}) == "Unknown group config name: nobody");
   CHECK(group_problem({{"share.auto.offset.reset", "by_duration:P1DT2H3.5S"}}).empty());
   for (const char* wrong : {"by_duration:", "by_duration:P", "by_duration:PT", "by_duration:P-1D", "by_duration:PT1S1H",
                             "by_duration:PT1.5H", "EARLIEST"})
     CHECK_FALSE(group_problem({{"share.auto.offset.reset", wrong}}).empty());
+}
+
+TEST_CASE("the keys of streams groups and dead-letter topics are checked") {
+  CHECK(group_problem({{"streams.num.warmup.replicas", "20"},
+                       {"streams.task.offset.interval.ms", "15000"},
+                       {"streams.assignor.name", "sticky"},
+                       {"streams.rack.aware.assignment.tags", "zone, rack"},
+                       {"errors.deadletterqueue.topic.name", "_dlq"}})
+            .empty());
+  CHECK(group_problem({{"streams.num.warmup.replicas", "21"}}) ==
+        "streams.num.warmup.replicas must be less than or equal to 20");
+  CHECK(group_problem({{"streams.task.offset.interval.ms", "14999"}}) ==
+        "streams.task.offset.interval.ms must be greater than or equal to 15000");
+  CHECK(group_problem({{"streams.assignor.name", "other"}}) ==
+        "streams.assignor.name 'other' is not a registered task assignor. Registered assignors are: [sticky].");
+  CHECK(group_problem({{"streams.rack.aware.assignment.tags", "zone,rack, zone"}}) ==
+        "streams.rack.aware.assignment.tags must not contain duplicate tag keys.");
+  CHECK(group_problem({{"errors.deadletterqueue.topic.name", "__dlq"}}) ==
+        "errors.deadletterqueue.topic.name: DLQ topic name must not start with '__'");
+  CHECK(refusal({{"errors.deadletterqueue.topic.name.prefix", ""},
+                 {"errors.deadletterqueue.auto.create.topics.enable", "true"}},
+                BrokerLevel::all_brokers)
+            .empty());
+}
+
+TEST_CASE("the lag of copies to remote storage stays within local retention") {
+  CHECK(refusal({{"log.remote.copy.lag.ms", "9000"}, {"log.remote.copy.lag.bytes", "5"}}).empty());
+  CHECK(refusal({{"log.remote.copy.lag.ms", "9001"}}) ==
+        out_of_reach("Invalid value 9001 for configuration log.remote.copy.lag.ms: Value must not exceed "
+                     "log.local.retention.ms (effective value: 9000)"));
+  const ConfigMap broker = {{"remote.log.storage.system.enable", "true"}};
+  ConfigMap topic = {{"remote.copy.lag.bytes", "11"}, {"local.retention.bytes", "10"}};
+  CHECK(validate_topic_on_server({}, topic, broker).has_value());
+  topic["remote.storage.enable"] = "true";
+  CHECK(validate_topic_on_server({}, topic, broker).error().text ==
+        "Invalid value 11 for configuration remote.copy.lag.bytes: Value must not exceed local.retention.bytes "
+        "(effective value: 10)");
+  topic["remote.copy.lag.bytes"] = "-1";
+  CHECK(validate_topic_on_server({}, topic, broker).has_value());
 }
 
 TEST_CASE("a subscription has a sane interval and patterns that can be read") {

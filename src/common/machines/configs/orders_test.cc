@@ -48,7 +48,7 @@ TEST_CASE("more than three keys for four places double the map, and keys stand o
 
 TEST_CASE("every key of a topic, a group and client metrics has its place among the declared ones") {
   CHECK(last_of(Scope::topic) == "internal.segment.bytes");
-  CHECK(last_of(Scope::group) == "streams.assignment.interval.ms");
+  CHECK(last_of(Scope::group) == "errors.deadletterqueue.copy.record.enable");
   CHECK(last_of(Scope::client_metrics) == "match");
 }
 

@@ -17,7 +17,7 @@ constexpr ConfigKey quorum_rows[] = {
     {"broker.heartbeat.interval.ms", int32, "2000", "", medium, read_only, built,
      "Time between two heartbeats of a broker to the controller."},
     {"broker.id", int32, "-1", "", high, read_only, built,
-     "Older name of `node.id`; both must agree when both are set."},
+     "Deprecated name of `node.id`; both must agree when both are set."},
     {"broker.rack", string, nullptr, "", medium, read_only, built,
      "Rack of this broker, for the spreading of replicas and for reads from the nearest one."},
     {"broker.session.timeout.ms", int32, "9000", "", medium, read_only, built,

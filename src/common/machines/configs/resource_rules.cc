@@ -6,8 +6,10 @@
 #include <array>
 #include <optional>
 
+#include "common/foundation/base/try.h"
 #include "common/machines/configs/alter_op.h"
 #include "common/machines/configs/config_table.h"
+#include "common/machines/configs/coordinator_rules.h"
 #include "common/machines/configs/declared_order.h"
 #include "common/machines/configs/java_order.h"
 #include "common/machines/configs/values.h"
@@ -23,8 +25,7 @@ Outcome problem(Kind kind, std::string text) { return std::unexpected(ConfigProb
 struct Bound {
   std::string_view key;
   std::string_view lowest;   // broker key, or empty
-  std::string_view highest;  // broker key
-  bool only_when_set = false;
+  std::string_view highest;  // broker key, or empty
 };
 
 // In the order in which Kafka looks at them.
@@ -33,7 +34,7 @@ constexpr Bound group_bounds[] = {
      "group.consumer.max.heartbeat.interval.ms"},
     {"consumer.session.timeout.ms", "group.consumer.min.session.timeout.ms", "group.consumer.max.session.timeout.ms"},
     {"consumer.assignment.interval.ms", "group.consumer.min.assignment.interval.ms",
-     "group.consumer.max.assignment.interval.ms", true},
+     "group.consumer.max.assignment.interval.ms"},
     {"share.heartbeat.interval.ms", "group.share.min.heartbeat.interval.ms", "group.share.max.heartbeat.interval.ms"},
     {"share.session.timeout.ms", "group.share.min.session.timeout.ms", "group.share.max.session.timeout.ms"},
     {"share.record.lock.duration.ms", "group.share.min.record.lock.duration.ms",
@@ -41,14 +42,16 @@ constexpr Bound group_bounds[] = {
     {"share.delivery.count.limit", "group.share.min.delivery.count.limit", "group.share.max.delivery.count.limit"},
     {"share.partition.max.record.locks", "group.share.min.partition.max.record.locks",
      "group.share.max.partition.max.record.locks"},
-    {"share.assignment.interval.ms", "group.share.min.assignment.interval.ms", "group.share.max.assignment.interval.ms",
-     true},
+    {"share.assignment.interval.ms", "group.share.min.assignment.interval.ms",
+     "group.share.max.assignment.interval.ms"},
     {"streams.heartbeat.interval.ms", "group.streams.min.heartbeat.interval.ms",
      "group.streams.max.heartbeat.interval.ms"},
     {"streams.session.timeout.ms", "group.streams.min.session.timeout.ms", "group.streams.max.session.timeout.ms"},
     {"streams.num.standby.replicas", "", "group.streams.max.standby.replicas"},
     {"streams.assignment.interval.ms", "group.streams.min.assignment.interval.ms",
-     "group.streams.max.assignment.interval.ms", true},
+     "group.streams.max.assignment.interval.ms"},
+    {"streams.task.offset.interval.ms", "group.streams.min.task.offset.interval.ms", ""},
+    {"streams.num.warmup.replicas", "", "group.streams.max.warmup.replicas"},
 };
 
 class GroupReader {
@@ -69,10 +72,21 @@ class GroupReader {
   ConfigReader own_;
 };
 
-// `held`: the names as Kafka's map of them yields them.
-Outcome check_names_and_values(Scope scope, const ConfigMap& configs, const std::vector<std::string_view>& held,
-                               const ConfigProblem& unknown) {
-  for (const std::string_view name : held)
+Outcome check_bound(const GroupReader& group, const Bound& bound) {
+  if (!group.is_set(bound.key)) return {};
+  const std::int64_t value = group.value(bound.key);
+  const std::int64_t lowest = bound.lowest.empty() ? INT64_MIN : group.of_broker(bound.lowest);
+  const std::int64_t highest = bound.highest.empty() ? INT64_MAX : group.of_broker(bound.highest);
+  if (value >= lowest && value <= highest) return {};
+  if (bound.lowest.empty())
+    return problem(Kind::config, fmt::format("{} must be less than or equal to {}", bound.key, highest));
+  if (bound.highest.empty())
+    return problem(Kind::config, fmt::format("{} must be greater than or equal to {}", bound.key, lowest));
+  return problem(Kind::config, fmt::format("{} must be in the range {} to {} inclusive.", bound.key, lowest, highest));
+}
+
+Outcome check_names_and_values(Scope scope, const ConfigMap& configs, const ConfigProblem& unknown) {
+  for (const std::string_view name : java_order(configs))
     if (find_config(scope, name) == nullptr) return problem(unknown.kind, unknown.text + std::string(name));
   for (const auto at : in_declared_order(scope, configs))
     if (auto checked = check_value(*find_config(scope, at->first), at->second); !checked)
@@ -118,35 +132,30 @@ bool is_match(std::string_view item) {
 }  // namespace
 
 Outcome validate_group_configs(const ConfigMap& broker, const ConfigMap& configs) {
-  // Kafka fills its map with what the broker has for groups and then with the group's own.
-  std::vector<std::string_view> names;
-  for (const ConfigKey& key : config_keys(Scope::group)) names.push_back(key.name);
-  for (const auto& [name, value] : configs)
-    if (find_config(Scope::group, name) == nullptr) names.push_back(name);
-  const auto held = java_order(std::move(names), 2 * java_capacity);
-  auto checked = check_names_and_values(Scope::group, configs, held, {Kind::config, "Unknown group config name: "});
-  if (!checked) return checked;
+  HW_TRY(check_names_and_values(Scope::group, configs, {Kind::config, "Unknown group config name: "}));
+  const ConfigReader own(Scope::group, configs);
+  if (const auto tags = check_assignment_tags(own, "streams.rack.aware.assignment.tags"); !tags)
+    return problem(Kind::config, tags.error().text);
   const GroupReader group(broker, configs);
-  for (const Bound& bound : group_bounds) {
-    if (bound.only_when_set && !group.is_set(bound.key)) continue;
-    const std::int64_t value = group.value(bound.key);
-    if (!bound.lowest.empty() && value < group.of_broker(bound.lowest))
-      return problem(Kind::config, fmt::format("{} must be greater than or equal to {}", bound.key, bound.lowest));
-    if (value > group.of_broker(bound.highest))
-      return problem(Kind::config, fmt::format("{} must be less than or equal to {}", bound.key, bound.highest));
-  }
+  for (const Bound& bound : group_bounds) HW_TRY(check_bound(group, bound));
+  if (own.is_set(streams_assignor_key) && own.text(streams_assignor_key) != sticky_assignor)
+    return problem(Kind::config,
+                   fmt::format("{} '{}' is not a registered task assignor. Registered assignors are: [{}].",
+                               streams_assignor_key, own.text(streams_assignor_key), sticky_assignor));
   for (const std::string_view kind : {"consumer", "share", "streams"}) {
     const std::string session = fmt::format("{}.session.timeout.ms", kind);
     const std::string heartbeat = fmt::format("{}.heartbeat.interval.ms", kind);
     if (group.value(session) <= group.value(heartbeat))
       return problem(Kind::config, fmt::format("{} must be greater than {}", session, heartbeat));
   }
+  if (own.text("errors.deadletterqueue.topic.name").starts_with("__"))
+    return problem(Kind::config, "errors.deadletterqueue.topic.name: DLQ topic name must not start with '__'");
   return {};
 }
 
 Outcome validate_client_metrics(const ConfigMap& configs) {
-  auto checked = check_names_and_values(Scope::client_metrics, configs, java_order(configs),
-                                        {Kind::request, "Unknown client metrics configuration: "});
+  auto checked =
+      check_names_and_values(Scope::client_metrics, configs, {Kind::request, "Unknown client metrics configuration: "});
   if (!checked) return checked;
   const ConfigReader config(Scope::client_metrics, configs);
   if (const std::int64_t interval = config.integer("interval.ms");

@@ -4,11 +4,16 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 #include "common/foundation/base/result.h"
 #include "common/machines/configs/topic_settings.h"
 
 namespace highwater::configs {
+
+inline constexpr std::string_view streams_assignor_key = "streams.assignor.name";
+// The only task assignor of streams groups, by whichever name group.streams.assignors lists it.
+inline constexpr std::string_view sticky_assignor = "sticky";
 
 struct ConfigProblem {
   enum class Kind : std::uint8_t { config, request };  // INVALID_CONFIG or INVALID_REQUEST

@@ -17,7 +17,22 @@ Result<void> check_read_only(std::string_view unit, std::int64_t local, std::int
                   unit));
 }
 
+Result<void> check_lag(std::string_view prefix, std::string_view unit, std::int64_t lag, std::int64_t local_retention) {
+  if (local_retention < 0 || lag <= local_retention) return {};
+  return failure(
+      fmt::format("Invalid value {0} for configuration {1}remote.copy.lag.{2}: Value must not exceed "
+                  "{1}local.retention.{2} (effective value: {3})",
+                  lag, prefix, unit, local_retention));
+}
+
 }  // namespace
+
+Result<void> check_copy_lag(const TopicSettings& topic, std::string_view prefix) {
+  HW_TRY(check_lag(prefix, "bytes", topic.remote_copy_lag_bytes,
+                   topic.local_retention_bytes == -2 ? topic.retention_bytes : topic.local_retention_bytes));
+  return check_lag(prefix, "ms", topic.remote_copy_lag_ms,
+                   topic.local_retention_ms == -2 ? topic.retention_ms : topic.local_retention_ms);
+}
 
 Result<void> check_local_retention(const LocalRetention& retention) {
   const auto& [key, local, whole_key, whole] = retention;
@@ -51,6 +66,7 @@ Result<void> validate_topic_on_server(const TopicSettings& defaults, const Confi
     return failure(
         "Remote log storage only supports topics with cleanup.policy=delete or cleanup.policy being an empty list.");
   HW_TRY(check_local_retention(topic));
+  HW_TRY(check_copy_lag(topic, ""));
   if (!config.boolean("remote.log.copy.disable")) return {};
   HW_TRY(check_read_only("bytes", topic.local_retention_bytes, topic.retention_bytes));
   return check_read_only("ms", topic.local_retention_ms, topic.retention_ms);
