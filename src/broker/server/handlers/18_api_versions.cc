@@ -1,5 +1,6 @@
 // ApiVersions: what this listener serves, and the features of the cluster.
 // v3 software name and version (KIP-511), features (KIP-584) · v4 supported features from level 0 on
+// v5 the client may name the broker that it means to reach (KIP-1242)
 #include <algorithm>
 #include <utility>
 
@@ -33,6 +34,16 @@ bool is_software_text(std::string_view text) {
          std::ranges::all_of(text, [](char c) { return letter_or_digit(c) || c == '-' || c == '.'; });
 }
 
+api::ErrorCode check_addressee(const ApiVersionsRequest& request, const RequestContext& context) {
+  if (request.cluster_id.has_value() != (request.node_id != no_node)) return api::ErrorCode::invalid_request;
+  // Like Kafka's, a controller does not compare them.
+  if (!request.cluster_id.has_value() || context.peer.listener->kind == ListenerKind::controller)
+    return api::ErrorCode::none;
+  const bool is_this_node =
+      request.cluster_id->view() == context.doors.cluster_id && request.node_id == context.doors.settings->node_id;
+  return is_this_node ? api::ErrorCode::none : api::ErrorCode::rebootstrap_required;
+}
+
 std::vector<ApiVersionsResponse::ApiVersion> served(const configs::BrokerSettings& settings, ListenerKind listener) {
   std::vector<ApiVersionsResponse::ApiVersion> list;
   for (const Handler& handler : served_handlers(settings)) {
@@ -48,8 +59,11 @@ std::vector<ApiVersionsResponse::ApiVersion> served(const configs::BrokerSetting
 }
 
 void add_features(const RequestContext& context, ApiVersionsResponse& response) {
-  for (const auto& [name, range] :
-       metadata::supported_ranges({.with_unstable = context.doors.settings->unstable_feature_versions})) {
+  const configs::BrokerSettings& settings = *context.doors.settings;
+  const bool at_controller = context.peer.listener->kind == ListenerKind::controller;
+  // Kafka's controllers go by the key for APIs here (SimpleApiVersionManager).
+  const bool with_unstable = at_controller ? settings.unstable_api_versions : settings.unstable_feature_versions;
+  for (const auto& [name, range] : metadata::supported_ranges({.with_unstable = with_unstable})) {
     if (range.lowest == 0 && !api::api_versions_lists_zero_minimum(context.version())) continue;
     ApiVersionsResponse::SupportedFeatureKey entry;
     entry.name = name;
@@ -57,6 +71,8 @@ void add_features(const RequestContext& context, ApiVersionsResponse& response) 
     entry.max_version = range.highest;
     response.supported_features.push_back(std::move(entry));
   }
+  // Until the node has read a metadata.version, it knows no finalized level, and the epoch stays -1 (KAFKA-19964).
+  if (context.image->metadata_version() == 0) return;
   const auto finalise = [&](std::string_view name, std::int16_t level) {
     if (level == 0) return;
     ApiVersionsResponse::FinalizedFeatureKey entry;
@@ -68,7 +84,6 @@ void add_features(const RequestContext& context, ApiVersionsResponse& response) 
   for (const auto& [name, level] : context.image->feature_levels()) finalise(name, level);
   finalise(metadata::kraft_version_feature, context.image->kraft_version());
   // Brokers tell the offset of their image (KRaftMetadataCache), controllers that of the change (FeaturesPublisher).
-  const bool at_controller = context.peer.listener->kind == ListenerKind::controller;
   response.finalized_features_epoch = at_controller ? context.image->features_offset() : context.image->offset();
 }
 
@@ -103,6 +118,8 @@ io::Task<ApiVersionsResponse> api_versions(const ApiVersionsRequest& request, Re
     context.peer.software_name = name;
     context.peer.software_version = version;
   }
+  response.error_code = api::wire_code(check_addressee(request, context));
+  if (response.error_code != 0) co_return response;
   response.api_keys = served(*context.doors.settings, context.peer.listener->kind);
   add_features(context, response);
   if (context.client_id() == liveness::probe_client_id) serve_probe(context, response);

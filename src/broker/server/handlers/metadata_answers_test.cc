@@ -153,7 +153,6 @@ TEST_CASE("ApiVersions lists what is served and nothing else") {
   const auto on_brokers = [](const Handler& handler) { return handler.advertised_on(ListenerKind::broker); };
   CHECK(static_cast<std::ptrdiff_t>(response.api_keys.size()) == std::ranges::count_if(all_handlers(), on_brokers));
   CHECK(response.api_keys[0].min_version == 0);
-  CHECK(response.finalized_features_epoch == 77);
   for (const auto& entry : response.api_keys) {
     if (entry.api_key == 10) CHECK(entry.min_version == 0);  // else librdkafka does without lz4
     CHECK(entry.api_key != 71);                              // answered all the same
@@ -163,6 +162,75 @@ TEST_CASE("ApiVersions lists what is served and nothing else") {
     CHECK(feature.min_version > 0);
   request.client_software_name = "-bad";
   CHECK(asking.ask<ApiVersionsResponse>(request, 3).error_code == code(ErrorCode::invalid_request));
+}
+
+TEST_CASE("ApiVersions has no finalized levels until the node knows a metadata.version") {
+  const ApiVersionsRequest request{.client_software_name = "test", .client_software_version = "1.0"};
+  const FeatureLevelRecord group{.name = "group.version", .feature_level = 1};
+  const auto early = Asking({{group, 0}}).ask<ApiVersionsResponse>(request, 4);
+  CHECK(early.finalized_features_epoch == -1);
+  CHECK(early.finalized_features.empty());
+  const FeatureLevelRecord release{.name = "metadata.version", .feature_level = 30};
+  const auto known = Asking({{release, 0}, {group, 0}}).ask<ApiVersionsResponse>(request, 4);
+  CHECK(known.finalized_features_epoch == 77);
+  CHECK(known.finalized_features.size() == 2);
+}
+
+TEST_CASE("on a controller listener, the key for unstable APIs decides whether unstable levels are offered") {
+  Asking asking;
+  const auto highest = [&] {
+    const ApiVersionsRequest request{.client_software_name = "test", .client_software_version = "1.0"};
+    for (const auto& feature : asking.ask<ApiVersionsResponse>(request, 4).supported_features)
+      if (feature.name == "metadata.version") return int{feature.max_version};
+    return 0;
+  };
+  asking.settings_.unstable_feature_versions = true;
+  CHECK(highest() == 34);
+  asking.speak_to_controller();
+  CHECK(highest() == 33);
+  asking.settings_.unstable_api_versions = true;
+  CHECK(highest() == 34);
+}
+
+TEST_CASE("a client that means another broker or cluster is sent back to its bootstrap servers") {
+  Asking asking;
+  const auto error = [&](const char* cluster, NodeId node) {
+    ApiVersionsRequest request{.client_software_name = "test", .client_software_version = "1.0", .node_id = node};
+    if (cluster != nullptr) request.cluster_id = wire::Text(cluster);
+    const auto response = asking.ask<ApiVersionsResponse>(request, 5);
+    CHECK(response.api_keys.empty() == (response.error_code != 0));
+    return api::error_from_wire(response.error_code);
+  };
+  CHECK(error(nullptr, -1) == ErrorCode::none);
+  CHECK(error("the-cluster", 1) == ErrorCode::none);
+  CHECK(error("the-cluster", 2) == ErrorCode::rebootstrap_required);
+  CHECK(error("other", 1) == ErrorCode::rebootstrap_required);
+  CHECK(error("the-cluster", -1) == ErrorCode::invalid_request);
+  CHECK(error(nullptr, 1) == ErrorCode::invalid_request);
+  asking.speak_to_controller();
+  CHECK(error("other", 2) == ErrorCode::none);
+  CHECK(error(nullptr, 1) == ErrorCode::invalid_request);
+}
+
+TEST_CASE("DescribeConfigs shows an internal key of a group once it is set, and the assignor by its short name") {
+  Asking asking;
+  const auto value_of = [&](const char* key) {
+    DescribeConfigsRequest request;
+    auto& resource = request.resources.emplace_back();
+    resource.resource_type = 32;
+    resource.resource_name = "g";
+    resource.configuration_keys.emplace().push_back(wire::Text(key));
+    const auto response = asking.ask<DescribeConfigsResponse>(request, 4);
+    const auto& entries = response.results.at(0).configs;
+    return entries.empty() ? "(none)" : entries[0].value.value().str();
+  };
+  CHECK(value_of("streams.num.warmup.replicas") == "(none)");
+  CHECK(value_of("streams.assignor.name") == "sticky");
+  asking.settings_.text = {
+      {"group.streams.num.warmup.replicas", "3"},
+      {"group.streams.assignors", "org.apache.kafka.coordinator.group.streams.assignor.StickyTaskAssignor"}};
+  CHECK(value_of("streams.num.warmup.replicas") == "3");
+  CHECK(value_of("streams.assignor.name") == "sticky");
 }
 
 TEST_CASE("DescribeCluster leaves out fenced brokers unless they are asked for, and knows its endpoint") {

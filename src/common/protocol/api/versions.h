@@ -129,7 +129,5 @@ constexpr bool describe_cluster_knows_endpoint_types(std::int16_t version) { ret
 constexpr bool api_versions_lists_zero_minimum(std::int16_t version) { return version >= 4; }
 // KIP-511: the client tells its software's name and version, which must look like one.
 constexpr bool api_versions_names_software(std::int16_t version) { return version >= 3; }
-// KIP-1242: the client may tell which node of which cluster it means to reach.
-constexpr bool api_versions_names_node(std::int16_t version) { return version >= 5; }
 
 }  // namespace highwater::api
