@@ -103,13 +103,36 @@ TEST_CASE("a metadata.version above ours or an unknown feature is refused with i
   Lab lab(2);
   lab.live(short_life);
   const std::string log = content_of(lab, log_name);
-  put(lab, log_name, with_feature(log, "metadata.version", 31));
+  put(lab, log_name, with_feature(log, "metadata.version", 34));
   CHECK(holds(refusal(lab, log_name),
-              "/data/__cluster_metadata-0: metadata.version is at level 31, this release knows 7 to 30"));
+              "/data/__cluster_metadata-0: metadata.version is at level 34, this release knows 7 to 33"));
   put(lab, log_name, with_feature(log, "metadata.version", 6));
   CHECK(holds(refusal(lab, log_name), "metadata.version is at level 6"));
   put(lab, log_name, with_feature(log, "later.feature", 1));
   CHECK(holds(refusal(lab, log_name), "later.feature is at level 1, this release knows 0 to 0"));
+}
+
+TEST_CASE("the levels in bootstrap.checkpoint matter only while the log is empty") {
+  const auto place_level = [](Lab& lab, std::int16_t level) {
+    SnapshotContent content;
+    content.records.push_back({messages::FeatureLevelRecord{.name = "metadata.version", .feature_level = level}, 0});
+    place(lab, {{"bootstrap.checkpoint", print_snapshot(bootstrap_snapshot, content, 1)}});
+  };
+  for (const int level : {1, 99}) {
+    Lab used(8);
+    used.live(short_life);
+    place_level(used, static_cast<std::int16_t>(level));
+    used.live(short_life);
+
+    Lab unused(9);
+    unused.witness.static_voters = true;
+    place(unused, {{"meta.properties", lab::fixture("meta.properties")}});
+    place_level(unused, static_cast<std::int16_t>(level));
+    unused.start(short_life);
+    unused.world.run_for(Duration::from_seconds(2));
+    CHECK(holds(unused.witness.failure,
+                fmt::format("/data/bootstrap.checkpoint: metadata.version is at level {}", level)));
+  }
 }
 
 TEST_CASE("a metadata log with the topic id of another log is refused before anything is opened") {

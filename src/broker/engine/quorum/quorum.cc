@@ -9,6 +9,7 @@
 #include "broker/engine/quorum/liveness/liveness_monitor.h"
 #include "broker/engine/quorum/membership/controller_registration.h"
 #include "broker/engine/quorum/membership/controller_router.h"
+#include "broker/engine/quorum/metadata_log/bootstrap_levels.h"
 #include "broker/engine/quorum/metadata_log/compaction_changes.h"
 #include "broker/engine/quorum/quorum_metrics.h"
 #include "broker/engine/quorum/raft/disk_monitor.h"
@@ -71,6 +72,7 @@ struct Quorum::Impl {
   bool given_up = false;
   io::Promise<std::string> failure_waiter;
 
+  MetadataPublisher& publisher;  // of core 0
   QuorumStatus status;
   MetadataLog metadata_log;
   CompactionChanges compaction_changes{reactor, metadata_log};
@@ -90,6 +92,7 @@ struct Quorum::Impl {
   ControllerRegistration registration;
   std::optional<LivenessMonitor> liveness;
   std::optional<MetadataDiskMonitor> disk_monitor;
+  std::optional<BootstrapLevels> bootstrap_levels;
 };
 
 Quorum::Impl::Impl(Cores& cores, std::vector<MetadataPublisher*> publishers, QuorumOptions config, Logger logger)
@@ -97,6 +100,7 @@ Quorum::Impl::Impl(Cores& cores, std::vector<MetadataPublisher*> publishers, Quo
       log(std::move(logger)),
       options(to_raft_options(config)),
       liveness_options(std::move(config.liveness)),
+      publisher(*publishers[0]),
       status([this] { on_failure(); }),
       metadata_log(reactor, {config.metadata_directory, config.segment_bytes, config.segment_ms, config.is_controller},
                    {.on_rolled_back = [this](Offset end) { replication.on_rolled_back(end); },
@@ -125,6 +129,9 @@ io::Task<Result<void>> Quorum::Impl::start() {
   auto recovered = co_await recover_raft(reactor, options, metadata_log, replayer, log);
   if (!recovered.has_value()) co_return std::unexpected(recovered.error());
   driver.initialize(std::move(recovered->raft));
+  if (const BootstrapMetadata& bootstrap = recovered->bootstrap; options.is_controller && !bootstrap.is_in_snapshot)
+    bootstrap_levels.emplace(reactor, publisher, metadata_log.bootstrap_path(), bootstrap.source.records,
+                             bootstrap.bytes, log);
   active_controller.set_bootstrap(std::move(recovered->bootstrap));
   snapshots.add_bytes(recovered->replayed_bytes);
 
@@ -178,6 +185,8 @@ io::Task<void> Quorum::Impl::stop() {
   co_await snapshots.drained();
   co_await leader.drained();
   co_await compaction_changes.stop();
+  if (bootstrap_levels.has_value()) co_await bootstrap_levels->drained();
+  bootstrap_levels.reset();
 
   // A log that was not recovered is left untouched.
   if (!driver.initialized()) co_return;

@@ -40,6 +40,13 @@ io::Task<bool> is_locked(io::FileSystem& files, std::string directory) {
   co_return !locked && locked.error() == io::IoError::locked;
 }
 
+// Formatting may leave the snapshot at offset 0 in the metadata log's folder; a node adds a segment.
+io::Task<bool> has_metadata_segment(io::FileSystem& files, std::string directory) {
+  auto entries = co_await files.list(fmt::format("{}/{}", directory, metadata_log));
+  if (!entries) co_return entries.error() != io::IoError::not_found;
+  co_return std::ranges::any_of(*entries, [](const io::DirectoryEntry& entry) { return entry.name.ends_with(".log"); });
+}
+
 DirectoryVerdict judge_unformatted(const std::string& path,
                                    const io::IoResult<std::vector<io::DirectoryEntry>>& listed) {
   if (!listed && listed.error() == io::IoError::not_found)
@@ -56,7 +63,7 @@ DirectoryVerdict judge_unformatted(const std::string& path,
 
 DirectoryVerdict judge_formatted(const engine::LogDirectory& directory, const DirectoryQuestion& question,
                                  const std::vector<io::DirectoryEntry>& entries,
-                                 const std::vector<engine::LogDirectory>& all) {
+                                 const std::vector<engine::LogDirectory>& all, bool has_segment) {
   const engine::MetaProperties& own = directory.properties;
   const bool metadata_here = holds(entries, metadata_log);
   // Kafka's migration leaves version 0 and adds a metadata log.
@@ -64,7 +71,7 @@ DirectoryVerdict judge_formatted(const engine::LogDirectory& directory, const Di
     return {directory.path, DirectoryFate::refused,
             "belongs to a broker in ZooKeeper mode (version=0 in meta.properties): migrate the cluster to KRaft with "
             "Apache Kafka 3.9 first"};
-  // Formatting makes no metadata log where controller.quorum.voters names the voters: the first start does.
+  // Formatting may make no metadata log where controller.quorum.voters names the voters: the first start does.
   const std::size_t partitions = count_partitions(entries);
   if (directory.path == question.metadata_directory && !metadata_here && partitions > 0)
     return {directory.path, DirectoryFate::refused,
@@ -77,7 +84,7 @@ DirectoryVerdict judge_formatted(const engine::LogDirectory& directory, const Di
           fmt::format("cluster {}, node {}, {} partitions{}, {}", own.cluster_id.value_or("unknown"),
                       own.node_id ? std::to_string(*own.node_id) : "unknown", partitions,
                       metadata_here ? " and the metadata log" : "",
-                      partitions == 0 && !metadata_here ? "formatted and not started yet" : last_stop(entries))};
+                      partitions == 0 && !has_segment ? "formatted and not started yet" : last_stop(entries))};
 }
 
 // One node has one cluster: later directories of another one are refused.
@@ -121,7 +128,8 @@ io::Task<std::vector<DirectoryVerdict>> judge_directories(io::FileSystem& files,
     }
     auto entries = co_await files.list(directory.path);
     const bool formatted = directory.state == engine::DirectoryState::formatted && entries.has_value();
-    verdicts.push_back(formatted ? judge_formatted(directory, question, *entries, directories)
+    const bool has_segment = co_await has_metadata_segment(files, directory.path);
+    verdicts.push_back(formatted ? judge_formatted(directory, question, *entries, directories, has_segment)
                                  : judge_unformatted(directory.path, entries));
     const bool locked = co_await is_locked(files, directory.path);
     if (!locked || verdicts.back().fate == DirectoryFate::refused) continue;

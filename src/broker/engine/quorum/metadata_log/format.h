@@ -1,7 +1,8 @@
 // Makes log directories ready for their first start, as Apache Kafka 4.3's `kafka-storage format` does: in each of them
 // bootstrap.checkpoint and meta.properties, in the metadata directory of a dynamic quorum also the voters' snapshot
 // 0-0. Everything is fsynced, files and directories, and meta.properties comes last: after a power cut a directory is
-// either formatted or not. Kafka: org.apache.kafka.metadata.storage.Formatter.
+// either formatted or not. Kafka 4.4 writes the records into that snapshot instead (KIP-1170), but reads both layouts,
+// and earlier releases read only this one. Kafka: org.apache.kafka.metadata.storage.Formatter.
 #pragma once
 
 #include <cstdint>

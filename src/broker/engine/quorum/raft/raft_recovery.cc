@@ -228,6 +228,7 @@ Result<void> RaftRecovery::check_election(const raft::Raft& created) {
 
 io::Task<Result<void>> RaftRecovery::load_bootstrap() {
   const std::string file = metadata_log_.bootstrap_path();
+  bootstrap_.source.name = file;
   auto content = co_await reactor_.files().read_file(file, snapshot_bytes_max);
   if (!content.has_value()) {
     // Only an empty log needs it.
@@ -247,8 +248,12 @@ io::Task<Result<void>> RaftRecovery::load_bootstrap() {
 }
 
 Result<void> RaftRecovery::check_bootstrap() const {
-  if (!bootstrap_damage_.has_value()) return {};
-  if (metadata_log_.next_offset() == 0 && !voter_.is_log_lost) return std::unexpected(*bootstrap_damage_);
+  const bool is_needed = metadata_log_.next_offset() == 0 && !voter_.is_log_lost;
+  const bool is_snapshot_damaged = !damaged_snapshots_.empty() && damaged_snapshots_.back().id == bootstrap_snapshot;
+  if (is_needed && is_snapshot_damaged && bootstrap_.source.records.empty())
+    return failure(damaged_snapshots_.back().why + "; restore it from a copy of this directory");
+  if (!bootstrap_damage_.has_value() || bootstrap_.is_in_snapshot) return {};
+  if (is_needed) return std::unexpected(*bootstrap_damage_);
   log_.warn("{} cannot be used; a log with records does without it", metadata_log_.bootstrap_path());
   return {};
 }
@@ -266,7 +271,10 @@ io::Task<Result<void>> RaftRecovery::load_snapshot(SnapshotId id) {
     replayer_.loader().on_kraft_version(snapshot->voters->kraft_version);
     voters_ = std::move(snapshot->voters);
   }
-  if (id == bootstrap_snapshot) co_return Result<void>{};
+  if (id == bootstrap_snapshot) {
+    if (!snapshot->records.empty()) bootstrap_ = {{std::move(snapshot->records), file}, *content, true};
+    co_return Result<void>{};
+  }
   if (voters_.has_value()) voters_in_log_ = true;
   auto applied =
       replayer_.loader().on_batch(snapshot->records, {id.end_offset - 1, id.epoch, snapshot->last_contained_ms});
@@ -390,9 +398,12 @@ raft::RaftStart RaftRecovery::raft_start() const {
 Result<void> RaftRecovery::check_features() const {
   const metadata::MetadataImage& image = replayer_.loader().tail();
   auto checked = check_feature_levels(metadata_log_.directory(), image, {.with_unstable = options_.unstable_features});
-  if (checked.has_value())
-    checked = check_feature_levels(metadata_log_.bootstrap_path(), bootstrap_.source.records,
-                                   {.with_unstable = options_.unstable_features});
+  // The bootstrap levels matter only until a log has its own.
+  if (checked.has_value() && replayer_.loader().settled().metadata_version() == 0 && !voter_.is_log_lost) {
+    const std::string file =
+        bootstrap_.is_in_snapshot ? metadata_log_.snapshots().path(bootstrap_snapshot) : metadata_log_.bootstrap_path();
+    checked = check_feature_levels(file, bootstrap_.source.records, {.with_unstable = options_.unstable_features});
+  }
   if (checked.has_value()) checked = check_kraft_version(metadata_log_.directory(), image);
   return checked;
 }

@@ -13,10 +13,12 @@
 
 namespace highwater::engine {
 
-// The content of bootstrap.checkpoint, which the first leader writes to an empty log.
+// What the first leader writes to an empty log: the records of the snapshot at offset 0, where Apache Kafka 4.4 puts
+// them (KIP-1170), else those of bootstrap.checkpoint.
 struct BootstrapMetadata {
   controller::BootstrapSource source;
   Slice bytes;  // the records borrow from it
+  bool is_in_snapshot = false;
 };
 
 struct RecoveredState {
