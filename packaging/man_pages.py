@@ -67,7 +67,7 @@ def page_of(program: str, version: str) -> str:
     lines += [".SH DESCRIPTION", sentence(page.about)]
     if name != "highwater":
         is_confluents = name.startswith(("kafka-avro-", "kafka-protobuf-", "kafka-json-schema-", "kafka-rest-"))
-        original = "Confluent's tool of this name" if is_confluents else "the tool of Apache Kafka 4.3"
+        original = "Confluent's tool of this name" if is_confluents else "the tool of Apache Kafka 4.4"
         lines += [".PP", f"{escape(name)} is one of the names of", ".BR highwater (1),",
                   f"with the options, the output and the exit status of {original}."]
     lines += [".SH OPTIONS", *entries(page)]

@@ -19,7 +19,7 @@ def _name(message: Message) -> str:
 def key_header(messages: list[Message]) -> str:
     out = Lines()
     out.add(NOTICE)
-    out.add("// The keys of all APIs of Kafka 4.3.")
+    out.add("// The keys of all APIs of Kafka 4.4.")
     out.add("#pragma once")
     out.add("")
     out.add("#include <cstdint>")

@@ -5,6 +5,6 @@
 
 namespace highwater::tools {
 
-inline constexpr std::string_view kafka_version = "4.3.1";
+inline constexpr std::string_view kafka_version = "4.4.0";
 
 }  // namespace highwater::tools

@@ -101,7 +101,7 @@ void print_table(configs::Scope scope, std::string_view title, std::string_view 
 
 ExitStatus run_keys() {
   fmt::print(
-      "# Configuration keys\n\nEvery key of Apache Kafka 4.3, and ours. This page is what `highwater keys` prints; do "
+      "# Configuration keys\n\nEvery key of Apache Kafka 4.4, and ours. This page is what `highwater keys` prints; do "
       "not edit it.\n\n`change` says when a key may change: at a restart, for one broker while it runs, or for the "
       "whole cluster. A change that *waits* is accepted, kept\nand warned about, and the file's value stays "
       "in effect. `acts` says whether this version does what the key says; *needs none* is\nfor settings of a JVM or "

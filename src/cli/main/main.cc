@@ -118,7 +118,7 @@ CLI::App* add_format_arguments(CLI::App& app, FormatArguments& arguments) {
   format->add_flag("-g,--ignore-formatted", arguments.ignore_formatted, "Skip directories that are already formatted");
   format
       ->add_option("-r,--release-version", arguments.release_version,
-                   "Release that sets the initial feature levels (default: 4.3-IV0)")
+                   "Release that sets the initial feature levels (default: 4.4-IV2)")
       ->option_text("VERSION");
   format->add_option("-f,--feature", arguments.features, "Set the level of a feature; can be repeated")
       ->option_text("NAME=LEVEL")
@@ -173,7 +173,7 @@ void add_storage(CLI::App& app, StorageArguments& arguments, Verb& verb) {
   info->callback([&] { verb = [&arguments] { return run_info(arguments.info_config); }; });
   storage->add_subcommand("random-uuid", "Print a random UUID")->callback([&verb] { verb = print_random_uuid; });
   CLI::App* mapping = storage->add_subcommand("version-mapping", "List the feature levels of a release");
-  mapping->add_option("-r,--release-version", arguments.release_version, "The release (default: 4.3-IV0)")
+  mapping->add_option("-r,--release-version", arguments.release_version, "The release (default: 4.4-IV2)")
       ->option_text("VERSION");
   mapping->callback([&] { verb = [&arguments] { return run_version_mapping(arguments.release_version); }; });
   CLI::App* dependencies = storage->add_subcommand("feature-dependencies", "List the dependencies of a feature level");
@@ -279,9 +279,9 @@ std::vector<std::string> without_short_equals(const std::vector<std::string>& ar
 }
 
 int run(std::vector<std::string> arguments) {
-  CLI::App app("Highwater: a streaming platform compatible with Apache Kafka 4.3", "highwater");
+  CLI::App app("Highwater: a streaming platform compatible with Apache Kafka 4.4", "highwater");
   app.set_version_flag(
-      "--version", fmt::format("highwater {} (Kafka 4.3)\ncommit {}", program::release_version, program::build_commit));
+      "--version", fmt::format("highwater {} (Kafka 4.4)\ncommit {}", program::release_version, program::build_commit));
   app.require_subcommand(1);
   Verb verb;
   DevOptions dev;

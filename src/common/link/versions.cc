@@ -28,7 +28,7 @@ io::Task<LinkResult<void>> Channel::ask_versions() {
     Outgoing request = begin(api::ApiKey::api_versions, version);
     request.timeout = std::min(options_.connect_timeout, options_.request_timeout);  // part of connecting
     encode(request.writer,
-           messages::ApiVersionsRequest{.client_software_name = "highwater", .client_software_version = "4.3"},
+           messages::ApiVersionsRequest{.client_software_name = "highwater", .client_software_version = "4.4"},
            version);
     auto answer = co_await exchange(std::move(request));
     if (!answer.has_value()) co_return std::unexpected(answer.error());

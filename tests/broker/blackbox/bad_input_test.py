@@ -208,7 +208,7 @@ class FormatCommands(NodeTest):
         self.assertIn(f"Found metadata: {{cluster.id={cluster}, directory.id=", found.stdout)
 
     def test_the_subcommands_of_storage_tell_what_features_need(self):
-        self.assertEqual(run("storage", "version-mapping").stdout.splitlines()[0], "metadata.version=30 (4.3-IV0)")
+        self.assertEqual(run("storage", "version-mapping").stdout.splitlines()[0], "metadata.version=33 (4.4-IV2)")
         self.assertEqual(run("storage", "feature-dependencies", "-f", "eligible.leader.replicas.version=1").stdout,
                          "eligible.leader.replicas.version=1 requires:\n    metadata.version=23 (4.0-IV1)\n")
         self.refused(run("storage", "feature-dependencies", "-f", "group.version=9"), 1, "group.version")

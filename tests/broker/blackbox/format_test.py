@@ -1,4 +1,4 @@
-"""The format verb with every flag of kafka-storage. What it must print was taken from Apache Kafka 4.3.1's tool."""
+"""The format verb with every flag of kafka-storage. What it must print was taken from Apache Kafka 4.4.0's tool."""
 
 import os
 import unittest
@@ -16,7 +16,7 @@ STORED_256 = ("[34, 19, -128, -58, 65, -66, -97, -89, 39, -11, -44, 45, 98, -86,
 STORED_512 = ("[57, 50, 90, 35, 76, 107, 85, 80, 43, -61, 99, 13, 51, 126, 94, 24, -43, 111, -93, -74, 78, 109, -9, 102, 7, -88, -10, "
               "-27, 51, -24, -109, 47, -9, 78, -68, -127, -87, 92, -125, 59, -20, 112, 103, -42, -78, -89, 102, -4, -66, 80, 50, 78, "
               "-24, 119, -52, -127, -94, 38, -107, -58, -28, -7, 77, 5]")
-FEATURES = [("metadata.version", 30), ("eligible.leader.replicas.version", 1), ("group.version", 1), ("share.version", 1),
+FEATURES = [("metadata.version", 33), ("eligible.leader.replicas.version", 1), ("group.version", 1), ("share.version", 2),
             ("streams.version", 1), ("transaction.version", 2)]
 
 
@@ -46,8 +46,8 @@ class Format(NodeTest):
                  (self.config, ("-I", f"2@localhost:9093:{DIRECTORY}"), "dynamic metadata directory"))
         for number, (config, arguments, kind) in enumerate(kinds):
             self.data = os.path.join(self.folder, f"data{number}")
-            self.assertEqual(self.formatted(config(), *arguments), bootstrap_line(FEATURES, 30) +
-                             f"Formatting {kind} {self.data} with metadata.version 4.3-IV0.\n")
+            self.assertEqual(self.formatted(config(), *arguments), bootstrap_line(FEATURES, 33) +
+                             f"Formatting {kind} {self.data} with metadata.version 4.4-IV2.\n")
 
     def test_an_old_release_has_few_features(self):
         self.assertEqual(self.formatted(self.static(), "-r", "3.3-IV3"), bootstrap_line([("metadata.version", 7)], 7) +
@@ -109,7 +109,7 @@ class Format(NodeTest):
             printed = self.formatted(config, "--add-scram", argument)
             self.assertIn(f"UserScramCredentialRecord(name='alice', mechanism={mechanism}, salt=[49, 108, ", printed)
             self.assertIn(f"storedKey={stored}, serverKey=", printed)
-            self.assertIn(f"iterations={iterations}) at version 0)], metadataVersionLevel=30", printed)
+            self.assertIn(f"iterations={iterations}) at version 0)], metadataVersionLevel=33", printed)
             self.assertEqual(self.server(config).stop(), 0)
 
     def test_wrong_credentials_are_refused_in_kafkas_words(self):

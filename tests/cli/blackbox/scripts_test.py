@@ -68,7 +68,7 @@ class Start(NodeTest):
 
     def test_version_and_help_end_as_apaches_do(self):
         done = script("kafka-server-start", "--version")
-        self.assertEqual((done.returncode, done.stdout[:3]), (0, "4.3"))
+        self.assertEqual((done.returncode, done.stdout[:3]), (0, "4.4"))
         done = script("kafka-server-start", "--help")
         self.assertEqual(done.returncode, 1)
         self.assertIn("--override", done.stderr)

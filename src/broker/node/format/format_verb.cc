@@ -235,7 +235,7 @@ std::string random_uuid(Random& random) {
     const std::uint64_t high = (random.next() & 0xFFFFFFFFFFFF0FFFull) | 0x4000;
     const std::uint64_t low = (random.next() & 0x3FFFFFFFFFFFFFFFull) | 0x8000000000000000ull;
     std::string text = Uuid::from_halves(high, low).to_text();
-    if (text.front() != '-') return text;
+    if (!text.contains('-')) return text;
   }
 }
 

@@ -47,8 +47,8 @@ KeyVerdict judge_unknown(const std::string& name, const std::string& value, cons
   if (is_plugin_key(name)) return {name, "[hidden]", KeyFate::ignored, "it configures a Java plug-in"};
   const std::string_view nearest = configs::nearest_config(configs::Scope::broker, name);
   return {name, value, KeyFate::ignored,
-          nearest.empty() ? std::string("not a Kafka 4.3 key")
-                          : fmt::format("not a Kafka 4.3 key; did you mean {}?", nearest)};
+          nearest.empty() ? std::string("not a Kafka 4.4 key")
+                          : fmt::format("not a Kafka 4.4 key; did you mean {}?", nearest)};
 }
 
 KeyVerdict judge(const std::string& name, const std::string& value, const configs::ConfigMap& values) {

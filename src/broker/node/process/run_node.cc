@@ -271,7 +271,7 @@ ExitStatus run(LoadedConfig& config, const program::LogOptions& log_options, con
   }
   for (std::size_t core = 0; core < (*cores)->size(); ++core)
     io::set_dial_options((*cores)->reactor(core), dial_options(config.settings.text));
-  logger.info("Highwater {} (Kafka 4.3); {} core(s), file I/O through {}", HIGHWATER_VERSION, (*cores)->size(),
+  logger.info("Highwater {} (Kafka 4.4); {} core(s), file I/O through {}", HIGHWATER_VERSION, (*cores)->size(),
               (*cores)->reactor(0).file_engine() == io::FileEngineKind::io_uring ? "io_uring" : "a file thread");
   const io::CgroupLimits limits = io::read_cgroup_limits();
   fit_memory_budgets(config.settings, limits, (*cores)->size());

@@ -116,7 +116,7 @@ int run_server_start(const std::string& program, std::vector<std::string> argume
   if (arguments.empty() || holds(arguments, "--help"))
     return usage(fmt::format("USAGE: {} [-daemon] server.properties [--override property=value]*", program));
   if (holds(arguments, "--version")) {
-    fmt::print("4.3 (Highwater {})\n", HIGHWATER_VERSION);
+    fmt::print("4.4 (Highwater {})\n", HIGHWATER_VERSION);
     return 0;
   }
   const Parsed parsed = parse(arguments);

@@ -230,8 +230,8 @@ TEST_CASE("format chooses the levels of the release and lets single features dif
   const std::map<std::string, std::int16_t> expected = {{"eligible.leader.replicas.version", 1},
                                                         {"group.version", 1},
                                                         {"kraft.version", 1},
-                                                        {"metadata.version", 30},
-                                                        {"share.version", 1},
+                                                        {"metadata.version", 33},
+                                                        {"share.version", 2},
                                                         {"streams.version", 1},
                                                         {"transaction.version", 2}};
   CHECK(newest->levels == expected);
@@ -243,6 +243,16 @@ TEST_CASE("format chooses the levels of the release and lets single features dif
   CHECK(!choose_levels({.release = "5.0", .levels = {}, .dynamic_quorum = true}).has_value());
   CHECK(!choose_levels({.release = "3.9", .levels = {{"eligible.leader.replicas.version", 1}}}).has_value());
   CHECK(choose_levels({.release = "4.3.1", .levels = {}})->release.level == 30);
+  CHECK(choose_levels({.release = "4.3", .levels = {}})->levels.at("share.version") == 1);
+  CHECK(choose_levels({.release = "4.4-IV0", .levels = {}})->levels.at("share.version") == 2);
+  CHECK(choose_levels({.release = "4.3", .levels = {{"share.version", 2}}}).has_value());
+  CHECK(!choose_levels({.release = "4.5", .levels = {}}).has_value());
+}
+
+TEST_CASE("of the levels of 4.4, only the first can be left again") {
+  CHECK(!loses_metadata(31, 30));
+  CHECK(loses_metadata(32, 31));
+  CHECK(loses_metadata(33, 32));
 }
 
 }  // namespace highwater::metadata

@@ -158,7 +158,7 @@ io::Task<std::optional<VoterRefusal>> VoterChanges::probe_voter(raft::Voter& add
   if (channel.has_value()) {
     messages::ApiVersionsRequest request;
     request.client_software_name = "highwater";
-    request.client_software_version = "4.3";
+    request.client_software_version = "4.4";
     const link::CallOptions call_options;
     auto response =
         co_await link::call<messages::ApiVersionsResponse>(std::move(*channel), std::move(request), call_options);

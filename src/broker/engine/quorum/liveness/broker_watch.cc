@@ -15,7 +15,7 @@ constexpr std::int16_t ping_version = 3;  // the first with features
 link::Channel::Outgoing make_ping(link::Channel& channel) {
   messages::ApiVersionsRequest ping;
   ping.client_software_name = "highwater";
-  ping.client_software_version = "4.3";
+  ping.client_software_version = "4.4";
   link::Channel::Outgoing request = channel.begin(api::ApiKey::api_versions, ping_version);
   encode(request.writer, ping, ping_version);
   return request;
