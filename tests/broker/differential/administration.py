@@ -343,6 +343,10 @@ def unregister_broker(generator, request):
     request.value = {"BrokerId": generator.random.choice([2, 77, -1, 1 << 30])}
 
 
+def unregister_controller(generator, request):
+    request.value = {"ControllerId": generator.random.choice([1, 2, -1, 1 << 30])}
+
+
 def client_instance(generator):
     """An id whose halves are equal, so that it adds nothing to the id of its subscription. Others after each change of
     subscriptions and on each connection: of how a client stood before, Apache keeps what it happens to keep."""
@@ -372,4 +376,4 @@ MAKERS = {19: create_topics, 20: delete_topics, 32: describe_configs, 33: alter_
           45: alter_partition_reassignments, 46: list_partition_reassignments, 48: describe_client_quotas,
           49: alter_client_quotas, 50: describe_user_scram_credentials, 51: alter_user_scram_credentials, 55: describe_quorum,
           57: update_features, 60: describe_cluster, 64: unregister_broker, 71: get_telemetry_subscriptions, 72: push_telemetry,
-          74: list_config_resources}
+          74: list_config_resources, 94: unregister_controller}

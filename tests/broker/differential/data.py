@@ -2,6 +2,7 @@
 
 from tests.broker.differential import batches
 from tests.broker.differential.environment import Symbol
+from tests.broker.differential.nodes import CLUSTER_ID
 from tests.broker.differential.state import Session
 
 
@@ -217,7 +218,9 @@ def metadata(generator, request):
 def api_versions(generator, request):
     names = ["apache-kafka-java", "x", "", "bad name", "-x", "ü"]
     request.value = {"ClientSoftwareName": generator.random.choice(names[:2] if generator.random.random() < 0.7 else names),
-                     "ClientSoftwareVersion": generator.random.choice(["4.3.1", "", "1.0"])}
+                     "ClientSoftwareVersion": generator.random.choice(["4.4.0", "", "1.0"])}
+    if request.version >= 5 and generator.random.random() < 0.7:
+        request.value |= {"ClusterId": generator.random.choice([CLUSTER_ID, CLUSTER_ID, "other", None]), "NodeId": generator.random.choice([1, 1, 2, -1])}
 
 
 def init_producer_id(generator, request):

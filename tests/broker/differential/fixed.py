@@ -4,14 +4,17 @@ fixed.py --binary PATH --jars DIR. Exit status 1 when there is a difference."""
 
 import argparse
 import json
+import os
 import shutil
 import socket
 import sys
 import tempfile
 import time
 
-from tests.broker.differential import group_shapes, repacked, shapes, txn_shapes
+from tests.broker.differential import group_shapes, level_shapes, repacked, shapes, txn_shapes
 from tests.broker.differential.nodes import Pair, read_frame
+from tests.harness.node import LEVELS_OF_4_3
+from tests.harness.wire import access_control
 from tests.harness.wire.messages import load_apis
 
 # Ours has settings that Kafka lacks among the configs; their own tests look at those.
@@ -74,6 +77,15 @@ def compare(pair, apis, groups):
     return sent, different
 
 
+def start(pair, apis):
+    def has_broker(node):
+        data = node.call(apis[60].frame(0, {}))
+        return isinstance(data, bytes) and len(apis[60].read(0, data[4:])["Brokers"]) == 1
+
+    pair.start()
+    pair.wait_until_ready(has_broker)
+
+
 def main():
     parser = argparse.ArgumentParser()
     parser.add_argument("--binary", required=True)
@@ -84,19 +96,19 @@ def main():
     folder = tempfile.mkdtemp(prefix="highwater-shapes-")
     pair = Pair(folder, options.binary, options.jars)
     try:
-        pair.start()
-
-        def has_broker(node):
-            data = node.call(apis[60].frame(0, {}))
-            return isinstance(data, bytes) and len(apis[60].read(0, data[4:])["Brokers"]) == 1
-
-        pair.wait_until_ready(has_broker)
+        start(pair, apis)
         early, early_different = compare(pair, apis, [group_shapes.GROUPS[0], txn_shapes.before_coordinators])
         pair.wait_until_ready(lambda node: coordinates(node, apis))
         # First: afterwards the brokers are not what they were.
         seen, repacked_different = (repacked.EXPECTED, []) if options.only_groups else repacked.compare(pair, apis)
         sent, different = compare(pair, apis, txn_shapes.GROUPS + group_shapes.GROUPS + ([] if options.only_groups else shapes.GROUPS))
         sent, different = sent + early, different + early_different
+        if not options.only_groups:
+            pair.stop()
+            pair = Pair(os.path.join(folder, "levels"), options.binary, options.jars, access_control.SETTINGS, LEVELS_OF_4_3)
+            start(pair, apis)
+            by_level, by_level_different = compare(pair, apis, level_shapes.GROUPS)
+            sent, different = sent + by_level, different + by_level_different
     finally:
         pair.stop()
         shutil.rmtree(folder, ignore_errors=True)

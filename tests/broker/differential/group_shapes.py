@@ -164,7 +164,7 @@ def deletions():
         for wish in wishes:
             topics = [{"Name": name, "Partitions": [{"PartitionIndex": index} for index in indexes]} for name, indexes in wish]
             yield OFFSET_DELETE, 0, BROKER, {"GroupId": group, "Topics": topics}
-    for version in range(3):
+    for version in range(4):
         for names in (["modern"], [], ["absent", "a b"], ["plain", "plain"], [""], ["x" * 249]):
             yield DELETE, version, BROKER, {"GroupsNames": names}
     yield LIST, 5, BROKER, {}

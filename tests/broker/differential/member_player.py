@@ -26,7 +26,9 @@ from tests.harness.wire.group_members import (
     start_offsets,
 )
 
-KEYS = {SHARE_HEARTBEAT, SHARE_DESCRIBE, STREAMS_HEARTBEAT, STREAMS_DESCRIBE, DESCRIBE_SHARE_OFFSETS, ALTER_SHARE_OFFSETS, DELETE_SHARE_OFFSETS}
+UPDATE_TOPOLOGY_DESCRIPTION = 93
+KEYS = {SHARE_HEARTBEAT, SHARE_DESCRIBE, STREAMS_HEARTBEAT, STREAMS_DESCRIBE, DESCRIBE_SHARE_OFFSETS, ALTER_SHARE_OFFSETS, DELETE_SHARE_OFFSETS,
+        UPDATE_TOPOLOGY_DESCRIPTION}
 TOPICS = {"members-t": 3, "members-u": 1, "members-repartition": 3, "members-changelog": 3}
 SOURCES = ["members-t", "members-u", "members-missing"]
 # The messages of these errors are the standard text of the code, which is ours.
@@ -75,6 +77,8 @@ class MemberPlayer:
         self.random, self.outcome = Random(seed), outcome
         self.share, self.streams = f"{prefix}share", f"{prefix}streams"
         self.members = {self.share: {}, self.streams: {}}  # group -> name -> one copy per node
+        # Two members with one instance id replace or fence each other.
+        self.instance_ids = self.random.choice([{}, {}, {"a": "static"}, {"a": "static", "b": "static"}])
         steps = [self.share_beat] * 4 + [self.streams_beat] * 4 + [self.describe] * 2 + [self.share_offsets] * 3 + [self.other_api] * 2
         try:
             while len(outcome.played) < count and not outcome.differences:
@@ -101,11 +105,11 @@ class MemberPlayer:
         value = copies[0].request() | changes
         responses = [member.beat(call, **changes) for member, call in zip(copies, self.calls, strict=True)]
         is_alone = set(known) <= {newcomer.name}
-        self.compare(newcomer.key, newcomer.version, value, responses, () if is_alone else assignment)
+        self.compare(newcomer.key, copies[0].version, value, responses, () if is_alone else assignment)
         if responses[0]["ErrorCode"] != 0:
             return None
         known[newcomer.name] = copies
-        if value["MemberEpoch"] == -1:
+        if value["MemberEpoch"] < 0:
             del known[newcomer.name]
         return known.get(newcomer.name)
 
@@ -129,8 +133,16 @@ class MemberPlayer:
         if self.random.random() < 0.25:
             index, fields = self.random.choice(TOPOLOGY_CHANGES)
             topology["Subtopologies"][index] |= fields
-        changes = self.changes(STREAMS_MISTAKES, [{"ClientTags": [{"Key": "zone", "Value": "z"}]}, {"ProcessId": "other"}])
-        self.beat(StreamsMember(self.streams, self.random.choice("abc"), topology), changes, ["MemberEpoch", *TASK_LISTS])
+        offsets = [{"SubtopologyId": "1", "Partition": 0, "Offset": self.random.randrange(100)}]
+        changes = self.changes(STREAMS_MISTAKES, [{"ClientTags": [{"Key": "zone", "Value": "z"}]}, {"ProcessId": "other"},
+                                                  {"TaskOffsets": offsets, "TaskEndOffsets": offsets}])
+        member = StreamsMember(self.streams, self.random.choice("abc"), topology)
+        member.version = self.random.randint(0, 1)
+        if member.name in self.instance_ids:
+            changes = {"InstanceId": self.instance_ids[member.name]} | changes
+            if changes.get("MemberEpoch") == -1:
+                changes["MemberEpoch"] = self.random.choice([-1, -2])
+        self.beat(member, changes, ["MemberEpoch", *TASK_LISTS])
         for _ in range(4):
             for copies in self.members[self.streams].values():
                 for member, call in zip(copies, self.calls, strict=True):
@@ -144,11 +156,13 @@ class MemberPlayer:
         if self.random.random() < 0.5:
             self.ask(SHARE_DESCRIBE, 1, value, ["Assignment"])
             return
-        responses = [call(STREAMS_DESCRIBE, 0, value) for call in self.calls]
+        version = self.random.randint(0, 1)
+        value["IncludeTopologyDescription"] = self.random.random() < 0.5
+        responses = [call(STREAMS_DESCRIBE, version, value) for call in self.calls]
         for group in (group for response in responses for group in response["Groups"]):
             group["Sizes"] = [sum(len(ids["Partitions"]) for ids in member["Assignment"]["ActiveTasks"]) for member in group["Members"]]
         # Apache shows the partitions of internal topics only after a later write of the coordinator.
-        self.compare(STREAMS_DESCRIBE, 0, value, responses, ["Assignment", "TargetAssignment", "Partitions"])
+        self.compare(STREAMS_DESCRIBE, version, value, responses, ["Assignment", "TargetAssignment", "Partitions"])
 
     def share_offsets(self):
         group, topic, draw = self.random.choice([self.share] * 5 + [""]), self.random.choice(SOURCES), self.random.random()
@@ -181,7 +195,8 @@ class MemberPlayer:
             (47, 0, {"GroupId": group, "Topics": topics}),
             (15, 6, {"Groups": [group]}),
             (69, 1, {"GroupIds": [group]}),
-            (42, 2, {"GroupsNames": [group]})]))
+            (UPDATE_TOPOLOGY_DESCRIPTION, 0, {"GroupId": self.random.choice([group, ""]), "MemberId": member["MemberId"]}),
+            (42, self.random.randint(2, 3), {"GroupsNames": [group]})]))
 
     def is_expected_difference(self):
         """Apache cannot delete a share group after a request to alter the offset of a partition that does not exist."""

@@ -33,6 +33,8 @@ SETTINGS = {
     "group.streams.initial.rebalance.delay.ms": "0",
     "share.coordinator.state.topic.num.partitions": "2",
     "group.consumer.assignor.offload.enable": "false",
+    "group.share.assignor.offload.enable": "false",
+    "group.streams.assignor.offload.enable": "false",
 }
 
 
@@ -114,8 +116,9 @@ class Node:
 class Pair:
     """`binary` may be "apache": then two of its nodes are held against each other, which tells what differs by nature."""
 
-    def __init__(self, folder, binary, jars):
+    def __init__(self, folder, binary, jars, settings=None, format_options=()):
         self.folder, self.binary, self.jars = folder, binary if binary == "apache" else os.path.abspath(binary), jars
+        self.settings, self.format_options = SETTINGS | (settings or {}), format_options
         self.starts = 0
         self.apache = self.highwater = None
 
@@ -130,8 +133,8 @@ class Pair:
         apache = name == "apache" or self.binary == "apache"
         cores = {} if apache else {"highwater.cores": "1" if self.starts % 2 else "2"}
         java = Apache(self.jars, folder, ["-Xmx768m", "-XX:TieredStopAtLevel=1"])
-        node = ServerNode(folder, self.binary, SETTINGS | cores, apache=java, kind="apache" if apache else "highwater")
-        node.format(CLUSTER_ID)
+        node = ServerNode(folder, self.binary, self.settings | cores, apache=java, kind="apache" if apache else "highwater")
+        node.format(CLUSTER_ID, *self.format_options)
         return Node(name, node.start(), node.data, node.controller_port)
 
     def nodes(self):

@@ -2,6 +2,8 @@
 which later ones find what earlier ones made. Each is (key, version, listener, value); BROKER or CONTROLLER is where it
 goes. Versions and listeners take turns, so that each is met by every kind of answer."""
 
+from tests.broker.differential.nodes import CLUSTER_ID
+
 BROKER, CONTROLLER = "broker", "controller"
 TIMEOUT_MS = 30000
 NO_ID = bytes(16)
@@ -23,7 +25,8 @@ def creations():
     manual = [[(0, [1])], [(0, [1]), (0, [1])], [(1, [1])], [(0, [1]), (1, [1, 1])], [(0, [2])], [(0, [])], [(-1, [1])]]
     configs = [("nope", "1"), ("retention.ms", "x"), ("retention.ms", None), ("cleanup.policy", "compact"), ("cleanup.policy", "bad"),
                ("min.insync.replicas", "0"), ("segment.bytes", "1"), ("remote.storage.enable", "true"), ("", "1"),
-               ("message.timestamp.type", "x"), ("compression.type", "x"), ("max.message.bytes", "-1")]
+               ("message.timestamp.type", "x"), ("compression.type", "x"), ("max.message.bytes", "-1"),
+               ("max.decompressed.message.bytes", "0"), ("remote.copy.lag.ms", "-2"), ("errors.deadletterqueue.group.enable", "x")]
     wishes = [[new_topic(name)] for name in ("", ".", "..", "x" * 249, "x" * 250, "a b", "one", "__cluster_metadata")]
     wishes += [[], [new_topic("e.f"), new_topic("e_f")], [new_topic("g"), new_topic("g")]]
     wishes += [[new_topic("h", partitions)] for partitions in (0, -2, -1, 10000, 10001)]
@@ -101,17 +104,21 @@ def reassignments():
             yield 46, 0, where, {"TimeoutMs": TIMEOUT_MS, "Topics": topics}
 
 
-def features():
-    def update(*wishes, validate_only=False):
-        updates = [{"Feature": name, "MaxVersionLevel": level, "UpgradeType": kind} for name, level, kind in wishes]
-        return {"timeoutMs": TIMEOUT_MS, "FeatureUpdates": updates, "ValidateOnly": validate_only}
+def update(*wishes, validate_only=False):
+    updates = [{"Feature": name, "MaxVersionLevel": level, "UpgradeType": kind} for name, level, kind in wishes]
+    return {"timeoutMs": TIMEOUT_MS, "FeatureUpdates": updates, "ValidateOnly": validate_only}
 
-    names = ["metadata.version", "kraft.version", "transaction.version", "group.version", "share.version", "streams.version",
-             "eligible.leader.replicas.version", "nope", ""]
+
+def feature_validations(names):
     for name in names:
-        for level in (-1, 0, 1, 2, 30, 31, 29, 23, 22, 7, 6, 32767):
+        for level in (-1, 0, 1, 2, 3, 34, 33, 32, 31, 30, 29, 23, 22, 7, 6, 32767):
             for kind in (1, 2, 3):
                 yield 57, 1, BROKER, update((name, level, kind), validate_only=True)
+
+
+def features():
+    yield from feature_validations(["metadata.version", "kraft.version", "transaction.version", "group.version", "share.version",
+                                    "streams.version", "eligible.leader.replicas.version", "nope", ""])
     for kind in (0, 4, -1):
         yield 57, 2, BROKER, update(("group.version", 1, kind), validate_only=True)
     yield 57, 2, BROKER, update(("eligible.leader.replicas.version", 1, 1), ("metadata.version", 22, 2), validate_only=True)
@@ -119,7 +126,7 @@ def features():
         yield 57, version, BROKER, update()
         yield 57, version, CONTROLLER, update(("transaction.version", 2, 1), ("transaction.version", 2, 1))
         yield 57, version, BROKER, update(("share.version", 0, 1 if version == 0 else 2))
-        for name, level in (("share.version", 1), ("eligible.leader.replicas.version", 1), ("kraft.version", 1), ("metadata.version", 30)):
+        for name, level in (("share.version", 2), ("eligible.leader.replicas.version", 1), ("kraft.version", 1), ("metadata.version", 33)):
             yield 57, version, BROKER, update((name, level, 1))
 
 
@@ -207,6 +214,19 @@ def brokers():
         yield 67, 0, CONTROLLER, {"BrokerId": broker, "BrokerEpoch": epoch}
 
 
+def controllers():
+    for where in (BROKER, CONTROLLER):
+        for controller in (1, 2, -1, 2**31 - 1):
+            yield 94, 0, where, {"ControllerId": controller}
+
+
+def misrouted_clients():
+    """Only refusals: the lists of APIs in a full answer are compared by the random sequences."""
+    for cluster, node in ((CLUSTER_ID, 2), (CLUSTER_ID, -1), (CLUSTER_ID, -2), ("other", 1), ("", 1), (None, 1)):
+        for where in (BROKER, CONTROLLER) if cluster is None or node == -1 else (BROKER,):
+            yield 18, 5, where, {"ClientSoftwareName": "tests", "ClientSoftwareVersion": "1", "ClusterId": cluster, "NodeId": node}
+
+
 def change(broker, key, value):
     """Sets a broker's setting; None takes it back."""
     config = {"Name": key, "ConfigOperation": 1 if value is None else 0, "Value": value}
@@ -223,6 +243,6 @@ def sharing_settings():
 # Groups; between two of them a node's brokers see what its controller decided.
 GROUPS = [
     lambda: [create_topics([new_topic("one", 2), new_topic("two", 2), new_topic("three", 2), new_topic("e.f")])],
-    partitions, elections, reassignments, brokers, features, quotas, quota_filters, credentials, credential_questions, creations,
-    deletions, *sharing_settings(),
+    partitions, elections, reassignments, brokers, controllers, misrouted_clients, features, quotas, quota_filters, credentials,
+    credential_questions, creations, deletions, *sharing_settings(),
 ]

@@ -64,6 +64,7 @@ class TxnPlayer:
             for index in range(partitions):
                 self.player.until(lambda name=name, index=index: self.player.describe(node, name) and self.player.leads(node, name, index),
                                   f"{node.name} leading {name}-{index}")
+            node.environment.learn("topic id", name, self.player.describe(node, name)["TopicId"])
 
     def step(self, generator: TxnGenerator, outcome: Any) -> None:
         request = generator.next()

@@ -155,9 +155,10 @@ class TxnGenerator:
         offsets = [{"PartitionIndex": self.partition(topic), "CommittedOffset": self.random.randrange(100),
                     "CommittedMetadata": self.bent("", None, "x" * 5000)}]
         request.value = {"TransactionalId": name, "GroupId": self.group(), "ProducerId": identity, "ProducerEpoch": epoch,
-                         "Topics": [{"Name": topic, "Partitions": offsets}]}
+                         "Topics": [{"Name": topic, "TopicId": Symbol("topic id", topic), "Partitions": offsets}]}
         if request.version >= 3:
-            request.value |= {"GenerationId": self.bent(-1, 0, 5), "MemberId": self.bent("", "forged"), "GroupInstanceId": self.bent(None, "i")}
+            request.value |= {"GenerationIdOrMemberEpoch": self.bent(-1, 0, 5), "MemberId": self.bent("", "forged"),
+                              "GroupInstanceId": self.bent(None, "i")}
 
     def end(self, request: Request, life: Life) -> None:
         name, identity, epoch = self.who(life)

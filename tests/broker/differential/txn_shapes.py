@@ -16,7 +16,7 @@ from tests.broker.differential.group_requests import (
     OFFSET_DELETE,
     SYNC,
 )
-from tests.broker.differential.shapes import BROKER
+from tests.broker.differential.shapes import BROKER, NO_ID, STRANGE_ID
 from tests.broker.differential.txn_requests import ADD, ADD_OFFSETS, COMMIT_OFFSETS, DESCRIBE, END, INIT, LIST, MARKERS
 
 FOREIGN = 123_456
@@ -38,7 +38,9 @@ def add(version: int, topics: Places, name: str = "shapes", verify: bool = False
 
 
 def commit_offsets(version: int, group: str, topics: Places, name: str = "shapes") -> Shape:
-    offsets = [{"Name": topic, "Partitions": [{"PartitionIndex": index, "CommittedOffset": 1, "CommittedMetadata": ""} for index in indexes]}
+    """From version 6 on, topics are named by ids: here the null id for "one", and else one that no topic has."""
+    offsets = [{"Name": topic, "TopicId": NO_ID if topic == "one" else STRANGE_ID,
+                "Partitions": [{"PartitionIndex": index, "CommittedOffset": 1, "CommittedMetadata": ""} for index in indexes]}
                for topic, indexes in topics]
     return COMMIT_OFFSETS, version, BROKER, {"TransactionalId": name, "GroupId": group, "ProducerId": FOREIGN, "ProducerEpoch": 0,
                                              "Topics": offsets}
@@ -78,6 +80,7 @@ def refusals() -> Iterator[Shape]:
         for name in ("shapes", ""):
             for commits in (True, False):
                 yield END, version, BROKER, {"TransactionalId": name, "ProducerId": FOREIGN, "ProducerEpoch": 0, "Committed": commits}
+    for version in range(7):
         for group in ("plain", ""):
             for wish in topics[:5]:
                 yield commit_offsets(version, group, wish)
