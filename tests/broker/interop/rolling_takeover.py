@@ -55,7 +55,8 @@ QUESTIONS = (
     ["features", "describe"],
 )
 # Who leads changes when a node goes, and so does the moment at which somebody looks. With ZooKeeper, eligible replicas are N/A.
-PASSING = re.compile(r"Leader: \d+|Epoch: \d+|Isr: [\d,]+|(?<=Elr: )N/A")
+# The supported feature levels are those of the node that answers.
+PASSING = re.compile(r"Leader: \d+|Epoch: \d+|Isr: [\d,]+|(?<=Elr: )N/A|SupportedMaxVersion: \S+")
 
 
 class Operator:
