@@ -162,6 +162,18 @@ TEST_CASE("a classic member of a consumer group is refused when the log would no
   CHECK(group.written().empty());
 }
 
+TEST_CASE("a classic member with a malformed subscription cannot join a consumer group") {
+  Coordinator group;
+  group.set_topic("one", 3);
+  group.beat(joining("m1"));
+  group.written();
+  messages::JoinGroupRequest what = join_request({.member = "m2"});
+  what.protocols[0].metadata = wire::Blob();
+  const auto answer = group.ask<messages::JoinGroupResponse>(&GroupMachine::on_join, what, 9);
+  CHECK(ErrorCode{answer.error_code} == ErrorCode::inconsistent_group_protocol);
+  CHECK(group.written().empty());
+}
+
 TEST_CASE("a classic consumer works in a consumer group") {
   Coordinator group;
   group.set_topic("one", 4);
