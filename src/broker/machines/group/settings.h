@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -27,6 +28,14 @@ struct GroupTimeSettings {
   GroupTimes defaults;
   GroupTimes min = {.assignment_interval = {}};
   GroupTimes max = {Duration::from_ms(60'000), Duration::from_ms(15'000), Duration::from_ms(15'000)};
+};
+
+// Of a streams group. Kafka 4.4 has these keys but assigns no warm-up tasks, and its client cannot tell the lag of an
+// empty changelog. So the default of `replicas` is 0 here: only a value that the operator has set delays a task's move.
+struct WarmupSettings {
+  std::int32_t replicas = 0;                             // group.streams.num.warmup.replicas
+  std::int64_t acceptable_lag = 10'000;                  // group.streams.acceptable.recovery.lag
+  Duration offset_interval = Duration::from_ms(60'000);  // group.streams.task.offset.interval.ms
 };
 
 struct GroupSettings {
@@ -60,6 +69,10 @@ struct GroupSettings {
     std::int32_t standby_replicas = 0;                  // group.streams.num.standby.replicas
     std::int32_t standby_replicas_max = 2;              // group.streams.max.standby.replicas
     Duration initial_delay = Duration::from_ms(3'000);  // group.streams.initial.rebalance.delay.ms
+    std::vector<std::string> rack_tags;                 // group.streams.rack.aware.assignment.tags
+    WarmupSettings warmup;
+    std::int32_t warmup_replicas_max = 20;                     // group.streams.max.warmup.replicas
+    Duration offset_interval_min = Duration::from_ms(15'000);  // group.streams.min.task.offset.interval.ms
   } streams;
 
   // Offsets.
@@ -84,6 +97,9 @@ struct StreamsGroupSettings {
   GroupTimes times;
   std::int32_t standby_replicas = 0;
   Duration initial_delay;
+  std::vector<std::string> rack_tags;
+  WarmupSettings warmup;
+  std::optional<std::string> assignor;  // streams.assignor.name
 };
 StreamsGroupSettings streams_group_settings(const GroupSettings& settings, const metadata::MetadataImage& image,
                                             std::string_view group);

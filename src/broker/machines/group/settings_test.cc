@@ -68,4 +68,25 @@ TEST_CASE("a group's own times count within the broker's bounds") {
   CHECK(consumer_group_times(settings, *image, "others").session_timeout == settings.consumer.defaults.session_timeout);
 }
 
+TEST_CASE("a streams group has warm-up tasks only if their number is set") {
+  const auto unset = with_group_configs({{"streams.acceptable.recovery.lag", "5000000000"}});
+  const WarmupSettings defaults = streams_group_settings(group_settings({}), *unset, "orders").warmup;
+  CHECK(defaults.replicas == 0);
+  CHECK(defaults.acceptable_lag == 5'000'000'000);
+  CHECK(defaults.offset_interval == WarmupSettings().offset_interval);
+
+  const GroupSettings broker = group_settings(
+      {{"group.streams.num.warmup.replicas", "2"}, {"group.streams.rack.aware.assignment.tags", "zone"}});
+  const auto image = with_group_configs({{"streams.num.warmup.replicas", "99"},
+                                         {"streams.task.offset.interval.ms", "1"},
+                                         {"streams.rack.aware.assignment.tags", "region, rack"}});
+  const StreamsGroupSettings own = streams_group_settings(broker, *image, "orders");
+  CHECK(own.warmup.replicas == 20);
+  CHECK(own.warmup.offset_interval == Duration::from_ms(15'000));
+  CHECK(own.rack_tags == std::vector<std::string>{"region", "rack"});
+  const StreamsGroupSettings other = streams_group_settings(broker, *image, "others");
+  CHECK(other.warmup.replicas == 2);
+  CHECK(other.rack_tags == std::vector<std::string>{"zone"});
+}
+
 }  // namespace highwater::group

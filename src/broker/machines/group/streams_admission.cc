@@ -15,11 +15,11 @@ using StreamsRequest = messages::StreamsGroupHeartbeatRequest;
 
 Refusal invalid_request(std::string message) { return {ErrorCode::invalid_request, std::move(message)}; }
 
+Refusal long_subtopology_id() {
+  return invalid_request(fmt::format("A subtopology id is longer than {} bytes.", subtopology_id_bytes_max));
+}
+
 std::optional<Refusal> check_supported(const StreamsRequest& what) {
-  if (what.instance_id) return invalid_request("Static membership is not yet supported.");
-  if (what.task_offsets) return invalid_request("TaskOffsets are not supported yet.");
-  if (what.task_end_offsets) return invalid_request("TaskEndOffsets are not supported yet.");
-  if (what.warmup_tasks && !what.warmup_tasks->empty()) return invalid_request("WarmupTasks are not supported yet.");
   if (what.topology)
     for (const auto& subtopology : what.topology->subtopologies)
       if (!subtopology.source_topic_regex.empty())
@@ -47,11 +47,10 @@ std::optional<Refusal> check_task_lists(const StreamsRequest& what) {
   if (!what.active_tasks && !what.standby_tasks && !what.warmup_tasks) return std::nullopt;
   if (!what.active_tasks || !what.standby_tasks || !what.warmup_tasks)
     return invalid_request("If one task-type is non-null, all must be non-null.");
-  for (const auto* lists : {&*what.active_tasks, &*what.standby_tasks}) {
+  for (const auto* lists : {&*what.active_tasks, &*what.standby_tasks, &*what.warmup_tasks}) {
     std::size_t count = 0;
     for (const auto& ids : *lists) {
-      if (ids.subtopology_id.size() > subtopology_id_bytes_max)
-        return invalid_request(fmt::format("A subtopology id is longer than {} bytes.", subtopology_id_bytes_max));
+      if (ids.subtopology_id.size() > subtopology_id_bytes_max) return long_subtopology_id();
       count += ids.partitions.size();
     }
     if (count > streams_tasks_max)
@@ -76,11 +75,31 @@ std::optional<Refusal> check_tasks_exist(const std::vector<StreamsRequest::TaskI
   return std::nullopt;
 }
 
-// The previous epoch is accepted because the response with the current one may have been lost.
+// A state directory may hold tasks of an earlier topology, so these need not exist.
+std::optional<Refusal> read_task_offsets(const std::optional<std::vector<StreamsRequest::TaskOffset>>& sent,
+                                         std::optional<TaskOffsets>& offsets) {
+  if (!sent) return std::nullopt;
+  if (sent->size() > streams_tasks_max)
+    return invalid_request(fmt::format("A member can report the offsets of at most {} tasks.", streams_tasks_max));
+  offsets.emplace();
+  for (const auto& each : *sent) {
+    if (each.subtopology_id.size() > subtopology_id_bytes_max) return long_subtopology_id();
+    if (!offsets->emplace(StreamsTask{TaskRole::active, each.subtopology_id.str(), each.partition}, each.offset).second)
+      return invalid_request(fmt::format("Task offsets contain a duplicate entry for subtopology {} and partition {}.",
+                                         each.subtopology_id.view(), each.partition));
+  }
+  return std::nullopt;
+}
+
+// The previous epoch is accepted because the response with the current one may have been lost. That response may
+// have changed the role of a standby or warm-up task.
 std::optional<Refusal> check_streams_epoch(const StreamsMember::Current& current, std::int32_t epoch,
                                            const std::optional<StreamsTasks>& owned) {
   if (epoch == joining_epoch || epoch == current.epoch) return std::nullopt;
-  const auto is_assigned = [&](const auto& task) { return current.assigned.contains(task.first); };
+  const auto is_assigned = [&](const auto& task) {
+    if (task.first.role == TaskRole::active) return current.assigned.contains(task.first);
+    return role_in(current.assigned, task.first).has_value();
+  };
   if (epoch < current.epoch && epoch == current.previous_epoch && owned && std::ranges::all_of(*owned, is_assigned))
     return std::nullopt;
   return Refusal{ErrorCode::fenced_member_epoch,
@@ -89,9 +108,11 @@ std::optional<Refusal> check_streams_epoch(const StreamsMember::Current& current
                              epoch > current.epoch ? "greater" : "smaller", epoch, current.epoch)};
 }
 
-// Null fields of the request leave things as they are.
+// Null fields of the request leave things as they are, but a member that joins without an endpoint has none.
 StreamsMember::Details updated_details(StreamsMember::Details details, const Caller& caller,
                                        const StreamsRequest& what) {
+  if (what.instance_id) details.instance_id = what.instance_id->str();
+  if (what.member_epoch == joining_epoch) details.endpoint.reset();
   if (what.rack_id) details.rack_id = what.rack_id->str();
   if (what.rebalance_timeout_ms != -1) details.rebalance_timeout_ms = what.rebalance_timeout_ms;
   if (what.topology) details.topology_epoch = what.topology->epoch;
@@ -106,13 +127,24 @@ StreamsMember::Details updated_details(StreamsMember::Details details, const Cal
   return details;
 }
 
-// At least as large as the record of a member that has all tasks.
+// A static member comes back with another client id or address, which is no reason to move tasks.
+bool affects_assignment(const StreamsMember::Details& before, const StreamsMember::Details& after) {
+  if (!after.instance_id) return before != after;
+  return before.topology_epoch != after.topology_epoch || before.rack_id != after.rack_id ||
+         before.tags != after.tags || before.process_id != after.process_id;
+}
+
+// At least as large as the record of a member that has all tasks. A stateful task is listed twice while it is being
+// revoked as an active task and already assigned as a standby.
 StateRecord largest_assignment(const StreamsRequest& what, const ConfiguredTopology& topology) {
-  constexpr std::size_t task_bytes = 8, list_bytes = 16, lists_per_subtopology = 4;
+  constexpr std::size_t list_bytes = 16;
   StateRecord record = streams_records::current(what.group_id.view(), what.member_id.view(), {});
   std::size_t size = record.value->size();
-  for (const SubtopologyTasks& tasks : topology.tasks)
-    size += lists_per_subtopology * (tasks.id.size() + list_bytes) + task_bytes * static_cast<std::size_t>(tasks.count);
+  for (const SubtopologyTasks& tasks : topology.tasks) {
+    const std::size_t lists = tasks.is_stateful ? 6 : 4;
+    const std::size_t task_bytes = tasks.is_stateful ? 12 : 8;
+    size += lists * (tasks.id.size() + list_bytes) + task_bytes * static_cast<std::size_t>(tasks.count);
+  }
   record.value->resize(size);
   return record;
 }
@@ -123,9 +155,10 @@ std::optional<Refusal> StreamsGroups::check_request(const Heartbeat& what) {
   if (auto why = check_supported(what)) return why;
   if (is_blank(what.member_id)) return invalid_request("MemberId can't be empty.");
   if (is_blank(what.group_id)) return invalid_request("GroupId can't be empty.");
+  if (is_blank(what.instance_id)) return invalid_request("InstanceId can't be empty.");
   if (is_blank(what.rack_id)) return invalid_request("RackId can't be empty.");
   if (what.member_epoch == joining_epoch) return check_streams_join(what);
-  if (what.member_epoch == static_left_epoch) return invalid_request("InstanceId can't be null.");
+  if (what.member_epoch == static_left_epoch && !what.instance_id) return invalid_request("InstanceId can't be null.");
   if (what.member_epoch < static_left_epoch)
     return invalid_request(
         fmt::format("MemberEpoch is {}, but must be greater than or equal to -2.", what.member_epoch));
@@ -145,6 +178,10 @@ std::optional<Refusal> StreamsGroups::check_member(const Heartbeat& what,
       return std::nullopt;
     if (other != nullptr) return missing_group(book_, id, "streams");
     return Refusal{ErrorCode::group_id_not_found, fmt::format("Streams group {} not found.", id)};
+  }
+  if (what.instance_id) {
+    if (auto why = check_instance(*group, what)) return why;
+    if (is_joining && group->static_member(what.instance_id->view()) != nullptr) return std::nullopt;
   }
   const StreamsMember* member = group->find(what.member_id.view());
   // Only a member that joins sends a topology.
@@ -198,13 +235,24 @@ std::expected<StreamsGroups::Admitted, Refusal> StreamsGroups::admit(const Calle
   if (auto why = admit_topology(what, admitted)) return std::unexpected(std::move(*why));
   const ConfiguredTopology& topology = *admitted.configuration.topology;
   if (admitted.owned && !topology.problem)
-    for (const auto* lists : {&*what.active_tasks, &*what.standby_tasks})
+    for (const auto* lists : {&*what.active_tasks, &*what.standby_tasks, &*what.warmup_tasks})
       if (auto why = check_tasks_exist(*lists, topology.tasks)) return std::unexpected(std::move(*why));
+  if (auto why = read_task_offsets(what.task_offsets, admitted.offsets)) return std::unexpected(std::move(*why));
+  if (auto why = read_task_offsets(what.task_end_offsets, admitted.end_offsets))
+    return std::unexpected(std::move(*why));
 
   const StreamsGroup* group = find(what.group_id.view());
   const StreamsMember* member = group != nullptr ? group->find(what.member_id.view()) : nullptr;
-  const auto details = updated_details(member != nullptr ? member->details : StreamsMember::Details(), caller, what);
-  if (member != nullptr && details == member->details) return admitted;
+  if (group != nullptr && what.instance_id)
+    if (const std::string* owner = group->static_member(what.instance_id->view())) {
+      member = group->find(*owner);
+      if (what.member_epoch == joining_epoch && member->current.epoch == static_left_epoch) admitted.replaced = *owner;
+    }
+  const StreamsMember::Details before = member != nullptr ? member->details : StreamsMember::Details();
+  const StreamsMember::Details details = updated_details(before, caller, what);
+  admitted.needs_assignment = member == nullptr || affects_assignment(before, details);
+  admitted.changes_endpoint = details.endpoint != before.endpoint;
+  if (member != nullptr && !admitted.replaced && details == before) return admitted;
   admitted.member_record = streams_records::details(what.group_id.view(), what.member_id.view(), details);
   if (!book_.can_store(*admitted.member_record)) return std::unexpected(record_too_large("member's metadata"));
   return admitted;

@@ -1,18 +1,20 @@
 #include "broker/machines/group/streams_assignor.h"
 
 #include <algorithm>
-#include <optional>
 #include <set>
 #include <tuple>
 #include <utility>
+
+#include "broker/machines/group/streams_racks.h"
 
 namespace highwater::group {
 namespace {
 
 class StickyAssignment {
  public:
-  StickyAssignment(std::span<const TaskCandidate> members, std::span<const SubtopologyTasks> subtopologies)
-      : members_(members), assigned_(members.size()) {
+  StickyAssignment(std::span<const TaskCandidate> members, std::span<const SubtopologyTasks> subtopologies,
+                   const TaggedRacks& racks)
+      : members_(members), racks_(racks), assigned_(members.size()) {
     std::map<std::string_view, std::size_t> process_sizes;
     for (std::size_t i = 0; i < members.size(); ++i) {
       ranks_.push_back(process_sizes[members[i].process]++);
@@ -22,8 +24,7 @@ class StickyAssignment {
     for (const SubtopologyTasks& subtopology : subtopologies)
       for (std::int32_t partition = 0; partition < subtopology.count; ++partition)
         tasks_[{TaskRole::active, subtopology.id, partition}].is_stateful = subtopology.is_stateful;
-    for (std::size_t i = 0; i < members.size(); ++i)
-      if (members[i].previous != nullptr) note_previous(i);
+    for (std::size_t i = 0; i < members.size(); ++i) note_state(i);
     // A member that must give up tasks then keeps some of each subtopology.
     for (auto& entry : tasks_) by_partition_.push_back(&entry);
     std::ranges::sort(by_partition_, {},
@@ -39,15 +40,17 @@ class StickyAssignment {
       if (count == base) --extras;
       give(entry, member, TaskRole::active);
     };
-    for (Entry* entry : by_partition_)
-      if (entry->second.previous_active) offer(*entry, *entry->second.previous_active);
-    for (Entry* entry : by_partition_)
-      for (const std::size_t member : least_loaded_first(entry->second.previous_standbys)) offer(*entry, member);
+    for (const Claim claim : {Claim::active, Claim::target_active, Claim::standby, Claim::on_disk})
+      for (Entry* entry : by_partition_)
+        if (entry->second.processes.empty())
+          for (const Holder& holder : best_first(entry->second.holders))
+            if (holder.claim == claim) offer(*entry, holder.member);
     for (Entry& entry : tasks_)
       if (entry.second.processes.empty()) give(entry, get<2>(*by_load_.begin()), TaskRole::active);
   }
 
-  void assign_standbys(std::size_t wanted) {
+  // A member keeps standbys up to an even share of all tasks, or up to as many as it has in `shares`.
+  void assign_standbys(std::size_t wanted, std::span<const StreamsTasks> shares) {
     const std::size_t copies = 1 + std::min(wanted, processes_ - 1);
     std::size_t total = 0;
     for (const Entry& entry : tasks_) total += entry.second.is_stateful ? copies : 1;
@@ -55,16 +58,25 @@ class StickyAssignment {
     const auto lacks_copy = [&](const Entry& entry) {
       return entry.second.is_stateful && entry.second.processes.size() < copies;
     };
+    const auto has_room = [&](std::size_t member) {
+      return assigned_[member].size() < (shares.empty() ? limit : std::max(limit, shares[member].size()));
+    };
     for (Entry* entry : by_partition_) {
-      std::vector<std::size_t> with_state = least_loaded_first(entry->second.previous_standbys);
-      if (entry->second.previous_active) with_state.insert(with_state.begin(), *entry->second.previous_active);
-      for (const std::size_t member : with_state)
-        if (lacks_copy(*entry) && assigned_[member].size() < limit && may_take(*entry, member))
-          give(*entry, member, TaskRole::standby);
+      const std::vector<Holder> holders = best_first(entry->second.holders);
+      while (lacks_copy(*entry)) {
+        const std::size_t overlap = racks_.least_overlap(entry->second.members);
+        const auto next = std::ranges::find_if(holders, [&](const Holder& holder) {
+          return has_room(holder.member) && may_take(*entry, holder.member, overlap);
+        });
+        if (next == holders.end()) break;
+        give(*entry, next->member, TaskRole::standby);
+      }
     }
     for (Entry& entry : tasks_)
       while (lacks_copy(entry)) {
-        const auto next = std::ranges::find_if(by_load_, [&](const Load& at) { return may_take(entry, get<2>(at)); });
+        const std::size_t overlap = racks_.least_overlap(entry.second.members);
+        const auto next =
+            std::ranges::find_if(by_load_, [&](const Load& at) { return may_take(entry, get<2>(at), overlap); });
         give(entry, get<2>(*next), TaskRole::standby);
       }
   }
@@ -72,11 +84,18 @@ class StickyAssignment {
   std::vector<StreamsTasks> take() { return std::move(assigned_); }
 
  private:
+  // Why a member is preferred for a task, the best reason first.
+  enum class Claim : std::uint8_t { active, target_active, standby, on_disk };
+  struct Holder {
+    std::size_t member = 0;
+    Claim claim = Claim::on_disk;
+    std::int64_t offset = 0;
+  };
   struct Placement {
     bool is_stateful = false;
-    std::optional<std::size_t> previous_active;
-    std::vector<std::size_t> previous_standbys;
+    std::vector<Holder> holders;
     std::set<std::string_view> processes;  // that have the task now, in any role
+    std::vector<std::size_t> members;      // likewise
   };
   using Entry = std::pair<const StreamsTask, Placement>;
   // Tasks, rank within the process, member. The rank makes equally loaded processes take turns.
@@ -84,35 +103,46 @@ class StickyAssignment {
 
   Load load_of(std::size_t member) const { return {assigned_[member].size(), ranks_[member], member}; }
 
-  void note_previous(std::size_t member) {
-    for (const auto& [task, epoch] : *members_[member].previous) {
+  void note_state(std::size_t member) {
+    const auto note = [&](const StreamsTask& task, Claim claim, std::int64_t offset) {
       const auto found = tasks_.find(task.as(TaskRole::active));
-      if (found == tasks_.end()) continue;
-      if (task.role == TaskRole::active) {
-        found->second.previous_active = member;
-      } else {
-        found->second.previous_standbys.push_back(member);
-      }
-    }
+      if (found == tasks_.end()) return;
+      std::vector<Holder>& holders = found->second.holders;
+      if (holders.empty() || holders.back().member != member) holders.push_back({member});
+      holders.back().claim = std::min(holders.back().claim, claim);
+      holders.back().offset = std::max(holders.back().offset, offset);
+    };
+    const TaskCandidate& candidate = members_[member];
+    for (const auto& [tasks, claim] :
+         {std::pair(candidate.current, Claim::active), std::pair(candidate.target, Claim::target_active)})
+      if (tasks != nullptr)
+        for (const auto& [task, epoch] : *tasks) note(task, task.role == TaskRole::active ? claim : Claim::standby, 0);
+    if (candidate.offsets != nullptr)
+      for (const auto& [task, offset] : *candidate.offsets) note(task, Claim::on_disk, offset);
   }
 
-  std::vector<std::size_t> least_loaded_first(std::vector<std::size_t> members) const {
-    std::ranges::sort(members, {}, [this](std::size_t member) { return load_of(member); });
-    return members;
+  std::vector<Holder> best_first(std::vector<Holder> holders) const {
+    std::ranges::sort(holders, {}, [this](const Holder& holder) {
+      return std::tuple(holder.claim, -holder.offset, load_of(holder.member));
+    });
+    return holders;
   }
 
-  bool may_take(const Entry& entry, std::size_t member) const {
-    return !entry.second.processes.contains(members_[member].process);
+  bool may_take(const Entry& entry, std::size_t member, std::size_t overlap) const {
+    return racks_.overlap(member, entry.second.members) <= overlap &&
+           !entry.second.processes.contains(members_[member].process);
   }
 
   void give(Entry& entry, std::size_t member, TaskRole role) {
     by_load_.erase(load_of(member));
     assigned_[member].emplace(entry.first.as(role), 0);
     entry.second.processes.insert(members_[member].process);
+    entry.second.members.push_back(member);
     by_load_.insert(load_of(member));
   }
 
   std::span<const TaskCandidate> members_;
+  const TaggedRacks& racks_;
   std::vector<StreamsTasks> assigned_;
   std::vector<std::size_t> ranks_;
   std::size_t processes_ = 0;
@@ -124,12 +154,18 @@ class StickyAssignment {
 }  // namespace
 
 std::vector<StreamsTasks> assign_tasks(std::span<const TaskCandidate> members,
-                                       std::span<const SubtopologyTasks> subtopologies, std::int32_t standby_replicas) {
+                                       std::span<const SubtopologyTasks> subtopologies, std::int32_t standby_replicas,
+                                       std::span<const std::string> rack_tags) {
   if (members.empty()) return {};
-  StickyAssignment assignment(members, subtopologies);
-  assignment.assign_active();
-  if (standby_replicas > 0) assignment.assign_standbys(static_cast<std::size_t>(standby_replicas));
-  return assignment.take();
+  const TaggedRacks racks(members, rack_tags);
+  const auto assign = [&](std::span<const StreamsTasks> shares) {
+    StickyAssignment assignment(members, subtopologies, racks);
+    assignment.assign_active();
+    if (standby_replicas > 0) assignment.assign_standbys(static_cast<std::size_t>(standby_replicas), shares);
+    return assignment.take();
+  };
+  // The members of a small rack get more than an even share. A first round finds how many, so that they keep those.
+  return assign(rack_tags.empty() ? std::vector<StreamsTasks>() : assign({}));
 }
 
 }  // namespace highwater::group

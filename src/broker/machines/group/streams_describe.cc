@@ -55,12 +55,24 @@ StreamsGroupDescribeResponse::Member described_member(const StreamsGroup& group,
   described.process_id = member.details.process_id;
   if (const auto& endpoint = member.details.endpoint) described.user_endpoint = {endpoint->host, endpoint->port};
   for (const auto& [key, value] : member.details.tags) described.client_tags.push_back({key, value});
+  for (const auto& [task, offset] : member.progress.offsets)
+    described.task_offsets.push_back({task.subtopology, task.partition, offset});
+  for (const auto& [task, offset] : member.progress.end_offsets)
+    described.task_end_offsets.push_back({task.subtopology, task.partition, offset});
   const auto fill = [](StreamsGroupDescribeResponse::Assignment& out, const StreamsTasks& tasks) {
     list_tasks(tasks, out.active_tasks, out.standby_tasks, out.warmup_tasks);
   };
   fill(described.assignment, member.current.assigned);
   if (const StreamsTasks* target = group.target_of(id)) fill(described.target_assignment, *target);
   return described;
+}
+
+// Clients run and query a warm-up task like a standby.
+StreamsTasks warmups_as_standbys(const StreamsTasks& tasks) {
+  StreamsTasks result;
+  for (const auto& [task, epoch] : tasks)
+    result.emplace(task.role == TaskRole::warmup ? task.as(TaskRole::standby) : task, epoch);
+  return result;
 }
 
 // The input partitions of a member's tasks in one role.
@@ -95,6 +107,7 @@ StreamsGroupDescribeResponse::DescribedGroup StreamsGroups::describe(std::string
   described.group_state = group->state_name();
   described.group_epoch = group->epochs().group;
   described.assignment_epoch = group->epochs().assignment;
+  described.assignor_name = sticky_assignor;
   if (group->topology() != nullptr)
     described.topology = described_topology(*group->topology(), group->configuration.topology.get());
   for (const auto& [member, unused] : group->members()) described.members.push_back(described_member(*group, member));
@@ -106,7 +119,7 @@ std::vector<messages::StreamsGroupHeartbeatResponse::EndpointToPartitions> Strea
   std::vector<messages::StreamsGroupHeartbeatResponse::EndpointToPartitions> all;
   for (const auto& [id, member] : group.members()) {
     if (!member.details.endpoint) continue;
-    const StreamsTasks& tasks = member.current.assigned;
+    const StreamsTasks tasks = warmups_as_standbys(member.current.assigned);
     all.push_back({{member.details.endpoint->host, member.details.endpoint->port},
                    input_partitions(*group.topology(), tasks, TaskRole::active, *book_.image),
                    input_partitions(*group.topology(), tasks, TaskRole::standby, *book_.image)});

@@ -47,6 +47,13 @@ StreamsMember::Details stored_details(const StreamsGroupMemberMetadataValue& val
   return details;
 }
 
+// A custom assignor of Kafka may have given a member one task in two roles, of which it can have only the first.
+StreamsTasks stored_target(const StreamsGroupTargetAssignmentMemberValue& value) {
+  StreamsTasks tasks = tasks_of(value.active_tasks, value.standby_tasks, value.warmup_tasks);
+  std::erase_if(tasks, [&](const auto& task) { return role_in(tasks, task.first) != task.first.role; });
+  return tasks;
+}
+
 StreamsMember::Current stored_current(const StreamsGroupCurrentMemberAssignmentValue& value) {
   using State = StreamsMember::State;
   const bool is_known =
@@ -83,12 +90,26 @@ const StreamsTasks* StreamsGroup::target_of(std::string_view member) const {
   return found == targets_.end() ? nullptr : &found->second;
 }
 
-bool StreamsGroup::is_unreleased(const StreamsTask& task, const std::string& process) const {
-  if (task.role == TaskRole::active && owners_.contains(task)) return true;
-  for (const TaskRole role : {TaskRole::active, TaskRole::standby, TaskRole::warmup})
-    if (const auto found = owners_.find(task.as(role)); found != owners_.end())
-      for (const StreamsMember* owner : found->second)
-        if (owner->details.process_id == process) return true;
+const std::string* StreamsGroup::static_member(std::string_view instance) const {
+  const auto found = static_members_.find(instance);
+  return found == static_members_.end() ? nullptr : &found->second;
+}
+
+const StreamsTasks& StreamsGroup::step_of(std::string_view member) const {
+  static const StreamsTasks nothing;
+  if (const auto found = step.tasks.find(member); found != step.tasks.end()) return found->second;
+  const StreamsTasks* target = target_of(member);
+  return target != nullptr ? *target : nothing;
+}
+
+bool StreamsGroup::is_unreleased(const StreamsTask& task, const StreamsMember& member) const {
+  for (const TaskRole role : task_roles) {
+    const auto found = owners_.find(task.as(role));
+    if (found == owners_.end()) continue;
+    const bool are_both_active = role == TaskRole::active && task.role == TaskRole::active;
+    for (const StreamsMember* owner : found->second)
+      if (owner != &member && (are_both_active || owner->details.process_id == member.details.process_id)) return true;
+  }
   return false;
 }
 
@@ -136,10 +157,27 @@ void StreamsGroup::set_current(StreamsMember& member, StreamsMember::Current cur
     for (const auto& [task, epoch] : *tasks) owners_[task].push_back(&member);
 }
 
+void StreamsGroup::set_details(const std::string& member, StreamsMember::Details details) {
+  StreamsMember::Details& stored = members_[member].details;
+  if (stored.instance_id) {
+    const std::string* owner = static_member(*stored.instance_id);
+    if (owner != nullptr && *owner == member) static_members_.erase(*stored.instance_id);
+  }
+  stored = std::move(details);
+  if (stored.instance_id) static_members_[*stored.instance_id] = member;
+}
+
 void StreamsGroup::remove_member(const std::string& member) {
+  set_details(member, {});
   set_current(members_[member], {});
   members_.erase(member);
-  if (members_.empty()) shutdown_requester.reset();
+  end_shutdown_if_all_left();
+}
+
+// Static members that restart within their sessions would else be told to shut down again and again.
+void StreamsGroup::end_shutdown_if_all_left() {
+  const auto has_left = [](const auto& each) { return each.second.current.epoch == static_left_epoch; };
+  if (shutdown_requester && std::ranges::all_of(members_, has_left)) shutdown_requester.reset();
 }
 
 bool StreamsGroup::apply(const GroupRecordKey& key, std::optional<ByteView> value) {
@@ -150,6 +188,7 @@ bool StreamsGroup::apply(const GroupRecordKey& key, std::optional<ByteView> valu
         if (stored == nullptr) return;
         epochs_.group = stored->epoch;
         inputs_ = stored_inputs(*stored);
+        description_epochs_ = {stored->stored_description_topology_epoch, stored->failed_description_topology_epoch};
       });
     case StreamsGroupTargetAssignmentMetadataKey::message_key:
       return apply_decoded<StreamsGroupTargetAssignmentMetadataValue>(value, [&](const auto* stored) {
@@ -164,13 +203,12 @@ bool StreamsGroup::apply(const GroupRecordKey& key, std::optional<ByteView> valu
     case StreamsGroupMemberMetadataKey::message_key:
       return apply_decoded<StreamsGroupMemberMetadataValue>(value, [&](const auto* stored) {
         if (stored == nullptr) return remove_member(member);
-        members_[member].details = stored_details(*stored);
+        set_details(member, stored_details(*stored));
       });
     case StreamsGroupTargetAssignmentMemberKey::message_key:
       return apply_decoded<StreamsGroupTargetAssignmentMemberValue>(value, [&](const auto* stored) {
         targets_.erase(member);
-        if (stored != nullptr)
-          targets_.emplace(member, tasks_of(stored->active_tasks, stored->standby_tasks, stored->warmup_tasks));
+        if (stored != nullptr) targets_.emplace(member, stored_target(*stored));
       });
     case StreamsGroupCurrentMemberAssignmentKey::message_key:
       return apply_decoded<StreamsGroupCurrentMemberAssignmentValue>(value, [&](const auto* stored) {
@@ -191,11 +229,14 @@ void StreamsGroup::add_tombstones(std::vector<StateRecord>& records) const {
   records.push_back(tombstone(StreamsGroupTopologyKey{id()}));
 }
 
-StateRecord streams_records::epoch(std::string_view group, std::int32_t epoch, const StreamsEpochInputs& inputs) {
+StateRecord streams_records::epoch(std::string_view group, std::int32_t epoch, const StreamsEpochInputs& inputs,
+                                   const DescriptionEpochs& descriptions) {
   StreamsGroupMetadataValue value;
   value.epoch = epoch;
   value.metadata_hash = inputs.metadata_hash;
   value.validated_topology_epoch = inputs.validated_topology_epoch;
+  value.stored_description_topology_epoch = descriptions.stored;
+  value.failed_description_topology_epoch = descriptions.failed;
   for (const auto& [key, setting] : inputs.assignment_configs) value.last_assignment_configs->push_back({key, setting});
   return group_record(StreamsGroupMetadataKey{group}, value);
 }

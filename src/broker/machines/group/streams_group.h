@@ -32,7 +32,7 @@ struct StreamsMember {
     std::int32_t topology_epoch = -1;
     std::string process_id;
     std::optional<Endpoint> endpoint;  // for interactive queries
-    std::map<std::string, std::string> tags;
+    ClientTags tags;
 
     bool operator==(const Details&) const = default;
   };
@@ -47,8 +47,15 @@ struct StreamsMember {
     bool is_reconciled_to(std::int32_t target_epoch) const { return state == State::stable && epoch == target_epoch; }
     bool operator==(const Current&) const = default;
   };
+  // What heartbeats have told this coordinator about the member's local state. It is not stored.
+  struct Progress {
+    std::optional<bool> is_reported;  // whether the client sends offsets; unknown before its first heartbeat
+    TaskOffsets offsets;
+    TaskOffsets end_offsets;
+  };
   Details details;
   Current current;
+  Progress progress;
 };
 
 // What a group epoch was started with, besides its members.
@@ -58,6 +65,20 @@ struct StreamsEpochInputs {
   std::map<std::string, std::string> assignment_configs;
 
   bool operator==(const StreamsEpochInputs&) const = default;
+};
+
+// The topology epochs for which Kafka's topology description plug-in has stored or refused a description (KIP-1331).
+// They are only carried over, so that a Kafka node can still delete what its plug-in holds.
+struct DescriptionEpochs {
+  std::int32_t stored = -1;
+  std::int32_t failed = -1;
+};
+
+// What the members reconcile to in one assignment epoch: the target assignment without the moves that wait for a copy
+// of the task's state (streams_warmup.h).
+struct AssignmentStep {
+  std::map<std::string, StreamsTasks, std::less<>> tasks;  // of the members for which it is not their target
+  std::map<StreamsTask, Instant> copied_since;             // when a move began to wait for the copy that exists now
 };
 
 class StreamsGroup final : public Group {
@@ -88,12 +109,18 @@ class StreamsGroup final : public Group {
 
   const GroupEpochs& epochs() const { return epochs_; }
   const StreamsEpochInputs& inputs() const { return inputs_; }
+  const DescriptionEpochs& description_epochs() const { return description_epochs_; }
   const std::shared_ptr<const StreamsTopology>& topology() const { return topology_; }  // null only in a partial log
   const std::map<std::string, StreamsMember, std::less<>>& members() const { return members_; }
   const StreamsMember* find(std::string_view member) const;
+  // The id of the member with this instance id, or null.
+  const std::string* static_member(std::string_view instance) const;
   const StreamsTasks* target_of(std::string_view member) const;
-  // A task must not be active twice, nor twice in one process: both copies would use the same state directory.
-  bool is_unreleased(const StreamsTask& task, const std::string& process) const;
+  // The member's part of `step`.
+  const StreamsTasks& step_of(std::string_view member) const;
+  // Whether another member keeps this one from having the task. A task must not be active twice, nor twice in one
+  // process: both copies would use the same state directory.
+  bool is_unreleased(const StreamsTask& task, const StreamsMember& member) const;
 
   // Returns false if the value cannot be decoded.
   bool apply(const GroupRecordKey& key, std::optional<ByteView> value);
@@ -105,17 +132,25 @@ class StreamsGroup final : public Group {
     Offset image_offset = no_offset;  // at which the hash was computed
   };
   Configuration configuration;
-  std::optional<std::string> shutdown_requester;  // until the group is empty
+  std::optional<std::string> shutdown_requester;  // until all members have left
+  void end_shutdown_if_all_left();
   std::int32_t endpoints_epoch = 0;
+  AssignmentStep step;
+  std::optional<std::int32_t> step_epoch;  // the assignment epoch for which it was planned
+  Instant step_review_at;                  // from when on a stable group plans it again
+  StreamsMember::Progress& progress_of(const std::string& member) { return members_.at(member).progress; }
 
  private:
   void set_current(StreamsMember& member, StreamsMember::Current current);
+  void set_details(const std::string& member, StreamsMember::Details details);
   void remove_member(const std::string& member);
 
   GroupEpochs epochs_;
   StreamsEpochInputs inputs_;
+  DescriptionEpochs description_epochs_;
   std::shared_ptr<const StreamsTopology> topology_;
   std::map<std::string, StreamsMember, std::less<>> members_;
+  std::map<std::string, std::string, std::less<>> static_members_;  // member ids by instance id
   std::map<std::string, StreamsTasks, std::less<>> targets_;
   // The members that have a task or are revoking it.
   std::map<StreamsTask, std::vector<const StreamsMember*>> owners_;
@@ -123,7 +158,8 @@ class StreamsGroup final : public Group {
 
 namespace streams_records {
 
-StateRecord epoch(std::string_view group, std::int32_t epoch, const StreamsEpochInputs& inputs);
+StateRecord epoch(std::string_view group, std::int32_t epoch, const StreamsEpochInputs& inputs,
+                  const DescriptionEpochs& descriptions);
 StateRecord assignment_epoch(std::string_view group, std::int32_t epoch, WallTime now);
 StateRecord topology(std::string_view group, const messages::StreamsGroupTopologyValue& topology);
 StateRecord details(std::string_view group, std::string_view member, const StreamsMember::Details& details);

@@ -1,5 +1,5 @@
-// Requests to streams groups (KIP-1071). Like Kafka 4.3, it refuses static members, regular expressions as sources,
-// warm-up tasks and changes of the topology. Kafka: the streams parts of GroupMetadataManager.
+// Requests to streams groups (KIP-1071). Like Kafka 4.4, it refuses regular expressions as sources and changes of the
+// topology. Kafka: the streams parts of GroupMetadataManager.
 #pragma once
 
 #include <expected>
@@ -34,6 +34,11 @@ class StreamsGroups {
     StreamsGroup::Configuration configuration;
     std::optional<StateRecord> topology_record;
     std::optional<StateRecord> member_record;
+    std::optional<std::string> replaced;  // the static member that has left and whose place the joining one takes
+    bool needs_assignment = false;        // because of the member's details
+    bool changes_endpoint = false;
+    std::optional<TaskOffsets> offsets;
+    std::optional<TaskOffsets> end_offsets;
   };
 
   StreamsGroup* find(std::string_view id) const { return find_group<StreamsGroup>(book_, id); }
@@ -45,16 +50,24 @@ class StreamsGroups {
   std::optional<Refusal> check_member(const Heartbeat& what, const std::optional<StreamsTasks>& owned) const;
   std::optional<Refusal> admit_topology(const Heartbeat& what, Admitted& admitted);
 
+  // streams_static.cc
+  std::optional<Refusal> check_instance(const StreamsGroup& group, const Heartbeat& what) const;
+  void leave_temporarily(StreamsGroup& group, const std::string& member);
+  void replace_member(StreamsGroup& group, const std::string& former, const std::string& member, StateRecord details);
+
   // streams_heartbeat.cc
   Outcome heartbeat(const Caller& caller, const Heartbeat& what, Now now);
   Outcome leave(const Heartbeat& what);
-  StreamsGroup& store(const std::string& id, Admitted& admitted, const StreamsGroupSettings& settings, Now now);
+  StreamsGroup& store(const Heartbeat& what, Admitted& admitted, const StreamsGroupSettings& settings, Now now);
   void begin_epoch(const StreamsGroup& group, const StreamsEpochInputs& inputs);
   // Returns why the assignment is delayed; empty if it is not.
   std::string_view renew_target(StreamsGroup& group, const StreamsGroupSettings& settings, Now now);
+  void renew_step(StreamsGroup& group, const StreamsGroupSettings& settings, Now now);
   // Returns whether the member's tasks changed.
   bool reconcile(StreamsGroup& group, const std::string& member, const std::optional<StreamsTasks>& owned, Now now);
   void set_rebalance_timer(const StreamsGroup& group, const std::string& member, Now now);
+  void erase_member(StreamsGroup& group, const std::string& member);
+  // Also begins an epoch.
   void remove_member(StreamsGroup& group, const std::string& member);
   bool waits_for_members(const StreamsGroup& group) const;
 

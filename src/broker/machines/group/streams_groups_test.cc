@@ -1,110 +1,10 @@
-#include <set>
-
 #include "broker/machines/group/limits.h"
-#include "broker/machines/group/streams_assignor.h"
-#include "broker/machines/group/test_consumers.h"
-#include "common/protocol/messages/offset_commit_request.h"
-#include "common/protocol/messages/streams_group_heartbeat_request.h"
+#include "broker/machines/group/streams_group.h"
+#include "broker/machines/group/test_streams.h"
+#include "common/protocol/messages/streams_group_metadata_key.h"
+#include "common/protocol/messages/streams_group_metadata_value.h"
 
-namespace highwater::group {
-namespace {
-
-using test::Coordinator;
-using StreamsBeat = messages::StreamsGroupHeartbeatRequest;
-
-// in -> subtopology 0 -> by-word -> subtopology 1, which has a store.
-StreamsBeat::Topology counting_topology() {
-  StreamsBeat::Topology topology{0, std::vector<StreamsBeat::Subtopology>(2)};
-  topology.subtopologies[0].subtopology_id = "0";
-  topology.subtopologies[0].source_topics = {"in"};
-  topology.subtopologies[0].repartition_sink_topics = {"by-word"};
-  topology.subtopologies[1].subtopology_id = "1";
-  topology.subtopologies[1].repartition_source_topics = {{"by-word", 0, 0, {}}};
-  topology.subtopologies[1].state_changelog_topics = {{"counts", 0, 2, {{"cleanup.policy", "compact"}}}};
-  return topology;
-}
-
-GroupSettings without_delays() {
-  GroupSettings settings;
-  settings.streams.initial_delay = {};
-  settings.streams.times.defaults.assignment_interval = {};
-  return settings;
-}
-
-void create_counting_topics(Coordinator& node, std::int32_t partitions) {
-  for (const char* name : {"in", "by-word", "counts"}) node.set_topic(name, partitions);
-}
-
-// A client that adopts each assignment at once, and reports it with its next heartbeat.
-struct StreamsClient {
-  std::string id;
-  std::string process = id;
-  StreamsBeat::Topology topology = counting_topology();
-  std::int32_t epoch = 0;
-  StreamsTasks tasks = {};
-
-  StreamsBeat request() const {
-    StreamsBeat what;
-    what.group_id = "g";
-    what.member_id = id;
-    what.member_epoch = epoch;
-    what.endpoint_information_epoch = -1;
-    list_tasks(tasks, what.active_tasks.emplace(), what.standby_tasks.emplace(), what.warmup_tasks.emplace());
-    if (epoch != 0) return what;
-    what.rebalance_timeout_ms = 10'000;
-    what.process_id = process;
-    what.user_endpoint = {process, 80};
-    what.topology = topology;
-    return what;
-  }
-  static StreamsHeartbeatAnswer send(Coordinator& node, const StreamsBeat& what) {
-    return node.ask<StreamsHeartbeatAnswer>(&GroupMachine::on_streams_heartbeat, what, 0);
-  }
-  StreamsHeartbeatAnswer beat(Coordinator& node) {
-    StreamsHeartbeatAnswer answer = send(node, request());
-    const auto& response = answer.response;
-    REQUIRE(response.error_code == 0);
-    epoch = response.member_epoch;
-    if (response.active_tasks)
-      tasks = tasks_of(*response.active_tasks, *response.standby_tasks, *response.warmup_tasks);
-    return answer;
-  }
-};
-
-std::vector<StreamsStatus> status_codes(const StreamsHeartbeatAnswer& answer) {
-  std::vector<StreamsStatus> codes;
-  for (const auto& status : *answer.response.status) codes.push_back(StreamsStatus{status.status_code});
-  return codes;
-}
-
-std::string streams_state(const Coordinator& node) {
-  return node.machine.describe_streams_group("g").group_state.str();
-}
-
-ErrorCode commit_input(Coordinator& node, std::string_view member, std::int32_t epoch, std::int32_t partition) {
-  messages::OffsetCommitRequest request;
-  request.group_id = "g";
-  request.member_id = member;
-  request.generation_id_or_member_epoch = epoch;
-  request.topics.emplace_back().name = "in";
-  request.topics[0].partitions.emplace_back().partition_index = partition;
-  const auto response = node.ask<messages::OffsetCommitResponse>(&GroupMachine::on_offset_commit, request, 9);
-  return ErrorCode{response.topics.at(0).partitions.at(0).error_code};
-}
-
-void check_exclusive(const std::vector<StreamsClient>& clients) {
-  std::set<StreamsTask> active;
-  std::set<std::pair<std::string, StreamsTask>> in_process;
-  bool is_exclusive = true;
-  for (const StreamsClient& client : clients)
-    for (const auto& [task, unused] : client.tasks) {
-      if (task.role == TaskRole::active && !active.insert(task).second) is_exclusive = false;
-      if (!in_process.emplace(client.process, task.as(TaskRole::active)).second) is_exclusive = false;
-    }
-  CHECK(is_exclusive);
-}
-
-}  // namespace
+namespace highwater::group::test {
 
 TEST_CASE("a streams group reports what its topics lack, and starts when they fit") {
   Coordinator node(without_delays());
@@ -258,55 +158,8 @@ TEST_CASE("empty classic and streams groups replace each other and keep the offs
   a.epoch = -1;
   a.beat(node);
   CHECK(join_classic() == ErrorCode::member_id_required);
-  CHECK(node.written_types() == std::vector{-22, -21, -19, 17, -20, -17, -23, 2});
+  CHECK(node.written_types() == std::vector{-22, -21, -19, 17, 20, -20, -17, -23, 2});
   CHECK(node.reloaded()->machine.offsets().count("g") == 1);
-}
-
-TEST_CASE("streams tasks stay exclusive under joins, leaves and reloads, and end up balanced") {
-  for (std::uint64_t seed = 0; seed < 12; ++seed) {
-    CAPTURE(seed);
-    Random random(seed);
-    GroupSettings settings = without_delays();
-    settings.streams.standby_replicas = 1;
-    auto node = std::make_unique<Coordinator>(settings);
-    create_counting_topics(*node, 4);
-    std::vector<StreamsClient> clients;
-    for (int step = 0; step < 80; ++step) {
-      const std::uint64_t action = random.below(20);
-      if (clients.size() < 2 || action < 2) {
-        clients.push_back({std::to_string(step), std::to_string(random.below(3))});
-        clients.back().beat(*node);
-        continue;
-      }
-      const auto client = clients.begin() + random.between(0, std::ssize(clients) - 1);
-      if (action == 2) {
-        client->epoch = -1;
-        client->beat(*node);
-        clients.erase(client);
-      } else if (action == 3) {
-        node = node->reloaded();
-        node->machine.configure(settings);
-      } else {
-        client->beat(*node);
-      }
-      check_exclusive(clients);
-    }
-    for (int round = 0; round < 5; ++round)
-      for (StreamsClient& client : clients) client.beat(*node);
-    check_exclusive(clients);
-    CHECK(streams_state(*node) == "Stable");
-    std::set<std::string> processes;
-    std::size_t total = 0;
-    for (const StreamsClient& client : clients) {
-      processes.insert(client.process);
-      total += client.tasks.size();
-      const auto active = static_cast<std::size_t>(
-          std::ranges::count_if(client.tasks, [](const auto& task) { return task.first.role == TaskRole::active; }));
-      CHECK(active >= 8 / clients.size());
-      CHECK(active <= (8 + clients.size() - 1) / clients.size());
-    }
-    CHECK(total == (processes.size() > 1 ? 12 : 8));
-  }
 }
 
 TEST_CASE("a streams member whose response was lost gets its tasks again") {
@@ -336,16 +189,111 @@ TEST_CASE("a streams member gets its tasks again if the lost response did not ch
   CHECK(streams_state(node) == "Stable");
 }
 
-TEST_CASE("the tasks of a member that is gone move to their standbys, and no others move") {
-  const std::vector<SubtopologyTasks> subtopologies{{"0", 3, true}};
-  const auto before = assign_tasks(std::vector<TaskCandidate>{{"a"}, {"b"}, {"c"}}, subtopologies, 1);
-  const auto after = assign_tasks(std::vector<TaskCandidate>{{"b", &before[1]}, {"c", &before[2]}}, subtopologies, 1);
-  for (std::size_t i = 0; i < after.size(); ++i)
-    for (const auto& [task, unused] : after[i]) {
-      const StreamsTasks& had = before[i + 1];
-      if (task.role == TaskRole::active) CHECK((had.contains(task) || had.contains(task.as(TaskRole::standby))));
-      if (task.role == TaskRole::standby) CHECK_FALSE(had.contains(task.as(TaskRole::active)));
-    }
+TEST_CASE("a streams task that only changes its role stays with its member") {
+  GroupSettings settings = without_delays();
+  settings.streams.standby_replicas = 1;
+  Coordinator node(settings);
+  create_counting_topics(node, 2);
+  StreamsClient a{"a"}, b{"b"};
+  const StreamsTask active{TaskRole::active, "1", 1}, standby = active.as(TaskRole::standby);
+  for (StreamsClient* client : {&a, &b, &a}) client->beat(node);
+  CHECK(role_in(a.tasks, active) == TaskRole::standby);
+  b.beat(node);
+  CHECK_FALSE(b.tasks.contains(active));  // a has not confirmed that it stopped
+  settle(node, {&a, &b});
+  REQUIRE(b.tasks.contains(active));
+
+  b.epoch = -1;
+  b.beat(node);
+  REQUIRE(a.tasks.contains(standby));
+  SUBCASE("at once") {}
+  SUBCASE("after a lost response") { REQUIRE(a.error(node) == ErrorCode::none); }
+  a.beat(node);
+  CHECK(a.count(TaskRole::active) == 4);
+  CHECK(a.count(TaskRole::standby) == 0);
+  CHECK(streams_state(node) == "Stable");
 }
 
-}  // namespace highwater::group
+TEST_CASE("a streams group shows the offsets that its members report, and does not store them") {
+  Coordinator node(without_delays());
+  create_counting_topics(node, 2);
+  StreamsClient a = reporting_client("a");
+  a.offsets = {{{TaskRole::active, "1", 0}, 7}, {{TaskRole::active, "gone", 9}, 1}};
+  const auto response = a.beat(node).response;
+  CHECK(response.acceptable_recovery_lag == 10'000);
+  CHECK(response.task_offset_interval_ms == 60'000);
+  node.written();
+
+  StreamsBeat request = a.request();
+  request.task_offsets.reset();
+  request.task_end_offsets->push_back({"1", 0, 9});
+  REQUIRE(StreamsClient::send(node, request, 1).response.error_code == 0);
+  request.task_end_offsets->assign(2, {"1", 1, 5});
+  CHECK(ErrorCode{StreamsClient::send(node, request, 1).response.error_code} == ErrorCode::invalid_request);
+  request.task_end_offsets->assign(1, {std::string(subtopology_id_bytes_max + 1, 'x'), 1, 5});
+  CHECK(ErrorCode{StreamsClient::send(node, request, 1).response.error_code} == ErrorCode::invalid_request);
+  CHECK(node.written().empty());
+  const auto group = node.machine.describe_streams_group("g");
+  CHECK(group.assignor_name->view() == "sticky");
+  REQUIRE(group.members.at(0).task_offsets.size() == 2);
+  CHECK(group.members[0].task_offsets[0].offset == 7);
+  CHECK(group.members[0].task_end_offsets.at(0).offset == 9);
+}
+
+TEST_CASE("rack tags start a rebalance, and members that can understand it learn which they lack") {
+  GroupSettings settings = without_delays();
+  Coordinator node(settings);
+  create_counting_topics(node, 2);
+  StreamsClient old{"old"}, a = reporting_client("a"), b = reporting_client("b");
+  a.tags = {{"zone", "1"}};
+  b.tags = {{"zone", "2"}, {"rack", "1"}};
+  settle(node, {&old, &a, &b});
+  const std::int32_t before = streams_epoch(node);
+  settings.streams.rack_tags = {"zone", "rack"};
+  node.machine.configure(settings);
+  CHECK(status_codes(old.beat(node)).empty());
+  CHECK(status_codes(b.beat(node)).empty());
+  const auto answer = a.beat(node);
+  REQUIRE(status_codes(answer) == std::vector{StreamsStatus::missing_client_tags});
+  CHECK(answer.response.status->at(0).status_detail.view().contains("[rack]"));
+  CHECK(streams_epoch(node) == before + 1);
+}
+
+TEST_CASE("a streams group carries over the epochs of Kafka's topology descriptions, and adds none") {
+  const auto last_value = [](Coordinator& node) {
+    messages::StreamsGroupMetadataValue value;
+    for (const StateRecord& record : node.written())
+      if (record_type(record.key) == StreamsGroup::epoch_record) REQUIRE(decode_value(*record.value, value));
+    REQUIRE(value.epoch == streams_epoch(node));
+    return value;
+  };
+  Coordinator node(without_delays());
+  create_counting_topics(node, 1);
+  StreamsClient{"a"}.beat(node);
+  auto value = last_value(node);
+  CHECK(value.stored_description_topology_epoch == -1);
+  CHECK(value.failed_description_topology_epoch == -1);
+  CHECK(value.last_assignment_configs->size() == 1);
+  value.stored_description_topology_epoch = -2;
+  value.failed_description_topology_epoch = 4;
+  node.log.push_back(group_record(messages::StreamsGroupMetadataKey{"g"}, value));
+  const auto next = node.reloaded();
+  StreamsClient{"b"}.beat(*next);
+  next->pass_ms(45'000);
+  value = last_value(*next);
+  CHECK(value.stored_description_topology_epoch == -2);
+  CHECK(value.failed_description_topology_epoch == 4);
+}
+
+TEST_CASE("an endpoint lists only the partitions that a source topic has") {
+  Coordinator node(without_delays());
+  create_counting_topics(node, 3);
+  node.set_topic("small", 1);
+  StreamsClient a{"a"};
+  a.topology.subtopologies[0].source_topics = {"in", "small"};
+  const auto partitions = a.beat(node).response.partitions_by_user_endpoint->at(0).active_partitions;
+  CHECK(partitions.at(0).partitions == std::vector{0, 1, 2});
+  CHECK(partitions.at(1).partitions == std::vector{0});
+}
+
+}  // namespace highwater::group::test

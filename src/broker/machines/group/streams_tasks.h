@@ -1,9 +1,11 @@
 // Tasks of a streams group (KIP-1071): a task processes one partition number of all inputs of a subtopology.
 #pragma once
 
+#include <array>
 #include <compare>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -11,6 +13,7 @@
 namespace highwater::group {
 
 enum class TaskRole : std::uint8_t { active, standby, warmup };
+inline constexpr std::array task_roles{TaskRole::active, TaskRole::standby, TaskRole::warmup};
 
 struct StreamsTask {
   TaskRole role = TaskRole::active;
@@ -23,6 +26,18 @@ struct StreamsTask {
 
 // The value is the epoch in which a member got an active task; it is 0 for other roles, and in targets and requests.
 using StreamsTasks = std::map<StreamsTask, std::int32_t>;
+
+// The sum of a task's changelog offsets. Keys have the active role, whatever the member has.
+using TaskOffsets = std::map<StreamsTask, std::int64_t>;
+
+using ClientTags = std::map<std::string, std::string>;
+
+// The role in which the task is among these, whatever its own role.
+inline std::optional<TaskRole> role_in(const StreamsTasks& tasks, const StreamsTask& task) {
+  for (const TaskRole role : task_roles)
+    if (tasks.contains(task.as(role))) return role;
+  return std::nullopt;
+}
 
 // From and to the lists in messages: {subtopology_id, partitions}, in records of members also assignment_epochs.
 template <class Ids>

@@ -11,6 +11,9 @@ namespace {
 
 using messages::StreamsGroupDescribeResponse;
 
+// KIP-1331: only a plug-in of Kafka stores the descriptions of topologies.
+constexpr std::int8_t description_not_stored = 1;
+
 bool may_see_topology(const StreamsGroupDescribeResponse::DescribedGroup& group, const RequestContext& context) {
   if (!group.topology || !group.topology->subtopologies) return true;
   return may_describe_all(topology_topics(*group.topology->subtopologies), context);
@@ -20,10 +23,14 @@ bool may_see_topology(const StreamsGroupDescribeResponse::DescribedGroup& group,
 
 io::Task<StreamsGroupDescribeResponse> streams_group_describe(const messages::StreamsGroupDescribeRequest& request,
                                                               RequestContext& context) {
-  return describe_each_group<StreamsGroupDescribeResponse>(
-      request, context,
-      {serves_streams_groups(context), &group::GroupMachine::describe_streams_group, may_see_topology,
-       "The described group uses topics that the client is not authorized to describe."});
+  const GroupDescription<StreamsGroupDescribeResponse> how{
+      serves_streams_groups(context), &group::GroupMachine::describe_streams_group, may_see_topology,
+      "The described group uses topics that the client is not authorized to describe."};
+  StreamsGroupDescribeResponse response = co_await describe_each_group(request, context, how);
+  for (auto& group : response.groups)
+    if (request.include_topology_description && group.error_code == 0)
+      group.topology_description_status = description_not_stored;
+  co_return response;
 }
 
 }  // namespace highwater::server

@@ -39,6 +39,8 @@
 #include "common/protocol/messages/streams_group_describe_response.h"
 #include "common/protocol/messages/streams_group_heartbeat_request.h"
 #include "common/protocol/messages/streams_group_heartbeat_response.h"
+#include "common/protocol/messages/streams_group_topology_description_update_request.h"
+#include "common/protocol/messages/streams_group_topology_description_update_response.h"
 #include "common/protocol/messages/sync_group_request.h"
 #include "common/protocol/messages/sync_group_response.h"
 
@@ -69,6 +71,8 @@ constexpr Handler handler_table[] = {
                  rule::per_resource>(),
     list_handler<StreamsGroupDescribeRequest, StreamsGroupDescribeResponse, streams_group_describe,
                  rule::per_resource>(),
+    list_handler<StreamsGroupTopologyDescriptionUpdateRequest, StreamsGroupTopologyDescriptionUpdateResponse,
+                 streams_group_topology_description_update, rule::per_resource>(),
     list_handler<DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse, describe_share_group_offsets,
                  rule::per_resource>(),
     list_handler<AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse, alter_share_group_offsets,

@@ -38,6 +38,8 @@ io::Task<messages::StreamsGroupHeartbeatResponse> streams_group_heartbeat(
     const messages::StreamsGroupHeartbeatRequest& request, RequestContext& context);
 io::Task<messages::StreamsGroupDescribeResponse> streams_group_describe(
     const messages::StreamsGroupDescribeRequest& request, RequestContext& context);
+io::Task<messages::StreamsGroupTopologyDescriptionUpdateResponse> streams_group_topology_description_update(
+    const messages::StreamsGroupTopologyDescriptionUpdateRequest& request, RequestContext& context);
 io::Task<messages::DescribeShareGroupOffsetsResponse> describe_share_group_offsets(
     const messages::DescribeShareGroupOffsetsRequest& request, RequestContext& context);
 io::Task<messages::AlterShareGroupOffsetsResponse> alter_share_group_offsets(
