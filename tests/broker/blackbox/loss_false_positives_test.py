@@ -53,7 +53,7 @@ class FalsePositives(NodeTest):
             self.assertFalse(errors(controller.call(REGISTER_BROKER, 3, {
                 "BrokerId": 1, "ClusterId": self.cluster.cluster_id, "IncarnationId": uuid.uuid4().bytes,
                 "Listeners": [{"Name": "PLAINTEXT", "Host": "127.0.0.1", "Port": node.port}],
-                "Features": [{"Name": name, "MaxSupportedVersion": 30} for name in FEATURES],
+                "Features": [{"Name": name, "MaxSupportedVersion": 33} for name in FEATURES],
                 "LogDirs": [base64.urlsafe_b64decode(node.directory_id() + "==")]})))
         node.start()
         damage.write(self.cluster, "t", 0, [record_batch([b"second"])])

@@ -188,9 +188,9 @@ class InternalKeys(KeysTest):
     def test_two_phase_commit_needs_both_of_its_keys(self):
         client = self.start(transaction_state_log_replication_factor=1, transaction_state_log_min_isr=1, transaction_state_log_num_partitions=1)
         client.create_topic("topic", 1)
-        self.assertEqual(self.versions(), (5, 30, 30))
+        self.assertEqual(self.versions(), (5, 33, 33))
         self.restart("unstable.api.versions.enable=true")
-        self.assertEqual(self.versions(), (6, 30, 30))
+        self.assertEqual(self.versions(), (6, 33, 33))
         self.assertEqual(self.begin_two_phases(Producer(self.speaker(), "id", True)), TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
         self.restart("unstable.api.versions.enable=true", "transaction.two.phase.commit.enable=true")
         producer = Producer(self.speaker(), "id", True)
@@ -202,7 +202,7 @@ class InternalKeys(KeysTest):
 
     def test_the_unstable_metadata_version_needs_its_key(self):
         def upgrade():
-            update = {"Feature": "metadata.version", "MaxVersionLevel": 31, "UpgradeType": 1}
+            update = {"Feature": "metadata.version", "MaxVersionLevel": 34, "UpgradeType": 1}
             return self.speaker().call(UPDATE_FEATURES, 2, {"timeoutMs": 60_000, "FeatureUpdates": [update]})["ErrorCode"]
 
         self.start()
@@ -210,19 +210,19 @@ class InternalKeys(KeysTest):
         self.restart("unstable.feature.versions.enable=true")
         self.assertEqual(upgrade(), NONE)
         self.restart("unstable.feature.versions.enable=true")
-        self.assertEqual(self.versions(), (5, 31, 31))
+        self.assertEqual(self.versions(), (5, 34, 34))
         self.node.stop()
         done = run("server", self.properties)
         self.assertNotEqual(done.returncode, 0)
-        self.assertIn("metadata.version is at level 31", done.stdout + done.stderr)
+        self.assertIn("metadata.version is at level 34", done.stdout + done.stderr)
 
     def test_format_takes_the_unstable_metadata_version_only_with_its_key(self):
-        for release in (("--release-version", "4.4-IV0"), ("--feature", "metadata.version=31")):
+        for release in (("--release-version", "4.5-IV0"), ("--feature", "metadata.version=34")):
             done = run("format", "-t", "q1Sh-9_ISia_zwGINzRvyQ", "-c", self.config(), "--standalone", *release)
             self.assertEqual(done.returncode, 1)
-            self.assertRegex(done.stderr, r"4\.4-IV0|feature level 31")
+            self.assertRegex(done.stderr, r"4\.5-IV0|feature level 34")
         self.start(unstable_feature_versions_enable="true")
-        self.assertEqual(self.versions(), (5, 31, 31))
+        self.assertEqual(self.versions(), (5, 34, 34))
 
     def test_the_metadata_log_keeps_to_its_batch_and_segment_sizes(self):
         client = self.start(internal_metadata_max_batch_size_in_bytes=2000, internal_metadata_log_segment_bytes=3000)

@@ -90,7 +90,7 @@ messages::AlterUserScramCredentialsRequest upsert(std::string_view name, std::in
 TEST_CASE("levels go up together or not at all") {
   Settings world(0);
   world.join(1);
-  CHECK(world.set({{"group.version", 1}, {"share.version", 9}}).find("only supports versions 0-1") !=
+  CHECK(world.set({{"group.version", 1}, {"share.version", 9}}).find("only supports versions 0-2") !=
         std::string::npos);
   CHECK(world.last.empty());
   CHECK(world.set({{"group.version", 1}, {"share.version", 1}}).empty());
@@ -118,7 +118,7 @@ TEST_CASE("metadata.version steps down only where nothing could be forgotten") {
   CHECK(metadata::loses_metadata(30, 29));
   CHECK_FALSE(metadata::loses_metadata(29, 23));
   CHECK(metadata::loses_metadata(29, 22));
-  CHECK(world.set({{"metadata.version", 31}}).find("only supports versions 7-30") != std::string::npos);
+  CHECK(world.set({{"metadata.version", 34}}).find("only supports versions 7-33") != std::string::npos);
 }
 
 TEST_CASE("eligible leader replicas make the minimum a value of the cluster") {
