@@ -10,6 +10,7 @@
 #include "cli/framework/shown.h"
 #include "cli/queries/groups.h"
 #include "cli/queries/offsets.h"
+#include "client/admin/dead_letters.h"
 #include "client/admin/share_groups.h"
 #include "client/admin/streams_groups.h"
 #include "common/foundation/base/try.h"
@@ -66,6 +67,7 @@ struct GroupView {
   std::string state;
   std::size_t members = 0;
   std::vector<Json> rows;
+  admin::DeadLetterSetup dead_letters = {};
 };
 
 struct Assignee {
@@ -141,6 +143,9 @@ Outcome<GroupView> view_share_group(Session& session, const std::string& name) {
                              {"end", ends.contains(partition) ? Json(ends.at(partition)) : Json()},
                              {"lag", offset.lag ? Json(*offset.lag) : Json()},
                              {"clients", clients[partition]}});
+  // The right to describe a group does not include its settings.
+  if (auto setup = session.wait(admin::describe_dead_letters(session.admin(), name)))
+    view.dead_letters = std::move(*setup);
   return view;
 }
 
@@ -149,16 +154,21 @@ Outcome<void> show(const Target& target, const ListedGroup& group) {
   if (group.type == "Share") describe = view_share_group;
   if (group.type == "Streams") describe = view_streams_group;
   HW_ASSIGN(const GroupView view, describe(*target.session, group.id));
+  const std::string& dead_letter_topic = view.dead_letters.topic;
+  if (const std::string problem = view.dead_letters.problem(); !problem.empty())
+    complain("No dead letter can be written: {}\n", shown(problem));
   if (target.output == Output::json) {
-    write_out(json_line(Json{{"group", group.id},
-                             {"state", view.state},
-                             {"type", group.type},
-                             {"members", view.members},
-                             {"partitions", view.rows}}) +
-              '\n');
+    Json json{{"group", group.id},
+              {"state", view.state},
+              {"type", group.type},
+              {"members", view.members},
+              {"partitions", view.rows}};
+    if (!dead_letter_topic.empty()) json["dead_letter_topic"] = dead_letter_topic;
+    write_out(json_line(json) + '\n');
     return {};
   }
   say("{}, {} member{}\n", view.state, view.members, view.members == 1 ? "" : "s");
+  if (!dead_letter_topic.empty()) say("Dead-letter topic: {}\n", shown(dead_letter_topic));
   write_out(rows_text(view.rows, target.output));
   return {};
 }
