@@ -132,6 +132,7 @@ Result<void> export_state(const tools::Arguments& arguments) {
   HW_ASSIGN(declared::Targets targets, declared::Targets::open(arguments));
   declared::State state;
   HW_TRY(export_topics(targets, state));
+  HW_TRY(export_groups(targets, state));
   HW_TRY(export_access(targets, state));
   if (!may_describe_all_topics(targets))
     fmt::print(stderr,

@@ -10,6 +10,8 @@
 #include "client/internal/admin.h"
 #include "common/foundation/base/try.h"
 #include "common/http/url.h"
+#include "common/machines/metadata/address_range.h"
+#include "common/machines/metadata/features.h"
 #include "common/protocol/api/error_code.h"
 
 namespace highwater::declared {
@@ -90,6 +92,20 @@ Result<std::optional<Acls>> read_acls(kafka::Admin& admin) {
   Acls acls;
   for (const Acl& acl : *listed) acls.emplace(acl, "");
   return acls;
+}
+
+// CreateAcls cannot validate without creating.
+void check_host(Findings& findings, const Place& place, const std::string& host, bool has_ranges) {
+  if (!host.contains('/')) {
+    if (host.contains("::"))
+      findings.note(place, "this host matches nobody: write an IPv6 address in full, as in 0:0:0:0:0:0:0:1");
+  } else if (!metadata::AddressRange::parse(host)) {
+    findings.error(place, fmt::format("'{}' is not an address range such as 10.0.0.0/8 or 2001:db8::/32", host));
+  } else if (!has_ranges) {
+    findings.error(place,
+                   "an address range needs metadata.version 4.4-IV1; when all nodes have Kafka 4.4's features, run "
+                   "kafka-features upgrade --release-version 4.4, which cannot be undone");
+  }
 }
 
 Result<std::map<kafka::QuotaEntity, Quota>> read_quotas(kafka::Admin& admin) {
@@ -175,14 +191,15 @@ Result<void> plan_acls(Planner& planner) {
       planner.findings.error(wanted.begin()->second, "the cluster has no authorizer, so ACLs would have no effect");
     return {};
   }
+  HW_ASSIGN(auto features, checked(admin.describe_features()));
+  const bool has_ranges = metadata::has_cidr_acls(features[std::string(metadata::metadata_version_feature)].level);
   // A DENY is added before any ALLOW and removed after them, so that nobody has a right in between.
   for (const Acl::Permission permission : {Acl::Permission::deny, Acl::Permission::allow}) {
     for (const auto& [acl, place] : wanted) {
       if (acl.permission != permission || current->contains(acl)) continue;
       if (acl.name.empty() || acl.host.empty())
         planner.findings.error(place, "an ACL cannot have an empty name or host; '*' stands for all");
-      if (acl.host.contains("::"))
-        planner.findings.note(place, "this host matches nobody: write an IPv6 address in full, as in 0:0:0:0:0:0:0:1");
+      check_host(planner.findings, place, acl.host, has_ranges);
       planner.changes.push_back({Change::Kind::create, "ACL " + text_of(acl), {}, place, {}, acl});
     }
     for (const auto& [acl, place] : *current)

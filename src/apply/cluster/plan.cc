@@ -42,8 +42,8 @@ Result<void> plan(Planner& planner) {
     if (section != "settings" && !planner.wanted.sections.contains(section))
       planner.findings.error(
           "", fmt::format("--prune {0} needs the section '{0}' in the file, even if it is empty", section));
-  // A connector needs its schemas and rights, and those their topics.
-  for (const auto step : {plan_topics, plan_users, plan_acls, plan_quotas, plan_schemas, plan_connectors})
+  // A connector needs its schemas and rights, and those their topics. A group needs its dead-letter topic.
+  for (const auto step : {plan_topics, plan_groups, plan_users, plan_acls, plan_quotas, plan_schemas, plan_connectors})
     HW_TRY(step(planner));
   if (const auto& missing = planner.missing_secrets; !missing.empty() && planner.findings.errors.empty())
     planner.findings.note(missing.begin()->first,

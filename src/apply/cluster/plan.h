@@ -58,6 +58,9 @@ struct Planner {
 // A failure is one of the cluster. What is wrong with the file goes to Planner::findings.
 Result<void> plan_topics(Planner& planner);
 Result<void> plan_replicas(Planner& planner, const kafka::Metadata& metadata);
+Result<void> plan_groups(Planner& planner);
+// Takes the dead-letter topics of the declared groups out of `pruned`.
+void spare_dead_letter_topics(Planner& planner, std::set<std::string>& pruned);
 Result<void> plan_users(Planner& planner);
 Result<void> plan_acls(Planner& planner);
 Result<void> plan_quotas(Planner& planner);
@@ -72,6 +75,7 @@ Result<void> execute(kafka::Admin& admin, std::span<const Change> changes);
 // These write references in place of secrets.
 Result<void> export_topics(Targets& targets, State& state);
 bool may_describe_all_topics(Targets& targets);
+Result<void> export_groups(Targets& targets, State& state);
 Result<void> export_access(Targets& targets, State& state);
 Result<void> export_schemas(const Service& registry, State& state);
 Result<void> export_connectors(const Service& connect, State& state);

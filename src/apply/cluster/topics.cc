@@ -2,12 +2,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cctype>
 
 #include "apply/cluster/plan.h"
+#include "apply/cluster/settings.h"
 #include "common/foundation/base/nearest_word.h"
 #include "common/foundation/base/try.h"
-#include "common/foundation/base/whole_number.h"
 #include "common/protocol/api/error_code.h"
 #include "common/protocol/api/mirror.h"
 #include "common/protocol/api/service_topics.h"
@@ -18,27 +17,6 @@ namespace {
 using kafka::Owner;
 
 constexpr std::int32_t max_added_partitions = 10'000;  // the controller's limit for a request
-
-bool is_throttle(std::string_view key) {
-  return key.contains(".replication.throttled.") || key.starts_with("highwater.throttled.");
-}
-
-// A mirror owns its copies and their settings until it is promoted.
-bool is_mirrored(const kafka::Settings& settings) {
-  const auto found = settings.find(std::string(api::mirror_topic_key));
-  return found != settings.end() && !found->second.value.value_or("").empty();
-}
-
-// Those that are set on the object itself. Throttles belong to a running reassignment.
-kafka::Settings own_settings(kafka::Settings settings) {
-  std::erase_if(settings, [](const auto& entry) { return is_throttle(entry.first); });
-  return settings;
-}
-
-kafka::Settings settings_from(kafka::SettingSource source, kafka::Settings settings) {
-  std::erase_if(settings, [&](const auto& entry) { return entry.second.source != source; });
-  return settings;
-}
 
 Result<kafka::Settings> read_defaults(kafka::Admin& admin) {
   HW_ASSIGN(kafka::Settings settings, checked(admin.describe_settings(Owner::broker, "")));
@@ -53,80 +31,6 @@ Result<std::map<std::string, kafka::Settings>> read_topic_settings(kafka::Admin&
     found[name] = settings_from(kafka::SettingSource::topic, std::move(settings));
   }
   return found;
-}
-
-// Brokers report a value in the form of its type.
-bool is_same_value(std::string left, std::string right) {
-  for (std::string* text : {&left, &right}) {
-    for (const std::string_view gap : {", ", " ,"})
-      for (std::size_t at = 0; (at = text->find(gap)) != std::string::npos;) text->replace(at, 2, ",");
-    std::string lower = *text;
-    for (char& letter : lower) letter = static_cast<char>(std::tolower(static_cast<unsigned char>(letter)));
-    if (lower == "true" || lower == "false") *text = lower;
-  }
-  if (left == right) return true;
-  if (const auto number = whole_number<std::int64_t>(left); number && whole_number<std::int64_t>(right))
-    return number == whole_number<std::int64_t>(right);
-  return whole_number<double>(left) && whole_number<double>(left) == whole_number<double>(right);
-}
-
-// Reports the lines of the keys that the cluster refuses, which may also be wrong only together.
-void report_refusal(Planner& planner, const Place& place, const Values& values, const std::string& text) {
-  const Value* named = nullptr;
-  std::size_t longest = 0;
-  for (const auto& [key, value] : values) {
-    if (key.size() <= longest || !text.contains(key)) continue;
-    named = &value;
-    longest = key.size();
-  }
-  planner.findings.error(named != nullptr ? named->place : place, text);
-}
-
-struct SettingsOwner {
-  Owner kind;
-  std::string name;
-  std::string object;
-  Place place;
-};
-
-void plan_settings(Planner& planner, const SettingsOwner& owner, const Values& wanted, const kafka::Settings& current) {
-  kafka::SettingChanges changes;
-  std::vector<std::string> details;
-  for (const auto& [key, value] : wanted) {
-    const auto old = current.find(key);
-    const auto text = old == current.end() ? planner.require(value) : planner.resolve(value);
-    if (!text) continue;
-    const bool is_hidden = old != current.end() && !old->second.value;
-    if (is_hidden && !planner.options.resets_secrets) {
-      planner.findings.note(value.place, key + " cannot be compared; --reset-secrets sets it");
-    } else if (old == current.end() || is_hidden || !is_same_value(*old->second.value, *text)) {
-      changes[key] = text;
-      const bool shows_old = old != current.end() && !is_hidden && !has_secret_reference(value.text);
-      details.push_back(fmt::format("{}: {}{}", key, shows_old ? *old->second.value + " -> " : "", value.text));
-    }
-  }
-  std::vector<std::string> others;
-  // With eligible leader replicas, a cluster always has a default min.insync.replicas.
-  for (const auto& [key, setting] : own_settings(current))
-    if (!wanted.contains(key) && (owner.kind == Owner::topic || key != "min.insync.replicas")) others.push_back(key);
-  if (is_mirrored(current)) others.clear();
-  kafka::Admin& admin = planner.targets.admin;
-  const auto run = [&admin, owner](const kafka::SettingChanges& all) {
-    return checked(admin.change_settings(owner.kind, owner.name, all));
-  };
-  kafka::SettingChanges removed;
-  if (planner.drops_keys(owner.place, owner.object, others)) {
-    for (const std::string& key : others) removed[key] = std::nullopt;
-    // A default can be a shorter retention.
-    planner.remove(fmt::format("{} of {}", fmt::join(others, ", "), owner.object), std::bind_front(run, removed));
-  }
-  if (!changes.empty())
-    planner.changes.push_back(
-        {Change::Kind::update, owner.object, details, owner.place, std::bind_front(run, changes)});
-  changes.merge(removed);
-  if (changes.empty()) return;
-  if (const auto valid = admin.validate_settings(owner.kind, owner.name, changes); !valid)
-    report_refusal(planner, owner.place, wanted, valid.error().text);
 }
 
 void plan_creation(Planner& planner, const std::string& name, const Topic& topic) {
@@ -235,13 +139,6 @@ Result<void> check_broker_keys(Planner& planner, const kafka::Settings& current)
   return {};
 }
 
-Values exported(const kafka::Settings& settings) {
-  Values values;
-  for (const auto& [key, setting] : own_settings(settings))
-    values[key] = {setting.value.value_or(secret_reference("settings/" + key))};
-  return values;
-}
-
 }  // namespace
 
 Result<void> plan_topics(Planner& planner) {
@@ -261,6 +158,7 @@ Result<void> plan_topics(Planner& planner) {
         others.insert(name);
       }
     }
+    spare_dead_letter_topics(planner, others);
     HW_TRY(plan_deletions(planner, others));
     HW_ASSIGN(const auto settings, read_topic_settings(admin, existing));
     for (const auto& [name, topic] : wanted.topics) {

@@ -22,6 +22,12 @@ Topic read_topic(NodeReader& reader, const Node& node) {
           reader.values(node["config"])};
 }
 
+Group read_group(NodeReader& reader, const Node& node) {
+  reader.expect_keys(node, {"config"});
+  if (node.key.empty()) reader.error(node, "a group needs a name");
+  return {node.place, reader.values(node["config"])};
+}
+
 User read_user(NodeReader& reader, const Node& node) {
   reader.expect_keys(node, {"password", "mechanisms", "iterations"});
   const Node& password = reader.required(node, "password");
@@ -155,8 +161,8 @@ Connector read_connector(NodeReader& reader, const Node& node) {
 }  // namespace
 
 void read_own_document(NodeReader& reader, const Node& document, const std::string& folder, State& state) {
-  reader.expect_keys(document, {"settings", "topics", "minimum-replicas", "users", "acls", "quotas", "registry",
-                                "schemas", "connectors"});
+  reader.expect_keys(document, {"settings", "topics", "minimum-replicas", "groups", "users", "acls", "quotas",
+                                "registry", "schemas", "connectors"});
   for (const Node& section : document.children) {
     // A file that was cut off here must not look like one without such objects.
     if (section.is_null() && document.kind == Node::Kind::map)
@@ -174,6 +180,8 @@ void read_own_document(NodeReader& reader, const Node& document, const std::stri
     state.minimum_replicas = read_replicas(reader, document["minimum-replicas"]);
     state.minimum_replicas_place = document["minimum-replicas"].place;
   }
+  for (const Node& node : reader.members(document["groups"]))
+    declare(reader, node, state.groups, node.key, read_group(reader, node));
   for (const Node& node : reader.members(document["users"]))
     declare(reader, node, state.users, node.key, read_user(reader, node));
   for (const Node& node : reader.items(document["acls"])) read_acl(reader, node, state.acls);

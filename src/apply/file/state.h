@@ -31,6 +31,12 @@ struct Topic {
   Values config = {};
 };
 
+// Only its settings. The group need not exist.
+struct Group {
+  Place place = {};
+  Values config = {};
+};
+
 struct User {
   Place place = {};
   std::map<std::string, std::optional<std::int32_t>> mechanisms = {};  // with their iterations
@@ -90,6 +96,7 @@ struct State {
   std::set<std::string> unmanaged_topics;  // neither changed nor pruned
   std::optional<std::int16_t> minimum_replicas;
   Place minimum_replicas_place;
+  std::map<std::string, Group> groups;
   std::map<std::string, User> users;
   Acls acls;
   std::map<kafka::QuotaEntity, Quota> quotas;

@@ -115,6 +115,12 @@ Json topics_json(const State& state) {
   return json;
 }
 
+Json groups_json(const State& state) {
+  Json json = Json::object();
+  for (const auto& [name, group] : state.groups) json.add(name, Json::object({{"config", values_json(group.config)}}));
+  return json;
+}
+
 Json users_json(const State& state) {
   Json json = Json::object();
   for (const auto& [name, user] : state.users) {
@@ -199,6 +205,7 @@ std::string to_yaml(const State& state) {
   };
   add("settings", values_json(state.settings));
   add("topics", topics_json(state));
+  add("groups", groups_json(state));
   add("users", users_json(state));
   add("acls", acls_json(state));
   add("quotas", quotas_json(state));
