@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "client/internal/admin.h"
+#include "client/internal/dead_letters.h"
 #include "console/api.h"
 
 namespace highwater::console {
@@ -13,6 +15,32 @@ Json share_member_json(const kafka::MemberFacts& member) {
   for (const kafka::Partition& partition : member.partitions) assignment.push(name_of(partition));
   return Json::object(
       {{"id", member.id}, {"client_id", member.client_id}, {"host", member.host}, {"assignment", assignment}});
+}
+
+// Null without a dead-letter topic, and for a caller who may not read the group's settings.
+Json dead_letters_json(const Call& call, const std::string& group) {
+  const kafka::Admin admin = call.admin_without_retries();
+  const kafka::AdminBody& body = kafka::AdminBody::of(admin);
+  const auto setup = body.wait(client::admin::describe_dead_letters(body.handle(), group));
+  if (!setup || setup->topic.empty()) return {};
+  return Json::object({{"topic", setup->topic}, {"problem", text_or_null(setup->problem())}});
+}
+
+// Whether a topic accepts dead letters, and the groups that name it, as far as the caller may see them.
+Reply get_dead_letter_groups(Call& call) {
+  const std::string& topic = call.request.parameter("name");
+  const std::string enable_key(client::admin::dead_letter_enable_key), topic_key(client::admin::dead_letter_topic_key);
+  kafka::Admin admin = call.admin();
+  HW_ASSIGN(auto settings, checked(admin.describe_settings(kafka::Owner::topic, topic, {{enable_key}})));
+  const bool is_enabled = settings[enable_key].value == "true";
+  Json groups = Json::array();
+  if (is_enabled) {
+    const auto names = admin.list_setting_owners(kafka::Owner::group).value_or(std::vector<std::string>());
+    for (auto& [group, found] :
+         admin.describe_settings_of(kafka::Owner::group, {names.begin(), names.end()}, {{topic_key}}))
+      if (found && (*found)[topic_key].value == topic) groups.push(group);
+  }
+  return Json::object({{"enabled", is_enabled}, {"groups", groups}});
 }
 
 Reply get_share_group(Call& call) {
@@ -45,7 +73,8 @@ Reply get_share_group(Call& call) {
                        {"assignor", group->assignor},
                        {"coordinator", group->coordinator},
                        {"members", members},
-                       {"offsets", offsets}});
+                       {"offsets", offsets},
+                       {"dead_letters", dead_letters_json(call, id)}});
 }
 
 // Named as Kafka Streams does: subtopology, underscore, partition.
@@ -57,12 +86,17 @@ Json task_names(const kafka::StreamsGroupFacts::Tasks& tasks) {
 }
 
 Json streams_member_json(const kafka::StreamsGroupFacts::Member& member) {
+  Json tags = Json::object();
+  for (const auto& [key, value] : member.tags) tags.add(key, value);
   return Json::object({{"id", member.id},
                        {"client_id", member.client_id},
                        {"host", member.host},
                        {"process_id", member.process_id},
                        {"active", task_names(member.active)},
-                       {"standby", task_names(member.standby)}});
+                       {"standby", task_names(member.standby)},
+                       {"warmup", task_names(member.warmup)},
+                       {"instance_id", text_or_null(member.instance_id)},
+                       {"tags", tags}});
 }
 
 Json subtopology_json(const kafka::StreamsGroupFacts::Subtopology& subtopology) {
@@ -106,6 +140,7 @@ Reply get_streams_group(Call& call) {
   return Json::object({{"id", id},
                        {"state", group->state},
                        {"coordinator", group->coordinator},
+                       {"assignor", group->assignor},
                        {"topology_epoch", group->topology_epoch},
                        {"subtopologies", subtopologies},
                        {"members", members},
@@ -116,6 +151,7 @@ Reply get_streams_group(Call& call) {
 
 void add_share_and_streams_routes(Api& api) {
   api.add("GET", "/share-group", get_share_group);
+  api.add("GET", "/topics/{name}/dead-letter-groups", get_dead_letter_groups);
   api.add("GET", "/streams-group", get_streams_group);
 }
 

@@ -5,6 +5,7 @@ import { Modal } from "../components/dialog";
 import { Badge, Loaded, Notice } from "../components/page";
 import { bytes, timestamp } from "../format";
 import { useState } from "react";
+import { DeadLetterOrigin } from "./dead_letters";
 import { FieldText, KafkaRecord } from "./record_source";
 
 function hexDump(hex: string): string {
@@ -73,6 +74,7 @@ export function RecordDetails({
               <p className="muted">
                 {timestamp(record.timestamp)} local time · <code>{record.timestamp}</code>
               </p>
+              <DeadLetterOrigin record={record} />
               <Part title="Key" field={record.key} />
               <Part title="Value" field={record.value} />
               {record.headers.length > 0 && (

@@ -2,6 +2,7 @@
 import { Badge } from "../components/page";
 import { moveBetweenRows } from "../components/table";
 import { bytes, timestamp } from "../format";
+import { deadLetterOf } from "./dead_letters";
 import { FieldText, KafkaRecord } from "./record_source";
 
 const UNMARKED_FORMATS = ["text", "integer", "double", "internal"];
@@ -12,6 +13,17 @@ export function Preview({ field }: { field: FieldText | null }) {
     <>
       {!UNMARKED_FORMATS.includes(field.format) && <Badge>{field.format.toLowerCase()}</Badge>}{" "}
       <code>{field.format === "hex" ? field.text.replace(/../g, "$& ") : field.text}</code>
+    </>
+  );
+}
+
+/** A dead letter has a value only if its group copies records. */
+function ValuePreview({ record }: { record: KafkaRecord }) {
+  const letter = !record.value && deadLetterOf(record);
+  if (!letter) return <Preview field={record.value} />;
+  return (
+    <>
+      <Badge>dead letter</Badge> {letter.topic}-{letter.partition}, offset {letter.offset}
     </>
   );
 }
@@ -50,7 +62,7 @@ export function RecordTable({ records, onOpen }: { records: KafkaRecord[]; onOpe
                   <Preview field={record.key} />
                 </td>
                 <td className="wide main">
-                  <Preview field={record.value} />
+                  <ValuePreview record={record} />
                 </td>
                 <td className="number muted size">{bytes((record.key?.bytes ?? 0) + (record.value?.bytes ?? 0))}</td>
               </tr>

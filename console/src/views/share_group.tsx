@@ -1,8 +1,8 @@
 import { url, useResource } from "../api";
-import { Stats } from "../components/page";
+import { Notice, Stats } from "../components/page";
 import { count, UNKNOWN } from "../format";
 import { Params } from "../router";
-import { GroupPage, knownLag, listed, Member, Members, Position, Positions } from "./group_parts";
+import { GroupPage, knownLag, listed, Member, Members, Position, Positions, TopicLink } from "./group_parts";
 
 interface Details {
   state: string;
@@ -10,6 +10,7 @@ interface Details {
   coordinator: number;
   members: (Member & { assignment: string[] })[];
   offsets: (Position & { members: number })[];
+  dead_letters: { topic: string; problem: string | null } | null;
 }
 
 export function ShareGroup({ params: { id } }: { params: Params }) {
@@ -18,6 +19,12 @@ export function ShareGroup({ params: { id } }: { params: Params }) {
     <GroupPage id={id} kind="Share group" resource={resource} consequence="loses its acknowledgements.">
       {(group) => (
         <>
+          {group.dead_letters && (
+            <Notice tone={group.dead_letters.problem ? "warn" : "info"}>
+              Dead-letter topic: <TopicLink name={group.dead_letters.topic} />.{" "}
+              {group.dead_letters.problem && `No dead letter can be written: ${group.dead_letters.problem}.`}
+            </Notice>
+          )}
           <Stats
             items={[
               ["Total lag", knownLag(group.offsets)],

@@ -1,6 +1,6 @@
 import { url, useResource } from "../api";
 import { Card, Empty, Stats } from "../components/page";
-import { Table } from "../components/table";
+import { Column, Table } from "../components/table";
 import { count, UNKNOWN } from "../format";
 import { Params } from "../router";
 import { GroupPage, knownLag, listed, Member, Members, Position, Positions, TopicLink } from "./group_parts";
@@ -13,12 +13,22 @@ interface Subtopology {
   changelogs: string[];
 }
 
+interface StreamsMember extends Member {
+  process_id: string;
+  instance_id: string | null;
+  tags: Record<string, string>;
+  active: string[];
+  standby: string[];
+  warmup: string[];
+}
+
 interface Details {
   state: string;
   coordinator: number;
+  assignor: string;
   topology_epoch: number;
   subtopologies: Subtopology[];
-  members: (Member & { process_id: string; active: string[]; standby: string[] })[];
+  members: StreamsMember[];
   offsets: Position[];
 }
 
@@ -34,6 +44,7 @@ export function StreamsGroup({ params: { id } }: { params: Params }) {
               ["Total lag", knownLag(group.offsets)],
               ["Members", count(group.members.length)],
               ["Active tasks", count(group.members.reduce((sum, member) => sum + member.active.length, 0))],
+              ["Assignor", group.assignor || UNKNOWN],
               ["Topology epoch", count(group.topology_epoch)],
               ["Coordinator", `Broker ${group.coordinator}`],
             ]}
@@ -45,6 +56,7 @@ export function StreamsGroup({ params: { id } }: { params: Params }) {
               { title: "Process", kind: "wrap", value: (member) => member.process_id },
               { title: "Active tasks", kind: "wrap", cell: (member) => listed(member.active) },
               { title: "Standby tasks", kind: "wrap", cell: (member) => listed(member.standby) },
+              ...usedColumns(group.members),
             ]}
           />
           <Positions rows={group.offsets} offsetTitle="Committed" />
@@ -53,6 +65,18 @@ export function StreamsGroup({ params: { id } }: { params: Params }) {
     </GroupPage>
   );
 }
+
+const OPTIONAL_COLUMNS: [title: string, entries: (member: StreamsMember) => string[]][] = [
+  ["Warm-up tasks", (member) => member.warmup],
+  ["Instance id", (member) => (member.instance_id ? [member.instance_id] : [])],
+  ["Tags", (member) => Object.entries(member.tags).map(([key, value]) => `${key}=${value}`)],
+];
+
+/** Those for which a member has a value, so that the table stays narrow. */
+const usedColumns = (members: StreamsMember[]) =>
+  OPTIONAL_COLUMNS.filter(([, entries]) => members.some((member) => entries(member).length)).map(
+    ([title, entries]): Column<StreamsMember> => ({ title, kind: "wrap", cell: (member) => listed(entries(member)) }),
+  );
 
 const topics = (names: string[]) =>
   names.length

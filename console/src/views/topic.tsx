@@ -7,6 +7,7 @@ import { Icon } from "../components/icon";
 import { Badge, Loaded, Notice, Page, Tabs } from "../components/page";
 import { bytes, plural } from "../format";
 import { href, navigate, Params } from "../router";
+import { DeadLetterGroups } from "./dead_letters";
 import { GroupTable } from "./groups";
 import { PartitionMap } from "./partitions";
 import { Produce } from "./produce";
@@ -50,6 +51,7 @@ export function Topic({ params: { name, tab } }: { params: Params }) {
       <Loaded resource={resource}>
         {(topic) => (
           <>
+            <DeadLetterGroups topic={name} />
             <Tabs
               tabs={[
                 ["Records", base],
