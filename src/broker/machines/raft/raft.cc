@@ -27,16 +27,20 @@ Result<Raft> Raft::create(RaftStart start) {
   Raft raft(std::move(start));
   if (!raft.start_.may_vote || raft.is_voter()) return raft;
   // One that came later, or has another disk now, follows the others until they let it vote. But a directory that was
-  // formatted for a voter is this one's or an exchanged one, and nobody leads an only voter.
+  // formatted for a voter is this one's or an exchanged one, and nobody leads an only voter. With auto-join the
+  // exchanged one is a new voter too, if the others have a majority that can replace the former one.
   const ReplicaKey& self = raft.start_.self.key;
   const auto is_former = [&](const Voter& voter) { return voter.key.id == self.id && voter.key != self; };
-  const bool is_exchanged = std::ranges::any_of(first, is_former) ||
-                            (raft.voters().size() == 1 && std::ranges::any_of(raft.voters(), is_former));
+  if (std::ranges::none_of(raft.voters(), is_former)) return raft;
+  const bool has_majority_without = raft.voters().size() > raft.majority();
+  const bool can_rejoin = raft.start_.joins_by_itself && has_majority_without;
+  const bool is_exchanged = raft.voters().size() == 1 || (!can_rejoin && std::ranges::any_of(first, is_former));
   if (!is_exchanged) return raft;
   return failure(
       fmt::format("node {} is a voter with another directory.id than {}: the metadata directory was exchanged; "
-                  "restore its meta.properties or format all directories anew",
-                  self.id, self.directory.to_text()));
+                  "restore its meta.properties{} or format all directories anew",
+                  self.id, self.directory.to_text(),
+                  has_majority_without ? ", set controller.quorum.auto.join.enable=true to join as a new voter," : ""));
 }
 
 Raft::Raft(RaftStart start)

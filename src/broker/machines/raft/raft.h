@@ -156,7 +156,7 @@ class Raft {
     std::vector<EndAsk> ends;
   };
 
-  // The failure: a voter whose directory was exchanged. Who is no voter follows.
+  // The failure: a voter whose directory was exchanged, unless it can replace its former self. Who is no voter follows.
   static Result<Raft> create(RaftStart start);
 
   void tick(Instant now);

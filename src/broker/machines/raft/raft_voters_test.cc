@@ -208,6 +208,30 @@ TEST_CASE("a follower wishes to be known as it is, and to vote when it may join 
   CHECK(wish_of(start, true) == Raft::VoteWish::none);
 }
 
+TEST_CASE("an initial voter with a new directory starts without a vote, if it can replace its former self") {
+  RaftStart start;
+  start.self = voter(1);
+  start.self.key.directory = Uuid::from_halves(9, 9);
+  start.voters = {voter(1), voter(2), voter(3)};
+  start.kraft_version = 1;
+  CHECK(!Raft::create(start).has_value());
+  start.joins_by_itself = true;
+  const auto raft = Raft::create(start);
+  REQUIRE(raft.has_value());
+  CHECK(!raft->is_voter());
+  CHECK(raft->former_self() == voter(1).key);
+  CHECK(raft->next_deadline() == Instant::never());
+  // It restarts after the removal of its former self, and before it is added.
+  RaftStart halfway = start;
+  halfway.found.push_back({5, std::nullopt, Voters{voter(2), voter(3)}});
+  halfway.log_end = {6, 1};
+  CHECK(Raft::create(halfway).has_value());
+  while (start.voters.size() > 1) {
+    start.voters.pop_back();
+    CHECK(!Raft::create(start).has_value());
+  }
+}
+
 TEST_CASE("the only voter that is left believes the leader that has just left") {
   RaftStart start;
   start.self = voter(1);
