@@ -407,6 +407,8 @@ void Node::Body::make_quorum() {
   options.controller.compares_logs = true;
   options.is_controller = settings.is_controller;
   options.joins_by_itself = settings.quorum.auto_join;
+  // A controller waits on, since the others may need its vote.
+  if (!settings.is_controller) options.start_timeout = settings.lifecycle.initial_registration_timeout;
   options.controllers = controller_link(settings);
   options.controllers.security = security->controller();
   options.liveness = liveness_options(settings);

@@ -90,6 +90,11 @@ class MismatchedBrokers(NodeTest):
         self.assertEqual(len(re.findall("No controller can be reached", broker.output)), 1, broker.output)
         self.assertEqual(broker.stop(), 0, broker.output)
 
+    def test_a_broker_without_a_controller_gives_up_after_the_registration_timeout(self) -> None:
+        config = self.broker(1, initial_broker_registration_timeout_ms="500")
+        self.controller.kill()
+        self.refused(run("server", config), 1, "broker 1", self.at, "initial.broker.registration.timeout.ms")
+
     def test_a_controller_that_is_not_where_it_says_is_named_once(self) -> None:
         config = self.member(CONTROLLER, self.at, "lost", process_roles="controller", listeners="CONTROLLER://127.0.0.1:0")
         self.cluster = self.format(config)

@@ -51,7 +51,13 @@ RaftOptions to_raft_options(const QuorumOptions& options) {
           .has_bootstrap_servers = !options.controllers.controllers.empty(),
           .times = options.times,
           .request_timeout = options.controllers.request_timeout,
-          .unstable_features = options.unstable_features};
+          .unstable_features = options.unstable_features,
+          .start_timeout = options.start_timeout};
+}
+
+controller::ControllerSettings with_voters(controller::ControllerSettings settings, const RaftOptions& options) {
+  for (const KnownController& voter : options.static_voters) settings.static_voters.push_back(voter.id);
+  return settings;
 }
 
 }  // namespace
@@ -116,7 +122,8 @@ Quorum::Impl::Impl(Cores& cores, std::vector<MetadataPublisher*> publishers, Quo
                [this] { registration.register_if_missing(*images.image()); }),
       replication(reactor, status, driver, leader, follower),
       service({reactor, options, status, metadata_log, driver, leader, log}),
-      events({reactor, driver, leader, replayer, log, config.precise_clock}, std::move(config.controller)),
+      events({reactor, driver, leader, replayer, log, config.precise_clock},
+             with_voters(std::move(config.controller), options)),
       active_controller({reactor, options, driver, leader, replayer, events, log}, config.idle_interval),
       voters({reactor, options, status, driver, leader, events}),
       router(reactor, link, driver, {leader, events, voters}),

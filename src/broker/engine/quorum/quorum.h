@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -53,6 +54,8 @@ struct QuorumOptions {
   controller::ControllerSettings controller;
   bool is_controller = true;
   bool joins_by_itself = false;  // controller.quorum.auto.join.enable
+  // start() fails if no leader answers for so long. A catch-up that advances may take longer.
+  std::optional<Duration> start_timeout;
   // The other controllers in the configuration. The log may name more.
   ControllerLinkOptions controllers;
   LivenessOptions liveness;
@@ -67,7 +70,7 @@ class Quorum {
   Quorum(const Quorum&) = delete;
   Quorum& operator=(const Quorum&) = delete;
 
-  // Recovers the log, then waits without a timeout until there is a leader and every core has applied what it has
+  // Recovers the log, then waits until there is a leader and every core has applied what it has
   // committed. A failure is one sentence for the operator.
   io::Task<Result<void>> start();
   // Makes a start() that is waiting for a leader fail.

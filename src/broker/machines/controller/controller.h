@@ -44,6 +44,7 @@ struct ControllerSettings {
   configs::ConfigMap broker_configs;                       // this node's configuration as text, for what answers show
   // A driver calls recover_partitions(). Otherwise Kafka's rules elect the last known leader or the first live replica.
   bool compares_logs = false;
+  std::vector<NodeId> static_voters;  // controller.quorum.voters
 };
 
 // An atomic decision is one batch of the log; of the others a prefix alone does no harm.

@@ -61,6 +61,7 @@ void RaftFollower::start() {
   }
   next_checkpoint_ = reactor_.now() + recovery_point_interval;
   unrepaired_warning_due_ = reactor_.now() + unrepaired_warning_delay;
+  failing_since_ = reactor_.now();
 }
 
 io::Task<void> RaftFollower::poll() {
@@ -71,9 +72,11 @@ io::Task<void> RaftFollower::poll() {
     co_await reactor_.sleep_until(reactor_.now() + longest_backoff);
   } else if (succeeded) {
     backoff_ = Duration{};
+    failing_since_.reset();
     announcer_.announce_if_due();
   } else {
     warn_if_unrepaired();
+    end_start_if_overdue();
     backoff_ = std::clamp(backoff_ + backoff_, Duration::from_ms(20), longest_backoff);
     co_await driver_.role_changed().wait(reactor_.now() + backoff_);
   }
@@ -86,6 +89,16 @@ io::Task<void> RaftFollower::poll() {
     checkpoint_task_.spawn(metadata_log_.write_recovery_point(durable));
     next_checkpoint_ = reactor_.now() + recovery_point_interval;
   }
+}
+
+void RaftFollower::end_start_if_overdue() {
+  if (!status_.catching_up() || !options_.start_timeout.has_value()) return;
+  if (!failing_since_.has_value()) failing_since_ = reactor_.now();
+  if (reactor_.now() - *failing_since_ < *options_.start_timeout) return;
+  status_.end_catch_up(failure(fmt::format(
+      "broker {} got no metadata from the controllers at {} within initial.broker.registration.timeout.ms ({} ms): {}",
+      options_.node, link_.addresses(), options_.start_timeout->ms(),
+      last_error_.empty() ? "start a majority of them, or correct their addresses" : last_error_)));
 }
 
 void RaftFollower::warn_if_unrepaired() {
@@ -194,7 +207,7 @@ io::Task<bool> RaftFollower::fetch_once() {
     // Warn only after several attempts: a broker often starts before its controller.
     if (!logged_unreachable_ && backoff_ >= longest_backoff) {
       logged_unreachable_ = true;
-      log_.warn("No controller can be reached at {}; trying on until one answers", link_.addresses());
+      log_.warn("No controller can be reached at {}; trying again", link_.addresses());
     }
     co_return false;
   }

@@ -5,6 +5,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "broker/engine/quorum/metadata_log/image_distributor.h"
@@ -65,6 +66,7 @@ class RaftFollower {
   io::Task<Result<void>> apply_committed();
   Result<void> publish();
   void warn_if_unrepaired();
+  void end_start_if_overdue();
   void log_error_once(const std::string& why);
 
   io::Reactor& reactor_;
@@ -87,6 +89,7 @@ class RaftFollower {
   Instant next_checkpoint_;
   bool has_checkpointed_ = false;  // since the initial catch-up
   Duration backoff_;
+  std::optional<Instant> failing_since_;  // no fetch has succeeded since
   bool logged_unreachable_ = false;
   std::string last_error_;
   Instant unrepaired_warning_due_;

@@ -1,6 +1,7 @@
 // This node's identity and settings in the metadata quorum.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -22,8 +23,9 @@ struct RaftOptions {
   std::vector<KnownController> static_voters;      // used if the log names no voters (kraft.version 0)
   bool has_bootstrap_servers = false;              // the configuration names other controllers
   raft::QuorumTimes times;
-  Duration request_timeout;        // controller.quorum.request.timeout.ms
-  bool unstable_features = false;  // unstable.feature.versions.enable
+  Duration request_timeout;               // controller.quorum.request.timeout.ms
+  bool unstable_features = false;         // unstable.feature.versions.enable
+  std::optional<Duration> start_timeout;  // see QuorumOptions
 };
 
 }  // namespace highwater::engine
