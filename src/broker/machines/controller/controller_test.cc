@@ -230,6 +230,21 @@ TEST_CASE("numbers of partitions and replicas have bounds") {
   CHECK(world.create("t", 9'999).error_code == 0);
 }
 
+TEST_CASE("a manual assignment cannot name a broker whose directories are all cordoned") {
+  World world;
+  world.join(1);
+  const auto create_with_cordons = [&](std::vector<Uuid> directories) {
+    auto heartbeat = world.heartbeat(1, World::Wish::serve);
+    heartbeat.cordoned_log_dirs = std::move(directories);
+    world.take(world.controller.heartbeat(heartbeat, {world.now, world.next}));
+    messages::CreateTopicsRequest request;
+    request.topics.emplace_back(World::wish("t", -1, -1)).assignments.emplace_back().broker_ids = {1};
+    return world.take(world.controller.create_topics(request, world.random)).topics.at(0).error_code;
+  };
+  CHECK(create_with_cordons({directory_of(1)}) == code(ErrorCode::invalid_replica_assignment));
+  CHECK(create_with_cordons({}) == 0);
+}
+
 TEST_CASE("a name that stands twice in one request is created not even once") {
   World world;
   world.join(1);
@@ -356,6 +371,21 @@ TEST_CASE("leaders of a new topic are spread over the brokers, and no broker hol
     CHECK(std::set<NodeId>(partition.replicas.begin(), partition.replicas.end()).size() == 3);
   }
   CHECK(leads.size() == 4);
+}
+
+TEST_CASE("the response lists an internal setting of a new topic only if the request sets it") {
+  World world;
+  world.join(1);
+  const auto count_listed = [](const auto& result) {
+    return std::ranges::count_if(*result.configs,
+                                 [](const auto& config) { return config.name == "internal.segment.bytes"; });
+  };
+  CHECK(count_listed(world.create("plain")) == 0);
+  messages::CreateTopicsRequest request;
+  auto& config = request.topics.emplace_back(World::wish("small", 1, 1)).configs.emplace_back();
+  config.name = "internal.segment.bytes";
+  config.value = "1000";
+  CHECK(count_listed(world.take(world.controller.create_topics(request, world.random)).topics.at(0)) == 1);
 }
 
 }  // namespace highwater::controller

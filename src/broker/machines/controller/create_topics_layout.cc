@@ -132,10 +132,9 @@ void Controller::describe_topic(const Wanted& wanted,
     return {std::string(key.default_text), ConfigSource::by_default};
   };
   for (const auto& key : configs::config_keys(configs::Scope::topic)) {
-    if (key.visibility == configs::Visibility::internal) continue;
     const Effective found = effective(key);
     const bool is_ours = key.visibility == configs::Visibility::where_set;
-    if (is_ours && found.source != ConfigSource::topic) continue;
+    if (key.visibility != configs::Visibility::visible && found.source != ConfigSource::topic) continue;
     messages::CreateTopicsResponse::CreatableTopicConfigs shown;
     shown.name = key.name;
     shown.value = std::nullopt;
