@@ -26,6 +26,12 @@ std::unique_ptr<server::Authorizer> make_authorizer(const configs::BrokerSetting
 
 void warn_if_acls_are_ignored(const configs::BrokerSettings& settings, const metadata::MetadataImage& image,
                               const Logger& log) {
+  const metadata::AclIndex& acls = image.acl_index();
+  if (!acls.by_range().empty() && !acls.ranges_grant() && configs::has_authorizer(settings.text))
+    log.warn(
+        "Some ACLs name an address range, such as {:.256}. Earlier releases ignore them. This node enforces each DENY; "
+        "an ALLOW grants access once metadata.version is 4.4-IV1",
+        acls.by_range().begin()->second->host);
   const std::size_t count = image.acls().size();
   if (count == 0 || configs::has_authorizer(settings.text)) return;
   log.warn("{} {} not act: every client of this node may do everything. To enforce ACLs, set authorizer.class.name={}",

@@ -9,7 +9,6 @@
 #include <utility>
 
 #include "common/machines/access/acl_decision.h"
-#include "common/machines/access/acl_warnings.h"
 #include "common/protocol/api/acl_names.h"
 
 namespace highwater::client::rights {
@@ -42,6 +41,27 @@ std::string text_of(const metadata::AclImage& acl) {
                      acl.host == "*" ? "" : " from " + acl.host);
 }
 
+// For each host, the narrowest other one that is a range around it.
+std::map<std::string, std::string> enclosing_ranges(const Names& hosts) {
+  using metadata::AddressRange;
+  std::map<std::string, std::string, std::less<>> by_key;
+  for (const std::string& host : hosts)
+    if (const auto range = AddressRange::parse(host)) by_key.emplace(range->key(), host);
+  std::map<std::string, std::string> enclosing;
+  if (by_key.empty()) return enclosing;
+  for (const std::string& host : hosts) {
+    const bool is_range = host.contains('/');
+    const auto own = is_range ? AddressRange::parse(host) : AddressRange::of_address(host);
+    for (int bits = own ? own->prefix_bits() - (is_range ? 1 : 0) : -1; bits >= 0; --bits) {
+      const auto around = by_key.find(own->widened_to(bits).key());
+      if (around == by_key.end()) continue;
+      enclosing.emplace(host, around->second);
+      break;
+    }
+  }
+  return enclosing;
+}
+
 struct Membership {
   std::vector<std::string> certain = {};
   std::vector<std::string> possible = {};  // those that a rule names
@@ -50,12 +70,15 @@ struct Membership {
 class Explainer {
  public:
   Explainer(const Question& question, const Facts& facts) : question_(question), facts_(facts) {
+    acls_.set_ranges_grant(facts.ranges == access::RangeUse::all);
     for (const auto& [target, rules] : facts.acls) {
       for (const admin::AclRule& rule : rules) {
-        acls_.add({},
-                  {std::to_underlying(target.resource), target.name, std::to_underlying(target.pattern), rule.principal,
-                   rule.host, std::to_underlying(rule.operation), std::to_underlying(rule.permission)});
-        if (rule.host != "*")
+        // An ACL that matches nobody still covers its resource.
+        const bool is_ignored = facts.ranges == access::RangeUse::none && rule.host.contains('/');
+        acls_.add(
+            {}, {std::to_underlying(target.resource), target.name, std::to_underlying(target.pattern), rule.principal,
+                 is_ignored ? "" : rule.host, std::to_underlying(rule.operation), std::to_underlying(rule.permission)});
+        if (rule.host != "*" && !is_ignored)
           hosts_[is_group(rule.principal) ? std::string(any_user) : rule.principal].insert(rule.host);
       }
     }
@@ -184,13 +207,19 @@ class Explainer {
     for (const std::string_view owner : {std::string_view(principal), any_user})
       if (const auto found = hosts_.find(owner); found != hosts_.end() && !question_.host)
         hosts.insert(found->second.begin(), found->second.end());
+    const auto enclosing = enclosing_ranges(hosts);
     for (const AclOperation operation :
          question_.operation ? std::span(&*question_.operation, 1) : operations_of(question_.resource)) {
       const auto [usual, has_rule] = judge(principal, membership, question_.host.value_or("*"), operation);
       if (has_rule || question_.principal) explanation.verdicts.push_back(usual);
-      for (const std::string& host : hosts)
-        if (Verdict own = judge(principal, membership, host, operation).first; own.answer != usual.answer)
+      for (const std::string& host : hosts) {
+        const auto around = enclosing.find(host);
+        const Answer implied = around == enclosing.end()
+                                   ? usual.answer
+                                   : judge(principal, membership, around->second, operation).first.answer;
+        if (Verdict own = judge(principal, membership, host, operation).first; own.answer != implied)
           explanation.verdicts.push_back(std::move(own));
+      }
     }
   }
 
@@ -218,7 +247,8 @@ Result<void> check(const Question& question) {
       known.push_back(names::name_of(names::operations, std::to_underlying(operation)));
     return failure(fmt::format("This resource has no such operation: use one of {}", fmt::join(known, ", ")));
   }
-  if (question.host && !access::acl_warning(any_user, *question.host, api::AclPermission::allow, {}).empty())
+  if (question.host &&
+      !access::acl_warning(any_user, *question.host, api::AclPermission::allow, {}, access::RangeUse::none).empty())
     return failure("The host must be an IP address, with all eight groups for IPv6: 0:0:0:0:0:0:0:1");
   return {};
 }
@@ -234,7 +264,8 @@ Explanation explain(const Question& question, const Facts& facts) {
   }
   const Explainer explainer(question, facts);
   explanation = question.principal ? explainer.explain_user(*question.principal) : explainer.explain_all();
-  for (std::string& warning : warnings(facts.acls, facts.access)) explanation.notes.push_back(std::move(warning));
+  for (std::string& warning : warnings(facts.acls, facts.access, facts.ranges))
+    explanation.notes.push_back(std::move(warning));
   if (!facts.access)
     explanation.notes.emplace_back("This cluster does not report its super.users, who may do everything.");
   return explanation;
@@ -250,7 +281,8 @@ std::vector<std::string> principals_to_describe(const Question& question, const 
   return principals;
 }
 
-std::vector<std::string> warnings(const admin::AclBindings& acls, const std::optional<admin::AccessFacts>& access) {
+std::vector<std::string> warnings(const admin::AclBindings& acls, const std::optional<admin::AccessFacts>& access,
+                                  access::RangeUse ranges) {
   access::GroupUse use{.has_source = false, .node_without_groups = no_node};
   if (access) {
     use = {.has_source = access->policy.groups_from_directory || access->policy.groups_from_tokens,
@@ -261,7 +293,7 @@ std::vector<std::string> warnings(const admin::AclBindings& acls, const std::opt
     for (const admin::AclRule& rule : rules) {
       // Another server may have an authorizer that knows groups.
       if (!access && !rule.principal.starts_with("User:")) continue;
-      std::string text = access::acl_warning(rule.principal, rule.host, rule.permission, use);
+      std::string text = access::acl_warning(rule.principal, rule.host, rule.permission, use, ranges);
       if (text.empty() && access && is_group(rule.principal) && !access->policy.groups_from_tokens) {
         const auto entry = access->principals.find(rule.principal);
         if (entry != access->principals.end() && entry->second.state == DirectoryState::absent)

@@ -11,6 +11,7 @@
 
 #include "client/admin/access.h"
 #include "client/admin/acls.h"
+#include "common/machines/access/acl_warnings.h"
 
 namespace highwater::client::rights {
 
@@ -26,13 +27,14 @@ struct Question {
 struct Facts {
   admin::AclBindings acls;                   // those that cover the resource
   std::optional<admin::AccessFacts> access;  // Apache Kafka does not report them
+  access::RangeUse ranges = access::RangeUse::all;
 };
 
 enum class Answer : std::uint8_t { allowed, denied, unknown };
 
 struct Verdict {
   std::string principal;  // "User:*" stands for users without a verdict of their own
-  std::string host;       // "*" stands for hosts without a verdict of their own
+  std::string host;       // "*" or a range stands for those of its hosts that have no narrower verdict
   api::AclOperation operation = api::AclOperation::all;
   Answer answer = Answer::unknown;
   std::string reason;
@@ -50,7 +52,8 @@ Explanation explain(const Question& question, const Facts& facts);
 // The principals whose directory entries explain() needs.
 std::vector<std::string> principals_to_describe(const Question& question, const Facts& facts);
 // One sentence for each principal and host of an ACL that matches nobody, or not what its author expects.
-std::vector<std::string> warnings(const admin::AclBindings& acls, const std::optional<admin::AccessFacts>& access);
+std::vector<std::string> warnings(const admin::AclBindings& acls, const std::optional<admin::AccessFacts>& access,
+                                  access::RangeUse ranges = access::RangeUse::all);
 
 std::span<const api::AclOperation> operations_of(api::AclResource resource);
 std::string_view name_of(Answer answer);

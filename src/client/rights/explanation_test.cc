@@ -64,6 +64,45 @@ TEST_CASE("an answer that depends on unknown groups is unknown, until the questi
   CHECK(lines_of(question, shop()) == Lines{"User:dee * denied: no ACL allows it"});
 }
 
+Facts nested_ranges() {
+  Facts facts{.acls = {}, .access = shop().access};
+  facts.acls[{api::AclResource::topic, "orders", api::AclPattern::literal}] = {
+      {"User:cy", "10.0.0.0/8", AclOperation::read, AclPermission::allow},
+      {"User:cy", "10.1.0.0/16", AclOperation::read, AclPermission::deny},
+      {"User:cy", "10.1.2.3", AclOperation::read, AclPermission::allow},
+      {"User:cy", "10.2.0.1", AclOperation::read, AclPermission::deny}};
+  return facts;
+}
+
+TEST_CASE("a host is listed if its answer differs from that of the range around it") {
+  Question question = reading("User:cy");
+  CHECK(lines_of(question, nested_ranges()) ==
+        Lines{"User:cy * denied: no ACL allows it",
+              "User:cy 10.0.0.0/8 allowed: ALLOW User:cy READ on TOPIC 'orders' from 10.0.0.0/8",
+              "User:cy 10.1.0.0/16 denied: DENY User:cy READ on TOPIC 'orders' from 10.1.0.0/16",
+              "User:cy 10.2.0.1 denied: DENY User:cy READ on TOPIC 'orders' from 10.2.0.1"});
+  question.host = "10.1.2.3";
+  CHECK(lines_of(question, nested_ranges()) ==
+        Lines{"User:cy 10.1.2.3 denied: DENY User:cy READ on TOPIC 'orders' from 10.1.0.0/16"});
+  question.host = "10.0.0.0/8";
+  CHECK(!check(question).has_value());
+}
+
+TEST_CASE("a range counts only as far as the cluster applies it") {
+  const auto answer = [](access::RangeUse use, const char* host) {
+    Question question = reading("User:cy");
+    question.host = host;
+    Facts facts = nested_ranges();
+    facts.ranges = use;
+    const Explanation explanation = explain(question, facts);
+    CHECK(explanation.notes.size() == 1);
+    return explanation.verdicts.at(0).answer;
+  };
+  CHECK(answer(access::RangeUse::denials, "10.3.0.1") == Answer::denied);
+  CHECK(answer(access::RangeUse::denials, "10.1.2.3") == Answer::denied);
+  CHECK(answer(access::RangeUse::none, "10.1.2.3") == Answer::allowed);
+}
+
 TEST_CASE("a backslash keeps a comma in a group's name") {
   CHECK(group_principals(R"(Sales\, EMEA, CORP\ops,,)") == Lines{"Group:Sales, EMEA", R"(Group:CORP\ops)"});
 }

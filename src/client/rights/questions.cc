@@ -1,9 +1,32 @@
 #include "client/rights/questions.h"
 
+#include <algorithm>
 #include <set>
 #include <utility>
 
+#include "client/admin/nodes.h"
+#include "common/machines/metadata/features.h"
+
 namespace highwater::client::rights {
+namespace {
+
+bool names_range(const admin::AclBindings& acls) {
+  return std::ranges::any_of(acls, [](const auto& binding) {
+    return std::ranges::any_of(binding.second, [](const admin::AclRule& rule) { return rule.host.contains('/'); });
+  });
+}
+
+// Apache Kafka 4.4 applies ranges at any metadata.version.
+io::Task<admin::Result<access::RangeUse>> ask_range_use(admin::Client client, bool is_highwater) {
+  auto versions = co_await admin::describe_versions(client);
+  if (!versions) co_return std::unexpected(versions.error());
+  const std::string feature(metadata::metadata_version_feature);
+  if (!metadata::has_cidr_acls(versions->supported_features[feature].highest)) co_return access::RangeUse::none;
+  const bool grants = !is_highwater || metadata::has_cidr_acls(versions->finalized_features[feature]);
+  co_return grants ? access::RangeUse::all : access::RangeUse::denials;
+}
+
+}  // namespace
 
 io::Task<admin::Result<Explanation>> ask(admin::Client client, Question question) {
   const std::vector<std::string> nobody;
@@ -26,6 +49,11 @@ io::Task<admin::Result<Explanation>> ask(admin::Client client, Question question
     // In a mixed cluster, an Apache node may have answered this time.
     if (*described) facts.access = std::move(*described);
   }
+  if (names_range(facts.acls)) {
+    const auto ranges = co_await ask_range_use(client, facts.access.has_value());
+    if (!ranges) co_return std::unexpected(ranges.error());
+    facts.ranges = *ranges;
+  }
   co_return explain(question, facts);
 }
 
@@ -37,7 +65,10 @@ io::Task<admin::Result<std::vector<std::string>>> check_acls(admin::Client clien
   const std::vector<std::string> principals(groups.begin(), groups.end());
   const auto described = co_await admin::describe_access(client, principals);
   if (!described) co_return std::unexpected(described.error());
-  co_return warnings(acls, *described);
+  admin::Result<access::RangeUse> ranges = access::RangeUse::all;
+  if (names_range(acls)) ranges = co_await ask_range_use(client, described->has_value());
+  if (!ranges) co_return std::unexpected(ranges.error());
+  co_return warnings(acls, *described, *ranges);
 }
 
 }  // namespace highwater::client::rights

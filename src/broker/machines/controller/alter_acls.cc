@@ -2,12 +2,14 @@
 
 #include <fmt/format.h>
 
+#include <optional>
 #include <set>
 #include <utility>
 
 #include "broker/machines/controller/random_id.h"
 #include "common/machines/access/acl_decision.h"
 #include "common/machines/access/acl_filter.h"
+#include "common/machines/metadata/features.h"
 #include "common/protocol/api/acl_names.h"
 
 namespace highwater::controller {
@@ -42,6 +44,19 @@ std::string acl_problem(const metadata::AclImage& acl) {
   return {};
 }
 
+std::optional<Refusal> check_host(std::string_view host, std::int16_t metadata_version) {
+  if (host.empty()) return Refusal{api::ErrorCode::invalid_request, "Host pattern cannot be null or empty"};
+  if (!host.contains('/')) return std::nullopt;
+  if (!metadata::has_cidr_acls(metadata_version))
+    return Refusal{api::ErrorCode::unsupported_version,
+                   "CIDR-based ACL host patterns require metadata version 4.4-IV1 or higher."};
+  if (metadata::AddressRange::parse(host)) return std::nullopt;
+  return Refusal{api::ErrorCode::invalid_request,
+                 fmt::format("Invalid CIDR notation '{:.256}': write an IPv4 range as 10.0.0.0/8, and an IPv6 range, "
+                             "which cannot be IPv4-mapped, as 2001:db8::/32",
+                             host)};
+}
+
 // The record and the DeleteAcls response name the fields alike.
 template <class Message>
 void copy_acl(const metadata::AclImage& acl, Message& message) {
@@ -73,6 +88,11 @@ Decision<messages::CreateAclsResponse> create_acls(const metadata::MetadataImage
     }
     // An Apache controller cannot replay the removal of two equal ACLs.
     if (image.acl_index().contains(acl) || created.contains(acl)) continue;
+    // Only for new ACLs, so that a script can repeat those that an earlier release has accepted.
+    if (const auto why = check_host(acl.host, image.metadata_version())) {
+      refuse(creation, *why, result);
+      continue;
+    }
     if (decision.records.size() == records_per_operation_max)
       return {{}, refused<CreateAclsResponse>(request, too_large_operation())};
     if (image.acls().size() + decision.records.size() >= acls_max)

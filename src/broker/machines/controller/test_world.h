@@ -68,6 +68,13 @@ struct World {
     controller.on_image(image, *publication->delta);
     last = records;
   }
+  // Without the rules of UpdateFeatures.
+  void set_metadata_version(std::int16_t level) {
+    messages::FeatureLevelRecord record;
+    record.name = metadata::metadata_version_feature;
+    record.feature_level = level;
+    apply({{std::move(record), 0}});
+  }
   void raise_kraft_version(std::int16_t level) {
     loader.on_kraft_version(level);
     apply({{messages::NoOpRecord{}, 0}});

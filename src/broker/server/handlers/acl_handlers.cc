@@ -63,7 +63,9 @@ std::optional<controller::Refusal> review(const CreateAclsRequest& request, cons
           fmt::format("Node {} ignores groups, so it would not enforce the DENY of a group. Deny "
                       "users instead, or upgrade or unregister that node.",
                       node)};
-    const std::string warning = has_warned ? "" : access::acl_warning("User:", acl.host.view(), permission, {});
+    // The controller refuses a range that would match nobody.
+    if (has_warned || acl.host.view().contains('/')) continue;
+    const std::string warning = access::acl_warning("User:", acl.host.view(), permission, {});
     if (warning.empty()) continue;
     authorizer.log().warn("New ACL for the host {}: {}", shown(acl.host.view()), warning);
     has_warned = true;

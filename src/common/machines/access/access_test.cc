@@ -80,6 +80,7 @@ TEST_CASE("decisions and filters equal those of Apache's StandardAuthorizer") {
     ++seen[line.kind];
     if (line.kind == 'n') {
       acls = {};
+      acls.set_ranges_grant(true);
       open = line.number;
     }
     if (line.kind == '+') acls.add(Uuid::from_halves(1, line.number), line.acl);
@@ -91,9 +92,9 @@ TEST_CASE("decisions and filters equal those of Apache's StandardAuthorizer") {
     if (line.kind == 'd')
       REQUIRE(caches[open].decide(acls, line.subject(), line.action()).allowed == (line.number == 1));
   }
-  CHECK(seen['d'] == 10'000);
-  CHECK(seen['t'] == 2'000);
-  CHECK(seen['f'] == 1'000);
+  CHECK(seen['d'] == 13'000);
+  CHECK(seen['t'] == 2'600);
+  CHECK(seen['f'] == 1'300);
 }
 
 TEST_CASE("a name that starts with a star does not escape a wildcard DENY") {

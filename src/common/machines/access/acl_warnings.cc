@@ -20,12 +20,18 @@ bool looks_like_java_address(std::string_view host) {
 }  // namespace
 
 std::string acl_warning(std::string_view principal, std::string_view host, api::AclPermission permission,
-                        const GroupUse& groups) {
+                        const GroupUse& groups, RangeUse ranges) {
   const bool is_group = principal.starts_with(group_prefix);
   if (!is_group && !principal.starts_with("User:"))
     return "it matches nobody, because a principal begins with User: or Group:";
-  if (host != wildcard && !looks_like_java_address(host))
-    return "it matches nobody, because a host is * or one full address, such as 10.0.0.7 or 0:0:0:0:0:0:0:1";
+  const bool is_range = metadata::AddressRange::parse(host).has_value();
+  if (host != wildcard && !is_range && (host.contains('/') || !looks_like_java_address(host)))
+    return "it matches nobody, because a host is *, a range such as 10.0.0.0/8, or one full address, such as 10.0.0.7 "
+           "or 0:0:0:0:0:0:0:1";
+  if (is_range && ranges == RangeUse::none)
+    return "it matches nobody, because this cluster's release knows no address ranges";
+  if (is_range && ranges == RangeUse::denials && permission == api::AclPermission::allow)
+    return "it grants nothing until metadata.version is 4.4-IV1, because its host is an address range";
   if (!is_group) return {};
   if (!groups.has_source)
     return "it matches nobody, because no user has groups; set ldap.group.search.base or "

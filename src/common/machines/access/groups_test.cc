@@ -85,7 +85,7 @@ TEST_CASE("an ACL gets a warning if its principal or its host matches nobody") {
     return acl_warning(principal, host, api::AclPermission::deny, use);
   };
   for (const char* host : {"*", "10.0.0.7", "0:0:0:0:0:0:0:1"}) CHECK(warning("Group:a", host).empty());
-  for (const char* host : {"", "::1", "localhost", "10.0.0.*", "10.0.0.0/8"}) CHECK(!warning("User:a", host).empty());
+  for (const char* host : {"", "::1", "localhost", "10.0.0.*", "10.0.0.0/33"}) CHECK(!warning("User:a", host).empty());
   CHECK(!warning("user:a", "*").empty());
   CHECK(warning("User:a", "*", {false, 2}).empty());
   CHECK(warning("Group:a", "*", {false}).contains("no user has groups"));

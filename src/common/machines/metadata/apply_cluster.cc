@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/machines/metadata/apply.h"
+#include "common/machines/metadata/features.h"
 
 namespace highwater::metadata {
 
@@ -123,6 +124,7 @@ Result<void> RecordApplier::operator()(const messages::FeatureLevelRecord& recor
   } else {
     image().features_.set(name, record.feature_level);
   }
+  image().acl_index_.set_ranges_grant(has_cidr_acls(image().metadata_version()));
   delta.features_.insert(name);
   return {};
 }
