@@ -170,7 +170,7 @@ def cluster_cases(topic_id: bytes) -> Iterator[Case]:
                 "BrokerHeartbeat", "AllocateProducerIds", "ControllerRegistration", "AssignReplicasToDirs", "UpdateRaftVoter"):
         yield Case(api, foreign, [on_cluster(Op.CLUSTER_ACTION)], range(12 if api == "Fetch" else 0, 100), "controller")
     alters = [on_cluster(Op.ALTER)]
-    for api in ("UnregisterBroker", "AddRaftVoter", "RemoveRaftVoter", "UpdateFeatures", "AlterPartitionReassignments"):
+    for api in ("UnregisterBroker", "UnregisterController", "AddRaftVoter", "RemoveRaftVoter", "UpdateFeatures", "AlterPartitionReassignments"):
         yield Case(api, foreign, [*alters])
     yield Case("DescribeCluster", {"EndpointType": 2}, [*alters], listener="controller")
     yield Case("DescribeCluster", {}, [], listener="broker")

@@ -1,12 +1,17 @@
 #include "broker/machines/controller/register_controller.h"
 
+#include <fmt/core.h>
+
 #include <string>
+#include <utility>
 
 #include "broker/machines/controller/refusals.h"
 #include "common/machines/metadata/features.h"
 #include "common/machines/metadata/snapshot.h"
 #include "common/protocol/messages/controller_registration_request.h"
 #include "common/protocol/messages/controller_registration_response.h"
+#include "common/protocol/messages/unregister_controller_request.h"
+#include "common/protocol/messages/unregister_controller_response.h"
 
 namespace highwater::controller {
 
@@ -40,6 +45,26 @@ Decision<messages::ControllerRegistrationResponse> register_controller(
   }
   decision.records.push_back(metadata::register_controller_record(image));
   return decision;
+}
+
+Decision<messages::UnregisterControllerResponse> unregister_controller(
+    const Controller& controller, const messages::UnregisterControllerRequest& request) {
+  using Response = messages::UnregisterControllerResponse;
+  const auto rejected = [&request](api::ErrorCode error, std::string message) {
+    return Decision<Response>{{}, refused<Response>(request, {error, std::move(message)})};
+  };
+  const NodeId id = request.controller_id;
+  if (id == controller.settings().node)
+    return rejected(api::ErrorCode::invalid_request, "Controller cannot unregister itself while it is active.");
+  if (!metadata::has_controller_unregistration(controller.image().metadata_version()))
+    return rejected(api::ErrorCode::unsupported_version,
+                    "The current MetadataVersion is too old to support controller unregistration.");
+  if (!controller.image().controllers().contains(id))
+    return rejected(api::ErrorCode::controller_id_not_registered,
+                    fmt::format("Controller ID {} is not currently registered.", id));
+  messages::UnregisterControllerRecord record;
+  record.controller_id = id;
+  return {{{std::move(record), 0}}, {}};
 }
 
 }  // namespace highwater::controller

@@ -50,9 +50,16 @@ metadata::FeatureRange range_of(const std::map<std::string, metadata::FeatureRan
   return found == ranges.end() ? metadata::FeatureRange{} : found->second;
 }
 
+struct Situation {
+  const metadata::MetadataImage& image;
+  NodeId self;
+  metadata::FeatureScope scope;
+  const std::vector<NodeId>& static_voters;
+};
+
 // Who of the cluster could not live with this level.
-std::string unsupported(const metadata::MetadataImage& image, NodeId self, metadata::FeatureScope scope,
-                        const std::string& name, std::int16_t level) {
+std::string unsupported(const Situation& now, const std::string& name, std::int16_t level) {
+  const auto& [image, self, scope, static_voters] = now;
   auto problem = unsupported_by(fmt::format("Local controller {}", self),
                                 range_of(metadata::supported_ranges(scope), name), level);
   if (!problem.empty()) return problem;
@@ -65,6 +72,12 @@ std::string unsupported(const metadata::MetadataImage& image, NodeId self, metad
     if (id == self) continue;
     problem = unsupported_by(fmt::format("Controller {}", id), range_of(controller.features, name), level);
     if (!problem.empty()) return problem;
+  }
+  // With kraft.version 1 the setting may name controllers that were removed long ago.
+  if (image.kraft_version() > 0) return {};
+  for (const NodeId id : static_voters) {
+    if (id != self && !image.controllers().contains(id))
+      return fmt::format("controller {} has not registered, and may not support this feature", id);
   }
   return {};
 }
@@ -122,12 +135,6 @@ std::string update_kraft_version(std::int16_t current, const Update& update, Out
   return {};
 }
 
-struct Situation {
-  const metadata::MetadataImage& image;
-  NodeId self;
-  metadata::FeatureScope scope;
-};
-
 std::int16_t current_level(const Situation& now, const std::string& name) {
   return name == metadata::kraft_version_feature ? now.image.kraft_version() : now.image.feature_level(name);
 }
@@ -139,7 +146,7 @@ std::string update_feature(const Situation& now, const std::string& name, const 
     return invalid(name, update.level, "The controller does not support the given upgrade type.");
   }
   if (update.level < 0) return invalid(name, update.level, "A feature version cannot be less than 0.");
-  const auto problem = unsupported(now.image, now.self, now.scope, name, update.level);
+  const auto problem = unsupported(now, name, update.level);
   if (!problem.empty()) return invalid(name, update.level, problem);
   const std::int16_t current = current_level(now, name);
   if (update.level < current && update.is(UpgradeType::upgrade)) {
@@ -192,7 +199,10 @@ Decision<Response> Controller::update_features(const Request& request) const {
     proposed[name] = wanted.max_version_level;
   }
   const configs::ConfigReader config(configs::Scope::broker, settings_.broker_configs);
-  const Situation now{*image_, settings_.node, {.with_unstable = config.boolean("unstable.feature.versions.enable")}};
+  const Situation now{*image_,
+                      settings_.node,
+                      {.with_unstable = config.boolean("unstable.feature.versions.enable")},
+                      settings_.static_voters};
   Outcome outcome;
   for (const std::string_view feature : configs::java_order(std::move(order))) {
     const std::string name(feature);

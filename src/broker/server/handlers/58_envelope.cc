@@ -51,6 +51,7 @@ constexpr std::array forwardable = {
     ApiKey::allocate_producer_ids,
     ApiKey::add_raft_voter,
     ApiKey::remove_raft_voter,
+    ApiKey::unregister_controller,
 };
 
 // The only one there is of DefaultPrincipalData.

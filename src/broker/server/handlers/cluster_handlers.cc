@@ -31,6 +31,8 @@
 #include "common/protocol/messages/metadata_response.h"
 #include "common/protocol/messages/unregister_broker_request.h"
 #include "common/protocol/messages/unregister_broker_response.h"
+#include "common/protocol/messages/unregister_controller_request.h"
+#include "common/protocol/messages/unregister_controller_response.h"
 
 namespace highwater::server {
 namespace {
@@ -62,6 +64,8 @@ constexpr Handler handler_table[] = {
         ListenerReach::controllers),
     list_handler<DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse, describe_topic_partitions,
                  rule::per_resource>(),
+    handler<UnregisterControllerRequest, UnregisterControllerResponse, unregister_controller,
+            rule::cluster(Operation::alter)>(ListenerReach::both),
 };
 
 }  // namespace

@@ -68,6 +68,8 @@ io::Task<messages::UpdateFeaturesResponse> update_features(const messages::Updat
                                                            RequestContext& context);
 io::Task<messages::UnregisterBrokerResponse> unregister_broker(const messages::UnregisterBrokerRequest& request,
                                                                RequestContext& context);
+io::Task<messages::UnregisterControllerResponse> unregister_controller(
+    const messages::UnregisterControllerRequest& request, RequestContext& context);
 io::Task<messages::AllocateProducerIdsResponse> allocate_producer_ids(
     const messages::AllocateProducerIdsRequest& request, RequestContext& context);
 io::Task<messages::GetTelemetrySubscriptionsResponse> get_telemetry_subscriptions(

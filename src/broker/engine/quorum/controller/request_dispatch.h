@@ -50,6 +50,8 @@
 #include "common/protocol/messages/renew_delegation_token_response.h"
 #include "common/protocol/messages/unregister_broker_request.h"
 #include "common/protocol/messages/unregister_broker_response.h"
+#include "common/protocol/messages/unregister_controller_request.h"
+#include "common/protocol/messages/unregister_controller_response.h"
 #include "common/protocol/messages/update_features_request.h"
 #include "common/protocol/messages/update_features_response.h"
 
@@ -120,6 +122,10 @@ inline auto decide(controller::Controller& controller, const messages::ListParti
 inline auto decide(controller::Controller& controller, const messages::UnregisterBrokerRequest& request,
                    EventContext&) {
   return controller.unregister_broker(request);
+}
+inline auto decide(controller::Controller& controller, const messages::UnregisterControllerRequest& request,
+                   EventContext&) {
+  return controller::unregister_controller(controller, request);
 }
 inline auto decide(controller::Controller& controller, const messages::UpdateFeaturesRequest& request,
                    EventContext& context) {

@@ -134,6 +134,8 @@ template io::Future<ListPartitionReassignmentsResponse> ControllerChannel::ask(
     std::shared_ptr<const ListPartitionReassignmentsRequest>, ControllerCaller);
 template io::Future<UnregisterBrokerResponse> ControllerChannel::ask(std::shared_ptr<const UnregisterBrokerRequest>,
                                                                      ControllerCaller);
+template io::Future<UnregisterControllerResponse> ControllerChannel::ask(
+    std::shared_ptr<const UnregisterControllerRequest>, ControllerCaller);
 template io::Future<UpdateFeaturesResponse> ControllerChannel::ask(std::shared_ptr<const UpdateFeaturesRequest>,
                                                                    ControllerCaller);
 template io::Future<IncrementalAlterConfigsResponse> ControllerChannel::ask(
