@@ -34,6 +34,9 @@ stale_generation_accepted           groups
 partition_given_before_release      groups
 reload_skips_a_batch                groups
 
+archived_without_dead_letter        dead_letters
+archiving_not_resumed               dead_letters
+
 retention_takes_too_much            retention
 retention_forgets_start             retention
 jump_ahead_believed                 clock_ahead

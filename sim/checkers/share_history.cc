@@ -29,6 +29,19 @@ ShareHistory::Wrong ShareHistory::delivered(const Partition& partition, Offset o
       static_cast<double>(record.confirmed_at.nanoseconds) / 1e9);
 }
 
+void ShareHistory::settling(const Partition& partition, Offset offset, Verdict verdict) {
+  Record& record = partitions_[partition].records[offset];
+  ++record.settlements;
+  if (verdict == Verdict::accept) ++record.accepts;
+  if (verdict == Verdict::reject) record.was_rejected = true;
+}
+
+void ShareHistory::refused(const Partition& partition, Offset offset, Verdict verdict) {
+  Record& record = partitions_[partition].records[offset];
+  --record.settlements;
+  if (verdict == Verdict::accept) --record.accepts;
+}
+
 void ShareHistory::confirmed(const Partition& partition, Offset offset, NodeId node, Instant now) {
   Record& record = partitions_[partition].records[offset];
   if (record.confirmed_by != no_node) return;
@@ -46,6 +59,23 @@ ShareHistory::Wrong ShareHistory::unfinished(const Partition& partition, Offset 
       return fmt::format("{} offset {} is not acknowledged, and was delivered only {} times", partition.text(), offset,
                          record.delivery_count);
   }
+  return std::nullopt;
+}
+
+ShareHistory::Wrong ShareHistory::dead_letter(const Partition& partition, Offset offset, std::int64_t count) {
+  Record& record = partitions_[partition].records[offset];
+  ++(record.has_dead_letter ? repeated_dead_letters_ : dead_letters_);
+  record.has_dead_letter = true;
+  if (record.was_rejected || count == delivery_limit) return std::nullopt;
+  return fmt::format("{} offset {} has a dead letter after {} deliveries, but was never rejected", partition.text(),
+                     offset, count);
+}
+
+ShareHistory::Wrong ShareHistory::lost_dead_letter() const {
+  for (const auto& [partition, history] : partitions_)
+    for (const auto& [offset, record] : history.records)
+      if (record.accepts == 0 && !record.has_dead_letter)
+        return fmt::format("{} offset {} was archived without a dead letter", partition.text(), offset);
   return std::nullopt;
 }
 

@@ -4,6 +4,7 @@
 #include "client/admin/offsets.h"
 #include "client/admin/share_groups.h"
 #include "workloads/admin_client.h"
+#include "workloads/dead_letter_audit.h"
 #include "workloads/share_and_streams.h"
 
 namespace highwater::sim {
@@ -22,6 +23,7 @@ class ShareObserver : public io::sim::Program {
     Sharing& sharing = client_.workload().sharing;
     co_await configure_group();
     sharing.is_configured = true;
+    if (sharing.has_dead_letters && !sharing.brokers_create_topic) co_await create_dead_letter_topic(client_);
     while (client_.writing()) co_await client_.between_attempts();
     int calm = 0;
     std::optional<std::string> missing;
@@ -30,6 +32,7 @@ class ShareObserver : public io::sim::Program {
       calm = missing ? 0 : calm + 1;
       co_await client_.between_attempts();
     }
+    if (!missing && sharing.has_dead_letters) missing = co_await audit_dead_letters();
     if (missing) client_.check("in a healed cluster: " + *missing, Checker::groups);
     sharing.is_finished = true;
     client_.finished();
@@ -39,7 +42,10 @@ class ShareObserver : public io::sim::Program {
   io::Task<void> configure_group() {
     namespace admin = client::admin;
     const admin::ConfigResource group{admin::ConfigKind::group, share_group};
-    const std::vector<admin::ConfigChange> changes = {{"share.auto.offset.reset", "earliest"}};
+    std::vector<admin::ConfigChange> changes = {{"share.auto.offset.reset", "earliest"}};
+    const Sharing& sharing = client_.workload().sharing;
+    if (sharing.has_dead_letters) changes.push_back({"errors.deadletterqueue.topic.name", dead_letter_topic});
+    if (sharing.copies_records) changes.push_back({"errors.deadletterqueue.copy.record.enable", "true"});
     for (;;) {
       const admin::Status altered = co_await admin::alter_config(client_.admin(), group, changes);
       co_await client_.between_attempts();
@@ -61,6 +67,17 @@ class ShareObserver : public io::sim::Program {
       if (*end > 0 && lag != 0) co_return fmt::format("{} has the lag {}", partition.text(), lag.value_or(-1));
     }
     co_return std::nullopt;
+  }
+
+  // The lag is 0, so no record is archiving any more.
+  io::Task<std::optional<std::string>> audit_dead_letters() {
+    std::optional<std::string> unread;
+    for (int attempt = 0; attempt < final_attempts_max; ++attempt) {
+      unread = co_await read_dead_letters(client_);
+      if (!unread) co_return client_.workload().sharing.history.lost_dead_letter();
+      co_await client_.between_attempts();
+    }
+    co_return unread;
   }
 
   AdminClient client_;

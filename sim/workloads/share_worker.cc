@@ -82,7 +82,7 @@ class ShareWorker : public io::sim::Program, private client::ShareSink {
     co_await client_.pause(0, longest_ms);
     for (const auto& [partition, offset] : polled_) {
       const AcknowledgeType type = draw_type(offset);
-      if (is_final(type)) sharing().history.settling(partition, offset);
+      if (is_final(type)) sharing().history.settling(partition, offset, verdict_of(type));
       if (const auto taken = consumer_->acknowledge(partition, offset, type); !taken)
         client_.check(taken.error().text, Checker::groups);
     }
@@ -96,10 +96,15 @@ class ShareWorker : public io::sim::Program, private client::ShareSink {
     return type == AcknowledgeType::accept || type == AcknowledgeType::reject;
   }
 
+  static ShareHistory::Verdict verdict_of(AcknowledgeType type) {
+    return type == AcknowledgeType::accept ? ShareHistory::Verdict::accept : ShareHistory::Verdict::reject;
+  }
+
   AcknowledgeType draw_type(Offset offset) {
     if (offset % poison_every == 0) return AcknowledgeType::release;
     constexpr std::array rare = {AcknowledgeType::release, AcknowledgeType::reject, AcknowledgeType::renew};
     const std::uint64_t draw = client_.random().below(40);
+    if (sharing().has_dead_letters && draw >= 30) return AcknowledgeType::reject;
     return draw < rare.size() ? rare[draw] : AcknowledgeType::accept;
   }
 
@@ -128,7 +133,7 @@ class ShareWorker : public io::sim::Program, private client::ShareSink {
       client_.check("an acknowledgement was refused as invalid", Checker::groups);
     for (const auto& [first, run] : done.acknowledgements.runs()) {
       for (Offset offset = first; is_final(run.type) && offset <= run.last; ++offset) {
-        if (is_refused) history.refused(done.partition, offset);
+        if (is_refused) history.refused(done.partition, offset, verdict_of(run.type));
         if (!done.result) continue;
         history.confirmed(done.partition, offset, done.node, client_.now());
         client_.workload().history->count_acknowledged();
@@ -163,6 +168,12 @@ void draw_share_settings(Workload& workload, configs::ConfigMap& changes, Random
   changes["share.coordinator.state.topic.replication.factor"] = std::to_string(workload.replication);
   changes["share.coordinator.state.topic.min.isr"] = "1";
   changes["share.coordinator.snapshot.update.records.per.snapshot"] = std::to_string(draws.between(1, 100));
+  Sharing& sharing = workload.sharing;
+  sharing.has_dead_letters = workload.scenario->dead_letters.high > 0;
+  if (!sharing.has_dead_letters) return;
+  sharing.copies_records = draws.below(4) != 0;
+  sharing.brokers_create_topic = draws.below(2) == 0;
+  changes["errors.deadletterqueue.auto.create.topics.enable"] = sharing.brokers_create_topic ? "true" : "false";
 }
 
 }  // namespace highwater::sim

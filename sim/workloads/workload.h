@@ -59,6 +59,9 @@ struct Copying {
 struct Sharing {
   ShareHistory history;
   Duration lock_duration;
+  bool has_dead_letters = false;
+  bool copies_records = false;
+  bool brokers_create_topic = false;  // the dead-letter topic
   bool is_configured = false;
   bool is_finished = false;  // no record is left
 };

@@ -634,6 +634,9 @@ RunResult Run::result() {
     const Registers& registers = cluster->workload.registers;
     if (registers.reads() > 0)
       result.drawn += fmt::format("changes {} looks {} ", registers.acknowledged(), registers.reads());
+    if (const ShareHistory& shared = cluster->workload.sharing.history; shared.dead_letters() > 0)
+      result.drawn +=
+          fmt::format("dead_letters {} repeated {} ", shared.dead_letters(), shared.repeated_dead_letters());
     if (cluster->bucket != nullptr) {
       const io::sim::Bucket::Counters& store = cluster->bucket->counters();
       result.drawn += fmt::format("objects {} removals {} gets {} store_faults {} ", store.objects_written,

@@ -162,6 +162,7 @@ NamedRanges ranges_of(Scenario& scenario) {
            {"segment_bytes", &scenario.segment_bytes},
            {"members", &scenario.members},
            {"share_workers", &scenario.share_workers},
+           {"dead_letters", &scenario.dead_letters},
            {"streams_members", &scenario.streams_members},
            {"transactors", &scenario.transactors},
            {"copiers", &scenario.copiers},

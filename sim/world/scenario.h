@@ -124,6 +124,7 @@ struct Scenario {
   Range table_keepers;
   Range members;  // of consumer groups
   Range share_workers;
+  Range dead_letters;  // 1: their group has a dead-letter topic
   Range streams_members;
   Range transactors;
   Range copiers;
@@ -143,7 +144,7 @@ struct Scenario {
 
 std::string_view checker_name(Checker checker);
 
-inline constexpr std::size_t scenario_range_count = 35;
+inline constexpr std::size_t scenario_range_count = 36;
 // The words of a scenario file that have one range each.
 using NamedRanges = std::array<std::pair<std::string_view, Range*>, scenario_range_count>;
 NamedRanges ranges_of(Scenario& scenario);
