@@ -48,7 +48,7 @@ io::Task<Status> unregister_controller(Client client, NodeId controller) {
 io::Task<Result<NodeVersions>> describe_versions(Client client, NodeId node) {
   messages::ApiVersionsRequest request;
   request.client_software_name = "highwater";
-  request.client_software_version = "4.3";
+  request.client_software_version = "4.4";
   const auto parse = [](const auto& response, NodeId) {
     NodeVersions versions{.finalized_epoch = response.finalized_features_epoch};
     for (const auto& one : response.api_keys) versions.apis[one.api_key] = {one.min_version, one.max_version};

@@ -146,7 +146,8 @@ class OneNode(ToolTest):
         self.assertEqual((commit["value"]["data"]["offset"], tombstone["value"]), (4, None))
         self.assertEqual(self.formatted("__consumer_offsets", "GroupMetadata")[-1]["value"]["data"]["members"][0]["clientId"], "sorter")
         self.tool("console-producer", "--topic", "parcels", "--command-property", "transactional.id=loader", data="y\n")
-        self.assertEqual(self.formatted("__transaction_state", "TransactionLog")[0]["key"], {"type": 0, "data": {"transactionalId": "loader"}})
+        first = self.formatted("__transaction_state", "TransactionLog")[0]
+        self.assertEqual((first["key"], first["value"]["data"]["transactionStatus"]), ({"type": 0, "data": {"transactionalId": "loader"}}, "Empty"))
 
     def test_windowed_deserializers_print_key_and_window(self):
         for kind, serde, value, text in (("Time", "String", b"eu" + struct.pack(">q", 1000), "[eu@1000/1500]"),

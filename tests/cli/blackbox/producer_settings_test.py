@@ -4,7 +4,8 @@ import os
 import subprocess
 import unittest
 
-from tests.harness.cases.node_case import NodeTest
+from tests.harness.cases.node_case import NodeTest, run
+from tests.harness.clusters import Cluster
 from tests.harness.paths import BINARY, built_program
 from tests.harness.waiting import PATIENCE
 
@@ -43,6 +44,19 @@ class ProducerSettings(NodeTest):
         self.tool("highwater", "produce", "t", data=lines * 10)
         self.assertEqual(sum(self.ends()), 22_000)
 
+    def test_the_load_generator_takes_keys_in_turn_or_by_its_seed(self) -> None:
+        def keys(topic: str, *options: str) -> str:
+            self.tool("kafka-topics", "--create", "--topic", topic, "--partitions", "1")
+            self.tool("kafka-producer-perf-test", "--topic", topic, "--num-records", "40", "--record-size", "1", "--throughput", "-1",
+                      "--record-key-range", "4", "--key-distribution", *options)
+            return "".join(line[0] for line in self.tool("highwater", "consume", topic, "-k", ":", "-e").stdout.splitlines())
+
+        self.assertEqual(keys("a", "range"), "0123" * 10)
+        seeded = keys("b", "random", "--random-seed", "5")
+        self.assertEqual(set(seeded), set("0123"))
+        self.assertEqual(keys("c", "random", "--random-seed", "5"), seeded)
+        self.assertNotEqual(keys("d", "random"), seeded)
+
     def test_full_memory_ends_the_linger(self) -> None:
         self.tool("kafka-console-producer", "--topic", "t", "--max-memory-bytes", "2000", "--timeout", "100000", data="line\n" * 300)
         self.assertEqual(sum(self.ends()), 300)
@@ -68,6 +82,22 @@ class ProducerSettings(NodeTest):
         self.tool("highwater", "produce", "t", "--command-config", self.file("transactional.id=verb\n"), data="a\nb\n")
         read = self.tool("kafka-console-consumer", "--topic", "t", "--from-beginning", "--isolation-level", "read_committed", "--max-messages", "2")
         self.assertEqual(read.stdout, "a\nb\n")
+
+
+class Racks(NodeTest):
+    def test_records_without_a_key_stay_in_the_rack_if_it_has_a_leader(self) -> None:
+        cluster = Cluster(self.folder, BINARY, None, {1: "highwater", 2: "highwater"})
+        for number, rack in (1, "east"), (2, "west"):
+            cluster.nodes[number].add_settings({"broker.rack": rack})
+        self.enterContext(cluster)
+        target = ("--bootstrap-server", cluster.nodes[1].bootstrap, "--topic")
+        for rack, expected in ("west", [False, True, True]), ("north", [True, True, True]), ("", [False, False, False]):
+            topic = f"from-{rack}"
+            cluster.create_topic(topic, [[1], [2], [2]])
+            done = run("producer-perf-test", *target, topic, "--num-records", "200", "--record-size", "100", "--throughput", "-1",
+                       "--command-property", "batch.size=1", "partitioner.rack.aware=true", *([f"client.rack={rack}"] if rack else []))
+            self.assertEqual("needs client.rack" in done.stderr, not rack, done.stderr)
+            self.assertEqual([not line.endswith(":0") for line in run("get-offsets", *target, topic).stdout.split()], expected)
 
 
 class Library(NodeTest):

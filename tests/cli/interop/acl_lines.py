@@ -15,6 +15,9 @@ ACLS = f"""
 *{_ACLS} --add --allow-principal User:gus --operation DescribeTokens --user-principal User:alice
 *{_ACLS} --add --allow-principal User:gus --operation Describe --delegation-token token
 {_ACLS} --add --allow-principal User:alice --operation Fly --topic first
+*{_ACLS} --add --allow-principal User:hal --allow-host 10.1.0.0/16 --allow-host 2001:db8::/32 --operation Read --topic ranged
+{_ACLS} --add --allow-principal User:hal --allow-host 10.1.0.0/33 --operation Read --topic ranged
+{_ACLS} --remove --force --allow-principal User:hal --allow-host 10.1.0.0/16 --operation Read --topic ranged
 {_ACLS} --add --allow-principal User:alice --operation Write --group readers
 {_ACLS} --add --allow-principal alice --topic first
 {_ACLS} --add --allow-principal User:alice

@@ -3,7 +3,7 @@ words beside them are each tool's own."""
 
 # Tools whose options follow a command.
 COMMANDS = {
-    "kafka-cluster": ("cluster-id", "unregister", "list-endpoints"),
+    "kafka-cluster": ("cluster-id", "unregister", "unregister-controller", "list-endpoints", "api-versions"),
     "kafka-features": ("describe", "upgrade", "downgrade", "disable", "version-mapping", "feature-dependencies"),
     "kafka-metadata-quorum": ("describe", "add-controller", "remove-controller"),
     "kafka-transactions": ("list", "describe", "describe-producers", "abort", "find-hanging", "forceTerminateTransaction"),

@@ -21,7 +21,7 @@ STREAMS = "kafka-streams-groups --bootstrap-server {b}"
 CONSUME = "kafka-console-share-consumer --bootstrap-server {b} --topic jobs"
 RESET = "kafka-streams-application-reset --bootstrap-server {b}"
 COUNTED = "--formatter-property print.delivery=true --formatter-property print.offset=true"
-FILES = {"plan.csv": "words,0,2\nwords,1,0\n"}
+FILES = {"plan.csv": "words,0,2\nwords,1,0\n", "jobs.csv": "jobs,0,4\n", "other.csv": "other,jobs,0,1\n"}
 
 MISUSE = f"""
 {SHARE}
@@ -36,10 +36,14 @@ MISUSE = f"""
 {SHARE} --reset-offsets --group a
 {SHARE} --reset-offsets --group a --dry-run
 {SHARE} --reset-offsets --group a --dry-run --all-topics
+{SHARE} --reset-offsets --group a --dry-run --all-topics --from-file x
+{SHARE} --reset-offsets --group a --dry-run --all-topics --to-offset 1 --to-current
 {SHARE} --list --state wrong
 {STREAMS}
 {STREAMS} --no
 {STREAMS} --verbose
+{STREAMS} --list --topology
+{STREAMS} --describe --group a --topology --members
 {STREAMS} --describe
 {STREAMS} --delete
 {STREAMS} --delete --group a --all-input-topics
@@ -67,6 +71,12 @@ SHARE_LINES = f"""
 {SHARE} --reset-offsets --group queue --all-topics --to-datetime 2020-01-01T00:00:00.000 --execute
 {SHARE} --describe --group queue
 {SHARE} --describe --group queue --members
+{SHARE} --reset-offsets --group queue --topic jobs --to-offset 99 --dry-run
+{SHARE} --reset-offsets --group queue --topic jobs --to-offset 2 --execute --export
+*{SHARE} --reset-offsets --group queue --topic jobs --topic words --to-current --dry-run --export
+{SHARE} --reset-offsets --group queue --from-file {{files}}/jobs.csv --execute
+{SHARE} --reset-offsets --group queue --all-topics --to-current --dry-run
+{SHARE} --reset-offsets --group queue --from-file {{files}}/other.csv --dry-run
 {SHARE} --describe --group queue --state
 {SHARE} --describe --group busy --members
 {SHARE} --describe --group busy --members --verbose
@@ -98,6 +108,8 @@ STREAMS_LINES = f"""
 {STREAMS} --describe --group running --state
 {STREAMS} --describe --group stopped --state --verbose
 {STREAMS} --describe --group stopped
+{STREAMS} --describe --group running --topology
+{STREAMS} --describe --group nobody --topology
 {STREAMS} --describe --group nobody
 {STREAMS} --reset-offsets --group running --all-input-topics --to-earliest --execute
 *{STREAMS} --reset-offsets --group stopped --all-input-topics --to-latest --dry-run

@@ -10,12 +10,11 @@ CLIENT_LOG = "Apache's client logs what its tool tells too, ours says what a per
 CLIENT_WORDS = re.compile(r"\[((Legacy)?AdminClient|Producer|Consumer) clientId=|\(KIP-848\) is production-ready!|Ignoring control record with")
 
 JSON_WORDS = "what is no JSON is told in the words of Apache's parser"
-CSV_TRACES = "Apache's tool prints traces of its CSV reader while it tries how many columns there are"
 FOLDER = "ours names the directory that is no file"
 LATENCY_HELP = "Apache's tool takes --help alone for a missing argument"
 CSV_LINE = "ours names the line that is no CSV, Apache's takes it for the name of a topic"
 
-OWN_KEY = re.compile(r"  (log\.durability|(highwater|confluent)\.[a-z.]+|sasl\.oauthbearer\.allow\.unverified\.[a-z]+)=")
+OWN_KEY = re.compile(r"  (log\.durability|(highwater|confluent)\.[a-z.]+)=")
 OWN_FEATURES = re.compile(r'\{"name": "highwater\.(fsync|groups)", "minSupportedVersion": 0, "maxSupportedVersion": 1\}, ')
 
 
@@ -36,8 +35,6 @@ def without_own_words(line, theirs, ours):
     if "not_json.json" in line:
         return JSON_WORDS, theirs[0], ours[0]
     status, out, err = theirs
-    if "--from-file" in line:
-        return CSV_TRACES, (status, out, [text for text in err if "fasterxml" not in text and "StringReader" not in text]), ours
     hints = [text for text in ours[2] if not text.endswith("(highwater)")]
     return CLIENT_LOG, (status, out, [text for text in err if not CLIENT_WORDS.search(text)]), (*ours[:2], hints)
 

@@ -120,6 +120,9 @@ kafka-configs --bootstrap-server {b} --alter --ip no-such-host.invalid --add-con
 kafka-configs --bootstrap-server {b} --alter --user alice --add-config producer_byte_rate=fast
 kafka-configs --bootstrap-server {b} --alter --user alice --add-config producer_byte_rate=-1
 kafka-configs --bootstrap-server {b} --alter --user alice --add-config no_such_quota=1
+kafka-configs --bootstrap-server {b} --alter --user alice --delete-config no_such_quota,another
+kafka-configs --bootstrap-server {b} --alter --client app --add-config no_such_quota=1,another=2
+kafka-configs --bootstrap-server {b} --alter --ip 127.0.0.1 --add-config no_such_quota=1 --delete-config another
 kafka-configs --bootstrap-server {b} --alter --client app --delete-config producer_byte_rate
 *kafka-configs --bootstrap-server {b} --describe --entity-type users
 kafka-configs --bootstrap-server {b} --describe --user alice
@@ -151,9 +154,11 @@ kafka-configs --bootstrap-server {b} --describe --client-metrics nobody
 kafka-configs --bootstrap-server {b} --alter --client-metrics slow --delete-config interval.ms,metrics
 kafka-configs --bootstrap-server {b} --alter --group readers --add-config consumer.session.timeout.ms=50000
 kafka-configs --bootstrap-server {b} --alter --group readers --add-config consumer.session.timeout.ms=1
+kafka-configs --bootstrap-server {b} --alter --group readers --add-config errors.deadletterqueue.topic.name=__reserved
+kafka-configs --bootstrap-server {b} --alter --group readers --add-config errors.deadletterqueue.topic.name=dlq.readers
 kafka-configs --bootstrap-server {b} --describe --group readers --all
 kafka-configs --bootstrap-server {b} --describe --group readers
-kafka-configs --bootstrap-server {b} --alter --group readers --delete-config consumer.session.timeout.ms
+kafka-configs --bootstrap-server {b} --alter --group readers --delete-config consumer.session.timeout.ms,errors.deadletterqueue.topic.name
 kafka-configs --bootstrap-server {b} --alter --entity-type planets --entity-name mars --add-config a=b
 kafka-configs --bootstrap-server {b} --describe
 kafka-configs --bootstrap-server {b} --alter --entity-type topics --add-config retention.ms=1
@@ -215,8 +220,8 @@ kafka-metadata-quorum --bootstrap-server {b}
 kafka-features --bootstrap-server {b} describe
 kafka-features --bootstrap-controller {c} describe
 kafka-features --bootstrap-server {b} describe --node-id 1
-kafka-features --bootstrap-server {b} upgrade --release-version 4.3 --dry-run
-kafka-features --bootstrap-server {b} upgrade --metadata 4.3 --dry-run
+kafka-features --bootstrap-server {b} upgrade --release-version 4.4 --dry-run
+kafka-features --bootstrap-server {b} upgrade --metadata 4.4 --dry-run
 kafka-features --bootstrap-server {b} upgrade --feature no.such.feature=1
 kafka-features --bootstrap-server {b} upgrade --feature share.version=99
 kafka-features --bootstrap-server {b} upgrade --metadata 9.9
@@ -226,6 +231,9 @@ kafka-features --bootstrap-server {b} disable --feature metadata.version
 kafka-features --bootstrap-server {b} version-mapping
 kafka-features --bootstrap-server {b} version-mapping --release-version 3.9
 kafka-features --bootstrap-server {b} feature-dependencies --feature transaction.version=2
+kafka-features --bootstrap-server {b} feature-dependencies --feature share.version=2
+kafka-features --bootstrap-server {b} version-mapping --release-version 4.3
+kafka-features --bootstrap-server {b} downgrade --release-version 4.3 --dry-run
 kafka-features --bootstrap-server {b} upgrade
 kafka-cluster cluster-id --bootstrap-server {b}
 kafka-cluster cluster-id --bootstrap-controller {c}
@@ -234,6 +242,14 @@ kafka-cluster list-endpoints --bootstrap-server {b} --include-fenced-brokers
 kafka-cluster list-endpoints --bootstrap-controller {c}
 kafka-cluster list-endpoints --bootstrap-controller {c} --include-fenced-brokers
 kafka-cluster unregister --bootstrap-server {b} --id 9
+kafka-cluster unregister-controller --bootstrap-server {b} --id 9
+kafka-cluster unregister-controller --bootstrap-controller {c} --id 9
+kafka-cluster unregister-controller --bootstrap-server {b} --id 1
+kafka-cluster unregister-controller --bootstrap-server {b}
+kafka-cluster api-versions --bootstrap-server {b}
+kafka-cluster api-versions --bootstrap-controller {c}
+kafka-metadata-quorum --bootstrap-server {b} remove-controller -i 9 -d AAAAAAAAAAAAAAAAAAAAAQ --unregister --dry-run
+kafka-metadata-quorum --bootstrap-server {b} remove-controller -i 9 -d AAAAAAAAAAAAAAAAAAAAAQ --unregister
 kafka-cluster
 kafka-broker-api-versions --bootstrap-server {b}
 kafka-broker-api-versions --bootstrap-controller {c}
@@ -360,7 +376,7 @@ CLASSES = {
     "kafka-acls": "org.apache.kafka.tools.AclCommand",
     "kafka-transactions": "org.apache.kafka.tools.TransactionsCommand",
     "kafka-topics": "org.apache.kafka.tools.TopicCommand",
-    "kafka-configs": "kafka.admin.ConfigCommand",
+    "kafka-configs": "org.apache.kafka.tools.ConfigCommand",
     "kafka-client-metrics": "org.apache.kafka.tools.ClientMetricsCommand",
     "kafka-get-offsets": "org.apache.kafka.tools.GetOffsetShell",
     "kafka-delete-records": "org.apache.kafka.tools.DeleteRecordsCommand",
@@ -388,6 +404,10 @@ CLASSES = {
     "kafka-metadata-shell": "org.apache.kafka.shell.MetadataShell",
     "kafka-storage": "kafka.tools.StorageTool",
 }
+
+# What Apache's script prints before it starts the class.
+SCRIPT_WARNINGS = {"kafka-broker-api-versions": "WARNING: kafka-broker-api-versions.sh is deprecated and will be removed in the next major release. "
+                                                "Use 'kafka-cluster.sh api-versions' instead.\n"}
 
 # Small files that lines name.
 FILES = {

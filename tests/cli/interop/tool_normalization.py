@@ -7,7 +7,7 @@ TIMES = [
     (re.compile(r"\d{4}-\d\d-\d\d[ T]\d\d:\d\d:\d\d[.,:]\d+Z?"), "TIME"),
     (re.compile(r"\b1[789]\d{11}\b"), "TIME"),  # milliseconds since 2023
     (re.compile(r"\b\d+ ms ago\b *"), "AGO"),
-    (re.compile(r"(?<=^4\.3\.1) \(Commit:[0-9a-f]+\)"), ""),  # of Apache's source
+    (re.compile(r"(?<=^4\.4\.0) \(Commit:[0-9a-f]+\)"), ""),  # of Apache's source
 ]
 # A UUID as Kafka prints it; not the name of an API or of a field.
 ID = re.compile(r"(?<![\w.-])(?=[\w-]*[a-z])(?=[\w-]*[A-Z0-9])[\w-]{22}(?![\w-]|\(|\":)")

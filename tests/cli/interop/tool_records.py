@@ -7,6 +7,7 @@ _OUT = "kafka-console-consumer --bootstrap-server {b} --timeout-ms 15000 --topic
 _WINDOWED = ("--partition 0 --offset 0 --max-messages 1 --formatter-property value.deserializer.window.size.ms=500 --formatter-property "
              "value.deserializer.windowed.inner.deserializer.class=org.apache.kafka.common.serialization.Serdes$StringSerde "
              "--value-deserializer org.apache.kafka.streams.kstream")
+_KEYS = "kafka-producer-perf-test --bootstrap-server {b} --topic numbered --num-records 5 --payload-monotonic --throughput -1"
 
 RECORDS = f"""
 kafka-topics --bootstrap-server {{b}} --create --topic words --partitions 1
@@ -80,7 +81,7 @@ kafka-verifiable-producer --bootstrap-server {{b}}
 kafka-verifiable-producer --topic words
 kafka-verifiable-producer --no
 kafka-verifiable-consumer --bootstrap-server {{b}} --topic words --group-id verified --max-messages 5
-kafka-verifiable-consumer --bootstrap-server {{b}} --topic words --group-id verified --max-messages 3 --verbose
+kafka-verifiable-consumer --bootstrap-server {{b}} --topic words --group-id verified --max-messages 3 --verbose --close-timeout 60000
 kafka-verifiable-consumer --bootstrap-server {{b}} --topic words --group-id modern-verified --max-messages 3 --group-protocol consumer
 kafka-verifiable-consumer --bootstrap-server {{b}} --topic words
 kafka-verifiable-consumer --no
@@ -111,4 +112,12 @@ kafka-producer-perf-test --topic words --num-records 5 --record-size 1 --payload
 kafka-producer-perf-test --topic words --num-records 5 --warmup-records 5 --record-size 1 --throughput -1 --bootstrap-server {{b}}
 kafka-producer-perf-test --topic words --num-records 5 --payload-file {{files}}/topic.properties --throughput -1 --bootstrap-server {{b}}
 kafka-producer-perf-test --topic words --num-records 5 --payload-file {{files}}/nothing --throughput -1 --bootstrap-server {{b}}
+kafka-topics --bootstrap-server {{b}} --create --topic numbered
+{_KEYS} --key-distribution range --record-key-range 3
+{_KEYS} --key-distribution random --record-key-range 1 --random-seed 7
+{_OUT} numbered --partition 0 --offset 0 --max-messages 10 --formatter-property print.key=true
+{_KEYS} --key-distribution range
+{_KEYS} --key-distribution range --record-key-range 0
+{_KEYS} --key-distribution normal --record-key-range 3
+{_KEYS} --record-key-range 3
 """

@@ -78,7 +78,7 @@ class Runner:
         if not answer:
             raise RuntimeError(f"the virtual machine of the tools ended, or was ended after {LINE_SECONDS} s, at {name} {arguments}")
         status, out, err = answer.rstrip("\n").split(" ")
-        return int(status), base64.b64decode(out).decode(), base64.b64decode(err).decode()
+        return int(status), base64.b64decode(out).decode(), tool_lines.SCRIPT_WARNINGS.get(name, "") + base64.b64decode(err).decode()
 
     def close(self):
         self.process.stdin.close()

@@ -80,6 +80,7 @@ TEST_CASE("replicas, directories and features are described and changed") {
             .has_value());
   CHECK_FALSE(admin.upgrade_feature("metadata.version", 999).has_value());
   CHECK_FALSE(admin.unregister_broker(77).has_value());
+  CHECK(admin.unregister_controller(77).error().code == 136);  // CONTROLLER_ID_NOT_REGISTERED
 }
 
 Admin admin_with_topic(const std::string& name, std::int32_t partitions) {

@@ -54,7 +54,7 @@ class Pages(BrowserTest):
     def setUpClass(cls) -> None:
         super().setUpClass()
         acls = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:ANONYMOUS"}
-        platform = cls.enterClassContext(Platform(BINARY, idle_members.SETTINGS | acls))
+        cls.platform = platform = cls.enterClassContext(Platform(BINARY, idle_members.SETTINGS | acls))
         folder = Path(platform.folder)
         (folder / "users").write_text("ops: secret\n", encoding="utf-8")
         login = {"highwater.login.password.file": folder / "users"}
@@ -157,6 +157,22 @@ class Pages(BrowserTest):
     def test_a_lag_without_offsets_is_unknown(self) -> None:
         self.page.goto(f"/streams-groups/{STREAMS_GROUP}")
         expect(self.main.locator(".stats dd").first).to_have_text("–")
+
+    def test_a_dead_letter_leads_to_its_record_and_its_group(self) -> None:
+        tool = self.platform.tool
+        tool("topic", "create", "dlq.pickers", "-p", "1", "-c", "errors.deadletterqueue.group.enable=true")
+        tool("configs", "--alter", "--group", "packers", "--add-config", "errors.deadletterqueue.topic.name=dlq.pickers,share.auto.offset.reset=earliest")
+        tool("console-share-consumer", "--topic", LONG, "--group", "packers", "--reject", "--max-messages", "1")
+        until(PATIENCE, "the dead letter", lambda: tool("get-offsets", "--topic", "dlq.pickers").endswith(":1\n"))
+        self.page.goto("/share-groups/packers")
+        self.follow("dlq.pickers")
+        self.sees("dead-letter topic for share groups: packers")
+        self.rows.get_by_text("dead letter").click()
+        dialog = self.page.get_by_role("dialog")
+        expect(dialog).to_contain_text("after 1 delivery attempt")
+        self.shot("dead-letter")
+        dialog.get_by_role("link", name=f"{LONG}-0, offset 0").click()
+        expect(dialog).to_contain_text("not JSON")
 
     def test_a_phone_has_a_menu(self) -> None:
         self.page.set_viewport_size(PHONE)
