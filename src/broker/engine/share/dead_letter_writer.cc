@@ -147,7 +147,7 @@ io::Task<ErrorCode> DeadLetterWriter::read_source(TopicPartition source, share::
     co_return ErrorCode::none;
   }
   input.decompressed_record_max = static_cast<std::size_t>(store.settings().max_decompressed_message_bytes);
-  const Offset local_start = store.local_start();
+  const bool may_be_compacted = store.settings().cleanup_compact && first >= store.local_start();
   const Offset committed = partition->high_watermark();
   const ReadOptions options{.deadline = deps_.reactor.now() + source_wait_max};
   std::vector<ReadPart> parts{{.partition = source, .offset = first, .max_bytes = source_read_bytes}};
@@ -156,7 +156,7 @@ io::Task<ErrorCode> DeadLetterWriter::read_source(TopicPartition source, share::
   if (read.error != ErrorCode::none) co_return read.error;
   if (read.size() == 0) {
     // Compaction has left no batch up to the high watermark.
-    if (!read.awaits_remote && first >= local_start) input.copies_from = committed;
+    if (may_be_compacted && !read.awaits_remote) input.copies_from = committed;
     co_return ErrorCode::request_timed_out;
   }
   input.source = std::move(read.records);
