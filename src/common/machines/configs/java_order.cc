@@ -1,6 +1,7 @@
 #include "common/machines/configs/java_order.h"
 
 #include <algorithm>
+#include <bit>
 #include <cstdint>
 #include <utility>
 
@@ -39,9 +40,9 @@ std::uint32_t java_hash(std::string_view text) {
 
 }  // namespace
 
-std::vector<std::string_view> java_order(std::vector<std::string_view> names) {
+std::vector<std::string_view> java_order(std::vector<std::string_view> names, std::size_t first_capacity) {
   // A map of n buckets doubles when it holds more than 3/4 n, rounded down.
-  std::size_t capacity = 16;  // what `new HashMap()` begins with
+  std::size_t capacity = std::bit_ceil(std::max<std::size_t>(first_capacity, 1));
   while (names.size() > capacity * 3 / 4) capacity *= 2;
   struct Held {
     std::size_t bucket;
