@@ -24,7 +24,8 @@ AWAITED = {
     "SQL server": ["highwater_sql_query_lag"],
     "Console": [],
 }
-AWAITED_OF_NODE = ["kafka_consumergroup_lag_sum", "highwater_consumergroup_lag_seconds", "kafka_server_sharepartitionmetrics_inflightbatchcount",
+AWAITED_OF_NODE = ["highwater_share_dead_letters_pending", "highwater_share_dead_letters_without_copy_total",
+                   "kafka_consumergroup_lag_sum", "highwater_consumergroup_lag_seconds", "kafka_server_sharepartitionmetrics_inflightbatchcount",
                    "kafka_network_requestmetrics_errors_total", "kafka_server_raftmetrics_commit_latency_avg",
                    "kafka_server_brokertopicmetrics_remotelogsizebytes{topic", "kafka_server_brokertopicmetrics_remotecopybytes_total{topic"]
 
@@ -54,6 +55,12 @@ def scrape(server: Http, found: dict[str, Metric], awaited: Sequence[str]) -> di
     return found
 
 
+def leave_dead_letter_pending(cluster: DevCluster) -> None:
+    cluster.run("topic", "create", "dlq.events", "--config", "errors.deadletterqueue.group.enable=true", "--config", "max.message.bytes=100")
+    cluster.run("configs", "--alter", "--group", "rejecters", "--add-config", "share.auto.offset.reset=earliest,errors.deadletterqueue.topic.name=dlq.events")
+    cluster.run("console-share-consumer", "--topic", "events", "--group", "rejecters", "--reject", "--max-messages", "1")
+
+
 def start_work(cluster: DevCluster, source: DevCluster) -> None:
     source.run("topic", "create", "mirrored")
     cluster.run("topic", "create", "events", "--config", "remote.storage.enable=true")
@@ -81,6 +88,7 @@ def section(title: str, metrics: dict[str, Metric]) -> list[str]:
 def page(cluster: DevCluster, source: DevCluster) -> list[str]:
     """`cluster` has TLS, tiered storage and the services. `source` has several nodes."""
     start_work(cluster, source)
+    leave_dead_letter_pending(cluster)
     share_consumer = Process(cluster.tool("console-share-consumer", "--topic", "events", "--group", "workers"), f"{cluster.data}-share.log")
     try:
         node = scrape(cluster.node(), {}, AWAITED_OF_NODE)
