@@ -108,6 +108,7 @@ TEST_CASE("a share group initializes only new partitions, and forgets deleted to
   const ShareStateJob job = finish_job(node);
   REQUIRE(job.calls.size() == 1);
   CHECK(job.calls[0].partition.index == 2);
+  CHECK(first_initialization(job).state_epoch == 4);  // one more than before
   node.pass_ms(1000);
   const auto response = share_beat(node, "a", 3);
   CHECK(shared_partitions(response) == node.partitions("one", {0, 1, 2}));

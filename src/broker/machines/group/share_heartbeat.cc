@@ -97,8 +97,9 @@ ShareGroups::HeartbeatAnswer ShareGroups::heartbeat(const Caller& caller, const 
   ShareGroup& group = *find(id);
   const GroupTimes times = group_times(book_.settings.share.times, "share", *book_.image, id);
   const bool needs_review = group.reviewed_at != book_.image->offset();
-  if (details.topics != before.details.topics || (needs_review && is_outdated(group))) begin_epoch(group);
-  const bool is_initialized = !needs_review || initialize_partitions(group, now);
+  const bool is_new_epoch = details.topics != before.details.topics || (needs_review && is_outdated(group));
+  if (is_new_epoch) begin_epoch(group);
+  const bool is_initialized = !needs_review || initialize_partitions(group, is_new_epoch, now);
   renew_target(group, times.assignment_interval, now);
   if (is_initialized) group.reviewed_at = book_.image->offset();
   reconcile(group, member_id);
