@@ -1,6 +1,6 @@
 """Partitions that a broker of the ZooKeeper days wrote in magic 0 and 1, moved into a KRaft directory.
 
-Our node and Apache's 4.3 open copies of it: both must show what the old broker showed and leave the same files; then our
+Our node and Apache's 4.4 open copies of it: both must show what the old broker showed and leave the same files; then our
 node writes on in magic 2, and Apache's must show all of it. Once after the old broker's clean stop, once after kill -9.
 """
 
@@ -94,11 +94,11 @@ def one_way(binary, apache, folder, how, old_jars):
         for marker in glob.glob(f"{cell.root}/*/.kafka_cleanshutdown"):
             os.remove(marker)
     ours_show, theirs_show, theirs = cell.each_on_its_own(lambda program, kind: inventory(cell, program, "moved", kind, topics))
-    for kind, lines in (("our node", records(ours_show)), ("Apache 4.3", records(theirs_show))):
+    for kind, lines in (("our node", records(ours_show)), ("Apache 4.4", records(theirs_show))):
         if lines != shown:
             raise RuntimeError(f"{kind} shows other records than 2.8: {sorted(set(lines) ^ set(shown))[:2]}")
     if ours_show != theirs_show:
-        raise RuntimeError(f"our node and Apache 4.3 differ: {sorted(set(ours_show) ^ set(theirs_show))[:4]}")
+        raise RuntimeError(f"our node and Apache 4.4 differ: {sorted(set(ours_show) ^ set(theirs_show))[:4]}")
     # 2.8 made an index entry per append at most; where nothing is recovered ours may add those that are due.
     suffixes = (".log", ".snapshot") if how == "cleanly" else log_files.OFFSET_FILES
     count, problems = log_files.compare_all(cell.root, theirs, "magic-", suffixes)

@@ -1,4 +1,4 @@
-<!-- Apache Kafka 4.3: the oldest release whose clusters are taken over, and the newest with published file and mirror connectors. -->
+<!-- Apache Kafka 4.3: for the takeover from the previous release, and the newest with published file and mirror connectors. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>highwater.tests</groupId>
