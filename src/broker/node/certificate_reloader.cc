@@ -70,6 +70,9 @@ CertificateReloader::CertificateReloader(io::Reactor& reactor, const configs::Br
 
 io::Task<void> CertificateReloader::run(const metadata::ImageHandle& image) {
   while (!watched_.empty()) {
+    // Made first, so that a change during this round starts another.
+    auto [promise, next_round] = reactor_.make_future<io::Done>();
+    next_round_.emplace(std::move(promise));
     for (Watched& watched : watched_) {
       const Result<void> reloaded = co_await reload(watched, image);
       const std::string error = reloaded ? "" : reloaded.error().text;
@@ -77,8 +80,24 @@ io::Task<void> CertificateReloader::run(const metadata::ImageHandle& image) {
         log_.error("Listener {} keeps its previous TLS configuration: {}", watched.listener->name(), error);
       warn_about_expiry(watched);
     }
-    co_await reactor_.sleep_until(reactor_.now() + store_poll_interval);
+    io::TaskGroup timer(reactor_.ready());
+    timer.spawn(wake_for_poll());
+    co_await std::move(next_round);
   }
+}
+
+void CertificateReloader::on_image(const metadata::ImageHandle&, const metadata::MetadataDelta& delta) {
+  const auto is_broker = [](const auto& resource) { return resource.type == metadata::ResourceType::broker; };
+  if (std::ranges::any_of(delta.configs(), is_broker)) wake();
+}
+
+io::Task<void> CertificateReloader::wake_for_poll() {
+  co_await reactor_.sleep_until(reactor_.now() + store_poll_interval);
+  wake();
+}
+
+void CertificateReloader::wake() {
+  if (next_round_.has_value() && next_round_->pending()) next_round_->complete({});
 }
 
 io::Task<Result<void>> CertificateReloader::reload(Watched& watched, const metadata::ImageHandle& image) {

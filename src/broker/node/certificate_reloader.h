@@ -3,9 +3,11 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "broker/engine/quorum/metadata_log/metadata_publisher.h"
 #include "broker/node/security.h"
 #include "broker/server/network/config_validator.h"
 #include "common/foundation/base/log.h"
@@ -14,13 +16,15 @@
 
 namespace highwater::node {
 
-class CertificateReloader final : public server::ConfigValidator {
+class CertificateReloader final : public server::ConfigValidator, public engine::MetadataListener {
  public:
   CertificateReloader(io::Reactor& reactor, const configs::BrokerSettings& settings, const NodeSecurity& security,
                       Logger log);
 
   // Polls until the task is destroyed. `image` is the handle that the core's publisher updates.
   io::Task<void> run(const metadata::ImageHandle& image);
+  // As a listener of that publisher, it applies a dynamic change without waiting for the next poll.
+  void on_image(const metadata::ImageHandle& image, const metadata::MetadataDelta& delta) override;
   // Applies the stored dynamic configuration. Call when the metadata has caught up, before clients are served.
   io::Task<Result<void>> finish_start(const metadata::ImageHandle& image);
 
@@ -35,12 +39,15 @@ class CertificateReloader final : public server::ConfigValidator {
 
   io::Task<Result<void>> reload(Watched& watched, const metadata::ImageHandle& image);
   void warn_about_expiry(Watched& watched);
+  io::Task<void> wake_for_poll();
+  void wake();
 
   io::Reactor& reactor_;
   const configs::BrokerSettings& settings_;
   Logger log_;
   std::vector<Watched> watched_;
   bool serving_ = false;
+  std::optional<io::Promise<io::Done>> next_round_;
 };
 
 }  // namespace highwater::node

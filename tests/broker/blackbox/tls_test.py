@@ -8,6 +8,7 @@ import select
 import socket
 import ssl
 import subprocess
+import time
 import unittest
 from pathlib import Path
 
@@ -212,6 +213,18 @@ class Reload(TlsTest):
         self.node.stop()
         self.start()
         self.assertEqual(self.serial(), 77)
+
+    def test_a_dynamic_change_does_not_wait_for_the_next_check_of_the_files(self):
+        def changes_twice_within_one_interval():
+            begun = time.monotonic()
+            for store, serial in stores:
+                self.assertEqual(self.alter("keystore.location", store), (0, None))
+                until(PATIENCE, "the new certificate", lambda serial=serial: self.serial() == serial)
+            return time.monotonic() - begun < 0.5
+
+        self.start()
+        stores = [(self.ca.issue("/CN=node"), self.ca.issued) for _ in range(2)]
+        until(PATIENCE, "two changes between two checks", changes_twice_within_one_interval)
 
     def test_a_lost_dynamic_key_store_falls_back_to_the_file_but_trust_does_not(self):
         self.start()
