@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/machines/quota/numeric_address.h"
+#include "broker/node/access_control.h"
 #include "common/foundation/base/text.h"
 #include "common/machines/configs/config_table.h"
 #include "common/machines/configs/dynamic_broker.h"
@@ -92,11 +93,13 @@ ConnectionFeed::ConnectionFeed(engine::Cores& cores, const configs::BrokerSettin
                                Logger log)
     : settings_(settings),
       log_(std::move(log)),
-      brokers_{listeners_of(settings, Of::brokers),
-               {cores, protection_of(settings, listeners_of(settings, Of::brokers))},
-               most},
+      brokers_{
+          listeners_of(settings, Of::brokers),
+          {cores, protection_of(settings, listeners_of(settings, Of::brokers)), quota_window(settings, "quota.window")},
+          most},
       controllers_{listeners_of(settings, Of::controllers),
-                   {cores, protection_of(settings, listeners_of(settings, Of::controllers))},
+                   {cores, protection_of(settings, listeners_of(settings, Of::controllers)),
+                    quota_window(settings, "quota.window")},
                    quota::unlimited} {}
 
 void ConnectionFeed::follow(engine::MetadataPublisher& publisher) {

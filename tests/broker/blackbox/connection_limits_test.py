@@ -131,12 +131,12 @@ class ConnectionLimits(NodeTest):
         got = self.told(ALTER_CLIENT_QUOTAS, 1, {"Entries": [entry], "ValidateOnly": False})
         self.assertEqual(got["Entries"][0]["ErrorCode"], 0, got)
 
-    def start_with_inside_listener(self, cores=1):
+    def start_with_inside_listener(self, cores=1, **keys):
         """Brokers have a listener of their own, which is protected. The operator uses it, on one connection that stays."""
         self.start(cores, listeners="PLAINTEXT://127.0.0.1:0,INSIDE://127.0.0.1:0,CONTROLLER://127.0.0.1:0",
                    advertised_listeners="PLAINTEXT://127.0.0.1:0,INSIDE://127.0.0.1:0",
                    listener_security_protocol_map="PLAINTEXT:PLAINTEXT,INSIDE:PLAINTEXT,CONTROLLER:PLAINTEXT",
-                   inter_broker_listener_name="INSIDE")
+                   inter_broker_listener_name="INSIDE", **keys)
         self.operator = connect(self.node.port_of("INSIDE"))
         self.clients.append(self.operator)
 
@@ -182,6 +182,14 @@ class ConnectionLimits(NodeTest):
         self.assertTrue(is_served(self.client("127.0.0.6")))
         self.address_rate("127.0.0.5", None)
         until(PATIENCE, "a new client of the address being served", lambda: is_served(self.client("127.0.0.5")))
+
+    def test_a_rate_is_measured_over_the_quota_window(self):
+        self.start_with_inside_listener(quota_window_num="2")
+        self.address_rate("127.0.0.5", 2)
+        begun = time.monotonic()
+        served = sum(is_served(client) for client in [self.client("127.0.0.5") for _ in range(16)])
+        # The default window of eleven seconds would admit them all at once.
+        self.assertLessEqual(served, 2 * (2 + time.monotonic() - begun))
 
     def test_new_connections_above_the_rate_come_later(self):
         self.start(1, max_connection_creation_rate="2")

@@ -18,10 +18,12 @@ std::int32_t limit_for(const std::string& address, std::int32_t usual, const Add
 
 }  // namespace
 
-ConnectionQuotas::ConnectionQuotas(std::vector<Protection> listeners, std::uint32_t cores) : closable_(cores) {
+ConnectionQuotas::ConnectionQuotas(std::vector<Protection> listeners, std::uint32_t cores, Window window)
+    : window_(window), rate_(window), closable_(cores) {
   for (const Protection protection : listeners) {
     Listener& listener = listeners_.emplace_back();
     listener.protection = protection;
+    listener.rate = SampledRate(window);
   }
 }
 
@@ -106,7 +108,7 @@ void ConnectionQuotas::rate_first(std::uint32_t index, Instant now) {
   }
   listener.rate.record(1, now);
   hold = std::max(hold, listener.rate.above(limits_of(index).new_per_second, now));
-  listener.not_before = now + std::min(hold, hold_back_max);
+  listener.not_before = now + std::min(hold, window_.sample_span);
 }
 
 bool ConnectionQuotas::decide_first(std::uint32_t index, Instant now) {
@@ -137,7 +139,7 @@ Decision ConnectionQuotas::decision_on(const Arrival& arrival, Instant now) {
   if (rate != unlimited) {
     SampledRate& address = rate_of(arrival.address, now);
     address.record(1, now);
-    decision.hold = std::min(address.above(rate, now), hold_back_max);
+    decision.hold = std::min(address.above(rate, now), window_.sample_span);
     if (decision.hold > Duration{}) {
       // What is refused counts in no rate.
       address.record(-1, now);
@@ -176,14 +178,14 @@ void ConnectionQuotas::order_closing() {
 
 SampledRate& ConnectionQuotas::rate_of(const std::string& address, Instant now) {
   if (rate_by_address_.size() >= rated_addresses_max && !rate_by_address_.contains(address)) {
-    const Duration window = Window().length();
+    const Duration window = window_.length();
     std::erase_if(rate_by_address_, [&](const auto& entry) { return now - entry.second.last_event() >= window; });
     if (rate_by_address_.size() >= rated_addresses_max) {
       rate_by_address_.erase(
           std::ranges::min_element(rate_by_address_, {}, [](const auto& entry) { return entry.second.last_event(); }));
     }
   }
-  return rate_by_address_[address];
+  return rate_by_address_.try_emplace(address, window_).first->second;
 }
 
 }  // namespace highwater::quota

@@ -79,7 +79,8 @@ struct CloseOrder {
 
 class ConnectionQuotas {
  public:
-  ConnectionQuotas(std::vector<Protection> listeners, std::uint32_t cores);
+  // All rates are measured over `window`. No connection is held back longer than one of its samples at a time.
+  ConnectionQuotas(std::vector<Protection> listeners, std::uint32_t cores, Window window = {});
 
   void on_limits(ConnectionLimits limits, Instant now);
   void on_arrival(Arrival arrival, Instant now);
@@ -122,6 +123,7 @@ class ConnectionQuotas {
   void order_closing();
   SampledRate& rate_of(const std::string& address, Instant now);
 
+  Window window_;
   ConnectionLimits limits_;
   std::vector<Listener> listeners_;
   std::size_t total_ = 0;

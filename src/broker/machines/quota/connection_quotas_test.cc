@@ -11,8 +11,8 @@ constexpr std::uint32_t clients = 0;
 constexpr std::uint32_t brokers = 1;
 
 struct Stage {
-  explicit Stage(ConnectionLimits limits, std::uint32_t cores = 1)
-      : quotas({Protection::closable, Protection::is_protected}, cores) {
+  explicit Stage(ConnectionLimits limits, std::uint32_t cores = 1, Window window = {})
+      : quotas({Protection::closable, Protection::is_protected}, cores, window) {
     quotas.on_limits(std::move(limits), now);
   }
   // What is decided because this one came; its own decision when nobody waits before it.
@@ -46,6 +46,23 @@ ConnectionLimits at_most(std::int32_t connections) {
 }
 
 }  // namespace
+
+TEST_CASE("each rate of new connections is measured over the configured window") {
+  const Window window{2, Duration::from_seconds(3)};
+  std::vector<ConnectionLimits> each(3);
+  each[0].new_per_second = 2;
+  each[1].listeners = {{.new_per_second = 2}};
+  each[2].new_per_second_per_address = 2;
+  for (const ConnectionLimits& limits : each) {
+    Stage stage(limits, 1, window);
+    int admitted = 0;
+    while (admitted < 100 && stage.admits(clients)) ++admitted;
+    CHECK(admitted == 6);
+  }
+  Stage closed({.new_per_second = 0}, 1, window);
+  CHECK(closed.arrive(clients).empty());
+  CHECK(closed.quotas.next_deadline() == closed.now + window.sample_span);
+}
 
 TEST_CASE("a connection above the limit waits until another one goes") {
   Stage stage(at_most(2));

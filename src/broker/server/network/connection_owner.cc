@@ -4,10 +4,10 @@
 
 namespace highwater::server {
 
-ConnectionOwner::ConnectionOwner(engine::Cores& cores, std::vector<quota::Protection> listeners)
+ConnectionOwner::ConnectionOwner(engine::Cores& cores, std::vector<quota::Protection> listeners, quota::Window window)
     : cores_(cores),
       protection_(std::move(listeners)),
-      quotas_(protection_, cores.count()),
+      quotas_(protection_, cores.count(), window),
       makers_(cores.count(), nullptr),
       wakes_(cores.reactor(0).ready()) {}
 

@@ -37,7 +37,7 @@ class RoomMaker {
 class ConnectionOwner {
  public:
   // `listeners` by number. Made on core 0; outlives every Server and every message of theirs.
-  ConnectionOwner(engine::Cores& cores, std::vector<quota::Protection> listeners);
+  ConnectionOwner(engine::Cores& cores, std::vector<quota::Protection> listeners, quota::Window window = {});
 
   // Core 0 only.
   void set_limits(quota::ConnectionLimits limits);
