@@ -148,9 +148,11 @@ constexpr ConfigKey group_rows[] = {
     {"group.streams.num.standby.replicas", int32, "0", "0..", medium, read_only, built,
      "Standby replicas per task of a streams group."},
     {"group.streams.num.warmup.replicas", int32, "2", "0..", medium, read_only, built,
-     "Most warm-up tasks of a streams group.", internal},
+     "Most warm-up tasks of a streams group. Only if it is set, for the broker or the group, does a stateful task wait "
+     "for its state before it moves.",
+     internal},
     {"group.streams.rack.aware.assignment.tags", list, "", "", low, read_only, built,
-     "Client tags that members of streams groups are expected to have, for the placement of standby tasks."},
+     "Client tags in which a standby task differs from the other copies of its task, as far as possible."},
     {"group.streams.session.timeout.ms", int32, "45000", "1..", medium, read_only, built,
      "Time without a heartbeat after which a member of a streams group leaves it."},
     {"group.streams.task.offset.interval.ms", int32, "60000", "1..", medium, read_only, built,
