@@ -217,8 +217,8 @@ TEST_CASE("the assignment intervals of all kinds of groups act without a restart
 }
 
 TEST_CASE("what is kept and does nothing yet is named") {
-  const ConfigMap topic = {{"local.retention.ms", "5"}, {"cleanup.policy", "delete"}, {"remote.copy.lag.ms", "7"}};
-  CHECK(waiting_settings(Scope::topic, topic) == std::vector<std::string>{"remote.copy.lag.ms"});
+  const ConfigMap topic = {{"local.retention.ms", "5"}, {"cleanup.policy", "delete"}, {"of.a.later.release", "7"}};
+  CHECK(waiting_settings(Scope::topic, topic) == std::vector<std::string>{"of.a.later.release"});
   const ConfigMap broker = {{"message.max.bytes", "7"}, {"num.io.threads", "9"},
                             {"max.connections", "5"},   {"log.local.retention.ms", "5"},
                             {"cordoned.log.dirs", "*"}, {"follower.replication.throttled.rate", "5"},
