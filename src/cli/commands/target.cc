@@ -38,7 +38,7 @@ Outcome<Target> open_target(const Arguments& arguments, MissingTopics missing) {
   if (output == "json") target.output = Output::json;
   if (const Outcome<void> fine = refuse_empty(arguments); !fine) return std::unexpected(fine.error());
   const auto config = arguments.text("--command-config");
-  if (config && access(config->c_str(), R_OK) != 0)
+  if (config && ::access(config->c_str(), R_OK) != 0)
     return terse(fmt::format("'{}' cannot be read: {}", shown(*config), std::strerror(errno)));
   Outcome<Connection> connection = read_connection(arguments);
   if (!connection) return std::unexpected(connection.error());
