@@ -645,6 +645,7 @@ io::Task<Result<void>> Node::start() {
   if (done && body.reserves) co_await body.start_reserves();
   if (done) done = co_await body.make_rooms();
   if (done) body.connections->follow(body.publisher());
+  if (done) body.publisher().subscribe(*body.certificates);
   if (done) body.tasks->spawn(body.certificates->run(body.publisher().image()));
   if (done) body.make_quorum();
   if (done && body.settings.is_controller) done = body.serve_controllers();
