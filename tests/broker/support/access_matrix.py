@@ -113,6 +113,7 @@ def group_cases(topic_id: bytes) -> Iterator[Case]:
     streams = StreamsMember(GROUP, "m", counting_topology(TOPIC, "app")).request() | {"MemberEpoch": 5}
     yield Case("StreamsGroupHeartbeat", streams, [group(Op.READ), *(topic(Op.DESCRIBE, name) for name in (TOPIC, "app-repartition", "app-changelog"))])
     yield Case("StreamsGroupDescribe", {"GroupIds": [GROUP]}, [group(Op.DESCRIBE)])
+    yield Case("StreamsGroupTopologyDescriptionUpdate", {"GroupId": GROUP, "MemberId": "m", "TopologyDescription": {}}, [group(Op.READ)])
     shared = {"GroupId": SHARE_GROUP, "Topics": [{"TopicName": TOPIC, "Partitions": [0]}]}
     yield Case("DescribeShareGroupOffsets", {"Groups": [shared]}, [group(Op.DESCRIBE, SHARE_GROUP), topic(Op.DESCRIBE)])
     yield Case("AlterShareGroupOffsets", start_offsets(SHARE_GROUP, TOPIC, {0: 1}), [group(Op.READ, SHARE_GROUP), topic(Op.READ)])
