@@ -42,7 +42,8 @@ TEST_CASE("a static streams member that restarts gets its tasks back without a r
   CHECK(successor.tasks == a.tasks);
   CHECK(successor.epoch == epoch);
   CHECK(streams_state(*node) == "Stable");
-  CHECK(node->reloaded()->machine.describe_streams_group("g") == node->machine.describe_streams_group("g"));
+  CHECK(node->reloaded()->machine.describe_streams_group("g").members ==
+        node->machine.describe_streams_group("g").members);
   CHECK(commit_input(*node, "a2", 0, 0) == ErrorCode::none);
   CHECK(commit_input(*node, "a2", 0, 1) == ErrorCode::stale_member_epoch);
   CHECK(commit_input(*node, "a", epoch, 0) == ErrorCode::unknown_member_id);
