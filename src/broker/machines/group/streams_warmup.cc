@@ -75,7 +75,11 @@ class StepPlanner {
         if (from == nullptr || to == nullptr || from->process() == to->process()) continue;
         if (to->member->progress.is_reported == false) continue;
         const TaskCopy* copy = copy_in(copies.current, to->process());
-        if ((copy != nullptr) != with_copy || (copy != nullptr && is_ready(task, *copy))) continue;
+        if ((copy != nullptr) != with_copy) continue;
+        if (copy != nullptr && is_ready(task, *copy)) {
+          if (copy->role == TaskRole::warmup) --free_warmups_;  // it runs until the owner has released the task
+          continue;
+        }
         hold(task, copies);
         if (copy != nullptr ? copy->role == TaskRole::warmup : to->member->progress.is_reported.has_value())
           warm_up(task, copy != nullptr ? *copy : *to);
@@ -111,7 +115,7 @@ class StepPlanner {
   }
 
   void warm_up(const StreamsTask& task, const TaskCopy& where) {
-    if (free_warmups_ == 0) return;
+    if (free_warmups_ <= 0) return;
     --free_warmups_;
     tasks_of_member(where).emplace(task.as(TaskRole::warmup), 0);
   }

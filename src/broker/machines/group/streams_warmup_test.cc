@@ -57,6 +57,7 @@ TEST_CASE("a warm-up task keeps running until its owner has released the active 
   group.b.offsets[{TaskRole::active, "1", 3}] = group.b.end_offsets[{TaskRole::active, "1", 3}] = 5;
   for (StreamsClient* client : {&group.b, &group.a, &group.b}) client->beat(*group.node);
   CHECK(group.role_at_b(3) == TaskRole::warmup);
+  CHECK(group.b.count(TaskRole::warmup) == 1);
   for (StreamsClient* client : {&group.a, &group.b}) client->beat(*group.node);
   CHECK(group.role_at_b(3) == TaskRole::active);
 }
