@@ -74,7 +74,8 @@ class Explainer {
     for (const auto& [target, rules] : facts.acls) {
       for (const admin::AclRule& rule : rules) {
         // An ACL that matches nobody still covers its resource.
-        const bool is_ignored = facts.ranges == access::RangeUse::none && rule.host.contains('/');
+        const bool is_ignored =
+            !access::acl_warning(any_user, rule.host, api::AclPermission::deny, {}, facts.ranges).empty();
         acls_.add(
             {}, {std::to_underlying(target.resource), target.name, std::to_underlying(target.pattern), rule.principal,
                  is_ignored ? "" : rule.host, std::to_underlying(rule.operation), std::to_underlying(rule.permission)});

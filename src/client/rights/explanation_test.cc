@@ -88,6 +88,13 @@ TEST_CASE("a host is listed if its answer differs from that of the range around 
   CHECK(!check(question).has_value());
 }
 
+TEST_CASE("a host that matches nobody is not listed as allowed") {
+  Facts facts = nested_ranges();
+  facts.acls.begin()->second = {{"User:cy", "10.0.0.0/33", AclOperation::read, AclPermission::allow},
+                                {"User:cy", "::1", AclOperation::read, AclPermission::allow}};
+  CHECK(lines_of(reading("User:cy"), facts) == Lines{"User:cy * denied: no ACL allows it"});
+}
+
 TEST_CASE("a range counts only as far as the cluster applies it") {
   const auto answer = [](access::RangeUse use, const char* host) {
     Question question = reading("User:cy");
