@@ -1,5 +1,6 @@
 #include "broker/engine/replication/replica_manager/append_calls.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace highwater::engine {
@@ -46,6 +47,12 @@ AppendCall* AppendCalls::find(replica::TicketId ticket) const {
   if (index >= slots_.size()) return nullptr;
   AppendCall* call = slots_[index].call;
   return call != nullptr && call->number_ == number ? call : nullptr;
+}
+
+bool AppendCalls::has_open_part(const TopicPartition& partition) const {
+  const auto is_open = [&](const AppendCall::Part& part) { return part.open && part.id == partition; };
+  return std::ranges::any_of(
+      slots_, [&](const Slot& slot) { return slot.call != nullptr && std::ranges::any_of(slot.call->parts, is_open); });
 }
 
 void AppendCalls::remove(AppendCall& call) {

@@ -88,6 +88,7 @@ class AppendCalls {
   // Null when the request has ended.
   AppendCall* find(replica::TicketId ticket) const;
   void remove(AppendCall& call);
+  bool has_open_part(const TopicPartition& partition) const;
 
  private:
   friend class AppendCall;

@@ -43,10 +43,26 @@ AppendProcessor::AppendProcessor(io::Reactor& reactor, HostedPartitions& partiti
 
 void AppendProcessor::append(std::vector<AppendPart> parts, AppendOptions options,
                              Reply<std::vector<AppendOutcome>> reply) {
+  const auto is_blocked = [&](const AppendPart& part) { return blocked_.contains(part.partition); };
+  if (std::ranges::any_of(parts, is_blocked)) {
+    for (const AppendPart& part : parts) blocked_.insert(part.partition);
+    return held_.push_back({std::move(parts), options, std::move(reply)});
+  }
   const bool is_early = std::ranges::any_of(
       parts, [&](const AppendPart& part) { return partitions_.find_new(part.partition) != nullptr; });
   if (is_early) return tasks_.spawn(append_when_created(std::move(parts), options, std::move(reply)));
   append_now(std::move(parts), options, std::move(reply));
+}
+
+void AppendProcessor::pause(const TopicPartition& partition) {
+  paused_.insert(partition);
+  blocked_.insert(partition);
+}
+
+void AppendProcessor::resume(const TopicPartition& partition) {
+  if (paused_.erase(partition) == 0) return;
+  blocked_ = paused_;
+  for (HeldAppend& held : std::exchange(held_, {})) append(std::move(held.parts), held.options, std::move(held.reply));
 }
 
 // A client may learn of a new topic before its log exists. Rejecting the first batch could reorder it behind later
@@ -96,7 +112,7 @@ bool AppendProcessor::append_here(AppendCall& call) {
   if (call.parts.size() > request_parts_max) return false;
   for (AppendCall::Part& part : call.parts) {
     const auto serving = partitions_.serving(part.id);
-    if (!serving.has_value()) return false;
+    if (!serving.has_value() || blocked_.contains(part.id)) return false;
     part.partition = (*serving)->partition.get();
   }
   start(call);

@@ -2,6 +2,7 @@
 // completed or its deadline passes. Kafka: ReplicaManager.appendRecords, DelayedProduce.
 #pragma once
 
+#include <set>
 #include <vector>
 
 #include "broker/engine/replication/partition/hosted_partitions.h"
@@ -21,6 +22,13 @@ class AppendProcessor final : public AppendEvents, private AppendListener {
   bool append_here(AppendCall& call);
   void begin_transactions(std::vector<TransactionQuery> queries, Reply<std::vector<TransactionResult>> reply);
 
+  // New requests for a paused partition wait until it is resumed, and with them later ones for any of their partitions,
+  // to keep the order. The caller must bound the pause.
+  void pause(const TopicPartition& partition);
+  void resume(const TopicPartition& partition);
+  // Whether an append that has begun is not complete.
+  bool has_open_append(const TopicPartition& partition) const { return calls_.has_open_part(partition); }
+
   void on_completed(replica::TicketId ticket, ErrorCode error) override;
   void on_admitted(replica::TicketId ticket, AppendOutcome&& outcome) override;
 
@@ -28,6 +36,11 @@ class AppendProcessor final : public AppendEvents, private AppendListener {
 
  private:
   using AppendReply = Reply<std::vector<AppendOutcome>>;
+  struct HeldAppend {
+    std::vector<AppendPart> parts;
+    AppendOptions options;
+    AppendReply reply;
+  };
   io::Task<void> begin_all(std::vector<TransactionQuery> queries, Reply<std::vector<TransactionResult>> reply);
   io::Task<void> append_when_created(std::vector<AppendPart> parts, AppendOptions options, AppendReply reply);
   void append_now(std::vector<AppendPart> parts, AppendOptions options, AppendReply reply);
@@ -40,6 +53,9 @@ class AppendProcessor final : public AppendEvents, private AppendListener {
   HostedPartitions& partitions_;
   Deadlines& deadlines_;
   std::uint64_t timeouts_ = 0;
+  std::set<TopicPartition> paused_;
+  std::vector<HeldAppend> held_;
+  std::set<TopicPartition> blocked_;  // the paused partitions and those of `held_`
   AppendCalls calls_{*this};
   io::TaskGroup tasks_;
 };

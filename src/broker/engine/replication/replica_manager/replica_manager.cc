@@ -159,7 +159,7 @@ struct ReplicaManager::Impl final : PartitionEvents, ReplicaRemover::Listener {
   ReplicaRemover remover{reactor, partitions, health, folders, reads, *this};
   ReplicaOpener opener{reactor, partitions, health, log_opener, reads, remover, options.open_files};
   LogTruncator truncator{reactor, logger, partitions, folders, set_aside, opener.suspects()};
-  ReplicaMover mover{reactor, logger, partitions, log_dirs, health, folders, reads, opener, cleaner};
+  ReplicaMover mover{reactor, logger, partitions, log_dirs, health, folders, appends, reads, opener, cleaner};
   LogCloser closer{reactor, logger, partitions, health, log_dirs};
   io::TaskGroup tasks{reactor.ready()};
 };

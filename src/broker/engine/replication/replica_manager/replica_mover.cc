@@ -13,15 +13,24 @@ namespace highwater::engine {
 
 using io::IoStatus;
 
+namespace {
+
+// A held request delays the responses for other partitions on its connection.
+constexpr Duration append_pause_max = Duration::from_seconds(1);
+constexpr Duration finish_appends_max = Duration::from_ms(500);
+
+}  // namespace
+
 ReplicaMover::ReplicaMover(io::Reactor& reactor, Logger logger, HostedPartitions& partitions, LogDirsProxy& log_dirs,
-                           LogDirHealth& health, LogFolders& folders, ReadProcessor& reads, ReplicaOpener& opener,
-                           LogCleaner& cleaner)
+                           LogDirHealth& health, LogFolders& folders, AppendProcessor& appends, ReadProcessor& reads,
+                           ReplicaOpener& opener, LogCleaner& cleaner)
     : reactor_(reactor),
       logger_(std::move(logger)),
       partitions_(partitions),
       log_dirs_(log_dirs),
       health_(health),
       folders_(folders),
+      appends_(appends),
       reads_(reads),
       opener_(opener),
       cleaner_(cleaner),
@@ -71,6 +80,14 @@ io::Task<void> ReplicaMover::move_log(TopicPartition id, std::uint64_t number, s
   auto copied = co_await create_future_folder(reactor_.files(), path, id.topic_id);
   if (copied.has_value()) copied = co_await copy_online(id, number);
   HostedPartition* hosted = find(id, number);
+  io::TaskGroup pause_limit(reactor_.ready());
+  if (copied.has_value() && hosted != nullptr && hosted->partition->leads()) {
+    appends_.pause(id);
+    pause_limit.spawn(resume_appends_late(id));
+    co_await finish_appends(id, number);
+    hosted = find(id, number);
+    if (hosted == nullptr) appends_.resume(id);
+  }
   if (!copied.has_value()) logger_.error("Copying to {} failed: {}", path, io::io_error_text(copied.error()));
   if (!copied.has_value() || hosted == nullptr) {
     if (hosted != nullptr) hosted->future.reset();
@@ -86,7 +103,21 @@ io::Task<void> ReplicaMover::move_log(TopicPartition id, std::uint64_t number, s
     logger_.info("The log of {} is in {} now", partition_directory_name(now.topic, now.id.index), now.path);
   hosted->future.reset();
   opener_.end(*hosted, state);
+  appends_.resume(id);
   if (!has_moved) co_await folders_.remove(path);
+}
+
+// Closing the log would fail the appends that wait for the disk or for followers.
+io::Task<void> ReplicaMover::finish_appends(TopicPartition id, std::uint64_t number) {
+  constexpr Duration poll_interval = Duration::from_ms(2);
+  const Instant deadline = reactor_.now() + finish_appends_max;
+  while (appends_.has_open_append(id) && find(id, number) != nullptr && reactor_.now() < deadline)
+    co_await reactor_.sleep_until(reactor_.now() + poll_interval);
+}
+
+io::Task<void> ReplicaMover::resume_appends_late(TopicPartition id) {
+  co_await reactor_.sleep_until(reactor_.now() + append_pause_max);
+  appends_.resume(id);
 }
 
 // What is left afterwards is copied at full speed, because the replica is unavailable meanwhile. So a throttled move

@@ -1,6 +1,7 @@
 // Moves a log to another directory of its node (AlterReplicaLogDirs, KIP-113). Closed segments are copied while the
 // replica stays online. Then the log is closed, the rest is copied, the copy is renamed and the old folder is deleted;
-// meanwhile clients get NOT_LEADER_OR_FOLLOWER and retry. See engine/log/dirs/move_recovery.h for crashes.
+// meanwhile appends wait for up to a second. Other requests and later appends get NOT_LEADER_OR_FOLLOWER and retry.
+// See engine/log/dirs/move_recovery.h for crashes.
 // Kafka: ReplicaManager.alterReplicaLogDirs, ReplicaAlterLogDirsThread, LogManager.replaceCurrentWithFutureLog.
 #pragma once
 
@@ -12,6 +13,7 @@
 #include "broker/engine/log/dirs/log_dirs_proxy.h"
 #include "broker/engine/log/dirs/log_folders.h"
 #include "broker/engine/replication/partition/hosted_partitions.h"
+#include "broker/engine/replication/replica_manager/append_processor.h"
 #include "broker/engine/replication/replica_manager/read_processor.h"
 #include "broker/engine/replication/replica_manager/replica_opener.h"
 #include "broker/machines/quota/replication_throttle.h"
@@ -23,8 +25,8 @@ namespace highwater::engine {
 class ReplicaMover {
  public:
   ReplicaMover(io::Reactor& reactor, Logger logger, HostedPartitions& partitions, LogDirsProxy& log_dirs,
-               LogDirHealth& health, LogFolders& folders, ReadProcessor& reads, ReplicaOpener& opener,
-               LogCleaner& cleaner);
+               LogDirHealth& health, LogFolders& folders, AppendProcessor& appends, ReadProcessor& reads,
+               ReplicaOpener& opener, LogCleaner& cleaner);
 
   // Starts a move in the background. A move to the log's current directory cancels a running one. A move that
   // would reach the reserve of the target's disk is refused, or ends there.
@@ -38,6 +40,8 @@ class ReplicaMover {
   HostedPartition* find(const TopicPartition& id, std::uint64_t number);
   io::Task<void> move_log(TopicPartition id, std::uint64_t number, std::string path);
   io::Task<io::IoStatus> copy_online(TopicPartition id, std::uint64_t number);
+  io::Task<void> finish_appends(TopicPartition id, std::uint64_t number);
+  io::Task<void> resume_appends_late(TopicPartition id);
   bool is_far_behind(const LogStore& store, Offset copied_end) const;
   io::Task<io::IoStatus> copy_sealed(TopicPartition id, std::uint64_t number);
   io::Task<io::IoStatus> wait_for_throttle(TopicPartition id, std::uint64_t number, std::size_t bytes);
@@ -53,6 +57,7 @@ class ReplicaMover {
   LogDirsProxy& log_dirs_;
   LogDirHealth& health_;
   LogFolders& folders_;
+  AppendProcessor& appends_;
   ReadProcessor& reads_;
   ReplicaOpener& opener_;
   LogCleaner& cleaner_;

@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "broker/engine/log/storage/disk_budget.h"
+#include "broker/engine/replication/partition/hosted_partitions.h"
 #include "broker/engine/test_node/test_rig.h"
 
 namespace highwater::engine {
@@ -208,6 +209,44 @@ TEST_CASE("a log that is written to while it moves keeps what it acknowledged") 
     before_move = Duration::from_ms(ms);
     rig.run(move_while_appending);
   }
+}
+
+io::Task<void> append_through_move(TestNode& node) {
+  co_await node.start(1, 0);
+  co_await move(node, test_partition(), 1);
+  std::vector<io::Future<std::vector<AppendOutcome>>> calls;
+  while (calls.size() < 2000 && !has_moved(node, test_partition())) {
+    calls.push_back(begin_append(node, static_cast<int>(calls.size())));
+    co_await pause(node, Duration::from_ms(1));
+  }
+  CHECK(has_moved(node, test_partition()));
+  calls.push_back(begin_append(node, static_cast<int>(calls.size())));
+  Offset expected = 0;
+  for (auto& call : calls) {
+    const auto outcomes = co_await std::move(call);
+    CHECK(outcomes.front().error == ErrorCode::none);
+    CHECK(outcomes.front().base_offset == expected++);
+  }
+}
+
+TEST_CASE("appends during a move succeed in their order") {
+  configs::TopicSettings settings;
+  settings.durability = configs::Durability::fsync;
+  for (std::uint64_t seed = 0; seed < 10; ++seed) Rig(seed, settings).run(append_through_move);
+}
+
+io::Task<void> append_during_slow_move(TestNode& node) {
+  co_await node.start(1, 0);
+  disk_of(node).conditions().sync_min = disk_of(node).conditions().sync_max = Duration::from_seconds(2);
+  co_await move(node, test_partition(), 1);
+  while (node.host().hosted().at(test_partition()).is_online()) co_await pause(node, Duration::from_ms(10));
+  const AppendOutcome outcome = co_await node.append(one_record("x"));
+  CHECK(outcome.error == ErrorCode::not_leader_or_follower);
+  (void)co_await node.host().settled();
+}
+
+TEST_CASE("an append does not wait for the end of a slow move") {
+  Rig(1, small_segments()).run(append_during_slow_move);
 }
 
 io::Task<void> fail_while_opening(TestNode& node) {
