@@ -191,6 +191,16 @@ class ConnectionLimits(NodeTest):
         # The default window of eleven seconds would admit them all at once.
         self.assertLessEqual(served, 2 * (2 + time.monotonic() - begun))
 
+    def test_a_client_just_above_the_rate_of_its_address_cannot_reconnect_at_once(self):
+        self.start_with_inside_listener(quota_window_num="2")
+        self.address_rate("127.0.0.5", 10)
+
+        def seconds_until_refused():
+            begun = time.monotonic()
+            return None if is_served(self.client("127.0.0.5")) else time.monotonic() - begun
+
+        self.assertGreater(until(PATIENCE, "a refusal", seconds_until_refused), 0.45)
+
     def test_new_connections_above_the_rate_come_later(self):
         self.start(1, max_connection_creation_rate="2")
         begun = time.monotonic()

@@ -14,6 +14,8 @@ namespace {
 constexpr Duration stop_time_max = Duration::from_seconds(5);
 constexpr Duration shed_after = Duration::from_seconds(1);
 constexpr Duration accept_pause = Duration::from_ms(100);
+// Kafka's acceptor looks for throttled connections to close this often.
+constexpr Duration hold_time_min = Duration::from_ms(500);
 
 // Often enough that a deadline is late by a quarter of itself at most, and by a second.
 Duration watch_interval(const ConnectionLimits& limits) {
@@ -158,7 +160,7 @@ void Server::take(std::unique_ptr<io::Socket> socket, const ListenerSpec& listen
 // A client that is closed at once comes back at once.
 io::Task<void> Server::hold(std::unique_ptr<io::Socket> socket, Duration time) {
   ++held_;
-  co_await reactor_.sleep_until(reactor_.now() + time);
+  co_await reactor_.sleep_until(reactor_.now() + std::max(time, hold_time_min));
   --held_;
   socket->close();
 }
