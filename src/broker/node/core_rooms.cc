@@ -76,7 +76,7 @@ void CoreRooms::open_doors(engine::Quorum& quorum, const Hosts& hosts, std::stri
   producer_ids_.emplace(reactor_, *controller_);
   open_doors_of_transactions(hosts);
   connect_share_state(hosts);
-  connect_remote_storage();
+  connect_remote_storage(hosts);
   in_sync_changes_.emplace(engine::InSyncChanges::Deps{
       reactor_, *controller_, host_,
       deps_.log.named("kafka.server.AlterPartitionManager", broker_context(deps_.settings, "AlterPartitionManager"))});
@@ -107,7 +107,8 @@ void CoreRooms::open_doors(engine::Quorum& quorum, const Hosts& hosts, std::stri
                                                   broker_context(deps_.settings, "AutoTopicCreationManager"))});
   feed_.emplace(PartitionFeed::Deps{deps_.cores, deps_.self, publisher_, host_, deps_.settings,
                                     deps_.log.named("kafka.server.metadata.BrokerMetadataPublisher",
-                                                    broker_context(deps_.settings, "BrokerMetadataPublisher"))});
+                                                    broker_context(deps_.settings, "BrokerMetadataPublisher")),
+                                    hosts.throttles});
   doors_.reactor = &reactor_;
   doors_.settings = &deps_.settings;
   doors_.config_validator = &deps_.config_validator;
@@ -170,14 +171,14 @@ void CoreRooms::connect_share_state(const Hosts& hosts) {
   doors_.share_partitions = &*share_partitions_;
 }
 
-void CoreRooms::connect_remote_storage() {
+void CoreRooms::connect_remote_storage(const Hosts& hosts) {
   const configs::BrokerSettings& settings = deps_.settings;
   const auto tiering = configs::resolve_tiering_settings(settings.text);
   if (!tiering.has_value() || !tiering->is_enabled) return;
   remote_storage_.emplace(reactor_, deps_.remote_storage, tiering->format, deps_.cores.count());
   remote_log_manager_.emplace(
       engine::RemoteLogManager::Deps{deps_.cores, deps_.self, publisher_, host_, *controller_, *remote_storage_,
-                                     remote_storage_logger(deps_)},
+                                     remote_storage_logger(deps_), hosts.throttles.uploads},
       engine::RemoteLogManager::Options{settings.node_id, settings.text, settings.inter_broker_listener_name,
                                         deps_.security.inter_broker()});
   remote_reads_.emplace(

@@ -41,6 +41,7 @@
 #include "broker/node/remote_reads_feed.h"
 #include "broker/node/security.h"
 #include "broker/node/settings_watch.h"
+#include "broker/node/throttle_accounts.h"
 #include "broker/server/handlers/fetch_sessions.h"
 #include "broker/server/handlers/topic_creation.h"
 #include "broker/server/network/authorizer.h"
@@ -94,6 +95,7 @@ class CoreRooms {
     std::vector<engine::ReplicaManager*> partitions;
     std::vector<engine::CoordinationHost*> coordination;
     std::shared_ptr<engine::ShareNode> shares;
+    ThrottleAccounts throttles;
   };
   // The quorum runs and the metadata is here: the doors open.
   void open_doors(engine::Quorum& quorum, const Hosts& hosts, std::string cluster_id);
@@ -128,7 +130,7 @@ class CoreRooms {
  private:
   void open_doors_of_transactions(const Hosts& hosts);
   void connect_share_state(const Hosts& hosts);
-  void connect_remote_storage();
+  void connect_remote_storage(const Hosts& hosts);
 
   CoreDeps deps_;
   io::Reactor& reactor_;

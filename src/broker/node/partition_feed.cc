@@ -25,6 +25,9 @@ PartitionFeed::~PartitionFeed() {
 void PartitionFeed::start() {
   const metadata::ImageHandle& image = deps_.publisher.image();
   const quota::Window window = quota_window(deps_.settings, "replication.quota.window");
+  deps_.host.leader_throttle().set_account(deps_.throttles.leader);
+  deps_.host.follower_throttle().set_account(deps_.throttles.follower);
+  deps_.host.move_throttle().set_account(deps_.throttles.moves);
   deps_.host.leader_throttle().set_window(window);
   deps_.host.follower_throttle().set_window(window);
   deps_.host.move_throttle().set_window(quota_window(deps_.settings, "alter.log.dirs.replication.quota.window"));
@@ -158,15 +161,14 @@ void PartitionFeed::take_defaults(const metadata::MetadataImage& image) {
   const configs::ConfigMap values = configs::effective_broker_configs(
       {deps_.settings.text, image.configs(metadata::ResourceType::broker, ""),
        image.configs(metadata::ResourceType::broker, std::to_string(deps_.settings.node_id))});
-  const auto share_of = [&](const std::string& key) {
+  const auto rate_of = [&](const std::string& key) {
     const auto rate = values.find(key);
     const std::optional<double> bytes = rate == values.end() ? std::nullopt : configs::parse_double(rate->second);
-    return bytes.has_value() ? *bytes / static_cast<double>(deps_.cores.count())
-                             : quota::ReplicationThrottle::unlimited;
+    return bytes.value_or(quota::ReplicationThrottle::unlimited);
   };
-  deps_.host.leader_throttle().set_rate(share_of("leader.replication.throttled.rate"));
-  deps_.host.follower_throttle().set_rate(share_of("follower.replication.throttled.rate"));
-  deps_.host.move_throttle().set_rate(share_of("replica.alter.log.dirs.io.max.bytes.per.second"));
+  deps_.host.leader_throttle().set_rate(rate_of("leader.replication.throttled.rate"));
+  deps_.host.follower_throttle().set_rate(rate_of("follower.replication.throttled.rate"));
+  deps_.host.move_throttle().set_rate(rate_of("replica.alter.log.dirs.io.max.bytes.per.second"));
   deps_.host.set_compaction(compaction_settings(values, deps_.cores.count()));
   auto defaults = configs::topic_defaults(values);
   if (defaults) {

@@ -10,6 +10,7 @@
 #include "broker/engine/quorum/metadata_log/metadata_publisher.h"
 #include "broker/engine/replication/replica_manager/replica_manager.h"
 #include "broker/engine/routing/cores.h"
+#include "broker/node/throttle_accounts.h"
 #include "common/foundation/base/log.h"
 #include "common/machines/configs/broker_settings.h"
 
@@ -24,6 +25,7 @@ class PartitionFeed final : public engine::MetadataListener {
     engine::ReplicaManager& host;
     const configs::BrokerSettings& settings;
     Logger log;
+    ThrottleAccounts throttles;
   };
   explicit PartitionFeed(Deps deps);
   ~PartitionFeed();

@@ -86,6 +86,11 @@ class Directories(KeysTest):
         self.assertGreater(time.monotonic() - self.moved_at, 2, "the default window would let ten MiB through at once")
         self.assertEqual(produce_when_led(client, "moved", 0, [b"next"]), (NONE, 8))
 
+    def test_one_move_may_use_the_rate_of_all_cores(self):
+        client = self.start_with_two(alter_log_dirs_replication_quota_window_size_seconds=3600, highwater_cores=4)
+        target = self.fill_and_move(client, 5 * MIB // 36_000)  # five MiB in the first ten hours
+        until(PATIENCE, "the log being moved", lambda: self.places_of("moved") == {target})
+
     def test_a_throttled_move_keeps_the_partition_available_and_follows_a_new_rate(self):
         client = self.start_with_two(alter_log_dirs_replication_quota_window_size_seconds=3600)
         target = self.fill_and_move(client, 1)
@@ -154,12 +159,13 @@ class Brokers(KeysTest):
         self.assertEqual(node.stop(), 0)
 
     def test_a_long_window_lets_a_throttled_follower_catch_up_at_once(self):
-        # With the default window, each batch would be followed by a pause of 11 seconds.
-        extra = {"replication.quota.window.num": "1000", "replication.quota.window.size.seconds": "100", "replica.fetch.max.bytes": "1"}
+        # With the default window, each batch would be followed by a pause of 11 seconds. One core's part of the rate would not suffice.
+        extra = {"replication.quota.window.num": "1000", "replication.quota.window.size.seconds": "100", "replica.fetch.max.bytes": "1",
+                 "highwater.cores": "4"}
         with Cluster(self.folder, BINARY, None, {1: "highwater", 2: "highwater"}, extra) as cluster, Connection(cluster.nodes[1].port) as client:
             cluster.create_topic("topic", [[1, 2]])
             for side in ("leader", "follower"):
-                self.alter(client, BROKER, "", (f"{side}.replication.throttled.rate", SET, "100"))
+                self.alter(client, BROKER, "", (f"{side}.replication.throttled.rate", SET, "15"))
                 self.alter(client, TOPIC, "topic", (f"{side}.replication.throttled.replicas", SET, "*"))
             cluster.nodes[2].stop()
             for _ in range(100):

@@ -19,6 +19,21 @@ TEST_CASE("a list of throttled replicas names partitions of this broker") {
   CHECK_FALSE(throttle.covers({topic, 0}));
 }
 
+TEST_CASE("throttles with one account keep to the rate together") {
+  const auto account = std::make_shared<ThrottleAccount>();
+  const Instant now = Instant() + Duration::from_seconds(100);
+  ReplicationThrottle first, second;
+  for (ReplicationThrottle* throttle : {&first, &second}) {
+    throttle->set_account(account);
+    throttle->set_rate(1000);
+  }
+  first.record(9000, now);
+  CHECK_FALSE(first.is_exceeded(now));
+  second.record(2000, now);
+  CHECK(first.is_exceeded(now));
+  CHECK(second.pause(now) == Duration::from_seconds(1));
+}
+
 TEST_CASE("what is given in a burst is held back until the rate is right again") {
   ReplicationThrottle throttle;
   Instant now = Instant() + Duration::from_seconds(100);

@@ -94,6 +94,7 @@ RemoteLogManager::Driver::Driver(RemoteLogManager& owner, BrokerEpoch epoch, con
               settings,
               {reactor_, deps_.controller, image_, options_.node_id, epoch}},
       tasks_(reactor_.ready()) {
+  shared_.upload_quota.set_account(deps_.uploaded);
   shared_.upload_quota.set_window({settings.copy_quota.windows, settings.copy_quota.window});
   take_settings();
   take_metadata_topic();
@@ -124,7 +125,7 @@ void RemoteLogManager::Driver::on_image(const metadata::ImageHandle& image, cons
   }
 }
 
-// Each core gets its share of the node's limits, and at least one slot.
+// Each core gets its share of the node's threads, and at least one slot.
 void RemoteLogManager::Driver::take_settings() {
   const auto settings = configs::resolve_tiering_settings(configs::effective_broker_configs(
       {options_.broker_configs, image_->configs(metadata::ResourceType::broker, ""),
@@ -138,8 +139,7 @@ void RemoteLogManager::Driver::take_settings() {
   shared_.uploads.set_count(share_of(settings->copier_threads));
   shared_.deletions.set_count(share_of(settings->expiration_threads));
   shared_.checks.set_count(share_of(settings->expiration_threads));
-  shared_.upload_quota.set_rate(static_cast<double>(settings->copy_quota.bytes_per_second) /
-                                static_cast<double>(cores));
+  shared_.upload_quota.set_rate(static_cast<double>(settings->copy_quota.bytes_per_second));
 }
 
 void RemoteLogManager::Driver::take_metadata_topic() {

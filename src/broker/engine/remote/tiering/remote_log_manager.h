@@ -17,6 +17,7 @@
 #include "broker/engine/remote/tiering/partition_stats.h"
 #include "broker/engine/replication/partition/remote_guard.h"
 #include "broker/engine/routing/cores.h"
+#include "broker/machines/quota/replication_throttle.h"
 #include "broker/machines/tiering/segment_index.h"
 #include "common/foundation/base/ids.h"
 #include "common/foundation/base/log.h"
@@ -40,6 +41,7 @@ class RemoteLogManager final : public tiering::IndexSource, public RemoteGuard {
     ControllerChannel& controller;
     RemoteStorage& storage;
     Logger logger;
+    std::shared_ptr<quota::ThrottleAccount> uploaded;  // of the whole node
   };
   struct Options {
     NodeId node_id = no_node;
