@@ -30,7 +30,7 @@ class CopyLag(NodeTest):
     def assert_uploads_end_at(self, log: Partition, offset: int) -> None:
         """A topic without a lag, which is written afterwards, shows that the broker has had time for more."""
         until(PATIENCE, f"the upload of offset {offset}", lambda: log.offset(LAST_UPLOADED) >= offset)
-        self.fill(f"control-{time.monotonic_ns()}", TIERED_TOPIC | {"remote.copy.lag.ms": 0}, [0] * 3).wait_tiered(1)
+        self.fill(f"control-{time.monotonic_ns()}", TIERED_TOPIC | {"remote.copy.lag.bytes": 0}, [0] * 3).wait_tiered(1)
         self.assertEqual(log.offset(LAST_UPLOADED), offset)
 
     def test_a_segment_waits_for_its_age_also_after_a_restart(self) -> None:
