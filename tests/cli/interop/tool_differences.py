@@ -4,6 +4,7 @@ import re
 
 OWN_KEYS = "Highwater has configuration keys of its own"
 OWN_FEATURE = "Highwater nodes register features of their own"
+BOOTSTRAP_FILE = "Highwater formats with the first feature levels in bootstrap.checkpoint, as Apache Kafka 4.3 does"
 MADE_ON_DEMAND = "a topic that Metadata makes on demand is in its answer already; Apache's client asks again, with a warning"
 
 CLIENT_LOG = "Apache's client logs what its tool tells too, ours says what a person can do"
@@ -43,6 +44,8 @@ def without_expected(line, theirs, ours):
     """(reason, theirs, ours) without what may differ."""
     if "kafka-producer-perf-test" in line:
         return MADE_ON_DEMAND, without_asking_again(theirs), ours
+    if line.endswith("-0000000000.checkpoint"):
+        return BOOTSTRAP_FILE, (theirs[0], [text for text in theirs[1] if '"FEATURE_LEVEL_RECORD"' not in text], theirs[2]), ours
     if "--cluster-metadata-decoder" in line:
         return OWN_FEATURE, theirs, (ours[0], [OWN_FEATURES.sub("", text) for text in ours[1]], ours[2])
     return OWN_KEYS, theirs, without_own_keys(ours)

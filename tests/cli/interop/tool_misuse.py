@@ -1,8 +1,10 @@
 """Command lines that are wrong, or ask for help: each is answered with the same sentence and status. As in tool_lines.py."""
 
-# Nobody listens at `{n}`.
+# Nobody listens at `{n}`. Apache's kafka-transactions is last, because its client goes on logging into the output of later tools.
 _SOON = "--bootstrap-server {n} --command-config {files}/soon.properties"
 UNREACHABLE = f"""
+kafka-topics --bootstrap-server {{b}} --command-config {{files}} --list
+kafka-cluster cluster-id --bootstrap-server {{b}} --command-config {{files}}
 kafka-topics {_SOON} --list
 kafka-topics {_SOON} --create --topic x
 kafka-topics {_SOON} --describe
@@ -21,8 +23,6 @@ kafka-client-metrics {_SOON} --list
 kafka-leader-election --bootstrap-server {{n}} --admin.config {{files}}/soon.properties --election-type preferred --all-topic-partitions
 kafka-acls {_SOON} --list
 kafka-transactions {_SOON} list
-kafka-topics --bootstrap-server {{b}} --command-config {{files}} --list
-kafka-cluster cluster-id --bootstrap-server {{b}} --command-config {{files}}
 """
 
 MISUSE = """

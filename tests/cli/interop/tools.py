@@ -363,8 +363,8 @@ def play(side, scenes):
     if "records" in scenes:
         side.run(lines_of(help_lines.HELP))
         side.run(lines_of(tool_misuse.MISUSE))
-        side.run(lines_of(tool_misuse.UNREACHABLE))
         side.run(lines_of(acl_lines.MISUSE))
+        side.run(lines_of(tool_misuse.UNREACHABLE))
         side.restart_tools()
         side.run(lines_of(tool_records.RECORDS))
     if "cluster" in scenes:

@@ -21,8 +21,7 @@ namespace highwater::tools {
 namespace {
 
 constexpr std::string_view purpose_text =
-    "This tool helps to list all consumer groups, describe a consumer group, delete consumer group info, or reset "
-    "consumer group offsets.";
+    "This tool helps to list, describe, delete and manage the offsets of consumer groups.";
 
 constexpr std::array<std::string_view, 7> states = {"Stable", "PreparingRebalance", "CompletingRebalance", "Empty",
                                                     "Dead",   "Assigning",          "Reconciling"};
