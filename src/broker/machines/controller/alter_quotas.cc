@@ -2,7 +2,6 @@
 // batch. Kafka: ClientQuotaControlManager (KIP-546, KIP-612).
 #include <fmt/core.h>
 
-#include <cmath>
 #include <set>
 #include <utility>
 
@@ -94,8 +93,7 @@ std::string quota_records(const metadata::MetadataImage& image, const QuotaChang
     }
     problem = quota_value_problem(entity, key, *value);
     if (!problem.empty()) return problem;
-    const bool same = before != nullptr && (*before == *value || (std::isnan(*before) && std::isnan(*value)));
-    if (!same) changed.push_back(record_of(entity, key, *value));
+    if (before == nullptr || *before != *value) changed.push_back(record_of(entity, key, *value));
   }
   for (auto& record : changed) records.push_back(std::move(record));
   return {};

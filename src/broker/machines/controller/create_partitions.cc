@@ -52,6 +52,19 @@ Result<std::int32_t, Refusal> growth(const metadata::TopicImage& topic, const Wi
   return additional;
 }
 
+bool exceeds_one_batch(const metadata::MetadataImage& image, const Request& request,
+                       const std::set<std::string_view>& repeated) {
+  std::size_t total = 0;
+  for (const auto& wish : request.topics) {
+    const metadata::TopicImage* topic = image.find_topic(wish.name.view());
+    if (topic == nullptr || repeated.contains(wish.name.view())) continue;
+    if (std::cmp_greater(wish.count, topic->partitions.size())) {
+      total += static_cast<std::size_t>(wish.count) - topic->partitions.size();
+    }
+  }
+  return total > records_per_operation_max;
+}
+
 Placement assigned(const metadata::MetadataImage& image, const metadata::TopicImage& topic, const Wish& wish) {
   const std::size_t replicas = topic.find_partition(0)->replicas.size();
   std::vector<std::vector<NodeId>> placed;
@@ -74,9 +87,6 @@ std::optional<Refusal> Controller::add_partitions(const Wish& wish, Random& rand
   if (topic == nullptr) return Refusal{ErrorCode::unknown_topic_or_partition, std::nullopt};
   const auto additional = growth(*topic, wish);
   if (!additional.has_value()) return additional.error();
-  if (records.size() + static_cast<std::size_t>(*additional) > records_per_operation_max) {
-    return Refusal{ErrorCode::unknown_server_error, std::nullopt};
-  }
   const auto replicas = static_cast<std::int16_t>(topic->find_partition(0)->replicas.size());
   const auto not_placed = [&](std::string_view why) {
     return Refusal{ErrorCode::invalid_replication_factor,
@@ -108,6 +118,11 @@ Decision<Response> Controller::create_partitions(const Request& request, Random&
   std::set<std::string_view> repeated;
   for (const auto& topic : request.topics) {
     if (!seen.insert(topic.name.view()).second) repeated.insert(topic.name.view());
+  }
+  if (exceeds_one_batch(*image_, request, repeated)) {
+    const Refusal why{ErrorCode::policy_violation, "Excessively large number of additional partitions per request."};
+    for (const auto& topic : request.topics) decision.answer.results.push_back(result_of(topic.name.view(), why));
+    return decision;
   }
   for (const auto name : repeated) {
     decision.answer.results.push_back(result_of(name, {ErrorCode::invalid_request, "Duplicate topic name."}));

@@ -104,7 +104,8 @@ TEST_CASE("a topic grows by partitions that are placed or named, and never shrin
 TEST_CASE("growth that no batch can hold is refused before any broker is looked for") {
   Cluster cluster;
   REQUIRE(cluster.create("grows").error_code == 0);
-  CHECK(cluster.grow("grows", INT32_MAX) == code(ErrorCode::unknown_server_error));
+  CHECK(cluster.grow("grows", INT32_MAX) == code(ErrorCode::policy_violation));
+  CHECK(cluster.grow("grows", 10'002) == code(ErrorCode::policy_violation));
   CHECK(cluster.last.empty());
 }
 

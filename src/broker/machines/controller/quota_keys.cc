@@ -67,6 +67,9 @@ std::string quota_value_problem(const metadata::QuotaEntity& entity, std::string
   const QuotaKey* found =
       find_part(entity, quota_ip) != nullptr ? find_key(ip_keys, key) : find_key(user_and_client_keys, key);
   if (found == nullptr) return fmt::format("Invalid configuration key {}", key);
+  // Kafka 4.4 refuses infinity too. Highwater 1.0.0 accepted it as no limit for these keys.
+  const bool unlimited = found->kind == Kind::any && value == std::numeric_limits<double>::infinity();
+  if (!std::isfinite(value) && !unlimited) return fmt::format("Quota {} must be a finite number", key);
   if (value <= 0.0) return fmt::format("Quota {} must be greater than 0", key);
   switch (found->kind) {
     case Kind::whole_long:
