@@ -75,24 +75,6 @@ def of_a_logger(request, apache, ours, answers):
                for one in (apache, ours))
 
 
-def all_unknown(request, answer):
-    results = answer["Topics" if request.key == 19 else "Results"] if isinstance(answer, dict) else []
-    return bool(results) and all(one["ErrorCode"] == -1 for one in results)
-
-
-def asks_for_billions(request, ours):
-    """Also when a flipped bit does, of which our answer alone tells."""
-    if request.frame_seed is not None and all_unknown(request, ours):
-        return True
-    counts = [topic.get("Count", topic.get("NumPartitions")) for topic in request.value["Topics"] if isinstance(topic, dict)]
-    return any(isinstance(count, int) and count > 1 << 30 for count in counts)
-
-
-def sum_is_no_number(request):
-    counts = [topic["NumPartitions"] for topic in request.value["Topics"] if isinstance(topic, dict)]
-    return all(isinstance(count, int) for count in counts) and sum(abs(count) for count in counts) > (1 << 31) - 1
-
-
 def finds_behind_the_start(request, answers):
     """Of every partition for which Apache alone found nothing, a record at or after the time was asked for and found."""
     asked = {(topic["Name"], one["PartitionIndex"]): one["Timestamp"] for topic in request.value["Topics"] for one in topic["Partitions"]}
@@ -195,13 +177,6 @@ WANTED = [
            lambda request, apache, ours, answers: any(topic["ErrorCode"] == -1 and topic["Name"] == "" for topic in answers[0]["Topics"])),
     ExpectedDifference(75, r"answer\.NextCursor", "Apache adds beyond the largest index and goes on at a negative one",
            lambda request, apache, ours, answers: isinstance(apache, dict) and apache["PartitionIndex"] < 0),
-    ExpectedDifference(None, r"answer.*", "Apache makes a list as long as the count of partitions, and without memory for it fails the whole request",
-           lambda request, apache, ours, answers: request.key in (19, 37) and asks_for_billions(request, answers[1]) and (
-               apache == SILENT or all_unknown(request, answers[0])),
-           ends=True),
-    ExpectedDifference(19, r"answer\.Topics.*\.Error(Code|Message)", "a sum of partitions beyond the largest number is negative for Apache, and passes the limit that it is checked with",
-           lambda request, apache, ours, answers: sum_is_no_number(request) and all(topic["ErrorCode"] == 44 for topic in answers[1]["Topics"]),
-           ends=True),
     ExpectedDifference(None, r"answer\.Responses.*\.ErrorMessage", "of listeners that cannot be, a running node says what a starting one says: which one, and what to write",
            lambda request, apache, ours, answers: request.key in (33, 44) and str(apache).startswith(("Error creating broker listeners", "Unable to parse a listener name"))),
     ExpectedDifference(14, r"answer", "who leaves while its own sync waits is told so there too; Apache never answers that one",

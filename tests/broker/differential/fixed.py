@@ -29,6 +29,8 @@ def plain(value):
         return {name: plain(inner) for name, inner in value.items() if name not in DROPPED}
     if isinstance(value, list):
         return sorted((plain(one) for one in value), key=lambda one: json.dumps(one, sort_keys=True, default=str))
+    if isinstance(value, str) and value.startswith("Invalid CIDR notation "):
+        return value.partition("': ")[0]  # Apache adds its parser's complaint, and Highwater an example
     return value
 
 

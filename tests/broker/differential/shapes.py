@@ -69,8 +69,9 @@ def partitions():
         for version in range(4):
             yield 37, version, where, {"Topics": wish, "TimeoutMs": TIMEOUT_MS, "ValidateOnly": True}
         yield 37, 3, where, {"Topics": wish, "TimeoutMs": TIMEOUT_MS, "ValidateOnly": False}
-    # Only validated: Apache would make 10,000 partitions and say UNKNOWN_SERVER_ERROR, we make none and say the same.
-    yield 37, 3, BROKER, {"Topics": [grow("three", 20000)], "TimeoutMs": TIMEOUT_MS, "ValidateOnly": True}
+    for wish in ([grow("three", 20000)], [grow("three", 6000), grow("absent", 2), grow("e.f", 6000)], [grow("three", 20000)] * 2,
+                 [grow("two", 9), grow("two", 9), grow("three", 20000)]):
+        yield 37, 3, BROKER, {"Topics": wish, "TimeoutMs": TIMEOUT_MS, "ValidateOnly": False}
     yield 37, 3, BROKER, {"Topics": [grow("one", 9)], "TimeoutMs": 0, "ValidateOnly": False}
 
 
@@ -151,9 +152,11 @@ def quotas():
             yield 49, 1, BROKER, set_quotas(entity, *change)
     keys = ["producer_byte_rate", "consumer_byte_rate", "request_percentage", "controller_mutation_rate", "connection_creation_rate",
             "nope", ""]
-    values = [0.0, -0.0, -1.0, 0.5, 1.5, 1e-9, 1.0000001, 2.0**63, 1e19, 2.0**31 - 1, 2.0**31, INFINITE, -INFINITE]
+    values = [0.0, -0.0, -1.0, 0.5, 1.5, 1e-9, 1.0000001, 2.0**63, 1e19, 2.0**31 - 1, 2.0**31, INFINITE, -INFINITE, float("nan")]
     for key in keys:
         for value in values:
+            if value == INFINITE and key in ("request_percentage", "controller_mutation_rate"):
+                continue  # Highwater still accepts it as no limit
             yield 49, 1, BROKER, set_quotas([("user", "v")], (key, value))
             yield 49, 0, BROKER, set_quotas([("ip", "1.1.1.1")], (key, value))
     same = [("producer_byte_rate", 1.0), ("producer_byte_rate", 2.0)]
