@@ -204,7 +204,8 @@ TEST_CASE("quota values are bounded by what Kafka stores them as") {
   CHECK(bad(user("a"), "producer_byte_rate", 1.5));
   CHECK(bad(user("a"), "producer_byte_rate", too_long));
   CHECK_FALSE(bad(user("a"), "request_percentage", too_long));
-  CHECK_FALSE(bad(user("a"), "controller_mutation_rate", nan));
+  CHECK(bad(user("a"), "controller_mutation_rate", nan));
+  CHECK_FALSE(bad(user("a"), "request_percentage", std::numeric_limits<double>::infinity()));
   CHECK(bad(user("a"), "connection_creation_rate", 1.0));
   CHECK(bad(ip, "connection_creation_rate", 2147483648.0));
   CHECK_FALSE(bad(ip, "connection_creation_rate", 2147483647.0));
