@@ -115,7 +115,8 @@ function Delete({ acl, onClose }: { acl: Acl; onClose: () => void }) {
     >
       It {acl.permission === "ALLOW" ? "allows" : "denies"} <b>{acl.principal}</b> the operation {label(acl.operation)}{" "}
       on {label(acl.resource).toLowerCase()} {acl.pattern === "PREFIXED" && "prefix "}
-      <b>{acl.name}</b>{acl.host !== "*" && ` from ${acl.host}`}.
+      <b>{acl.name}</b>
+      {acl.host !== "*" && ` from ${acl.host}`}.
     </Confirm>
   );
 }
@@ -154,7 +155,12 @@ function Add({ onClose }: { onClose: () => void }) {
       <div className="row three">
         <Input label="Principal" placeholder="User:name or Group:name" required {...bind("principal")} />
         <Select label="Permission" options={labelled(["ALLOW", "DENY"])} {...bind("permission")} />
-        <Input label="Host" hint="An IP address, a range such as 10.0.0.0/8, or * for all." required {...bind("host")} />
+        <Input
+          label="Host"
+          hint="An IP address, a range such as 10.0.0.0/8, or * for all."
+          required
+          {...bind("host")}
+        />
       </div>
       <div className="row three">
         <Select label="Resource" options={labelled(Object.keys(OPERATIONS))} {...bind("resource")} />
