@@ -87,10 +87,10 @@ class Upgrade(NodeTest):
             until(PATIENCE, "lowered bootstrap levels", lambda: bootstrap_levels(replaced) == OF_4_3)
 
             # Node 3 must win the election, because the only other voter lacks its last records.
-            cluster.end(1)
+            cluster.end(2)
             cluster.create_topic("newer", [[3]])
-            cluster.kill(2)
-            cluster.start([1])
+            cluster.kill(1)
+            cluster.start([2])
             self.assertEqual(cluster.leader(), 3)
             self.assertEqual(finalized_levels(replaced.port), OF_4_3)
 
