@@ -134,6 +134,8 @@ class MemberPlayer:
             index, fields = self.random.choice(TOPOLOGY_CHANGES)
             topology["Subtopologies"][index] |= fields
         offsets = [{"SubtopologyId": "1", "Partition": 0, "Offset": self.random.randrange(100)}]
+        if not self.members[self.streams]:
+            offsets = []  # Apache forgets those of the heartbeat that creates the group
         changes = self.changes(STREAMS_MISTAKES, [{"ClientTags": [{"Key": "zone", "Value": "z"}]}, {"ProcessId": "other"},
                                                   {"TaskOffsets": offsets, "TaskEndOffsets": offsets}])
         member = StreamsMember(self.streams, self.random.choice("abc"), topology)
