@@ -142,7 +142,8 @@ def run(binary: str, apache: Apache, folder: str, name: str, log: TextIO) -> str
         operator = Operator(cluster)
 
         def client(program: str, *arguments: object) -> Conversation:
-            return stack.enter_context(closing(Conversation(apache, os.path.join(folder, f"{program}.log"), program, operator.bootstrap, *arguments)))
+            command = ("-Dpause.max.ms=500", program, operator.bootstrap, *arguments)  # the index is part of the load
+            return stack.enter_context(closing(Conversation(apache, os.path.join(folder, f"{program}.log"), *command)))
 
         try:
             operator.until_whole()

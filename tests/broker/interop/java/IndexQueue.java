@@ -228,13 +228,13 @@ public final class IndexQueue {
         return read.size() + " packages read";
     }
 
-    /** The sum of the group's start offsets; 0 while a coordinator is unavailable. */
-    private long settled(Admin admin) {
+    /** The group's lag, which is the whole index while it is unknown. */
+    private long lag(Admin admin) {
         try {
-            return admin.listShareGroupOffsets(Map.of(group, new ListShareGroupOffsetsSpec())).partitionsToOffsetInfo(group).get().values().stream()
-                .mapToLong(info -> info == null ? 0 : info.startOffset()).sum();
+            var partitions = admin.listShareGroupOffsets(Map.of(group, new ListShareGroupOffsetsSpec())).partitionsToOffsetInfo(group).get();
+            return partitions.size() < PARTITIONS ? index.size() : partitions.values().stream().mapToLong(info -> info.lag().orElseThrow()).sum();
         } catch (Exception problem) {
-            return 0;
+            return index.size();
         }
     }
 
@@ -242,7 +242,7 @@ public final class IndexQueue {
         limit = index.size();
         catchUp();
         try (Admin admin = Admin.create(Map.of("bootstrap.servers", bootstrap))) {
-            await(() -> settled(admin) == index.size(), () -> "the start offsets of " + group + " add up to " + settled(admin));
+            await(() -> lag(admin) == 0, () -> group + " has a lag of " + lag(admin));
         }
         return delivered.size() + " records delivered, " + awaitDeadLetters(delivered.stream().filter(IndexQueue::isRejected).toList());
     }
