@@ -13,6 +13,7 @@
 #include "common/machines/access/groups.h"
 #include "common/protocol/api/error_code.h"
 #include "service/host/cluster_user.h"
+#include "service/host/owner_acls.h"
 
 namespace highwater::services {
 namespace {
@@ -22,25 +23,6 @@ using api::AclResource;
 
 constexpr std::size_t topic_trials_max = 8;
 constexpr std::size_t principal_bytes_max = 1024;
-
-// The address under which the brokers see the service is unknown. So an ALLOW counts for every host, and a DENY only
-// if it names none.
-metadata::AclIndex index_of(const client::admin::AclBindings& bindings) {
-  metadata::AclIndex index;
-  for (const auto& [target, rules] : bindings) {
-    for (const client::admin::AclRule& rule : rules) {
-      const metadata::AclImage acl{std::to_underlying(target.resource),
-                                   target.name,
-                                   std::to_underlying(target.pattern),
-                                   rule.principal,
-                                   rule.permission == api::AclPermission::allow ? "*" : rule.host,
-                                   std::to_underlying(rule.operation),
-                                   std::to_underlying(rule.permission)};
-      if (!index.contains(acl)) index.add({}, acl);
-    }
-  }
-  return index;
-}
 
 // What the brokers decide by.
 struct Rules {
@@ -182,7 +164,7 @@ struct OwnerRights::State {
     HW_ASSIGN(const client::admin::AclBindings bindings, probe->acls());
     HW_ASSIGN(auto facts, probe->access_facts({}));
     if (facts) policy = std::move(facts->policy);
-    return Rules{index_of(bindings), policy};
+    return Rules{owner_acls(bindings), policy};
   }
 
   Context& context;
