@@ -36,8 +36,10 @@ bool is_software_text(std::string_view text) {
 
 api::ErrorCode check_addressee(const ApiVersionsRequest& request, const RequestContext& context) {
   if (request.cluster_id.has_value() != (request.node_id != no_node)) return api::ErrorCode::invalid_request;
-  // Like Kafka's, a controller does not compare them.
-  if (!request.cluster_id.has_value() || context.peer.listener->kind == ListenerKind::controller)
+  // As in Kafka, they are not compared on a controller, nor before a SASL login.
+  const ListenerInfo& listener = *context.peer.listener;
+  const bool awaits_login = listener.sasl != nullptr && context.peer.principal.name == Principal().name;
+  if (!request.cluster_id.has_value() || listener.kind == ListenerKind::controller || awaits_login)
     return api::ErrorCode::none;
   const bool is_this_node =
       request.cluster_id->view() == context.doors.cluster_id && request.node_id == context.doors.settings->node_id;
