@@ -23,6 +23,8 @@ inline constexpr std::size_t looked_at_per_slice = 1000;
 inline constexpr std::size_t subtopologies_max = 10'000;
 inline constexpr std::size_t subtopology_id_bytes_max = 255;
 inline constexpr std::size_t streams_tasks_max = 100'000;
+// Of the offsets that a member reports for tasks that the topology does not have, or not yet, further ones are dropped.
+inline constexpr std::size_t unknown_task_offsets_max = 1000;
 
 // How many timers one tick() lets go off.
 inline constexpr std::size_t timers_per_slice = 100;
