@@ -112,6 +112,15 @@ class DeadLetters(NodeTest):
         self.configure(GROUP, "workers", {"topic.name": ""})
         until(PATIENCE, "archived records", lambda: self.stored() == [ARCHIVED] * 3)
 
+    def test_a_compacted_topic_gets_dead_letters_with_a_key_and_a_value(self):
+        member = self.prepare()
+        configs = [{"Name": "errors.deadletterqueue.group.enable", "Value": "true"}, {"Name": "cleanup.policy", "Value": "compact"}]
+        succeed(self.admin, CREATE_TOPICS, 7, {"Topics": [{"Name": "dlq.jobs", "NumPartitions": 1, "ReplicationFactor": 1, "Configs": configs}], "TimeoutMs": 60_000})
+        self.assertEqual(delete_records(self.connection, "jobs", 0, 3), (0, 3))
+        self.assertEqual(member.acknowledge((2, 3, REJECT)), 0)
+        self.assertEqual(self.await_letters(2), [b"", b"d"])
+        self.assertEqual([record.key for record in records_in(self.connection.fetch("dlq.jobs", 0, 0)[2])], [b"workers:jobs:0:2", b"workers:jobs:0:3"])
+
     def test_share_version_1_archives_at_once(self):
         self.assertEqual(self.prepare(share_version=1).acknowledge((1, 3, REJECT)), 0)
         self.assertEqual(self.stored(), [ARCHIVED] * 3)

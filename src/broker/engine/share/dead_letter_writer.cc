@@ -29,6 +29,11 @@ struct DeadLetterWork {
   share::DeadLetterBatch batch;
 };
 
+bool concerns_content(ErrorCode error) {
+  return error == ErrorCode::message_too_large || error == ErrorCode::record_list_too_large ||
+         error == ErrorCode::invalid_record;
+}
+
 std::string describe_refusal(const DeadLetterTopics::Response& response) {
   std::string text(api::error_name(response.error));
   text += '.';
@@ -66,7 +71,7 @@ io::Task<DeadLetterWriter::Outcome> DeadLetterWriter::run(const Request& request
       share::route_dead_letters(*deps_.image, deps_.topics.rules(), request.key.group, request.key.partition.index);
   Outcome outcome{.obstacle = route.obstacle, .explanation = route.explanation};
   if (route.action == Action::discard) {
-    warn(request.key, "Pending dead letters are discarded, because errors.deadletterqueue.topic.name was cleared.");
+    warn(request.key, "Dead letters are discarded, because " + route.explanation);
     outcome.finished = request.due;
   }
   if (route.action == Action::create_topic) outcome = co_await create_topic(route.topic);
@@ -94,7 +99,8 @@ io::Task<DeadLetterWriter::Outcome> DeadLetterWriter::write(const Request& reque
                  .topic = topic != nullptr ? topic->name : key.partition.topic_id.to_text(),
                  .partition = key.partition.index,
                  .due = request.due,
-                 .batch_bytes_max = route.batch_bytes_max};
+                 .batch_bytes_max = route.batch_bytes_max,
+                 .needs_key_and_value = route.is_compacted};
   ErrorCode read_error = ErrorCode::none;
   if (route.copies_records && request.sizing.may_copy()) read_error = co_await read_source(key.partition, work->input);
   work->input.timestamp_ms = deps_.reactor.wall_now().ms;
@@ -114,8 +120,7 @@ io::Task<DeadLetterWriter::Outcome> DeadLetterWriter::write(const Request& reque
   DeadLetterCounters& counters = counters_of(key.group);
   if (response.error != ErrorCode::none && !HW_PLANTED("archived_without_dead_letter")) {
     ++counters.failed_produces;
-    if (response.error == ErrorCode::message_too_large || response.error == ErrorCode::record_list_too_large)
-      outcome.sizing.on_too_large(batch);
+    if (concerns_content(response.error)) outcome.sizing.on_refused(batch);
     outcome.obstacle = DeadLetterObstacle::produce_failed;
     outcome.explanation = fmt::format("Writing to {}-{} on broker {} failed with {}", route.topic,
                                       route.partition.index, route.leader, describe_refusal(response));
@@ -124,10 +129,11 @@ io::Task<DeadLetterWriter::Outcome> DeadLetterWriter::write(const Request& reque
   counters.records += static_cast<std::uint64_t>(batch.count);
   if (route.copies_records && batch.copies < batch.count) {
     counters.missing_copies += static_cast<std::uint64_t>(batch.count - batch.copies);
-    warn(key,
-         fmt::format("{} dead letters from offset {} on have only headers: their records are deleted, or too large "
-                     "for {}.",
-                     batch.count - batch.copies, batch.letters.front().first, route.topic));
+    warn(
+        key,
+        fmt::format(
+            "{} dead letters from offset {} on have only headers: their records are deleted, or {} does not take them.",
+            batch.count - batch.copies, batch.letters.front().first, route.topic));
   }
   outcome.sizing.on_written();
   outcome.finished = batch.letters;

@@ -146,6 +146,7 @@ io::Task<void> reset_while_pending(TestNode& node) {
 
 TEST_CASE("pending dead letters neither hide nor overwrite a reset of the offsets") { Rig().run(reset_while_pending); }
 
+template <ErrorCode refusal>
 io::Task<void> shrink_refused_batches(TestNode& node) {
   const std::string fitting(600, 'f');
   const Letters values{fitting, std::string(2000, 'x'), fitting};
@@ -153,6 +154,7 @@ io::Task<void> shrink_refused_batches(TestNode& node) {
   RejectingGroup group(node);
   group.cluster.create_topic(1);
   group.topics.batch_bytes_max = 1000;
+  group.topics.refusal = refusal;
   co_await group.fetch();
   co_await group.reject(0, 2);
   co_await pause(node, beyond_longest_backoff);
@@ -160,8 +162,9 @@ io::Task<void> shrink_refused_batches(TestNode& node) {
   CHECK(group.shares.leader().counters().dead_letters.at("group").missing_copies == 1);
 }
 
-TEST_CASE("if the leader's size limit is lower than ours, only the records above it lose their copy") {
-  Rig().run(shrink_refused_batches);
+TEST_CASE("only the records that the leader refuses for their size or content lose their copy") {
+  Rig().run(shrink_refused_batches<ErrorCode::message_too_large>);
+  Rig().run(shrink_refused_batches<ErrorCode::invalid_record>);
 }
 
 io::Task<void> resume_with_remote_source(TestNode& node) {

@@ -91,10 +91,17 @@ class DeadLetterBuilder {
                                 text_header("__dlq.errors.group", input_.group),
                                 text_header("__dlq.errors.delivery.count", delivery_count),
                                 text_header("__dlq.errors.message", message_of(run_->cause))};
-    const records::NewRecord bare{.timestamp = input_.timestamp_ms, .headers = headers};
+    records::NewRecord bare{.timestamp = input_.timestamp_ms, .headers = headers};
+    std::string own_key;
+    if (input_.needs_key_and_value) {
+      own_key = input_.group + ':' + input_.topic + ':' + partition_ + ':' + offset;
+      bare.key = records::Nullable::of(as_bytes(own_key));
+      bare.value = records::Nullable::of({});
+    }
     bool is_copy = source != nullptr && source->payload_size() <= copy_bytes_max_;
-    const records::NewRecord letter =
-        is_copy ? records::NewRecord{input_.timestamp_ms, source->key, source->value, headers} : bare;
+    records::NewRecord letter = bare;
+    if (is_copy && source->key.present) letter.key = source->key;
+    if (is_copy && source->value.present) letter.value = source->value;
     const std::size_t size = batch_.size() + records::GrowingBatch::size_max(letter);
     is_done_ = result_.count > 0 && size > std::min(input_.batch_bytes_max, dead_letter_batch_bytes);
     if (is_done_) return;
@@ -132,9 +139,9 @@ class DeadLetterBuilder {
 
 DeadLetterBatch build_dead_letters(const DeadLetterInput& input) { return DeadLetterBuilder(input).build(); }
 
-void DeadLetterSizing::on_too_large(const DeadLetterBatch& batch) {
+void DeadLetterSizing::on_refused(const DeadLetterBatch& batch) {
   records_max_ = std::max<std::int64_t>(batch.count / 2, 1);
-  // If the headers alone are too large, the limit must be raised, and the record may fit then.
+  // If the headers alone are refused, the topic must be changed, and may take the copy then.
   may_copy_ = batch.count > 1 || batch.copies == 0;
 }
 

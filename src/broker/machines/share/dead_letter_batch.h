@@ -29,6 +29,8 @@ struct DeadLetterInput {
   Offset copies_from = INT64_MAX;
   std::vector<Slice> source = {};                  // a read from the first due offset; each begins with a batch
   std::size_t decompressed_record_max = SIZE_MAX;  // the source's max.decompressed.message.bytes
+  // A compacted topic refuses a record without a key, and removes one without a value.
+  bool needs_key_and_value = false;
 };
 
 struct DeadLetterBatch {
@@ -41,14 +43,14 @@ struct DeadLetterBatch {
 // Exceeds `batch_bytes_max` only if the headers of the first dead letter do.
 DeadLetterBatch build_dead_letters(const DeadLetterInput& input);
 
-// Shrinks batches that the topic's leader refuses as too large, for example because it compresses them or has a lower
-// message.max.bytes than this broker.
+// Narrows a batch that the topic's leader refuses for its size or content down to one dead letter, which then goes
+// without its copy. That leader may have a lower message.max.bytes than this broker, or validate schemas.
 class DeadLetterSizing {
  public:
   std::int64_t records_max() const { return records_max_; }
   bool may_copy() const { return may_copy_; }
 
-  void on_too_large(const DeadLetterBatch& batch);
+  void on_refused(const DeadLetterBatch& batch);
   void on_written();
 
  private:

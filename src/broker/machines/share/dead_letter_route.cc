@@ -16,9 +16,14 @@ namespace {
 using metadata::ResourceType;
 
 constexpr std::string_view topic_name_key = "errors.deadletterqueue.topic.name";
+constexpr std::string_view manager_key = "group.share.dlq.manager.class.name";
 
-bool is_switched_on(const metadata::ConfigValues& set, std::string_view key) {
-  return configs::parse_boolean(text_of(set, key)).value_or(false);
+// Resolves only the keys that matter here, so that no other can fail it.
+configs::TopicSettings settings_of_topic(const metadata::ConfigValues& set, const configs::TopicSettings& defaults) {
+  configs::ConfigMap own;
+  for (const char* key : {"cleanup.policy", "errors.deadletterqueue.group.enable", "max.message.bytes"})
+    if (const auto found = set.find(key); found != set.end()) own.insert(*found);
+  return configs::resolve_topic_settings(defaults, own).value_or(defaults);
 }
 
 DeadLetterRoute waiting(DeadLetterObstacle obstacle, std::string explanation) {
@@ -35,9 +40,11 @@ DeadLetterRules dead_letter_rules(const configs::ConfigMap& file, NodeId node, c
   const configs::ConfigMap effective = configs::effective_broker_configs({file, for_all, for_node});
   const configs::ConfigReader config(configs::Scope::broker, effective);
   const auto if_set = [&config](std::string_view key) { return config.is_set(key) ? config.int32(key) : -1; };
+  const std::string manager = config.text(manager_key);
   return {.prefix = config.text("errors.deadletterqueue.topic.name.prefix"),
           .creates_topics = config.boolean("errors.deadletterqueue.auto.create.topics.enable"),
-          .message_bytes_max = static_cast<std::size_t>(config.integer("message.max.bytes")),
+          .is_switched_off = manager.empty() || manager == "org.apache.kafka.server.share.dlq.NoOpShareGroupDLQManager",
+          .topic_defaults = configs::topic_defaults(effective).value_or(configs::TopicSettings()),
           .partitions = if_set("num.partitions"),
           .replication_factor = static_cast<std::int16_t>(if_set("default.replication.factor"))};
 }
@@ -51,7 +58,8 @@ DeadLetterRoute route_dead_letters(const metadata::MetadataImage& image, const D
                                    std::string_view group, std::int32_t source_partition) {
   const metadata::ConfigValues& of_group = image.configs(ResourceType::group, group);
   const std::string name(text_of(of_group, topic_name_key));
-  if (name.empty()) return {};
+  if (name.empty()) return {.explanation = fmt::format("{} was cleared.", topic_name_key)};
+  if (rules.is_switched_off) return {.explanation = fmt::format("{} switches them off.", manager_key)};
   if (name.starts_with("__"))
     return waiting(DeadLetterObstacle::invalid_name, fmt::format("The name {} is reserved for internal topics.", name));
   if (!name.starts_with(rules.prefix))
@@ -64,21 +72,23 @@ DeadLetterRoute route_dead_letters(const metadata::MetadataImage& image, const D
     return waiting(
         DeadLetterObstacle::topic_missing,
         fmt::format("The topic {} does not exist. Create it with errors.deadletterqueue.group.enable=true.", name));
-  const metadata::ConfigValues& of_topic = image.configs(ResourceType::topic, name);
-  if (!is_switched_on(of_topic, "errors.deadletterqueue.group.enable"))
+  const configs::TopicSettings settings =
+      settings_of_topic(image.configs(ResourceType::topic, name), rules.topic_defaults);
+  if (!settings.takes_dead_letters)
     return waiting(DeadLetterObstacle::topic_not_enabled,
                    fmt::format("The topic {} needs errors.deadletterqueue.group.enable=true.", name));
   const std::int32_t index = source_partition % static_cast<std::int32_t>(topic->partitions.size());
   const metadata::PartitionImage* partition = topic->find_partition(index);
   if (partition == nullptr || partition->leader == no_node)
     return waiting(DeadLetterObstacle::produce_failed, fmt::format("{}-{} has no leader.", name, index));
-  const auto own_max = configs::parse_integer(text_of(of_topic, "max.message.bytes"));
+  const std::string_view copies = text_of(of_group, "errors.deadletterqueue.copy.record.enable");
   return {.action = DeadLetterRoute::Action::write,
           .topic = name,
           .partition = {topic->id, index},
           .leader = partition->leader,
-          .batch_bytes_max = own_max ? static_cast<std::size_t>(*own_max) : rules.message_bytes_max,
-          .copies_records = is_switched_on(of_group, "errors.deadletterqueue.copy.record.enable")};
+          .batch_bytes_max = static_cast<std::size_t>(settings.max_message_bytes),
+          .copies_records = configs::parse_boolean(copies).value_or(false),
+          .is_compacted = settings.cleanup_compact};
 }
 
 }  // namespace highwater::share

@@ -17,11 +17,12 @@ class MetadataImage;
 
 namespace highwater::share {
 
-// The broker's settings. All may change while it runs.
+// The broker's settings. Most may change while it runs.
 struct DeadLetterRules {
   std::string prefix;
   bool creates_topics = false;
-  std::size_t message_bytes_max = 0;     // of a topic without its own max.message.bytes
+  bool is_switched_off = false;  // by group.share.dlq.manager.class.name
+  configs::TopicSettings topic_defaults = {};
   std::int32_t partitions = -1;          // of a created topic; -1: the controller's default
   std::int16_t replication_factor = -1;  // likewise
 };
@@ -37,17 +38,18 @@ struct DeadLetterRoute {
     write,
     create_topic,
     wait,
-    discard,  // the group has no dead-letter topic any more
+    discard,  // the group has no dead-letter topic any more, or the broker writes none
   };
   Action action = Action::discard;
   std::string topic = {};
   DeadLetterObstacle obstacle = DeadLetterObstacle::none;  // wait only
-  std::string explanation = {};                            // likewise
+  std::string explanation = {};                            // wait and discard
   // The rest is for `write`.
   TopicPartition partition = {};
   NodeId leader = no_node;
   std::size_t batch_bytes_max = 0;
   bool copies_records = false;
+  bool is_compacted = false;
 };
 
 // Does not depend on share.version: dead letters that are due are also written after a downgrade.

@@ -59,6 +59,22 @@ TEST_CASE("dead letters wait for a topic that exists, has a permitted name and a
   CHECK(route_in(cluster).obstacle == DeadLetterObstacle::invalid_name);
 }
 
+TEST_CASE("Kafka's no-op manager class, or none, switches dead letters off") {
+  DeadLetterMetadata cluster;
+  cluster.create_topic(1);
+  for (const char* name : {"", "org.apache.kafka.server.share.dlq.NoOpShareGroupDLQManager"})
+    CHECK(route_in(cluster, {{"group.share.dlq.manager.class.name", name}}).action == Action::discard);
+}
+
+TEST_CASE("a dead-letter topic is compacted by its own policy or the broker's") {
+  DeadLetterMetadata cluster;
+  cluster.create_topic(1);
+  CHECK_FALSE(route_in(cluster).is_compacted);
+  CHECK(route_in(cluster, {{"log.cleanup.policy", "compact"}}).is_compacted);
+  cluster.set_for_topic("cleanup.policy", "delete,compact");
+  CHECK(route_in(cluster).is_compacted);
+}
+
 TEST_CASE("a created dead-letter topic has the broker's replication factor only if that is set") {
   const DeadLetterMetadata cluster;
   const DeadLetterRules rules = dead_letter_rules({{"default.replication.factor", "3"}}, 1, *cluster.image);
