@@ -73,7 +73,7 @@ constexpr ConfigKey group_rows[] = {
     {"group.share.delivery.count.limit", int32, "5", "2..10", medium, read_only, built,
      "How often a record is delivered to a share group before it is given up."},
     {"group.share.dlq.manager.class.name", string, "org.apache.kafka.server.share.dlq.DefaultShareGroupDLQManager", "",
-     medium, read_only, not_yet, "Java class that writes to dead-letter topics.", internal},
+     medium, read_only, built, "Empty, or Kafka's NoOpShareGroupDLQManager: no dead letters are written.", internal},
     {"group.share.heartbeat.interval.ms", int32, "5000", "1..", medium, read_only, built,
      "Time between two heartbeats of a member of a share group."},
     {"group.share.initialize.retry.interval.ms", int32, "30000", "1..", low, read_only, built,
