@@ -16,6 +16,8 @@ ID_FIELD = re.compile(r'(?<=Id":")[\w-]{22}(?=")')
 MEMBER = re.compile(r"\b[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\b")
 # Which thread completes a future decides what stands in a trace.
 FRAME = re.compile(r"\s+(at |\.\.\. \d+ (common )?more)")
+# How often Apache's client tries a closed port, and when, depends on the load of the machine.
+RECONNECT = re.compile(r" clientId=.*\] (Connection to node -1|Bootstrap broker) \S+:NOBODY\b")
 # The metadata log grows by itself, twice a second.
 METADATA_END = [
     (re.compile(r"^(HighWatermark: +)\d+"), r"\g<1>END"),
@@ -52,7 +54,7 @@ def normal(command, text, names):
     lines = [line.rstrip() for line in text.split("\n")]
     if " --help" in command and any(line.startswith("usage: ") for line in lines):
         return options_of_help(lines)
-    lines = [line for line in without_help(lines) if line and not FRAME.match(line)]
+    lines = [line for line in without_help(lines) if line and not FRAME.match(line) and not RECONNECT.search(line)]
     for pattern, name in ends_told(command):
         lines = [pattern.sub(name, line) for line in lines]
     if "kafka-producer-perf-test" in command:

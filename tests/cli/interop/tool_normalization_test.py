@@ -26,6 +26,10 @@ class MetadataLog(unittest.TestCase):
         self.assertEqual(dumped(("REMOVE_TOPIC_RECORD", '{"topicId":"K7_2ZD9AQ1-0MMX3PL8B5A"}')),
                          dumped(("REMOVE_TOPIC_RECORD", '{"topicId":"k7a2ZD9AQ1x0MMX3PL8B5w"}')))
 
+    def test_attempts_to_reach_a_closed_port_are_not_counted(self) -> None:
+        attempt = "WARN [AdminClient clientId=adminclient-3] Connection to node -1 (/127.0.0.1:9) could not be established.\n"
+        self.assertEqual(normal("kafka-topics --list", f"{attempt}Timed out\n{attempt}", {"9": "NOBODY"}), ["Timed out"])
+
 
 if __name__ == "__main__":
     unittest.main()
