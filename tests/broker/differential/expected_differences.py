@@ -169,6 +169,9 @@ WANTED = [
            lambda request, apache, ours, answers: apache == -1 and not request.mangled and request.frame_seed is None and finds_behind_the_start(request, answers)),
     ExpectedDifference(None, r"answer\..*", "what is known of a client instance goes with its connection; Apache may throttle it for what came over an earlier one",
            lambda request, apache, ours, answers: request.key in (71, 72) and bool(request.mangled) and answers[0].get("ErrorCode") == 89),
+    ExpectedDifference(22, r"answer\..*", "an epoch that was never given is refused; Apache first aborts the open transaction, which raises the epoch to that one",
+           lambda request, apache, ours, answers: [one.get("ErrorCode") for one in answers] in ([0, 47], [0, 90]) and request.about is not None
+           and request.value.get("ProducerEpoch") == request.about.epoch + 1, ends=True),
     ExpectedDifference(24, r"answer\.Results.*\.ResultsByPartition\[#\]", "of a partition that is named twice Apache tells the same twice, and we once",
            lambda request, apache, ours, answers: adds_a_partition_twice(request) and apache == ours == []),
     ExpectedDifference(27, r"answer\.Markers.*\.ErrorCode", "we refuse a marker with any negative producer id or epoch; Apache refuses only -1, and writes the others",

@@ -201,7 +201,12 @@ class MemberPlayer:
             (42, self.random.randint(2, 3), {"GroupsNames": [group]})]))
 
     def is_expected_difference(self):
-        """Apache cannot delete a share group after a request to alter the offset of a partition that does not exist."""
-        refused = any(request.key == ALTER_SHARE_OFFSETS and partition["ErrorCode"] == 3 for request, response in self.outcome.played
-                      for topic in response.get("Responses") or [] for partition in topic["Partitions"])
-        return refused and self.outcome.played[-1][0].key == 42 and [tuple(each[1:]) for each in self.outcome.differences] == [(-1, 0)]
+        """Apache remembers a topic after a refused request to alter the offset of a partition that does not exist. It then cannot delete
+        the share group, and starts the topic's partitions at 0 instead of following share.auto.offset.reset."""
+        refused = {topic["TopicName"] for request, response in self.outcome.played if request.key == ALTER_SHARE_OFFSETS
+                   for topic in response.get("Responses") or [] for partition in topic["Partitions"] if partition["ErrorCode"] == 3}
+        key, found = self.outcome.played[-1][0].key, self.outcome.differences
+        if key == DESCRIBE_SHARE_OFFSETS:
+            return all(any(f".{topic}." in path for topic in refused) and path.endswith((".StartOffset", ".Lag")) and (apache, ours) == (0, -1)
+                       for path, apache, ours in found)
+        return bool(refused) and key == 42 and [tuple(each[1:]) for each in found if not each[0].endswith("ErrorMessage")] == [(-1, 0)]
