@@ -91,6 +91,17 @@ std::optional<Refusal> read_task_offsets(const std::optional<std::vector<Streams
   return std::nullopt;
 }
 
+void limit_unknown_tasks(TaskOffsets& offsets, const std::vector<SubtopologyTasks>& all) {
+  std::size_t unknown = 0;
+  std::erase_if(offsets, [&](const auto& each) {
+    const StreamsTask& task = each.first;
+    const auto found = std::ranges::lower_bound(all, task.subtopology, {}, &SubtopologyTasks::id);
+    const bool exists =
+        found != all.end() && found->id == task.subtopology && task.partition >= 0 && task.partition < found->count;
+    return !exists && ++unknown > unknown_task_offsets_max;
+  });
+}
+
 // The previous epoch is accepted because the response with the current one may have been lost. That response may
 // have changed the role of a standby or warm-up task.
 std::optional<Refusal> check_streams_epoch(const StreamsMember::Current& current, std::int32_t epoch,
@@ -240,6 +251,8 @@ std::expected<StreamsGroups::Admitted, Refusal> StreamsGroups::admit(const Calle
   if (auto why = read_task_offsets(what.task_offsets, admitted.offsets)) return std::unexpected(std::move(*why));
   if (auto why = read_task_offsets(what.task_end_offsets, admitted.end_offsets))
     return std::unexpected(std::move(*why));
+  for (auto* offsets : {&admitted.offsets, &admitted.end_offsets})
+    if (*offsets) limit_unknown_tasks(**offsets, topology.tasks);
 
   const StreamsGroup* group = find(what.group_id.view());
   const StreamsMember* member = group != nullptr ? group->find(what.member_id.view()) : nullptr;

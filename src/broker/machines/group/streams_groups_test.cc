@@ -238,6 +238,10 @@ TEST_CASE("a streams group shows the offsets that its members report, and does n
   REQUIRE(group.members.at(0).task_offsets.size() == 2);
   CHECK(group.members[0].task_offsets[0].offset == 7);
   CHECK(group.members[0].task_end_offsets.at(0).offset == 9);
+
+  for (std::int32_t partition = 0; partition < 2000; ++partition) a.offsets[{TaskRole::active, "0", partition}] = 1;
+  a.beat(node);
+  CHECK(node.machine.describe_streams_group("g").members[0].task_offsets.size() == 3 + unknown_task_offsets_max);
 }
 
 TEST_CASE("rack tags start a rebalance, and members that can understand it learn which they lack") {
