@@ -201,12 +201,15 @@ class MemberPlayer:
             (42, self.random.randint(2, 3), {"GroupsNames": [group]})]))
 
     def is_expected_difference(self):
-        """Apache remembers a topic after a refused request to alter the offset of a partition that does not exist. It then cannot delete
-        the share group, and starts the topic's partitions at 0 instead of following share.auto.offset.reset."""
-        refused = {topic["TopicName"] for request, response in self.outcome.played if request.key == ALTER_SHARE_OFFSETS
-                   for topic in response.get("Responses") or [] for partition in topic["Partitions"] if partition["ErrorCode"] == 3}
+        """Two effects of AlterShareGroupOffsets. Apache starts the other partitions of a topic that it names at 0, whatever
+        share.auto.offset.reset says. And it cannot delete the group after a request for a partition that does not exist."""
+        altered = [topic for request, response in self.outcome.played if request.key == ALTER_SHARE_OFFSETS for topic in response["Responses"]]
         key, found = self.outcome.played[-1][0].key, self.outcome.differences
         if key == DESCRIBE_SHARE_OFFSETS:
-            return all(any(f".{topic}." in path for topic in refused) and path.endswith((".StartOffset", ".Lag")) and (apache, ours) == (0, -1)
+            set_here = {(topic["TopicName"], one["PartitionIndex"]) for topic in altered for one in topic["Partitions"] if one["ErrorCode"] == 0}
+            others = [f".{name}.Partitions.{index}." for name in {topic["TopicName"] for topic in altered} for index in range(TOPICS.get(name, 0))
+                      if (name, index) not in set_here]
+            return all(any(place in path for place in others) and path.endswith((".StartOffset", ".Lag")) and (apache, ours) == (0, -1)
                        for path, apache, ours in found)
-        return bool(refused) and key == 42 and [tuple(each[1:]) for each in found if not each[0].endswith("ErrorMessage")] == [(-1, 0)]
+        refused = any(partition["ErrorCode"] == 3 for topic in altered for partition in topic["Partitions"])
+        return refused and key == 42 and [tuple(each[1:]) for each in found if not each[0].endswith("ErrorMessage")] == [(-1, 0)]
