@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <map>
+#include <utility>
+#include <vector>
 
 #include "client/admin/offsets.h"
 #include "client/consumer/fetched_records.h"
@@ -41,10 +43,15 @@ io::Task<void> create_dead_letter_topic(AdminClient& client) {
 
 io::Task<std::optional<std::string>> read_dead_letters(AdminClient& client) {
   namespace admin = client::admin;
-  const TopicSight sight = co_await client.look_at(dead_letter_topic);
-  if (!sight.exists()) co_return "the dead-letter topic does not exist";
+  // Not look_at(): the registers do not know a topic that a broker has created.
+  const std::vector<std::string> wanted{dead_letter_topic};
+  const auto refreshed = co_await client.cluster().refresh(wanted);
+  const client::TopicFacts* facts = client.cluster().topic(dead_letter_topic);
+  if (!refreshed.has_value() || facts == nullptr || facts->error != api::ErrorCode::none)
+    co_return "the dead-letter topic is unknown";
   admin::Partitions partitions;
-  for (std::int32_t index = 0; index < sight.partitions; ++index) partitions.insert({dead_letter_topic, index});
+  for (std::int32_t index = 0; std::cmp_less(index, facts->partitions.size()); ++index)
+    partitions.insert({dead_letter_topic, index});
   const auto ends = co_await admin::list_offsets(client.admin(), partitions, -1, admin::Leaderless::fail);
   if (!admin::first_error(ends)) co_return "the end of the dead-letter topic cannot be read";
   client::Fetcher fetcher(client.cluster(), {});
