@@ -207,6 +207,11 @@ struct Node::Body {
     tasks.emplace(reactor().ready());
   }
 
+  // Without stop(), the rooms and their publishers are destroyed before the quorum.
+  ~Body() {
+    if (quorum) quorum->unsubscribe();
+  }
+
   io::Reactor& reactor() { return cores.reactor(0); }
   engine::MetadataPublisher& publisher() { return rooms.empty() ? controller_publisher : rooms[0]->publisher(); }
   Uuid metadata_directory_id() const {

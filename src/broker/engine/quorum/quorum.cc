@@ -221,6 +221,7 @@ Quorum::~Quorum() = default;
 io::Task<Result<void>> Quorum::start() { return impl_->start(); }
 io::Task<void> Quorum::stop() { return impl_->stop(); }
 void Quorum::give_up() { impl_->give_up(); }
+void Quorum::unsubscribe() { impl_->bootstrap_levels.reset(); }
 
 Offset Quorum::applied() const { return impl_->images.applied(); }
 Offset Quorum::high_watermark() const { return impl_->driver.high_watermark(); }

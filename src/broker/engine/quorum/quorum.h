@@ -75,6 +75,8 @@ class Quorum {
   io::Task<Result<void>> start();
   // Makes a start() that is waiting for a leader fail.
   void give_up();
+  // Call before the publishers are destroyed, unless stop() has finished.
+  void unsubscribe();
   // Resigns, rejects new requests, waits for writes in progress and closes the log.
   io::Task<void> stop();
 
