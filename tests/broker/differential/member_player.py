@@ -27,6 +27,7 @@ from tests.harness.wire.group_members import (
 )
 
 UPDATE_TOPOLOGY_DESCRIPTION = 93
+GROUP_ID_NOT_FOUND = 69
 KEYS = {SHARE_HEARTBEAT, SHARE_DESCRIBE, STREAMS_HEARTBEAT, STREAMS_DESCRIBE, DESCRIBE_SHARE_OFFSETS, ALTER_SHARE_OFFSETS, DELETE_SHARE_OFFSETS,
         UPDATE_TOPOLOGY_DESCRIPTION}
 TOPICS = {"members-t": 3, "members-u": 1, "members-repartition": 3, "members-changelog": 3}
@@ -201,8 +202,8 @@ class MemberPlayer:
             (42, self.random.randint(2, 3), {"GroupsNames": [group]})]))
 
     def is_expected_difference(self):
-        """Two effects of AlterShareGroupOffsets. Apache starts the other partitions of a topic that it names at 0, whatever
-        share.auto.offset.reset says. And it cannot delete the group after a request for a partition that does not exist."""
+        """Effects of AlterShareGroupOffsets. Apache starts the other partitions of a topic that it names at 0, whatever
+        share.auto.offset.reset says. A request for a partition that does not exist creates the group there, and prevents its deletion."""
         altered = [topic for request, response in self.outcome.played if request.key == ALTER_SHARE_OFFSETS for topic in response["Responses"]]
         key, found = self.outcome.played[-1][0].key, self.outcome.differences
         if key == DESCRIBE_SHARE_OFFSETS:
@@ -212,4 +213,8 @@ class MemberPlayer:
             return all(any(place in path for place in others) and path.endswith((".StartOffset", ".Lag")) and (apache, ours) == (0, -1)
                        for path, apache, ours in found)
         refused = any(partition["ErrorCode"] == 3 for topic in altered for partition in topic["Partitions"])
+        is_created = any(request.key == SHARE_HEARTBEAT and response["ErrorCode"] == 0 for request, response in self.outcome.played[:-1]) or any(
+            partition["ErrorCode"] == 0 for topic in altered for partition in topic["Partitions"])
+        if refused and not is_created and any(path.endswith("ErrorCode") and ours == GROUP_ID_NOT_FOUND for path, _, ours in found):
+            return True
         return refused and key == 42 and [tuple(each[1:]) for each in found if not each[0].endswith("ErrorMessage")] == [(-1, 0)]
