@@ -85,7 +85,8 @@ def refusals() -> Iterator[Shape]:
             for wish in topics[:5]:
                 yield commit_offsets(version, group, wish)
     for version in (1, 2):
-        wishes: list[list[tuple[int, int, Places]]] = [[], [(FOREIGN, 0, [])], [(FOREIGN, 0, [("absent", [0])])], [(FOREIGN, 0, [("absent", [0])]), (FOREIGN, 0, [("absent", [1])])]]
+        wishes: list[list[tuple[int, int, Places]]] = [[], [(FOREIGN, 0, [])], [(FOREIGN, 0, [("absent", [0])])], [(-1, 0, [("absent", [0])])],
+                                                       [(FOREIGN, 0, [("absent", [0])]), (FOREIGN, 0, [("absent", [1])])]]
         for markers in wishes:
             yield MARKERS, version, BROKER, {"Markers": [
                 {"ProducerId": producer, "ProducerEpoch": epoch, "TransactionResult": True, "CoordinatorEpoch": 0,

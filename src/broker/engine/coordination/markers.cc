@@ -60,15 +60,13 @@ io::Task<std::vector<PartitionErrors>> Markers::write_here(std::vector<MarkerTas
   std::vector<MarkerIndex> of_ended;
   for (std::size_t i = 0; i < tasks.size(); ++i) {
     const Marker& marker = tasks[i].marker;
-    if (marker.producer_id < 0 || marker.producer_epoch < 0) {
-      errors[i] = all_failed(tasks[i].partitions, ErrorCode::unknown_server_error);  // as Kafka, which fails on it
-      continue;
-    }
     for (const auto& [name, indexes] : tasks[i].partitions) {
       const metadata::TopicImage* const topic = image->find_topic(name);
       for (const std::int32_t index : indexes) {
         if (topic == nullptr || topic->find_partition(index) == nullptr) {
           errors[i][name][index] = ErrorCode::unknown_topic_or_partition;
+        } else if (marker.producer_id < 0 || marker.producer_epoch < 0) {
+          errors[i][name][index] = ErrorCode::unknown_server_error;  // as Kafka, which fails on it
         } else if (name == api::group_offsets_topic) {
           ended.push_back(end_offsets({topic->id, index}, owner_of(deps_.cores, *topic, index), marker));
           of_ended.push_back({i, name, index});
