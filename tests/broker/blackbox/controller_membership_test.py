@@ -11,7 +11,7 @@ from tests.harness.paths import BINARY
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.group_client import Speaker
 
-UPDATE_FEATURES, DESCRIBE_CLUSTER, UNREGISTER_CONTROLLER = 57, 60, 94
+UPDATE_FEATURES, DESCRIBE_CLUSTER, CONTROLLER_REGISTRATION, UNREGISTER_CONTROLLER = 57, 60, 70, 94
 UNSUPPORTED_VERSION, INVALID_REQUEST, INVALID_UPDATE_VERSION, NOT_REGISTERED = 35, 42, 95, 136
 SETTINGS = {"highwater.cores": 1}
 
@@ -59,6 +59,19 @@ class ControllerMembership(NodeTest):
         cluster.start([1])
         wait_registered(active, {1})
         self.assertEqual(unregister(broker, 2), NOT_REGISTERED)
+
+    def test_a_retired_controller_of_an_older_release_blocks_no_upgrade(self):
+        cluster = self.cluster({1: "controller"}, dynamic=True)
+        cluster.format("--release-version", "4.3")
+        cluster.start()
+        active = cluster.nodes[1]
+        wait_registered(active, {1})
+        registered = call(active, CONTROLLER_REGISTRATION, 0, ControllerId=4, IncarnationId=bytes(range(16)), ZkMigrationReady=False,
+                          Listeners=[{"Name": "CONTROLLER", "Host": "127.0.0.1", "Port": active.port, "SecurityProtocol": 0}],
+                          Features=[{"Name": "metadata.version", "MinSupportedVersion": 7, "MaxSupportedVersion": 30}])
+        self.assertEqual(registered["ErrorCode"], 0)
+        self.assertEqual(set_metadata_version(active, 33)["ErrorCode"], 0)
+        self.assertEqual(unregister(active, 4), 0)
 
     def test_features_wait_for_the_registration_of_every_static_voter(self):
         cluster = self.cluster(dict.fromkeys((1, 2, 3), "controller"))

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -98,7 +99,9 @@ class Controller {
       const messages::AlterPartitionReassignmentsRequest& request);
   Decision<messages::ListPartitionReassignmentsResponse> list_reassignments(
       const messages::ListPartitionReassignmentsRequest& request) const;
-  Decision<messages::UpdateFeaturesResponse> update_features(const messages::UpdateFeaturesRequest& request) const;
+  // The registrations of `retired` controllers hold no level back.
+  Decision<messages::UpdateFeaturesResponse> update_features(const messages::UpdateFeaturesRequest& request,
+                                                             std::span<const NodeId> retired = {}) const;
   Decision<messages::AlterClientQuotasResponse> alter_client_quotas(
       const messages::AlterClientQuotasRequest& request) const;
   Decision<messages::AlterUserScramCredentialsResponse> alter_scram_credentials(

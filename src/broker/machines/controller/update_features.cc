@@ -55,11 +55,12 @@ struct Situation {
   NodeId self;
   metadata::FeatureScope scope;
   const std::vector<NodeId>& static_voters;
+  std::span<const NodeId> retired;
 };
 
 // Who of the cluster could not live with this level.
 std::string unsupported(const Situation& now, const std::string& name, std::int16_t level) {
-  const auto& [image, self, scope, static_voters] = now;
+  const auto& [image, self, scope, static_voters, retired] = now;
   auto problem = unsupported_by(fmt::format("Local controller {}", self),
                                 range_of(metadata::supported_ranges(scope), name), level);
   if (!problem.empty()) return problem;
@@ -69,7 +70,8 @@ std::string unsupported(const Situation& now, const std::string& name, std::int1
   }
   if (!metadata::has_controller_registration(image.metadata_version())) return {};
   for (const auto& [id, controller] : image.controllers()) {
-    if (id == self) continue;
+    // Unregistering needs metadata.version 33, so a retired controller of an older release would block it for ever.
+    if (id == self || std::ranges::contains(retired, id)) continue;
     problem = unsupported_by(fmt::format("Controller {}", id), range_of(controller.features, name), level);
     if (!problem.empty()) return problem;
   }
@@ -185,7 +187,7 @@ metadata::Records Controller::elr_safety_records() const {
   return records;
 }
 
-Decision<Response> Controller::update_features(const Request& request) const {
+Decision<Response> Controller::update_features(const Request& request, std::span<const NodeId> retired) const {
   Decision<Response> decision;
   decision.answer.error_message.reset();
   std::vector<std::string_view> order;
@@ -202,7 +204,8 @@ Decision<Response> Controller::update_features(const Request& request) const {
   const Situation now{*image_,
                       settings_.node,
                       {.with_unstable = config.boolean("unstable.feature.versions.enable")},
-                      settings_.static_voters};
+                      settings_.static_voters,
+                      retired};
   Outcome outcome;
   for (const std::string_view feature : configs::java_order(std::move(order))) {
     const std::string name(feature);

@@ -20,8 +20,9 @@ struct EventContext {
   QuorumLeader leader;  // long events must not use it, since they run on another thread
   bool can_raise_kraft_version = true;
   WallTime wall_now = {};
-  WallTime expiry_now = {};         // decides what is removed; ignores a recent jump of the clock
-  std::string_view principal = {};  // of a client's request; set by its event
+  WallTime expiry_now = {};                      // decides what is removed; ignores a recent jump of the clock
+  std::vector<NodeId> retired_controllers = {};  // registered, but neither voters nor observers
+  std::string_view principal = {};               // of a client's request; set by its event
 };
 
 // decide() and reject() set the response, and reject() may replace that of decide(). respond() is called last, exactly

@@ -17,6 +17,19 @@ const controller::Refusal not_controller{api::ErrorCode::not_controller, std::nu
 const controller::Refusal timed_out{api::ErrorCode::request_timed_out, std::nullopt};
 const controller::Refusal too_large{api::ErrorCode::record_list_too_large, std::nullopt};
 
+std::vector<NodeId> retired_controllers(const metadata::MetadataImage& image, const QuorumLeader& leader) {
+  std::vector<NodeId> retired;
+  for (const auto& [id, controller] : image.controllers()) {
+    const auto votes = [&](const raft::Voter& voter) { return voter.key.id == id; };
+    const auto observes = [&](const auto& replica) {
+      return replica.first.id == id && leader.now - replica.second.asked < raft::Observers::silence_max;
+    };
+    if (std::ranges::none_of(leader.raft.voters(), votes) && std::ranges::none_of(leader.replicas.all(), observes))
+      retired.push_back(id);
+  }
+  return retired;
+}
+
 void reject_now(ControllerEvent& event, const controller::Refusal& why) {
   event.reject(why);
   event.respond();
@@ -109,7 +122,8 @@ EventContext ControllerEventQueue::make_context() {
           leader,
           leader.raft.can_raise_kraft_version(raft::kraft_version_highest),
           reactor_.wall_now(),
-          reactor_.expiry_now()};
+          reactor_.expiry_now(),
+          machine_ ? retired_controllers(machine_->image(), leader) : std::vector<NodeId>{}};
 }
 
 const controller::Refusal* ControllerEventQueue::check_runnable(const ControllerEvent& event) const {

@@ -129,7 +129,7 @@ inline auto decide(controller::Controller& controller, const messages::Unregiste
 }
 inline auto decide(controller::Controller& controller, const messages::UpdateFeaturesRequest& request,
                    EventContext& context) {
-  auto decision = controller.update_features(request);
+  auto decision = controller.update_features(request, context.retired_controllers);
   if (!decision.kraft_version.has_value() || context.can_raise_kraft_version) return decision;
   return decltype(decision){
       {},
