@@ -26,6 +26,14 @@ void ShareConsumer::subscribe(std::vector<std::string> topics) {
   member_ = std::make_unique<ShareMember>(*cluster_, options_, changed_, std::move(topics));
 }
 
+void ShareConsumer::limit_acquisition(std::int32_t records) {
+  constexpr std::int32_t turn_ms = 100;  // a broker without records delays the others by this
+  options_.acquire = AcquireMode::record_limit;
+  options_.poll_records_max = std::clamp(records, 1, options_.poll_records_max);
+  options_.wait_ms_max = std::min(options_.wait_ms_max, turn_ms);
+  last_fetched_ = last_fetched_.value_or(no_node);
+}
+
 void ShareConsumer::wakeup() {
   is_woken_ = true;
   changed_.notify();

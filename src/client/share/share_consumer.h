@@ -63,6 +63,9 @@ class ShareConsumer {
   // Commits like commit_async(), then delivers up to poll_records_max records and returns their number. With explicit
   // acknowledgement it fails while a record of the last poll has none.
   io::Task<ConsumerResult<std::size_t>> poll(ShareSink& sink, Instant deadline);
+  // From now on a poll acquires at most `records`, from one broker at a time. For a consumer that will stop at a known
+  // count: a record that it acquired and did not take would lose one of its deliveries.
+  void limit_acquisition(std::int32_t records);
   // Ends the current poll, or else the next one that would wait.
   void wakeup();
 
@@ -154,6 +157,7 @@ class ShareConsumer {
   std::deque<Buffered> buffered_;
   std::map<GroupPartition, std::map<Offset, Delivery>> delivered_;  // by the last poll, and not yet committed
   std::size_t renewing_ = 0;                                        // commits with renewals and without a result
+  std::optional<NodeId> last_fetched_;                              // set if only one broker is fetched from at a time
   bool is_woken_ = false;
   bool is_closing_ = false;
   std::optional<Duration> lock_timeout_;

@@ -31,7 +31,16 @@ void ShareConsumer::request_fetches() {
   std::erase_if(leaders_, [](const auto& entry) {
     return entry.second->session.is_lost() && !entry.second->is_busy && entry.second->commits.empty();
   });
-  for (auto& [node, partitions] : member_->partitions_by_leader()) {
+  auto by_leader = member_->partitions_by_leader();
+  if (last_fetched_ && !by_leader.empty()) {
+    const auto is_asked = [](const auto& entry) { return entry.second->is_fetching || !entry.second->wanted.empty(); };
+    if (std::ranges::any_of(leaders_, is_asked)) return;
+    const auto next = by_leader.upper_bound(*last_fetched_);
+    const NodeId chosen = (next == by_leader.end() ? by_leader.begin() : next)->first;
+    std::erase_if(by_leader, [chosen](const auto& entry) { return entry.first != chosen; });
+    last_fetched_ = chosen;
+  }
+  for (auto& [node, partitions] : by_leader) {
     std::shared_ptr<Leader>& leader = leaders_[node];
     if (leader == nullptr) leader = std::make_shared<Leader>(Leader{{*cluster_, options_, member_->id(), node}});
     if (!leader->is_fetching && !leader->session.is_lost()) leader->wanted = std::move(partitions);

@@ -65,8 +65,8 @@ kafka-console-share-consumer --topic jobs
 SHARE_LINES = f"""
 {SHARE} --reset-offsets --group queue --topic jobs --to-earliest --dry-run
 {SHARE} --reset-offsets --group queue --topic jobs --to-earliest --execute
-{CONSUME} --group queue --max-messages 5 --release {COUNTED}
-{CONSUME} --group queue --max-messages 5 {COUNTED}
+{CONSUME} --group queue --max-messages 5 --command-property share.acquire.mode=batch_optimized --release {COUNTED}
+{CONSUME} --group queue --max-messages 5 --command-property share.acquire.mode=batch_optimized {COUNTED}
 {CONSUME} --group queue --timeout-ms 2000
 {SHARE} --reset-offsets --group queue --all-topics --to-datetime 2020-01-01T00:00:00.000 --execute
 {SHARE} --describe --group queue

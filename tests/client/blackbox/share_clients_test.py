@@ -72,6 +72,12 @@ class ShareClients(DocTest):
         self.assertRegex(self.consume(2, *COUNTED), r"^Delivery:[2-4]\tb\nDelivery:\d\tc\n$")
         self.assertEqual(rows(self.tool("share-groups", "--describe", "--group", "queue"))[0][-1], "0")
 
+    def test_the_console_consumer_uses_no_delivery_of_a_record_that_it_does_not_print(self):
+        values = [str(number).encode() for number in range(8)]
+        self.create("jobs", values)
+        self.start_at_earliest("queue")
+        self.assertEqual([self.consume(1, *COUNTED) for _ in values], [f"Delivery:1\t{number}\n" for number in range(8)])
+
     def test_share_offsets_change_only_in_an_empty_group(self):
         self.create("jobs", [b"a", b"b"])
         member = ShareMember(self.speaker, "queue", "\x1b[1m", "jobs")

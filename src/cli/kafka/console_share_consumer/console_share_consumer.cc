@@ -108,6 +108,8 @@ class SharePrinter final : private client::ShareSink {
   io::Task<int> run() {
     consumer_.subscribe({plan_.topic});
     for (Instant last = now(); !is_enough() && !has_failed_;) {
+      if (plan_.records_max && !plan_.properties.contains("share.acquire.mode"))
+        consumer_.limit_acquisition(static_cast<std::int32_t>(*plan_.records_max - count_));
       const auto polled = co_await consumer_.poll(*this, now() + poll_wait);
       if (!polled) {
         write_log(Weight::error, terminating, logger, consumer_refusal(polled.error()).as_thrown());
