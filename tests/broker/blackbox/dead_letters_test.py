@@ -124,6 +124,20 @@ class DeadLetters(NodeTest):
     def test_share_version_1_archives_at_once(self):
         self.assertEqual(self.prepare(share_version=1).acknowledge((1, 3, REJECT)), 0)
         self.assertEqual(self.stored(), [ARCHIVED] * 3)
+        self.node.wait_for("no dead letters until the feature share.version is raised to 2")
+
+    def test_deleting_the_source_topic_reports_the_discarded_dead_letters(self):
+        self.assertEqual(self.prepare().acknowledge((1, 3, REJECT)), 0)
+        self.connection.delete_topic("jobs")
+        self.node.wait_for("3 pending dead letters are discarded")
+
+    def test_a_group_that_consumes_its_dead_letter_topic_is_reported(self):
+        member = self.prepare()
+        self.configure(BROKER, "", {"topic.name.prefix": ""})
+        self.configure(TOPIC, "jobs", {"group.enable": "true"})
+        self.configure(GROUP, "workers", {"topic.name": "jobs"})
+        self.assertEqual(member.acknowledge((1, 1, REJECT)), 0)
+        self.node.wait_for("The group consumes its own dead-letter topic")
 
 
 class Page(DocTest):

@@ -115,6 +115,9 @@ io::Task<DeadLetterWriter::Outcome> DeadLetterWriter::write(const Request& reque
     co_return outcome;
   }
 
+  if (route.partition.topic_id == key.partition.topic_id)
+    warn(key,
+         "The group consumes its own dead-letter topic, so each record that it gives up there returns as a new one.");
   ++counters_of(key.group).produces;
   const DeadLetterTopics::Response response = co_await deps_.topics.append(route, batch.bytes);
   DeadLetterCounters& counters = counters_of(key.group);
@@ -129,11 +132,9 @@ io::Task<DeadLetterWriter::Outcome> DeadLetterWriter::write(const Request& reque
   counters.records += static_cast<std::uint64_t>(batch.count);
   if (route.copies_records && batch.copies < batch.count) {
     counters.missing_copies += static_cast<std::uint64_t>(batch.count - batch.copies);
-    warn(
-        key,
-        fmt::format(
-            "{} dead letters from offset {} on have only headers: their records are deleted, or {} does not take them.",
-            batch.count - batch.copies, batch.letters.front().first, route.topic));
+    warn(key, fmt::format("Some dead letters from offset {} on have only headers: their records are deleted, or {} "
+                          "does not take them. highwater_share_dead_letters_without_copy_total counts them.",
+                          batch.letters.front().first, route.topic));
   }
   outcome.sizing.on_written();
   outcome.finished = batch.letters;

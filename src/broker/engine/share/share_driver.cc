@@ -6,6 +6,7 @@
 
 #include "broker/engine/coordination/share_persister.h"
 #include "broker/engine/replication/replica_manager/partition_router.h"
+#include "broker/engine/share/dead_letter_writer.h"
 
 namespace highwater::engine {
 namespace {
@@ -19,6 +20,15 @@ ErrorCode consumer_error(ErrorCode error) {
   const bool is_passed_on = error == ErrorCode::none || error == ErrorCode::coordinator_not_available ||
                             error == ErrorCode::group_id_not_found || error == ErrorCode::unknown_topic_or_partition;
   return is_passed_on ? error : ErrorCode::unknown_server_error;
+}
+
+// Whether the write archives records of a group whose dead-letter topic has no effect yet.
+bool lacks_dead_letter_feature(const share_state::Write& write, const metadata::MetadataImage& image,
+                               const std::string& group) {
+  return std::ranges::count(write.batches, share_state::archived, &share_state::Batch::state) > 0 &&
+         !share::has_dead_letter_topic(image, group) &&
+         !share::text_of(image.configs(metadata::ResourceType::group, group), "errors.deadletterqueue.topic.name")
+              .empty();
 }
 
 }  // namespace
@@ -149,6 +159,9 @@ io::Task<void> ShareDriver::write([[maybe_unused]] std::shared_ptr<ShareDriver> 
     share_state::Write operation = state_->begin_write();
     operation.state_epoch = state_epoch_;
     operation.leader_epoch = loaded_epoch_;
+    if (lacks_dead_letter_feature(operation, *deps_.image, key_.group))
+      deps_.dead_letters.warn(
+          key_, "Records that are given up get no dead letters until the feature share.version is raised to 2.");
     share_state::Outcome outcome = co_await deps_.persister.call(key_, std::move(operation));
     ShareError error{consumer_error(outcome.error), std::move(outcome.message)};
     // A successor may have read the state before this write, and would deliver the records again.
@@ -181,6 +194,9 @@ void ShareDriver::on_deadline() {
 void ShareDriver::retire() {
   if (std::exchange(is_retired_, true)) return;
   withdraw();
+  if (state_ && state_->has_due_dead_letters() && deps_.image->find_topic(key_.partition.topic_id) == nullptr)
+    deps_.logger.warn("The topic of the share partition {} was deleted, so {} pending dead letters are discarded.",
+                      share_state::coordinator_key(key_), state_->records_archiving());
   for (ShareWaiter* waiter : waiters_) waiter->wake();
   deps_.owner.remove(*this);
 }
