@@ -86,7 +86,7 @@ class MemberPlayer:
                 self.random.choice(steps)()
         except (RuntimeError, OSError) as trouble:
             outcome.trouble = str(trouble)
-        if outcome.differences and self.is_expected_difference():
+        if outcome.differences and (self.follows_altered_offsets() or self.rejoins_with_same_id()):
             outcome.differences = []
         return outcome
 
@@ -201,7 +201,14 @@ class MemberPlayer:
             (UPDATE_TOPOLOGY_DESCRIPTION, 0, {"GroupId": self.random.choice([group, ""]), "MemberId": member["MemberId"]}),
             (42, self.random.randint(2, 3), {"GroupsNames": [group]})]))
 
-    def is_expected_difference(self):
+    def rejoins_with_same_id(self):
+        """Apache gives a static member no tasks if it comes back with the member id that it left with."""
+        last = self.outcome.played[-1][0]
+        has_left = any(request.key == STREAMS_HEARTBEAT and (response["MemberId"], response.get("MemberEpoch")) == (last.value.get("MemberId"), -2)
+                       for request, response in self.outcome.played)
+        return has_left and last.value.get("MemberEpoch") == 0 and [each[:2] for each in self.outcome.differences] == [("ActiveTasks[#]", [])]
+
+    def follows_altered_offsets(self):
         """Effects of AlterShareGroupOffsets. Apache starts the other partitions of a topic that it names at 0, whatever
         share.auto.offset.reset says. A request for a partition that does not exist creates the group there, and prevents its deletion."""
         altered = [topic for request, response in self.outcome.played if request.key == ALTER_SHARE_OFFSETS for topic in response["Responses"]]

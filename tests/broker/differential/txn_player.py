@@ -17,6 +17,8 @@ LATER_TO_WRITERS = LATER | {19}  # what producers of before 4.0 are told instead
 PATIENCE_SECONDS = 10
 FENCED = {47, 90}
 FENCED_FIRST = "a producer that was fenced is refused at once; Apache lets it abort its successor's transaction before"
+INVALID_REQUIRED_ACKS = 21
+ADDED_ALTHOUGH_REFUSED = "a write with invalid acks changes nothing; Apache adds its partition to the transaction"
 
 
 def codes(answer: Any) -> set[int]:
@@ -85,6 +87,10 @@ class TxnPlayer:
             # Before it says so, Apache aborts the transaction of whoever has the id now; ours leaves it alone.
             outcome.ended = True
             outcome.wanted[FENCED_FIRST] = outcome.wanted.get(FENCED_FIRST, 0) + 1
+            return
+        if request.key == PRODUCE and INVALID_REQUIRED_ACKS in codes(raw[0]):
+            outcome.ended = True
+            outcome.wanted[ADDED_ALTHOUGH_REFUSED] = outcome.wanted.get(ADDED_ALTHOUGH_REFUSED, 0) + 1
             return
         for node in self.pair.nodes():
             self.player.until(lambda node=node: self.is_quiet(node, generator.names), f"{node.name} ending a transaction")
