@@ -134,6 +134,12 @@ TEST_CASE("what Kafka 4.4 deprecates or refuses, but an earlier release accepted
   CHECK(config_warnings({{"group.consumer.assignors", "range," + range}}).at(0).contains("Kafka 4.4 refuses"));
 }
 
+TEST_CASE("a custom class for dead letters gets a warning") {
+  const std::string key = "group.share.dlq.manager.class.name";
+  CHECK(config_warnings({{key, "org.apache.kafka.server.share.dlq.NoOpShareGroupDLQManager"}}).empty());
+  CHECK(config_warnings({{key, "com.example.Letters"}}).at(0).contains("has no effect"));
+}
+
 TEST_CASE("reporters of metrics that are foreign are told to hear nothing") {
   CHECK(config_warnings({{"metric.reporters", "org.apache.kafka.common.metrics.JmxReporter"}}).empty());
   CHECK(config_warnings({{"metric.reporters", ""}}).empty());

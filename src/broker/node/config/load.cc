@@ -145,6 +145,12 @@ std::vector<std::string> config_warnings(const configs::ConfigMap& values) {
   if (values.contains("broker.id"))
     warnings.emplace_back(
         "Configuration 'broker.id' is deprecated, and Apache Kafka 5.0 will remove it; use 'node.id'.");
+  if (const auto manager = values.find("group.share.dlq.manager.class.name");
+      manager != values.end() && !manager->second.empty() &&
+      !manager->second.starts_with("org.apache.kafka.server.share.dlq."))
+    warnings.push_back(fmt::format(
+        "Configuration '{}' has no effect: Java classes do not load, and the broker writes dead letters itself.",
+        manager->first));
   for (const auto& [name, value] : values) {
     if (auth::is_provider_key(name)) {
       if (!providers || !providers->uses(name))
