@@ -71,7 +71,7 @@ std::string unsupported(const Situation& now, const std::string& name, std::int1
   if (!metadata::has_controller_registration(image.metadata_version())) return {};
   for (const auto& [id, controller] : image.controllers()) {
     // Unregistering needs metadata.version 33, so a retired controller of an older release would block it for ever.
-    if (id == self || std::ranges::contains(retired, id)) continue;
+    if (id == self || std::ranges::find(retired, id) != retired.end()) continue;
     problem = unsupported_by(fmt::format("Controller {}", id), range_of(controller.features, name), level);
     if (!problem.empty()) return problem;
   }
