@@ -70,7 +70,7 @@ struct Membership {
 class Explainer {
  public:
   Explainer(const Question& question, const Facts& facts) : question_(question), facts_(facts) {
-    acls_.set_ranges_grant(facts.ranges == access::RangeUse::all);
+    acls_.set_range_rules({.grant = facts.ranges == access::RangeUse::all});
     for (const auto& [target, rules] : facts.acls) {
       for (const admin::AclRule& rule : rules) {
         // An ACL that matches nobody still covers its resource.

@@ -20,7 +20,7 @@ constexpr std::int32_t silent_dead_letter_failures = 4;  // a new topic or leade
 void ShareDriver::update_dead_letter_setting() {
   const metadata::MetadataImage& image = *deps_.image;
   if (state_ && std::exchange(image_offset_, image.offset()) != image.offset())
-    state_->set_dead_letter_topic(share::has_dead_letter_topic(image, key_.group));
+    state_->set_dead_letters({.has_topic = share::has_dead_letter_topic(image, key_.group)});
 }
 
 io::Task<void> ShareDriver::write_dead_letters([[maybe_unused]] std::shared_ptr<ShareDriver> self) {

@@ -60,8 +60,9 @@ class ShareGroups {
   void renew_target(ShareGroup& group, Duration interval, Now now);
   void reconcile(ShareGroup& group, const std::string& member);
 
-  // Returns whether nothing is left to initialize. `is_new_epoch`: the group epoch was raised in this heartbeat.
-  bool initialize_partitions(ShareGroup& group, bool is_new_epoch, Now now);
+  enum class GroupEpoch : std::uint8_t { unchanged, raised };  // in this heartbeat
+  // Returns whether nothing is left to initialize.
+  bool initialize_partitions(ShareGroup& group, GroupEpoch group_epoch, Now now);
   void finish_initialization(const ShareStateJob& job);
   // Returns false, and writes nothing, if the record is too large.
   bool write_state(std::string_view id, const ShareStateIndex& index);

@@ -99,7 +99,8 @@ ShareGroups::HeartbeatAnswer ShareGroups::heartbeat(const Caller& caller, const 
   const bool needs_review = group.reviewed_at != book_.image->offset();
   const bool is_new_epoch = details.topics != before.details.topics || (needs_review && is_outdated(group));
   if (is_new_epoch) begin_epoch(group);
-  const bool is_initialized = !needs_review || initialize_partitions(group, is_new_epoch, now);
+  const GroupEpoch epoch = is_new_epoch ? GroupEpoch::raised : GroupEpoch::unchanged;
+  const bool is_initialized = !needs_review || initialize_partitions(group, epoch, now);
   renew_target(group, times.assignment_interval, now);
   if (is_initialized) group.reviewed_at = book_.image->offset();
   reconcile(group, member_id);

@@ -102,7 +102,7 @@ bool ShareGroups::write_state(std::string_view id, const ShareStateIndex& index)
 
 // --- Initialization -------------------------------------------------------------------------------------------------
 
-bool ShareGroups::initialize_partitions(ShareGroup& group, bool is_new_epoch, Now now) {
+bool ShareGroups::initialize_partitions(ShareGroup& group, GroupEpoch group_epoch, Now now) {
   if (running_.contains(group.id()) || now.instant < group.retry_at) return false;
   ShareStateJob job{group.id(), {}};
   bool may_be_retry = false;
@@ -130,7 +130,7 @@ bool ShareGroups::initialize_partitions(ShareGroup& group, bool is_new_epoch, No
     return false;
   }
   // The earlier attempt may still arrive and would reset what members have consumed by then. A higher epoch fences it.
-  if (may_be_retry && !is_new_epoch) begin_epoch(group);
+  if (may_be_retry && group_epoch == GroupEpoch::unchanged) begin_epoch(group);
   // All records of an added partition were written after the group began to read the topic.
   for (ShareStateJob::Call& call : job.calls)
     call.operation =

@@ -62,6 +62,10 @@ struct AckResult {
   bool needs_write = false;       // confirm it only after the next write
 };
 
+struct DeadLetterUse {
+  bool has_topic = false;
+};
+
 class SharePartition {
  public:
   // `stored` is what the share coordinator returned.
@@ -69,7 +73,7 @@ class SharePartition {
 
   void configure(const GroupSettings& settings) { settings_ = settings; }
   // Applies to records that are given up from now on.
-  void set_dead_letter_topic(bool has_one) { has_dead_letter_topic_ = has_one; }
+  void set_dead_letters(DeadLetterUse use) { has_dead_letter_topic_ = use.has_topic; }
 
   // The offset to read from. Nothing while the in-flight limit is reached and no record awaits redelivery.
   std::optional<Offset> next_offset() const;

@@ -162,7 +162,7 @@ using Letters = std::vector<DeadLetters>;
 
 TEST_CASE("rejected records hold the start offset back until their dead letters are written and that is stored") {
   Queue queue;
-  queue.state.set_dead_letter_topic(true);
+  queue.state.set_dead_letters({.has_topic = true});
   queue.fetch(ann, 10);
   queue.state.acknowledge(ann, std::vector<AckBatch>{{0, 9, {3, 3, 3, 0, 1, 1, 1, 1, 1, 1}}}, queue.now);
   CHECK_FALSE(queue.state.has_due_dead_letters());
@@ -183,7 +183,7 @@ TEST_CASE("rejected records hold the start offset back until their dead letters 
 
 TEST_CASE("at the delivery limit a release, a closed session and an expired lock each cause a dead letter") {
   Queue queue({}, {{0, 2, share_state::available, 4}});
-  queue.state.set_dead_letter_topic(true);
+  queue.state.set_dead_letters({.has_topic = true});
   for (const Holder holder : {ann, bob, ann}) queue.fetch(holder, 1);
   queue.state.acknowledge(ann, std::vector{ack(0, 0, AckType::release)}, queue.now);
   queue.state.release_all(bob);
@@ -201,7 +201,7 @@ TEST_CASE("stored dead letters are due again, with the cause that their delivery
 
 TEST_CASE("records that retention deletes while they are acquired or archiving still get their dead letters") {
   Queue queue({}, {{0, 0, 3, 1}});
-  queue.state.set_dead_letter_topic(true);
+  queue.state.set_dead_letters({.has_topic = true});
   queue.fetch(ann, 9);
   queue.state.move_start(500);
   CHECK(queue.acknowledge(ann, {ack(1, 1, AckType::reject), ack(2, 9, AckType::release)}) == ErrorCode::none);
@@ -228,7 +228,7 @@ TEST_CASE("malformed acknowledgement batches are recognized") {
 struct History {
   explicit History(std::uint64_t seed) : has_dead_letter_topic(seed % 2 == 1), random(seed), queue(settings) {
     queue.log.resize(20);
-    queue.state.set_dead_letter_topic(has_dead_letter_topic);
+    queue.state.set_dead_letters({.has_topic = has_dead_letter_topic});
   }
 
   void fetch(Holder holder) {
@@ -288,7 +288,7 @@ struct History {
     Stored batches;
     for (const auto& [offset, batch] : stored) batches.push_back(batch);
     queue.state = SharePartition(stored_start, batches, settings);
-    queue.state.set_dead_letter_topic(has_dead_letter_topic);
+    queue.state.set_dead_letters({.has_topic = has_dead_letter_topic});
     held.clear();
   }
 

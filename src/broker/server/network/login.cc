@@ -62,7 +62,8 @@ Answer failure_response(RequestContext& context, const std::string& message,
 template <class Response>
 Answer illegal_state_response(RequestContext& context) {
   // ApiVersions gets here in any version.
-  if (context.version() < 0 || context.version() > Response::highest_version) return then_close();
+  if (context.version() < Response::lowest_version || context.version() > Response::highest_version)
+    return then_close();
   Response response;
   response.error_code = api::wire_code(api::ErrorCode::illegal_sasl_state);
   return then_close(encoded(response, context));

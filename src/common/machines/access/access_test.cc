@@ -80,7 +80,7 @@ TEST_CASE("decisions and filters equal those of Apache's StandardAuthorizer") {
     ++seen[line.kind];
     if (line.kind == 'n') {
       acls = {};
-      acls.set_ranges_grant(true);
+      acls.set_range_rules({.grant = true});
       open = line.number;
     }
     if (line.kind == '+') acls.add(Uuid::from_halves(1, line.number), line.acl);

@@ -41,7 +41,7 @@ TEST_CASE("below the metadata.version of ranges a DENY acts and an ALLOW does no
   DecisionCache cache(policy);
   const Subject inside{"User:ann", "10.2.0.1"};
   for (const bool grant : {false, true}) {
-    acls.set_ranges_grant(grant);
+    acls.set_range_rules({.grant = grant});
     CHECK(cache.decide(acls, inside, writing).allowed == grant);
     CHECK(may_write_any(acls, inside) == grant);
     CHECK(!cache.decide(acls, {"User:ann", "10.1.0.1"}, writing).allowed);
@@ -73,7 +73,7 @@ TEST_CASE("the index of ranges decides as a scan of all ACLs does, while ACLs co
   for (std::uint64_t seed = 0; seed < 50; ++seed) {
     Random random(seed);
     metadata::AclIndex acls;
-    acls.set_ranges_grant(true);
+    acls.set_range_rules({.grant = true});
     std::vector<Stored> all;
     for (std::uint64_t step = 1; step <= 40; ++step) {
       Stored next{Uuid::from_halves(1, step), {}, random.below(2) == 0, random.below(256), random.below(9)};

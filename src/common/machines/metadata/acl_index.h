@@ -62,7 +62,10 @@ class AclIndex {
   // Whether an ALLOW for a range counts; a DENY always does. Earlier releases stored such ACLs and ignored them, so
   // they grant only from the metadata.version that has ranges, and an upgrade alone widens nobody's access.
   bool ranges_grant() const { return ranges_grant_; }
-  void set_ranges_grant(bool grant) { ranges_grant_ = grant; }
+  struct RangeRules {
+    bool grant = false;
+  };
+  void set_range_rules(RangeRules rules) { ranges_grant_ = rules.grant; }
 
   // True if nothing changed since one was copied from the other.
   bool is_same_as(const AclIndex& other) const {

@@ -124,7 +124,7 @@ Result<void> RecordApplier::operator()(const messages::FeatureLevelRecord& recor
   } else {
     image().features_.set(name, record.feature_level);
   }
-  image().acl_index_.set_ranges_grant(has_cidr_acls(image().metadata_version()));
+  image().acl_index_.set_range_rules({.grant = has_cidr_acls(image().metadata_version())});
   delta.features_.insert(name);
   return {};
 }

@@ -119,8 +119,6 @@ constexpr bool describe_groups_knows_not_found(std::int16_t version) { return ve
 constexpr bool streams_heartbeat_knows_missing_client_tags(std::int16_t version) { return version >= 1; }
 // The acceptable recovery lag is in a field of 64 bits.
 constexpr bool streams_heartbeat_has_long_recovery_lag(std::int16_t version) { return version >= 1; }
-// KIP-1331: GROUP_DELETION_FAILED, with a message.
-constexpr bool delete_groups_knows_deletion_failed(std::int16_t version) { return version >= 3; }
 
 // KIP-919; older clients do not know the codes for a wrong one either.
 constexpr bool describe_cluster_knows_endpoint_types(std::int16_t version) { return version >= 1; }
