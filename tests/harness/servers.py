@@ -6,9 +6,11 @@ import signal
 import socket
 import subprocess
 import time
+from contextlib import suppress
+from pathlib import Path
 
 from tests.harness.paths import APACHE, JARS_SCRIPT
-from tests.harness.waiting import PATIENCE
+from tests.harness.waiting import PATIENCE, until
 
 RESERVATIONS = []
 # A sink without keys must find neither the developer's AWS credentials nor an instance's metadata service.
@@ -60,6 +62,15 @@ def wait_for_port(port, process, seconds):
     raise RuntimeError(f"nothing listens on port {port} after {seconds} s")
 
 
+def is_stopped(pid):
+    """One stopped thread suffices: the others stop before they run code of the program again."""
+    for stat in Path(f"/proc/{pid}/task").glob("*/stat"):
+        with suppress(OSError):  # the thread has ended
+            if stat.read_bytes().rpartition(b")")[2].split()[0] in (b"T", b"t"):
+                return True
+    return False
+
+
 class Process:
     """A process that was started here, and the log that it writes. Ended by its own id."""
 
@@ -80,6 +91,8 @@ class Process:
 
     def send(self, number):
         self.process.send_signal(number)
+        if number == signal.SIGSTOP:  # its threads run on until the one that got the signal is scheduled
+            until(PATIENCE, "the process being stopped", lambda: self.process.poll() is not None or is_stopped(self.process.pid))
 
     def wait(self, seconds=PATIENCE):
         """The exit status."""

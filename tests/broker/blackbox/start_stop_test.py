@@ -128,7 +128,7 @@ class StartStop(NodeTest):
             self.assertEqual(file.read(), run("keys").stdout, "make it anew: highwater keys > docs/configuration.md")
 
     def test_version_and_help_end_with_0(self):
-        self.assertRegex(run("--version").stdout, r"^highwater \d+\.\d+\.\d+ \(Kafka 4\.3\)\n")
+        self.assertRegex(run("--version").stdout, r"^highwater \d+\.\d+\.\d+ \(Kafka 4\.4\)\n")
         self.assertIn("server", run("--help").stdout)
         self.assertEqual(run("--help").returncode, 0)
         self.assertRegex(run("format", "--random-uuid").stdout, r"^[A-Za-z0-9_][A-Za-z0-9_-]{21}\n$")
