@@ -263,6 +263,7 @@ CONSOLE = FRAME + or_not_found([
     Call("POST /api/reassignments", ALTER_CLUSTER, '{"partitions": [{"topic": "b.data", "partition": 0, "replicas": [{broker}]}]}'),
     listing("GET /api/topics", SEE), listing("GET /api/topic-sizes", SEE), listing("GET /api/partitions", SEE),
     on_topic("GET /api/topics/{name}", SEE), on_topic("GET /api/topics/{name}/config", "topic:DESCRIBE_CONFIGS"),
+    on_topic("GET /api/topics/{name}/dead-letter-groups", "topic:DESCRIBE_CONFIGS"),
     on_topic("PATCH /api/topics/{name}/config", "topic:ALTER_CONFIGS", {"config": {"retention.ms": None}}),
     *(on_topic(route, READ, query="?from=oldest&partition=0&offset=0", shows="hush") for route in (
         "GET /api/topics/{name}/records", "GET /api/topics/{name}/record", "GET /api/topics/{name}/export", "POST /api/topics/{name}/search",
