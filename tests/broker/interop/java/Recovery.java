@@ -59,6 +59,7 @@ final class Recovery {
             }
         }
         for (UnifiedLog log : logs) {
+            log.prepareActiveSegmentForClose();
             log.flush(true);
             log.close();
         }
