@@ -46,11 +46,11 @@ TEST_CASE("a topic whose settings wait is told of once per change") {
   Rig rig;
   SettingsWatch watch(rig.publisher, 1, rig.security, Logger(rig.lines, "test"));
   watch.start();
-  rig.configure(metadata::ResourceType::topic, "orders", "remote.copy.lag.ms", "5");
+  rig.configure(metadata::ResourceType::topic, "orders", "key.of.tomorrow.ms", "5");
   rig.configure(metadata::ResourceType::topic, "orders", "max.message.bytes", "7");
-  rig.configure(metadata::ResourceType::topic, "orders", "remote.copy.lag.ms", "6");
+  rig.configure(metadata::ResourceType::topic, "orders", "key.of.tomorrow.ms", "6");
   const std::string line =
-      "Topic orders is configured with settings that are kept and change nothing yet: remote.copy.lag.ms";
+      "Topic orders is configured with settings that are kept and change nothing yet: key.of.tomorrow.ms";
   CHECK(rig.lines.texts == std::vector<std::string>{line, line});
 }
 

@@ -146,7 +146,7 @@ class Installation(NodeTest):
         self.assertEqual(offered("highwater", "topic", "sh"), ["show"])
         self.assertEqual(offered("highwater", "get-offsets", "--topic-"), ["--topic-partitions"])
         self.assertEqual(offered("kafka-topics.sh", "--replication"), ["--replication-factor"])
-        self.assertEqual(offered("kafka-cluster", "un"), ["unregister"])
+        self.assertEqual(offered("kafka-cluster", "un"), ["unregister", "unregister-controller"])
         self.assertIn("--command-config", offered("kafka-cluster", "unregister", "--"))
 
     def test_the_configuration_outlives_a_new_installation_and_the_removal(self) -> None:
