@@ -303,6 +303,11 @@ class RepairTest(unittest.TestCase):
                 return (log := log_bytes(leader, "table-0")) and b"\x06key" not in log
 
             until(PATIENCE, "the removal of the tombstone", has_compacted)
+        # A further compaction during the copy would rightly start it again.
+        leader.stop()
+        self.configure(2, "log.cleaner.enable=false")
+        leader.start()
+        until(PATIENCE, "the leader's return", lambda: placement_of(self.cluster, "table").leader == 2)
         away.start()
         wait_in_sync(self.cluster, "table")
         self.assertEqual([value for value in damage.read_committed(away, "table", 16) if not value.startswith(b"f")], values(15))
