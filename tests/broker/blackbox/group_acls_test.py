@@ -124,7 +124,10 @@ class DirectoryGroups(GroupTest):
         self.assertEqual([self.writable(user) for user in (eve, ann, self.connect().scram("ann"))], [["open"]] * 3)
         self.assertEqual(look_up(self.admin, "User:nobody")[0], UNAVAILABLE)
         self.directory.send(signal.SIGCONT)
-        until(PATIENCE, "ann's groups", lambda: may_write(ann, "team"))
+        try:
+            until(PATIENCE, "ann's groups", lambda: may_write(ann, "team"))
+        except AssertionError as error:
+            self.fail(f"{error}\nThe node:\n{node.output[-2000:]}\nThe directory:\n{self.directory.output[-2000:]}")
 
     def test_groups_that_the_account_cannot_see_are_unknown(self):
         node = self.start_with({"ldap.group.object.class": "groupOfUniqueNames"})
