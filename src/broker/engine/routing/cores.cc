@@ -21,10 +21,12 @@ std::unique_ptr<detail::CallSlots::Entry> detail::CallSlots::take(std::size_t sl
 
 Cores::Cores(std::vector<io::Reactor*> reactors) {
   HW_CHECK(!reactors.empty());
-  for (io::Reactor* reactor : reactors) cores_.push_back({reactor, std::make_unique<detail::CallSlots>()});
+  for (io::Reactor* reactor : reactors)
+    cores_.push_back({reactor, std::make_unique<detail::CallSlots>(), std::make_unique<std::atomic<std::uint64_t>>(0)});
 }
 
 void Cores::post(CoreIndex core, std::move_only_function<void()> work, Wake wake) {
+  cores_[core].messages->fetch_add(1, std::memory_order_relaxed);
   if (wake == Wake::no) return reactor(core).post_without_wake(std::move(work));
   reactor(core).post(std::move(work));
 }

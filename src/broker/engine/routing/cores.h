@@ -5,6 +5,7 @@
 // The number of cores may change between two starts: nothing on disk knows which core owned what.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -90,8 +91,12 @@ class Cores {
 
   CoreIndex count() const { return static_cast<CoreIndex>(cores_.size()); }
   io::Reactor& reactor(CoreIndex core) { return *cores_[core].reactor; }
+  // The cores from first_owner() on own partitions. On a large machine that leaves core 0 to the metadata log, the
+  // controller and the checkpoints. A budget of the node's partitions is divided by owner_count().
+  CoreIndex first_owner() const { return first_owner_; }
+  CoreIndex owner_count() const { return count() - first_owner_; }
   // By the number of a partition (metadata::TopicImage): those that are made one after the other go round.
-  CoreIndex owner(std::uint32_t number) const { return static_cast<CoreIndex>(number % cores_.size()); }
+  CoreIndex owner(std::uint32_t number) const { return first_owner_ + number % owner_count(); }
   // Gives each partition one of `ways` numbers, about evenly and always the same.
   static std::size_t spread(const TopicPartition& partition, std::size_t ways);
 
@@ -113,6 +118,8 @@ class Cores {
 
   // Calls of this core to others that are not answered yet; for counters and for a clean stop.
   std::size_t open_calls(CoreIndex core) const { return cores_[core].calls->open(); }
+  // Messages that were posted to `core` so far: calls, their answers and posts.
+  std::uint64_t messages_to(CoreIndex core) const { return cores_[core].messages->load(std::memory_order_relaxed); }
 
  private:
   template <class R>
@@ -127,8 +134,10 @@ class Cores {
   struct Core {
     io::Reactor* reactor;
     std::unique_ptr<detail::CallSlots> calls;  // touched on that core only
+    std::unique_ptr<std::atomic<std::uint64_t>> messages;
   };
   std::vector<Core> cores_;
+  CoreIndex first_owner_ = 0;
 };
 
 template <class R>

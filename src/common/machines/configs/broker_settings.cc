@@ -94,8 +94,10 @@ void fill_quorum(BrokerSettings& settings, const ConfigReader& config) {
 void fill_network(BrokerSettings& settings, const ConfigReader& config) {
   NetworkSettings& network = settings.network;
   network.request_max_bytes = config.int32("socket.request.max.bytes");
-  network.send_buffer_bytes = config.int32("socket.send.buffer.bytes");
-  network.receive_buffer_bytes = config.int32("socket.receive.buffer.bytes");
+  // A fixed size limits a connection to that many bytes per round trip.
+  const auto buffer_bytes = [&config](std::string_view key) { return config.is_set(key) ? config.int32(key) : -1; };
+  network.send_buffer_bytes = buffer_bytes("socket.send.buffer.bytes");
+  network.receive_buffer_bytes = buffer_bytes("socket.receive.buffer.bytes");
   network.listen_backlog = config.int32("socket.listen.backlog.size");
   network.queued_max_requests = config.int32("queued.max.requests");
   network.queued_max_request_bytes = config.integer("queued.max.request.bytes");

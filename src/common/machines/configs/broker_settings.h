@@ -77,8 +77,8 @@ struct ElectionSettings {
 
 struct NetworkSettings {
   std::int32_t request_max_bytes = 100 << 20;  // socket.request.max.bytes
-  std::int32_t send_buffer_bytes = 100 << 10;  // -1: the system's
-  std::int32_t receive_buffer_bytes = 100 << 10;
+  std::int32_t send_buffer_bytes = -1;         // -1: the kernel sizes it
+  std::int32_t receive_buffer_bytes = -1;
   std::int32_t listen_backlog = 50;
   std::int32_t queued_max_requests = 500;
   std::int64_t queued_max_request_bytes = -1;        // -1: without limit
@@ -134,7 +134,7 @@ struct StateTopics {
 
 // Keys that Kafka does not have; all begin with `highwater.`.
 struct OwnSettings {
-  std::int32_t cores = 0;  // highwater.cores; 0: one reactor on one or two CPUs, else half of them, at most 4
+  std::int32_t cores = 0;  // highwater.cores; 0: chosen from the CPUs, memory and descriptors of the process
   Duration follower_silence_max = Duration::from_ms(500);  // highwater.follower.silence.max.ms
   std::int64_t max_decompressed_batch_bytes = std::int64_t{2} << 30;
   std::int64_t tail_bytes = 32 << 20;             // per core

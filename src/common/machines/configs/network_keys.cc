@@ -82,10 +82,10 @@ constexpr ConfigKey network_rows[] = {
     {"socket.listen.backlog.size", int32, "50", "1..", medium, read_only, built,
      "Length of the queue of connections that are not accepted yet."},
     {"socket.receive.buffer.bytes", int32, "102400", "", high, read_only, built,
-     "Receive buffer of sockets; -1 is the system's choice."},
+     "Receive buffer of accepted connections. If it is not set, or -1, the kernel sizes the buffer."},
     {"socket.request.max.bytes", int32, "104857600", "1..", high, read_only, built, "Largest request that is read."},
     {"socket.send.buffer.bytes", int32, "102400", "", high, read_only, built,
-     "Send buffer of sockets; -1 is the system's choice."},
+     "Send buffer of accepted connections. If it is not set, or -1, the kernel sizes the buffer."},
     {"telemetry.max.bytes", int32, "1048576", "1..", low, read_only, built, "Largest push of client metrics."},
 };
 
