@@ -62,13 +62,24 @@ def wait_for_port(port, process, seconds):
     raise RuntimeError(f"nothing listens on port {port} after {seconds} s")
 
 
+def thread_states(pid):
+    """The name of each thread, and its state as in proc(5)."""
+    states = []
+    with suppress(OSError):  # the process has ended
+        for thread in os.listdir(f"/proc/{pid}/task"):
+            with suppress(OSError):
+                name, _, rest = Path(f"/proc/{pid}/task/{thread}/stat").read_text(errors="replace").partition("(")[2].rpartition(") ")
+                states.append((name, rest[:1]))
+    return states
+
+
 def is_stopped(pid):
     """One stopped thread suffices: the others stop before they run code of the program again."""
-    for stat in Path(f"/proc/{pid}/task").glob("*/stat"):
-        with suppress(OSError):  # the thread has ended
-            if stat.read_bytes().rpartition(b")")[2].split()[0] in (b"T", b"t"):
-                return True
-    return False
+    return any(state in ("T", "t") for _, state in thread_states(pid))
+
+
+def is_writing_log(pid):
+    return any(name == "hw-log" and state in ("R", "D") for name, state in thread_states(pid))
 
 
 class Process:
@@ -82,6 +93,8 @@ class Process:
 
     @property
     def output(self):
+        """With every line that was logged before this call, although a separate thread writes them."""
+        until(PATIENCE, "the log being written", lambda: self.process.returncode is not None or not is_writing_log(self.process.pid))
         with open(self.log_path, encoding="utf-8", errors="replace") as log:
             return log.read()
 

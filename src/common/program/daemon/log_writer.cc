@@ -1,5 +1,6 @@
 #include "common/program/daemon/log_writer.h"
 
+#include <pthread.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -28,6 +29,7 @@ struct LogWriter::Thread {
 
 LogWriter::LogWriter(LogOptions options) : options_(options), thread_(std::make_unique<Thread>()) {
   thread_->thread = std::thread([this] { run(); });
+  pthread_setname_np(thread_->thread.native_handle(), "hw-log");
 }
 
 LogWriter::~LogWriter() {
