@@ -95,10 +95,11 @@ def compiler_seconds(cluster: LoadedCluster) -> float:
 def create_topic(cluster: LoadedCluster, partitions: int) -> str:
     """Leaders are spread evenly."""
     topic = f"producers-{next(cluster.numbers)}"
-    cluster.create_topic(topic, [[BROKERS[(index + step) % len(BROKERS)] for step in range(len(BROKERS))] for index in range(partitions)])
+    brokers = [node.number for node in cluster.brokers()]
+    cluster.create_topic(topic, [[brokers[(index + step) % len(brokers)] for step in range(len(brokers))] for index in range(partitions)])
 
     def is_everywhere() -> bool:
-        return all(len(glob.glob(os.path.join(node.data, f"{topic}-*", "*.log"))) == partitions for node in cluster.brokers())
+        return all(len(glob.glob(os.path.join(node.data, f"{topic}-*", "*.log"))) >= partitions for node in cluster.brokers())
 
     until(5 * PATIENCE, f"all replicas of {topic}", is_everywhere)
     return topic
@@ -107,7 +108,7 @@ def create_topic(cluster: LoadedCluster, partitions: int) -> str:
 def committed_records(cluster: LoadedCluster, topic: str) -> int:
     """The sum of the high watermarks."""
     placements = placements_on(cluster.brokers()[0], topic)
-    if any(len(one.in_sync) < len(BROKERS) for one in placements):
+    if any(len(one.in_sync) < len(one.replicas) for one in placements):
         raise RuntimeError(f"replicas of {topic} are out of sync, so the figures are not those of three replicas")
     total = 0
     for node in cluster.brokers():

@@ -8,12 +8,16 @@
 //   limit OPERATIONS_PER_SECOND BYTES_PER_SECOND SYNC_NS   0: no limit
 //   cut SEED   loses the unsynced blocks, or a random half of them if SEED is not 0, and fails all requests
 //   restore    serves requests again
+//   uncached SETTING   from now on a write is durable when it is answered, and every request takes SYNC_NS. SETTING is
+//                      the loop device's queue/write_cache, which the parent has set to "write through".
+//   cached     the parent has reset that setting
 //   count
-// At the end of the input it unmounts MOUNT_POINT, in case its parent was killed.
+// At the end of the input it unmounts MOUNT_POINT and resets SETTING, in case its parent was killed.
 //
 // The image has two places for each block. The first write after a sync goes to the other one, so a cut copies nothing.
 #define _GNU_SOURCE
 #include <errno.h>
+#include <fcntl.h>
 #include <linux/fuse.h>
 #include <poll.h>
 #include <sched.h>
@@ -48,7 +52,8 @@ static uint64_t device_bytes;
 static uint8_t* block_flags;
 static uint32_t* unsynced;
 static size_t unsynced_count;
-static bool has_power = true;
+static bool has_power = true, has_cache = true;
+static char cache_setting[128];
 static long operations_per_second, bytes_per_second, sync_ns;
 static int64_t operations_used_until, bytes_used_until;
 static unsigned long reads, writes, syncs, bytes_read, bytes_written;
@@ -92,7 +97,7 @@ static int store(const struct request* request) {
   for (uint64_t block = request->offset / block_bytes; block < (request->offset + request->size) / block_bytes; ++block) {
     if (block_flags[block] & is_unsynced) continue;
     block_flags[block] ^= in_second_place | is_unsynced;
-    unsynced[unsynced_count++] = block;
+    if (has_cache) unsynced[unsynced_count++] = block;
   }
   return transfer(request);
 }
@@ -101,8 +106,18 @@ static void keep_unsynced(void) {
   while (unsynced_count > 0) block_flags[unsynced[--unsynced_count]] &= ~is_unsynced;
 }
 
+// Without a cache, only the writes in the queue are unsynced. `are_at_risk` moves their blocks to the list.
+static void settle(const struct request* request, bool are_at_risk) {
+  for (uint64_t block = request->offset / block_bytes; block < (request->offset + request->size) / block_bytes; ++block) {
+    if (are_at_risk && (block_flags[block] & is_unsynced)) unsynced[unsynced_count++] = block;
+    block_flags[block] &= ~is_unsynced;
+  }
+}
+
 static void cut_power(unsigned seed) {
   const bool loses_all = seed == 0;
+  for (size_t i = queue_begin; !has_cache && i < queue_end; ++i)
+    if (queue[i % queue_max].opcode == FUSE_WRITE) settle(&queue[i % queue_max], true);
   for (size_t i = 0; i < unsynced_count; ++i)
     if (loses_all || rand_r(&seed) % 2 == 0) block_flags[unsynced[i]] ^= in_second_place;
   keep_unsynced();
@@ -119,7 +134,7 @@ static void enqueue(struct request request) {
   if (operations_per_second > 0) operations_used_until += ns_per_second / operations_per_second;
   if (bytes_per_second > 0) bytes_used_until += request.size * ns_per_second / bytes_per_second;
   request.due_ns = later(now, later(operations_used_until, bytes_used_until));
-  if (request.opcode == FUSE_FSYNC) request.due_ns += sync_ns;
+  if (request.opcode == FUSE_FSYNC || !has_cache) request.due_ns += sync_ns;
   if (request.opcode == FUSE_WRITE) request.error = store(&request);
   queue[queue_end++ % queue_max] = request;
 }
@@ -133,6 +148,7 @@ static void complete(const struct request* request) {
   } else if (request->opcode == FUSE_WRITE) {
     ++writes;
     bytes_written += request->size;
+    if (!has_cache) settle(request, false);
     const struct fuse_write_out written = {.size = request->size};
     reply(request->unique, request->error, &written, sizeof written);
   } else {
@@ -197,10 +213,18 @@ static bool obey(void) {
   unsigned seed = 0;
   if (sscanf(line, "cut %u", &seed) == 1) cut_power(seed);
   if (strcmp(line, "restore\n") == 0) has_power = true;
+  if (sscanf(line, "uncached %127s", cache_setting) == 1) {
+    keep_unsynced();
+    has_cache = false;
+  }
+  if (strcmp(line, "cached\n") == 0) has_cache = true;
   sscanf(line, "limit %ld %ld %ld", &operations_per_second, &bytes_per_second, &sync_ns);
   dprintf(STDOUT_FILENO, "%lu %lu %lu %lu %lu\n", reads, writes, syncs, bytes_read, bytes_written);
   return true;
 }
+
+// The setting outlasts the detaching of the loop device, whose next user would get no syncs.
+static int reset_cache_setting(void) { return !has_cache && dprintf(open(cache_setting, O_WRONLY), "write back") < 0; }
 
 int main(int count, char** arguments) {
   if (count != 5) return 2;
@@ -220,11 +244,12 @@ int main(int count, char** arguments) {
     const struct timespec wait = {wait_ns / ns_per_second, wait_ns % ns_per_second};
     struct pollfd inputs[] = {{STDIN_FILENO, POLLIN, 0}, {fuse, queue_end - queue_begin < queue_max ? POLLIN : 0, 0}};
     ppoll(inputs, 2, queue_begin < queue_end ? &wait : NULL, NULL);
-    if (inputs[1].revents != 0 && !receive()) return 0;
+    if (inputs[1].revents != 0 && !receive()) return reset_cache_setting();
     if (inputs[0].revents != 0 && !obey()) break;
   }
   // First, so that the unmount does not wait for this process.
   close(fuse);
+  reset_cache_setting();
   umount2(arguments[4], MNT_DETACH);
   return 0;
 }

@@ -2,7 +2,10 @@
 a loop device. As a program, it measures such a disk and fails unless the limits hold and a power cut loses only unsynced writes.
 
 Reads, writes and syncs share the limits and are served in order, whoever issues them. An operation is a sync, or a transfer of at most
-256 KiB. An idle device saves up 10 ms of each limit. limited_disk.c is the device."""
+256 KiB. An idle device saves up 10 ms of each limit. limited_disk.c is the device.
+
+By default the device has a volatile cache: a write is answered at once, and is durable after the next sync. Without the cache, like most
+network disks, it gets no syncs: every request takes 1 ms, requests overlap, and a write is durable when it is answered."""
 
 import argparse
 import errno
@@ -17,6 +20,7 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import astuple, dataclass
+from pathlib import Path
 from typing import Self
 
 from tests.harness.faults.power_cut import unmount
@@ -70,13 +74,15 @@ class LimitedDisk:
     """A context manager that mounts an empty disk at `path`. Its content is in a sparse, unnamed file beside it. If this process is
     killed, the device removes itself."""
 
-    def __init__(self, path: str, size: int = 8 << 30, limits: Limits = CLOUD_DISK) -> None:
-        self.path, self.size, self.limits = os.path.abspath(path), size, limits
+    def __init__(self, path: str, size: int = 8 << 30, limits: Limits = CLOUD_DISK, has_cache: bool = True) -> None:
+        self.path, self.size, self.limits, self.has_cache = os.path.abspath(path), size, limits, has_cache
 
     def __enter__(self) -> Self:
         os.makedirs(self.path, exist_ok=True)
         with ExitStack() as stack, tempfile.TemporaryDirectory(prefix="limited-disk-", dir=os.path.dirname(self.path)) as folder:
             self.attach(stack, folder)
+            if not self.has_cache:
+                stack.enter_context(self.writing_through())
             self.mount()
             stack.callback(self.unmount)
             os.rmdir(os.path.join(self.path, "lost+found"))  # Kafka refuses it in a log directory
@@ -111,6 +117,17 @@ class LimitedDisk:
             setup.callback(run, "losetup", "--detach", self.device)
             stack.callback(os.close, os.open(self.device, os.O_RDONLY))
 
+    @contextmanager
+    def writing_through(self) -> Iterator[None]:
+        setting = Path("/sys/block", os.path.basename(self.device), "queue/write_cache")
+        self.command("uncached", setting)
+        setting.write_text("write through", encoding="ascii")
+        try:
+            yield
+        finally:
+            setting.write_text("write back", encoding="ascii")
+            self.command("cached")
+
     def mount(self) -> None:
         run("mount", "-t", "ext4", "-o", "noinit_itable", self.device, self.path)
         self.is_mounted = True
@@ -143,7 +160,7 @@ class LimitedDisk:
         self.command("limit", *astuple(self.limits))
 
     def cut(self, seed: int = 0) -> None:
-        """Loses every write that no sync has followed, or with a seed a random half of those blocks. All I/O fails from now on."""
+        """Loses every write that is not durable, or with a seed a random half of those blocks. All I/O fails from now on."""
         self.command("cut", seed)
 
     def restore(self) -> None:
@@ -200,11 +217,14 @@ def measure(disk: LimitedDisk, seconds: float) -> Iterator[tuple[str, float, flo
             yield f"{name} of 1 MiB, MB/s", per_second(call, file, MIB, seconds) * MIB / 1e6, limits.bytes_per_second / 1e6
         os.fsync(file)
         took = []
+        memory = stack.enter_context(mmap.mmap(-1, BLOCK_BYTES))
         for _ in range(100):
             began = time.monotonic()
+            if not disk.has_cache:
+                os.pwritev(file, [memory], 0)
             os.fdatasync(file)
             took.append(time.monotonic() - began)
-        yield "syncs per second, one at a time", 1 / statistics.median(took), 1e9 / limits.sync_ns
+        yield f"{'syncs' if disk.has_cache else 'writes'} per second, one at a time", 1 / statistics.median(took), 1e9 / limits.sync_ns
 
 
 def loses_only_unsynced_writes(disk: LimitedDisk) -> bool:
@@ -220,7 +240,7 @@ def loses_only_unsynced_writes(disk: LimitedDisk) -> bool:
         disk.cut()
     disk.restore()
     with suppress(FileNotFoundError), open(path, "rb") as restored:
-        return restored.read(1) == b"2"
+        return restored.read(1) == (b"2" if disk.has_cache else b"3")
     return False
 
 
@@ -228,12 +248,13 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--folder", help="where the disk's content lies; the system's folder for temporary files without it")
     parser.add_argument("--seconds", type=float, default=1, help="of each measurement")
+    parser.add_argument("--uncached", action="store_true", help="a device without a volatile cache")
     arguments = parser.parse_args()
     if not is_available():
         print("NOT RUN: the limited disk needs root, FUSE and loop devices")
         return 1
     is_right = True
-    with tempfile.TemporaryDirectory(dir=arguments.folder) as folder, LimitedDisk(os.path.join(folder, "disk")) as disk:
+    with tempfile.TemporaryDirectory(dir=arguments.folder) as folder, LimitedDisk(os.path.join(folder, "disk"), has_cache=not arguments.uncached) as disk:
         print(f"{'':34}{'measured':>9}{'limit':>9}{'CPU':>6}")
         began, cpu = time.monotonic(), disk.cpu_seconds()
         for name, value, limit in measure(disk, arguments.seconds):
