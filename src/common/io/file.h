@@ -29,7 +29,12 @@ enum class OpenMode : std::uint8_t {
   create_truncate  // made or emptied
 };
 
-enum class SyncKind : std::uint8_t { data, data_and_metadata };  // fdatasync, fsync
+enum class SyncKind : std::uint8_t {
+  data,                // fdatasync
+  data_and_metadata,   // fsync
+  data_in_group,       // fdatasync, together with the others of this kind and turn, and without the data of other files
+  data_in_background,  // the same, but the group writes only a few of its files at a time
+};
 
 // Of direct writes (File::begin_direct_writes).
 inline constexpr std::size_t direct_unit = 4096;

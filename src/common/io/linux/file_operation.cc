@@ -128,7 +128,7 @@ WriteOperation::WriteOperation(std::shared_ptr<OpenFile> file, std::uint64_t off
 }
 
 SyncOperation::SyncOperation(std::shared_ptr<OpenFile> file, SyncKind kind, Promise<IoStatus> promise)
-    : FileOperation(kind == SyncKind::data ? Kind::sync_data : Kind::sync_all, std::move(file), 0),
+    : FileOperation(kind == SyncKind::data_and_metadata ? Kind::sync_all : Kind::sync_data, std::move(file), 0),
       promise_(std::move(promise)) {}
 
 void SyncOperation::count_as_alone() {
