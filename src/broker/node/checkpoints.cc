@@ -23,21 +23,21 @@ io::Task<void> Checkpoints::run() {
   Instant next_starts = reactor.now() + deps_.settings.flush_start_offset_checkpoint_interval;
   for (;;) {
     co_await reactor.sleep_until(reactor.now() + interval);
-    auto turn = co_await deps_.directories.lock_checkpoints();
+    auto turn = co_await deps_.directories.checkpoints().lock();
     if (reactor.now() < std::min(next_points, next_starts)) {
       const Result<void> written = co_await write_changed();
       note(written);
       continue;
     }
     Positions now = co_await positions();
-    Result<void> written = co_await deps_.directories.checkpoint_high_watermarks(now);
+    Result<void> written = co_await deps_.directories.checkpoints().write_high_watermarks(now);
     if (written && reactor.now() >= next_points) {
-      written = co_await deps_.directories.checkpoint_recovery_points(now);
+      written = co_await deps_.directories.checkpoints().write_recovery_points(now);
       next_points = reactor.now() + deps_.settings.flush_offset_checkpoint_interval;
     }
     if (written && reactor.now() >= next_starts) {
-      written = co_await deps_.directories.checkpoint_log_starts(now);
-      if (written) written = co_await deps_.directories.checkpoint_compacted(now);
+      written = co_await deps_.directories.checkpoints().write_log_starts(now);
+      if (written) written = co_await deps_.directories.checkpoints().write_compacted(now);
       next_starts = reactor.now() + deps_.settings.flush_start_offset_checkpoint_interval;
     }
     note(written);
@@ -57,8 +57,8 @@ io::Task<Result<void>> Checkpoints::write_changed() {
     if (!needs_all) std::ranges::move(*some, std::back_inserter(changed));
   }
   if (needs_all) changed = co_await positions();
-  auto writing = needs_all ? deps_.directories.checkpoint_high_watermarks(changed)
-                           : deps_.directories.update_high_watermarks(changed);
+  auto writing = needs_all ? deps_.directories.checkpoints().write_high_watermarks(changed)
+                           : deps_.directories.checkpoints().update_high_watermarks(changed);
   auto written = co_await std::move(writing);
   co_return written;
 }
@@ -76,21 +76,21 @@ io::Task<void> Checkpoints::follow_writes(engine::CoreIndex core) {
     auto reached = deps_.cores.call<io::Done>(
         0, core, [host, share](engine::Reply<io::Done> reply) { host->when_written(share, std::move(reply)); });
     co_await std::move(reached);
-    auto turn = co_await deps_.directories.lock_checkpoints();
+    auto turn = co_await deps_.directories.checkpoints().lock();
     Positions now = co_await positions();
-    const Result<void> written = co_await deps_.directories.checkpoint_recovery_points(now);
+    const Result<void> written = co_await deps_.directories.checkpoints().write_recovery_points(now);
     note(written);
   }
 }
 
 io::Task<Result<void>> Checkpoints::write_all() {
-  auto turn = co_await deps_.directories.lock_checkpoints();
+  auto turn = co_await deps_.directories.checkpoints().lock();
   Positions now = co_await positions();
-  Result<void> written = co_await deps_.directories.checkpoint_high_watermarks(now);
+  Result<void> written = co_await deps_.directories.checkpoints().write_high_watermarks(now);
   if (!written) co_return written;
-  written = co_await deps_.directories.checkpoint_recovery_points(now);
-  if (written) written = co_await deps_.directories.checkpoint_log_starts(now);
-  if (written) written = co_await deps_.directories.checkpoint_compacted(now);
+  written = co_await deps_.directories.checkpoints().write_recovery_points(now);
+  if (written) written = co_await deps_.directories.checkpoints().write_log_starts(now);
+  if (written) written = co_await deps_.directories.checkpoints().write_compacted(now);
   co_return written;
 }
 

@@ -92,11 +92,11 @@ io::Task<void> TestNode::stop() {
     co_await host->stop();
     for (LogPosition& position : host->positions()) positions.push_back(std::move(position));
   }
-  auto written = co_await directories_->checkpoint_recovery_points(positions);
+  auto written = co_await directories_->checkpoints().write_recovery_points(positions);
   CHECK(written.has_value());
-  written = co_await directories_->checkpoint_high_watermarks(positions);
+  written = co_await directories_->checkpoints().write_high_watermarks(positions);
   CHECK(written.has_value());
-  written = co_await directories_->checkpoint_log_starts(positions);
+  written = co_await directories_->checkpoints().write_log_starts(positions);
   CHECK(written.has_value());
   for (std::size_t i = 0; i < directories_->all().size(); ++i)
     if (std::ranges::all_of(hosts_, [i](const auto& host) { return host->clean(i); })) closed.push_back(i);

@@ -6,7 +6,6 @@
 #include <deque>
 #include <iterator>
 #include <set>
-#include <unordered_set>
 #include <utility>
 
 #include "broker/engine/log/dirs/disk_check_file.h"
@@ -16,7 +15,6 @@
 #include "broker/engine/log/storage/checkpoint_text.h"
 #include "broker/engine/log/storage/file_names.h"
 #include "common/foundation/base/check.h"
-#include "common/foundation/crypto/crc32c.h"
 
 namespace highwater::engine {
 
@@ -26,7 +24,6 @@ namespace {
 
 constexpr std::size_t small_file_bytes_max = 4096;
 constexpr std::size_t reads_at_once = 256;
-constexpr std::size_t entries_per_slice = 1000;  // between yields (rule L1)
 
 Failure broken(const std::string& path, IoError error) {
   return {fmt::format("{}: {}", path, io::io_error_text(error))};
@@ -35,10 +32,6 @@ Failure broken(const std::string& path, IoError error) {
 std::optional<Offset> find_offset(const OffsetsByName& offsets, const FoundLog& log) {
   const auto found = offsets.find({log.topic, log.index});
   return found == offsets.end() ? std::nullopt : std::optional(found->second);
-}
-
-std::uint32_t checksum_of(const OffsetsByName& offsets) {
-  return crypto::crc32c(as_bytes(offset_checkpoint_text(offsets)));
 }
 
 std::string unknown_topic_text(const std::string& path, std::string_view problem) {
@@ -88,66 +81,24 @@ io::Task<void> remove_unused_origins(io::FileSystem& files, const DirectoryEvide
   for (const TopicPartition& partition : origins) (void)co_await remove_origin_note(files, directory.path, partition);
 }
 
+std::vector<std::string> paths_of(const std::vector<LogDirs::Directory>& directories) {
+  std::vector<std::string> paths;
+  paths.reserve(directories.size());
+  for (const LogDirs::Directory& directory : directories) paths.push_back(directory.path);
+  return paths;
+}
+
 }  // namespace
 
 LogDirs::LogDirs(io::Reactor& reactor, Logger logger, std::vector<Directory> all)
     : reactor_(reactor),
       logger_(std::move(logger)),
       all_(std::move(all)),
-      checkpoints_(all_.size()),
       offline_(all_.size()),
+      checkpoints_(reactor, logger_, paths_of(all_), offline_),
       stays_unclean_(all_.size()),
       unwritten_(all_.size()),
       tasks_(reactor.ready()) {}
-
-io::Task<Result<void>> LogDirs::read_checkpoints(std::size_t number) {
-  const std::string& root = all_[number].path;
-  Checkpoints& checkpoints = checkpoints_[number];
-  auto read = co_await read_offsets(join_path(root, recovery_point_checkpoint_name), checkpoints.recovery_points);
-  if (read.has_value())
-    read = co_await read_offsets(join_path(root, high_watermark_checkpoint_name), checkpoints.high_watermarks);
-  if (read.has_value())
-    read = co_await read_offsets(join_path(root, log_start_checkpoint_name), checkpoints.log_starts);
-  if (read.has_value()) read = co_await read_offsets(join_path(root, compacted_checkpoint_name), checkpoints.compacted);
-  if (read.has_value())
-    read = co_await read_offsets(join_path(root, protected_starts_name), checkpoints.protected_starts);
-  if (checkpoints.protected_starts.on_disk != OnDisk::current && !checkpoints.log_starts.offsets.empty()) {
-    checkpoints.protected_starts.offsets = checkpoints.log_starts.offsets;
-    checkpoints.protected_starts.on_disk = OnDisk::unknown;
-  }
-  if (read.has_value())
-    read = co_await read_offsets(join_path(root, protected_compacted_name), checkpoints.protected_compacted);
-  // An offset that is too high would let the cleaner remove tombstones without the records that they delete.
-  if (checkpoints.protected_compacted.on_disk == OnDisk::current) {
-    const OffsetsByName& confirmed = checkpoints.protected_compacted.offsets;
-    for (auto& [name, offset] : checkpoints.compacted.offsets) {
-      const auto found = confirmed.find(name);
-      const Offset limit = found == confirmed.end() ? 0 : found->second;
-      if (offset > limit) checkpoints.compacted.on_disk = OnDisk::unknown;
-      offset = std::min(offset, limit);
-    }
-  }
-  co_return read;
-}
-
-io::Task<Result<void>> LogDirs::read_offsets(std::string path, Checkpoint& checkpoint) {
-  auto text = co_await reactor_.files().read_file(path, checkpoint_bytes_max);
-  if (!text.has_value() && text.error() == IoError::not_found) {
-    checkpoint.on_disk = OnDisk::absent;
-    co_return Result<void>{};
-  }
-  if (!text.has_value()) co_return std::unexpected(broken(path, text.error()));
-  const std::string_view content = as_text(text->view());
-  auto parsed = checkpoint.is_protected ? parse_protected_checkpoint(content) : parse_offset_checkpoint(content);
-  // As Kafka: a checkpoint that cannot be read counts as absent, and its logs are recovered from their beginning.
-  if (!parsed.has_value()) {
-    logger_.warn("The checkpoint {} cannot be used: {}", path, parsed.error().text);
-    co_return Result<void>{};
-  }
-  checkpoint.offsets = std::move(*parsed);
-  checkpoint.on_disk = OnDisk::current;
-  co_return Result<void>{};
-}
 
 io::Task<Result<std::vector<FoundLog>>> LogDirs::open(std::optional<PreviousRegistration> previous) {
   lost_logs_ = {std::move(previous), {}};
@@ -206,19 +157,19 @@ io::Task<Result<std::optional<BrokerEpoch>>> LogDirs::examine_run(std::size_t nu
     if (!removed.has_value() && removed.error() != IoError::not_found)
       co_return std::unexpected(broken(starts, removed.error()));
   }
-  auto read = co_await read_checkpoints(number);
+  auto read = co_await checkpoints_.read(number);
   if (!read.has_value()) co_return std::unexpected(read.error());
 
   using State = recovery::RunEvidence::Checkpoint;
   const std::optional<FinalCheckpoints>& stop = evidence.replicas.stop;
-  const auto state_of = [&stop](const Checkpoint& checkpoint, std::uint32_t FinalCheckpoints::* which) {
-    if (checkpoint.on_disk != OnDisk::current) return State::lost;
-    return stop.has_value() && (*stop).*which == checksum_of(checkpoint.offsets) ? State::final : State::readable;
+  const auto state_of = [&stop](const OffsetCheckpoint& checkpoint, std::uint32_t FinalCheckpoints::* which) {
+    if (checkpoint.on_disk != OffsetCheckpoint::OnDisk::current) return State::lost;
+    return stop.has_value() && (*stop).*which == checkpoint.checksum() ? State::final : State::readable;
   };
   recovery::RunEvidence run{
       .has_marker = marker.has_value(),
-      .recovery_points = state_of(checkpoints_[number].recovery_points, &FinalCheckpoints::recovery_points),
-      .high_watermarks = state_of(checkpoints_[number].high_watermarks, &FinalCheckpoints::high_watermarks)};
+      .recovery_points = state_of(checkpoints_.of(number).recovery_points, &FinalCheckpoints::recovery_points),
+      .high_watermarks = state_of(checkpoints_.of(number).high_watermarks, &FinalCheckpoints::high_watermarks)};
   if (marker.has_value()) run.marker = parse_clean_shutdown(as_text(marker->view()));
   lost_logs_.note_run(number, run);
   co_return run.marker;
@@ -291,15 +242,15 @@ io::Task<Result<std::optional<BrokerEpoch>>> LogDirs::open_one(std::size_t numbe
   if (!identified.has_value()) co_return std::unexpected(identified.error());
   note_missing(number, *entries, std::span(found).subspan(found_before));
   evidence.is_blank = evidence.is_blank && found.size() == found_before &&
-                      checkpoints_[number].high_watermarks.on_disk == OnDisk::absent;
+                      checkpoints_.of(number).high_watermarks.on_disk == OffsetCheckpoint::OnDisk::absent;
   co_return epoch;
 }
 
 void LogDirs::add_checkpointed(FoundLog& log) const {
-  const Checkpoints& checkpoints = checkpoints_[log.directory];
+  const OffsetCheckpoints::Files& checkpoints = checkpoints_.of(log.directory);
   log.high_watermark = find_offset(checkpoints.high_watermarks.offsets, log);
   log.log_start = find_offset(checkpoints.log_starts.offsets, log).value_or(0);
-  if (checkpoints.protected_starts.on_disk == OnDisk::current)
+  if (checkpoints.protected_starts.on_disk == OffsetCheckpoint::OnDisk::current)
     log.protected_start = find_offset(checkpoints.protected_starts.offsets, log).value_or(0);
   if (log.is_copy) return;
   log.recovery_point = find_offset(checkpoints.recovery_points.offsets, log).value_or(0);
@@ -355,7 +306,8 @@ io::Task<Result<void>> LogDirs::note_topic_id(FoundLog& log, io::IoResult<Slice>
 void LogDirs::note_missing(std::size_t number, const std::vector<io::DirectoryEntry>& entries,
                            std::span<const FoundLog> found) {
   OffsetsByName& missing = lost_logs_.directories[number].missing;
-  for (const Checkpoint* checkpoint : {&checkpoints_[number].recovery_points, &checkpoints_[number].high_watermarks})
+  for (const OffsetCheckpoint* checkpoint :
+       {&checkpoints_.of(number).recovery_points, &checkpoints_.of(number).high_watermarks})
     for (const auto& [name, offset] : checkpoint->offsets)
       if (offset > 0) missing[name] = std::max(missing[name], offset);
   for (const io::DirectoryEntry& entry : entries) {
@@ -423,7 +375,8 @@ io::Task<void> LogDirs::end_start(BrokerEpoch epoch) {
     // These lines show whose the remaining checkpoint entries are.
     for (const auto& [name, end] : evidence.missing)
       if (const auto id = evidence.replicas.find(name.first, name.second)) lists[i].topic_ids.emplace(name, *id);
-    for (const Checkpoint* checkpoint : {&checkpoints_[i].recovery_points, &checkpoints_[i].high_watermarks})
+    for (const OffsetCheckpoint* checkpoint :
+         {&checkpoints_.of(i).recovery_points, &checkpoints_.of(i).high_watermarks})
       for (const auto& [name, end] : checkpoint->offsets)
         if (evidence.replicas.topic_ids.contains(name)) lists[i].topic_ids.emplace(name, Uuid{});  // as removed
     lists[i].broker_epoch = epoch;
@@ -455,20 +408,10 @@ io::Task<Result<void>> LogDirs::write_run_files(std::size_t number, const Direct
     if (!removed.has_value() && removed.error() != IoError::not_found)
       co_return std::unexpected(broken(marker, removed.error()));
   }
-  // An empty file has no entries, and the sync that follows the list persists its name too.
-  const CheckpointLock held = co_await lock_checkpoints();
-  for (const auto& [name, checkpoint] :
-       {std::pair(recovery_point_checkpoint_name, &checkpoints_[number].recovery_points),
-        std::pair(high_watermark_checkpoint_name, &checkpoints_[number].high_watermarks)}) {
-    const std::string file = join_path(root, name);
-    if (checkpoint->on_disk == OnDisk::absent) {
-      const auto created = co_await reactor_.files().open(file, io::OpenMode::create);
-      if (!created.has_value()) co_return std::unexpected(broken(file, created.error()));
-    } else if (checkpoint->on_disk == OnDisk::unknown) {
-      const auto written = co_await write_offsets(file, *checkpoint, checkpoint->offsets);
-      if (!written.has_value()) co_return written;
-    }
-  }
+  // The sync that follows the list persists their names too.
+  const OffsetCheckpoints::Lock held = co_await checkpoints_.lock();
+  const auto restored = co_await checkpoints_.restore_ends(number);
+  if (!restored.has_value()) co_return restored;
   const std::string path = join_path(root, replica_list_name);
   std::string lines = replica_list_text(list);
   for (const TopicPartition& partition : list.journaled) lines += journaled_replica_line(partition);
@@ -478,96 +421,7 @@ io::Task<Result<void>> LogDirs::write_run_files(std::size_t number, const Direct
   co_return Result<void>{};
 }
 
-// -- writing ----------------------------------------------------------------------------------------------------------
-
-io::Task<LogDirs::CheckpointLock> LogDirs::lock_checkpoints() {
-  while (is_locked_) {
-    auto [promise, future] = reactor_.make_future<io::Done>();
-    lock_waiters_.push_back(std::move(promise));
-    co_await std::move(future);
-  }
-  is_locked_ = true;
-  co_return CheckpointLock(*this);
-}
-
-// Wakes all waiters, because some may have been cancelled.
-void LogDirs::unlock_checkpoints() {
-  is_locked_ = false;
-  for (io::Promise<io::Done>& waiter : std::exchange(lock_waiters_, {})) waiter.complete({});
-}
-
-io::Task<Result<void>> LogDirs::write_offsets(std::string path, Checkpoint& checkpoint, OffsetsByName offsets) {
-  if (checkpoint.on_disk == OnDisk::current && checkpoint.offsets == offsets) co_return Result<void>{};
-  auto written = co_await write_file(std::move(path), checkpoint, offsets);
-  if (written.has_value()) checkpoint.offsets = std::move(offsets);
-  co_return written;
-}
-
-io::Task<Result<void>> LogDirs::write_file(std::string path, Checkpoint& checkpoint, const OffsetsByName& offsets) {
-  checkpoint.on_disk = OnDisk::unknown;  // stays so if the write fails or is cancelled
-  CheckpointText text(offsets);
-  while (text.add_lines(entries_per_slice)) co_await reactor_.sleep_until(reactor_.now());
-  if (checkpoint.is_protected) text.add_checksum();
-  Slice content = Slice::copy_of(as_bytes(text.text()));
-  auto replaced = co_await reactor_.files().replace_file(path, std::move(content));
-  if (!replaced.has_value()) co_return std::unexpected(broken(path, replaced.error()));
-  checkpoint.on_disk = OnDisk::current;
-  co_return Result<void>{};
-}
-
-io::Task<Result<void>> LogDirs::write_all(std::string_view name, Checkpoint Checkpoints::* which,
-                                          std::vector<OffsetsByName> by_directory) {
-  for (std::size_t i = 0; i < all_.size(); ++i) {
-    if (offline_[i]) continue;
-    std::string path = join_path(all_[i].path, name);
-    auto written = co_await write_offsets(std::move(path), checkpoints_[i].*which, std::move(by_directory[i]));
-    if (!written.has_value()) co_return written;
-  }
-  co_return Result<void>{};
-}
-
-void LogDirs::forget(LogName name, Reply<Result<void>> reply) {
-  forgotten_.push_back({std::move(name), std::move(reply)});
-  if (!forgetting_) tasks_.spawn(write_forgotten());
-}
-
-// Batches requests, so that the partitions of a topic share one write.
-io::Task<void> LogDirs::write_forgotten() {
-  forgetting_ = true;
-  while (!forgotten_.empty()) {
-    const CheckpointLock held = co_await lock_checkpoints();
-    std::vector<Forgotten> some = std::exchange(forgotten_, {});
-    auto done = co_await write_without(some, recovery_point_checkpoint_name, &Checkpoints::recovery_points);
-    if (done.has_value())
-      done = co_await write_without(some, high_watermark_checkpoint_name, &Checkpoints::high_watermarks);
-    if (done.has_value()) done = co_await write_without(some, protected_starts_name, &Checkpoints::protected_starts);
-    if (done.has_value()) done = co_await write_without(some, log_start_checkpoint_name, &Checkpoints::log_starts);
-    if (done.has_value()) done = co_await write_without(some, compacted_checkpoint_name, &Checkpoints::compacted);
-    for (Forgotten& one : some) one.reply.complete(done);
-  }
-  forgetting_ = false;
-}
-
-io::Task<Result<void>> LogDirs::write_without(const std::vector<Forgotten>& forgotten, std::string_view name,
-                                              Checkpoint Checkpoints::* which) {
-  std::vector<std::optional<OffsetsByName>> left(all_.size());
-  for (const Forgotten& one : forgotten) {
-    const Checkpoint& checkpoint = checkpoints_[one.name.directory].*which;
-    const std::pair key{one.name.topic, one.name.index};
-    // After a failed write the file may still contain the entry.
-    if (checkpoint.on_disk != OnDisk::unknown && !checkpoint.offsets.contains(key)) continue;
-    std::optional<OffsetsByName>& offsets = left[one.name.directory];
-    if (!offsets.has_value()) offsets = checkpoint.offsets;
-    offsets->erase(key);
-  }
-  for (std::size_t i = 0; i < all_.size(); ++i) {
-    if (!left[i].has_value() || offline_[i]) continue;
-    std::string path = join_path(all_[i].path, name);
-    auto written = co_await write_offsets(std::move(path), checkpoints_[i].*which, std::move(*left[i]));
-    if (!written.has_value()) co_return written;
-  }
-  co_return Result<void>{};
-}
+// -- names, and the stop
 
 void LogDirs::lock_name(LogName name, Reply<io::Done> reply) {
   const auto [at, is_first] = locked_names_.try_emplace(std::move(name));
@@ -590,216 +444,6 @@ void LogDirs::unlock_name(const LogName& name) {
   next.complete({});
 }
 
-void LogDirs::raise_log_starts(std::vector<LogPosition> logs, Reply<Result<void>> reply) {
-  raised_.push_back({std::move(logs), std::move(reply)});
-  if (!raising_) tasks_.spawn(write_raised());
-}
-
-io::Task<void> LogDirs::write_raised() {
-  raising_ = true;
-  while (!raised_.empty()) {
-    const CheckpointLock held = co_await lock_checkpoints();
-    std::vector<Raised> some = std::exchange(raised_, {});
-    auto done = co_await write_log_starts_of(some, protected_starts_name, &Checkpoints::protected_starts);
-    if (done.has_value())
-      done = co_await write_log_starts_of(some, log_start_checkpoint_name, &Checkpoints::log_starts);
-    for (Raised& one : some) one.reply.complete(done);
-  }
-  raising_ = false;
-}
-
-// A request may be older than the last full checkpoint, so a start offset is never lowered.
-io::Task<Result<void>> LogDirs::write_log_starts_of(const std::vector<Raised>& raised, std::string_view name,
-                                                    Checkpoint Checkpoints::* which) {
-  std::vector<std::optional<OffsetsByName>> next(all_.size());
-  for (const Raised& one : raised) {
-    for (const LogPosition& log : one.logs) {
-      const Checkpoint& checkpoint = checkpoints_[log.directory].*which;
-      if (log.log_start <= (checkpoint.is_protected ? 0 : log.first_segment)) continue;
-      std::optional<OffsetsByName>& offsets = next[log.directory];
-      if (!offsets.has_value()) offsets = checkpoint.offsets;
-      Offset& start = (*offsets)[{log.topic, log.index}];
-      start = std::max(start, log.log_start);
-    }
-  }
-  for (std::size_t i = 0; i < all_.size(); ++i) {
-    if (!next[i].has_value() || offline_[i]) continue;
-    std::string path = join_path(all_[i].path, name);
-    auto written = co_await write_offsets(std::move(path), checkpoints_[i].*which, std::move(*next[i]));
-    if (!written.has_value()) co_return written;
-  }
-  co_return Result<void>{};
-}
-
-void LogDirs::lower_ends(LogEnd log, Reply<Result<void>> reply) {
-  lowered_.push_back({std::move(log), std::move(reply)});
-  if (!lowering_) tasks_.spawn(write_lowered());
-}
-
-io::Task<void> LogDirs::write_lowered() {
-  lowering_ = true;
-  while (!lowered_.empty()) {
-    const CheckpointLock held = co_await lock_checkpoints();
-    std::vector<Lowered> some = std::exchange(lowered_, {});
-    auto done = co_await write_lower(some, recovery_point_checkpoint_name, &Checkpoints::recovery_points);
-    if (done.has_value())
-      done = co_await write_lower(some, high_watermark_checkpoint_name, &Checkpoints::high_watermarks);
-    if (done.has_value()) done = co_await write_lower(some, protected_starts_name, &Checkpoints::protected_starts);
-    if (done.has_value()) done = co_await write_lower(some, log_start_checkpoint_name, &Checkpoints::log_starts);
-    if (done.has_value()) done = co_await write_lower(some, compacted_checkpoint_name, &Checkpoints::compacted);
-    for (Lowered& one : some) one.reply.complete(done);
-  }
-  lowering_ = false;
-}
-
-io::Task<Result<void>> LogDirs::write_lower(const std::vector<Lowered>& lowered, std::string_view name,
-                                            Checkpoint Checkpoints::* which) {
-  std::vector<std::optional<OffsetsByName>> next(all_.size());
-  const bool holds_starts = which == &Checkpoints::log_starts || which == &Checkpoints::protected_starts;
-  for (const Lowered& one : lowered) {
-    if (one.log.of == (holds_starts ? LogEnd::Of::all_but_start : LogEnd::Of::start)) continue;
-    const LogName& log = one.log.name;
-    if ((checkpoints_[log.directory].*which).on_disk == OnDisk::absent) continue;
-    std::optional<OffsetsByName>& offsets = next[log.directory];
-    if (!offsets.has_value()) offsets = (checkpoints_[log.directory].*which).offsets;
-    const auto known = offsets->find({log.topic, log.index});
-    if (known != offsets->end()) known->second = std::min(known->second, one.log.end);
-  }
-  for (std::size_t i = 0; i < all_.size(); ++i) {
-    if (!next[i].has_value() || offline_[i]) continue;
-    std::string path = join_path(all_[i].path, name);
-    auto written = co_await write_offsets(std::move(path), checkpoints_[i].*which, std::move(*next[i]));
-    if (!written.has_value()) co_return written;
-  }
-  co_return Result<void>{};
-}
-
-// Changes the entries in place: with many logs, building the map again would cost far more.
-io::Task<Result<void>> LogDirs::write_ends(std::string_view name, Checkpoint Checkpoints::* which,
-                                           const std::vector<LogPosition>& logs, Offset LogPosition::* end,
-                                           Others others) {
-  std::vector<std::unordered_set<const Offset*>> named(all_.size());
-  std::vector<OffsetsByName::iterator> hints;  // the partitions of a topic come in their order
-  hints.reserve(all_.size());
-  for (std::size_t i = 0; i < all_.size(); ++i) {
-    OffsetsByName& offsets = (checkpoints_[i].*which).offsets;
-    hints.push_back(offsets.end());
-    if (others == Others::removed) named[i].reserve(offsets.size());
-  }
-  std::size_t visited = 0;
-  std::pair<std::string, std::int32_t> key;
-  for (const LogPosition& log : logs) {
-    Checkpoint& checkpoint = checkpoints_[log.directory].*which;
-    key.first = log.topic;
-    key.second = log.index;
-    const std::size_t size_before = checkpoint.offsets.size();
-    const auto at = checkpoint.offsets.try_emplace(hints[log.directory], key, log.*end);
-    hints[log.directory] = std::next(at);
-    if (std::exchange(at->second, log.*end) != log.*end || checkpoint.offsets.size() != size_before)
-      checkpoint.on_disk = OnDisk::unknown;
-    if (others == Others::removed) named[log.directory].insert(&at->second);
-    if (++visited % entries_per_slice == 0) co_await reactor_.sleep_until(reactor_.now());
-  }
-  for (std::size_t i = 0; i < all_.size(); ++i) {
-    Checkpoint& checkpoint = checkpoints_[i].*which;
-    if (others == Others::removed && named[i].size() != checkpoint.offsets.size()) {
-      std::erase_if(checkpoint.offsets,
-                    [&kept = named[i]](const auto& entry) { return !kept.contains(&entry.second); });
-      checkpoint.on_disk = OnDisk::unknown;
-    }
-  }
-  for (std::size_t i = 0; i < all_.size(); ++i) {
-    Checkpoint& checkpoint = checkpoints_[i].*which;
-    if (offline_[i] || checkpoint.on_disk == OnDisk::current) continue;
-    auto written = co_await write_file(join_path(all_[i].path, name), checkpoint, checkpoint.offsets);
-    if (!written.has_value()) co_return written;
-  }
-  co_return Result<void>{};
-}
-
-io::Task<Result<void>> LogDirs::checkpoint_recovery_points(const std::vector<LogPosition>& logs) {
-  return write_ends(recovery_point_checkpoint_name, &Checkpoints::recovery_points, logs, &LogPosition::recovery_point,
-                    Others::removed);
-}
-
-io::Task<Result<void>> LogDirs::checkpoint_high_watermarks(const std::vector<LogPosition>& logs) {
-  return write_ends(high_watermark_checkpoint_name, &Checkpoints::high_watermarks, logs, &LogPosition::high_watermark,
-                    Others::removed);
-}
-
-io::Task<Result<void>> LogDirs::update_high_watermarks(const std::vector<LogPosition>& logs) {
-  return write_ends(high_watermark_checkpoint_name, &Checkpoints::high_watermarks, logs, &LogPosition::high_watermark,
-                    Others::kept);
-}
-
-io::Task<std::vector<OffsetsByName>> LogDirs::starts_of(const std::vector<LogPosition>& logs,
-                                                        Checkpoint Checkpoints::* which) const {
-  std::vector<OffsetsByName> offsets(all_.size());
-  std::size_t visited = 0;
-  for (const LogPosition& log : logs) {
-    // The start may have been raised since the positions were collected.
-    const Checkpoint& known = checkpoints_[log.directory].*which;
-    const auto raised = known.offsets.empty() ? known.offsets.end() : known.offsets.find({log.topic, log.index});
-    const Offset start = raised == known.offsets.end() ? log.log_start : std::max(log.log_start, raised->second);
-    if (start > (known.is_protected ? 0 : log.first_segment)) offsets[log.directory][{log.topic, log.index}] = start;
-    if (++visited % entries_per_slice == 0) co_await reactor_.sleep_until(reactor_.now());
-  }
-  co_return offsets;
-}
-
-io::Task<Result<void>> LogDirs::checkpoint_log_starts(const std::vector<LogPosition>& logs) {
-  std::vector<OffsetsByName> offsets = co_await starts_of(logs, &Checkpoints::protected_starts);
-  auto written = co_await write_all(protected_starts_name, &Checkpoints::protected_starts, std::move(offsets));
-  if (!written.has_value()) co_return written;
-  offsets = co_await starts_of(logs, &Checkpoints::log_starts);
-  written = co_await write_all(log_start_checkpoint_name, &Checkpoints::log_starts, std::move(offsets));
-  co_return written;
-}
-
-// Does not create an empty file.
-io::Task<Result<void>> LogDirs::checkpoint_compacted(const std::vector<LogPosition>& logs) {
-  std::vector<OffsetsByName> offsets(all_.size());
-  for (const LogPosition& log : logs)
-    if (log.compacted_to.has_value()) offsets[log.directory][{log.topic, log.index}] = *log.compacted_to;
-  for (std::size_t i = 0; i < all_.size(); ++i) {
-    Checkpoint& checkpoint = checkpoints_[i].compacted;
-    if (offline_[i] || (offsets[i].empty() && checkpoint.on_disk == OnDisk::absent)) continue;
-    std::string path = join_path(all_[i].path, compacted_checkpoint_name);
-    auto written = co_await write_offsets(std::move(path), checkpoint, std::move(offsets[i]));
-    if (written.has_value()) written = co_await protect_compacted(i);
-    if (!written.has_value()) co_return written;
-  }
-  co_return Result<void>{};
-}
-
-// The lower of the two offsets counts, so this copy need not follow when entries are lowered or removed.
-io::Task<Result<void>> LogDirs::protect_compacted(std::size_t number) {
-  Checkpoints& checkpoints = checkpoints_[number];
-  std::string path = join_path(all_[number].path, protected_compacted_name);
-  auto written =
-      co_await write_offsets(std::move(path), checkpoints.protected_compacted, checkpoints.compacted.offsets);
-  co_return written;
-}
-
-void LogDirs::note_compacted(LogEnd log, Reply<Result<void>> reply) {
-  tasks_.spawn(write_compacted(std::move(log), std::move(reply)));
-}
-
-io::Task<void> LogDirs::write_compacted(LogEnd log, Reply<Result<void>> reply) {
-  const CheckpointLock held = co_await lock_checkpoints();
-  const std::size_t number = log.name.directory;
-  Result<void> done;
-  if (!offline_[number]) {
-    Checkpoint& checkpoint = checkpoints_[number].compacted;
-    OffsetsByName offsets = checkpoint.offsets;
-    offsets[{log.name.topic, log.name.index}] = log.end;
-    std::string path = join_path(all_[number].path, compacted_checkpoint_name);
-    done = co_await write_offsets(std::move(path), checkpoint, std::move(offsets));
-    if (done.has_value()) done = co_await protect_compacted(number);
-  }
-  reply.complete(done);
-}
-
 io::Task<Result<void>> LogDirs::mark_clean(BrokerEpoch epoch, std::vector<std::size_t> closed) {
   for (const std::size_t i : closed) {
     if (offline_[i]) continue;
@@ -809,8 +453,8 @@ io::Task<Result<void>> LogDirs::mark_clean(BrokerEpoch epoch, std::vector<std::s
     // If this line is not written, the next start examines each folder instead.
     auto [promise, listed] = reactor_.make_future<io::Done>();
     unwritten_[i].stop_waiter = std::move(promise);
-    const FinalCheckpoints stop{checksum_of(checkpoints_[i].recovery_points.offsets),
-                                checksum_of(checkpoints_[i].high_watermarks.offsets)};
+    const FinalCheckpoints stop{checkpoints_.of(i).recovery_points.checksum(),
+                                checkpoints_.of(i).high_watermarks.checksum()};
     append_lines(i, stop_line(stop));
     co_await std::move(listed);
     const std::string path = join_path(all_[i].path, clean_shutdown_name);

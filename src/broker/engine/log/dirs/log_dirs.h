@@ -1,9 +1,8 @@
-// The log directories of a node: the startup scan, the checkpoint files and the clean-shutdown marker. Owned by core 0;
-// other cores use LogDirsProxy. Formatting, meta.properties and the directory lock belong to node startup. Kafka:
-// OffsetCheckpointFile, CleanShutdownFileHandler.
+// The log directories of a node: the startup scan, the lists of replicas and the clean-shutdown marker. Owned by core
+// 0; other cores use LogDirsProxy. Formatting, meta.properties and the directory lock belong to node startup. Kafka:
+// LogManager, CleanShutdownFileHandler.
 #pragma once
 
-#include <compare>
 #include <cstdint>
 #include <deque>
 #include <map>
@@ -15,6 +14,7 @@
 #include <vector>
 
 #include "broker/engine/log/dirs/lost_logs.h"
+#include "broker/engine/log/dirs/offset_checkpoints.h"
 #include "broker/engine/log/dirs/preferred_directories.h"
 #include "broker/engine/log/storage/checkpoint_text.h"
 #include "broker/engine/routing/cores.h"
@@ -56,18 +56,6 @@ struct FoundLog {
   Offset known_end = 0;
 };
 
-// The offsets of a log that go into the checkpoints.
-struct LogPosition {
-  std::size_t directory = 0;
-  std::string topic;
-  std::int32_t index = 0;
-  Offset recovery_point = 0;
-  Offset high_watermark = 0;
-  Offset log_start = 0;
-  Offset first_segment = 0;            // durable base offset; log_start is checkpointed only if it is higher
-  std::optional<Offset> compacted_to;  // where the next pass of compaction begins
-};
-
 class LogDirs {
  public:
   // An entry of log.dirs. Other code refers to it by its index in that list.
@@ -89,32 +77,10 @@ class LogDirs {
   // Any core may use it.
   PreferredDirectories& preferred() { return preferred_; }
 
-  // Exclusive right to write checkpoints. Hold it from collecting the log positions until they are written, so that
-  // stale positions cannot undo a forget().
-  class CheckpointLock {
-   public:
-    explicit CheckpointLock(LogDirs& owner) : owner_(&owner) {}
-    CheckpointLock(CheckpointLock&& other) noexcept : owner_(std::exchange(other.owner_, nullptr)) {}
-    CheckpointLock& operator=(CheckpointLock&&) = delete;
-    ~CheckpointLock() {
-      if (owner_ != nullptr) owner_->unlock_checkpoints();
-    }
+  OffsetCheckpoints& checkpoints() { return checkpoints_; }
 
-   private:
-    LogDirs* owner_;
-  };
-  io::Task<CheckpointLock> lock_checkpoints();
-
-  struct LogName {
-    std::size_t directory = 0;
-    std::string topic;
-    std::int32_t index = 0;
-
-    auto operator<=>(const LogName&) const = default;
-  };
-  // Durably removes the checkpoint entries of a name; call before creating a log. Checkpoints have no topic ids, so
-  // after a crash the new log would otherwise be recovered with the offsets of an older one.
-  void forget(LogName name, Reply<Result<void>> reply);
+  using LogName = OffsetCheckpoints::LogName;
+  using LogEnd = OffsetCheckpoints::LogEnd;
   // What is left of a replica without a log. Nothing after end_start(), when all such replicas are new.
   std::vector<recovery::DirectoryTrace> traces_of(const AbsentReplica& replica) const {
     return lost_logs_.traces_of(replica);
@@ -135,32 +101,10 @@ class LogDirs {
   void lock_name(LogName name, Reply<io::Done> reply);
   void unlock_name(const LogName& name);
 
-  // Replies when the start offsets of these logs are durably checkpointed. Concurrent calls share a write.
-  void raise_log_starts(std::vector<LogPosition> logs, Reply<Result<void>> reply);
-
-  struct LogEnd {
-    LogName name;
-    Offset end = 0;
-    // The checkpoints that lower_ends() lowers.
-    enum class Of : std::uint8_t { all, all_but_start, start };
-    Of of = Of::all;
-  };
-  // Replies when no durable checkpoint of the log exceeds `end`. Concurrent calls share a write.
-  void lower_ends(LogEnd log, Reply<Result<void>> reply);
-  // Replies when the cleaner checkpoint is written. If it is lost, the same range is merely compacted again.
-  void note_compacted(LogEnd log, Reply<Result<void>> reply);
-
   // Stops all writes to the directory for the lifetime of the process.
   void set_offline(std::size_t number) { offline_[number] = true; }
   bool is_offline(std::size_t number) const { return offline_[number]; }
 
-  // Each durably replaces its file in every directory where the content changed. Requires the CheckpointLock.
-  io::Task<Result<void>> checkpoint_recovery_points(const std::vector<LogPosition>& logs);
-  io::Task<Result<void>> checkpoint_high_watermarks(const std::vector<LogPosition>& logs);
-  io::Task<Result<void>> checkpoint_log_starts(const std::vector<LogPosition>& logs);
-  io::Task<Result<void>> checkpoint_compacted(const std::vector<LogPosition>& logs);
-  // Like checkpoint_high_watermarks(), but the other entries stay as they are.
-  io::Task<Result<void>> update_high_watermarks(const std::vector<LogPosition>& logs);
   // The directory gets no clean-shutdown marker, because it holds a log that was not opened.
   void keep_unclean(std::size_t number) { stays_unclean_[number] = true; }
   // Removes the journals and writes the clean-shutdown markers. Call after all logs of the `closed` directories are
@@ -169,34 +113,13 @@ class LogDirs {
   io::Task<Result<void>> mark_clean(BrokerEpoch epoch, std::vector<std::size_t> closed);
 
  private:
-  enum class OnDisk : std::uint8_t { absent, current, unknown };
-  struct Checkpoint {
-    OffsetsByName offsets;
-    OnDisk on_disk = OnDisk::unknown;
-    bool is_protected = false;  // by a checksum
-  };
-  struct Checkpoints {
-    Checkpoint recovery_points;
-    Checkpoint high_watermarks;
-    Checkpoint log_starts;
-    // Also has the starts that the first segment shows. Written before log_starts.
-    Checkpoint protected_starts{.offsets = {}, .is_protected = true};
-    Checkpoint compacted;
-    Checkpoint protected_compacted{.offsets = {}, .is_protected = true};  // written with `compacted`
-  };
   struct ListLines {
     std::string lines;
     std::vector<Reply<io::Done>> waiters;
     std::optional<io::Promise<io::Done>> stop_waiter;  // until all are written
     bool is_writing = false;
   };
-  struct Forgotten {
-    LogName name;
-    Reply<Result<void>> reply;
-  };
   io::Task<Result<std::optional<BrokerEpoch>>> open_one(std::size_t number, std::vector<FoundLog>& found);
-  io::Task<Result<void>> read_checkpoints(std::size_t number);
-  io::Task<Result<void>> read_offsets(std::string path, Checkpoint& checkpoint);
   io::Task<Result<void>> read_topic_ids(std::span<FoundLog> logs);
   io::Task<Result<void>> note_topic_id(FoundLog& log, io::IoResult<Slice> text);
   io::Task<Result<std::optional<BrokerEpoch>>> examine_run(std::size_t number);
@@ -207,55 +130,18 @@ class LogDirs {
                     std::span<const FoundLog> found);
   void append_lines(std::size_t number, const std::string& lines);
   io::Task<void> write_lines(std::size_t number);
-  io::Task<Result<void>> write_offsets(std::string path, Checkpoint& checkpoint, OffsetsByName offsets);
-  io::Task<Result<void>> write_file(std::string path, Checkpoint& checkpoint, const OffsetsByName& offsets);
-  io::Task<Result<void>> write_all(std::string_view name, Checkpoint Checkpoints::* which,
-                                   std::vector<OffsetsByName> by_directory);
-  enum class Others : std::uint8_t { kept, removed };  // the entries of logs that are not named
-  io::Task<Result<void>> write_ends(std::string_view name, Checkpoint Checkpoints::* which,
-                                    const std::vector<LogPosition>& logs, Offset LogPosition::* end, Others others);
-  struct Raised {
-    std::vector<LogPosition> logs;
-    Reply<Result<void>> reply;
-  };
-  struct Lowered {
-    LogEnd log;
-    Reply<Result<void>> reply;
-  };
-  io::Task<void> write_compacted(LogEnd log, Reply<Result<void>> reply);
-  io::Task<Result<void>> protect_compacted(std::size_t number);
-  io::Task<void> write_lowered();
-  io::Task<Result<void>> write_lower(const std::vector<Lowered>& lowered, std::string_view name,
-                                     Checkpoint Checkpoints::* which);
-  io::Task<void> write_forgotten();
-  io::Task<void> write_raised();
-  io::Task<Result<void>> write_log_starts_of(const std::vector<Raised>& raised, std::string_view name,
-                                             Checkpoint Checkpoints::* which);
-  io::Task<std::vector<OffsetsByName>> starts_of(const std::vector<LogPosition>& logs,
-                                                 Checkpoint Checkpoints::* which) const;
-  io::Task<Result<void>> write_without(const std::vector<Forgotten>& forgotten, std::string_view name,
-                                       Checkpoint Checkpoints::* which);
-  void unlock_checkpoints();
 
   io::Reactor& reactor_;
   Logger logger_;
   std::vector<Directory> all_;
   std::optional<BrokerEpoch> previous_epoch_;
-  std::vector<Checkpoints> checkpoints_;  // by directory, as last read or written
-  std::vector<bool> offline_;             // by directory
+  std::vector<bool> offline_;  // by directory
+  OffsetCheckpoints checkpoints_;
   std::vector<bool> stays_unclean_;
-  bool is_locked_ = false;
-  std::vector<io::Promise<io::Done>> lock_waiters_;
   LostLogs lost_logs_;
   PreferredDirectories preferred_;
   std::vector<ReplicaList> present_;  // by directory, during the start: the logs that were found or created
   std::vector<ListLines> unwritten_;  // by directory, after it
-  std::vector<Forgotten> forgotten_;
-  bool forgetting_ = false;
-  std::vector<Raised> raised_;
-  bool raising_ = false;
-  std::vector<Lowered> lowered_;
-  bool lowering_ = false;
   std::map<LogName, std::deque<Reply<io::Done>>> locked_names_;  // with their waiters
   io::TaskGroup tasks_;                                          // last, so that tasks are destroyed first
 };

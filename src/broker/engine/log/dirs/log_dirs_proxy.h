@@ -18,7 +18,7 @@ class LogDirsProxy {
 
   PreferredDirectories& preferred() { return directories_.preferred(); }
 
-  // See the methods of LogDirs. The futures complete on the calling core.
+  // See LogDirs and OffsetCheckpoints. The futures complete on the calling core.
   io::Future<io::Done> lock_name(LogDirs::LogName name) {
     return cores_.call<io::Done>(self_, 0, [&target = directories_, name = std::move(name)](Reply<io::Done> reply) {
       target.lock_name(name, std::move(reply));
@@ -30,7 +30,7 @@ class LogDirsProxy {
   io::Future<Result<void>> forget(LogDirs::LogName name) {
     return cores_.call<Result<void>>(
         self_, 0, [&target = directories_, name = std::move(name)](Reply<Result<void>> reply) mutable {
-          target.forget(std::move(name), std::move(reply));
+          target.checkpoints().forget(std::move(name), std::move(reply));
         });
   }
   io::Future<std::vector<recovery::DirectoryTrace>> traces_of(AbsentReplica replica) {
@@ -64,19 +64,19 @@ class LogDirsProxy {
   io::Future<Result<void>> raise_log_starts(std::vector<LogPosition> logs) {
     return cores_.call<Result<void>>(
         self_, 0, [&target = directories_, logs = std::move(logs)](Reply<Result<void>> reply) mutable {
-          target.raise_log_starts(std::move(logs), std::move(reply));
+          target.checkpoints().raise_log_starts(std::move(logs), std::move(reply));
         });
   }
   io::Future<Result<void>> lower_ends(LogDirs::LogEnd log) {
     return cores_.call<Result<void>>(self_, 0,
                                      [&target = directories_, log = std::move(log)](Reply<Result<void>> reply) mutable {
-                                       target.lower_ends(std::move(log), std::move(reply));
+                                       target.checkpoints().lower_ends(std::move(log), std::move(reply));
                                      });
   }
   io::Future<Result<void>> note_compacted(LogDirs::LogEnd log) {
     return cores_.call<Result<void>>(self_, 0,
                                      [&target = directories_, log = std::move(log)](Reply<Result<void>> reply) mutable {
-                                       target.note_compacted(std::move(log), std::move(reply));
+                                       target.checkpoints().note_compacted(std::move(log), std::move(reply));
                                      });
   }
 

@@ -23,11 +23,11 @@ io::Future<ErrorCode> truncate(TestNode& node, Offset end) {
 }
 
 io::Task<void> write_checkpoints(TestNode& node) {
-  auto turn = co_await node.directories().lock_checkpoints();
+  auto turn = co_await node.directories().checkpoints().lock();
   const std::vector<LogPosition> positions = node.host().positions();
-  auto written = co_await node.directories().checkpoint_high_watermarks(positions);
+  auto written = co_await node.directories().checkpoints().write_high_watermarks(positions);
   CHECK(written.has_value());
-  written = co_await node.directories().checkpoint_recovery_points(positions);
+  written = co_await node.directories().checkpoints().write_recovery_points(positions);
   CHECK(written.has_value());
 }
 
