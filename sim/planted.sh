@@ -56,6 +56,7 @@ unclear_wish_forgotten              broker_machines_replica_test
 reassignment_waits_for_all          broker_machines_controller_test
 waits_for_who_left                  cluster,lagging
 anybody_is_elected                  cluster,lagging
+unsynced_offset_counts              fetch_ahead
 
 former_epochs_committed_alone       broker_machines_raft_test
 committed_records_cut               broker_machines_raft_test

@@ -12,7 +12,7 @@ engine::FetcherOptions fetcher_options(const configs::BrokerSettings& settings) 
   options.listener = settings.inter_broker_listener_name;
   options.wait_max = ms_of("replica.fetch.wait.max.ms");
   options.min_bytes = config.int32("replica.fetch.min.bytes");
-  options.partition_bytes_max = config.int32("replica.fetch.max.bytes");
+  if (config.is_set("replica.fetch.max.bytes")) options.partition_bytes_max = config.int32("replica.fetch.max.bytes");
   options.response_bytes_max = config.int32("replica.fetch.response.max.bytes");
   options.backoff_max = ms_of("replica.fetch.backoff.ms");
   options.answer_timeout = ms_of("replica.socket.timeout.ms");

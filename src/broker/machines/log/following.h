@@ -7,11 +7,11 @@
 
 namespace highwater::log {
 
-// Whether a follower may ask for what comes behind its log. The offset that a follower asks for counts as an
-// acknowledgement of everything before it, so that all of that must survive a power cut here: `committed_end` is how
-// far it does. Below the leader's high watermark, as the leader told it in this epoch, the offset acknowledges nothing:
-// the in-sync replicas have those records already, and a follower that asks for them is not in sync and does not become
-// it. There a follower that catches up reads ahead of its disk.
+// Whether a follower may ask for what comes behind its log, if its leader has only Kafka's Fetch. The offset that a
+// follower asks for counts as an acknowledgement of everything before it, so that all of that must survive a power cut
+// here: `committed_end` is how far it does. Below the leader's high watermark, as the leader told it in this epoch, the
+// offset acknowledges nothing: the in-sync replicas have those records already, and a follower that asks for them is
+// not in sync and does not become it. There a follower that catches up reads ahead of its disk.
 constexpr bool may_ask_behind(Offset log_end, Offset committed_end, Offset leaders_high_watermark) {
   return committed_end >= log_end || log_end < leaders_high_watermark;
 }

@@ -12,9 +12,10 @@ namespace highwater::replica {
 struct FollowerFetch {
   NodeId follower = no_node;
   BrokerEpoch broker_epoch = -1;  // names the life of that broker (KIP-903); -1 before Fetch v15
-  Offset next_wanted = 0;         // everything below is in its log, and nothing else
+  Offset next_wanted = 0;         // everything below is committed in its log; nothing else counts
   Offset log_start = no_offset;
-  Instant at;  // when the request came
+  Instant at;                       // when the request came
+  Offset ahead_offset = no_offset;  // where it reads, if it has records above `next_wanted` that are not synced yet
 
   bool operator==(const FollowerFetch&) const = default;
 };
@@ -40,12 +41,13 @@ class Follower {
   // It is not in sync any more: until it has everything again, it counts as one that never had.
   void fall_behind() {
     caught_up_at_.reset();
+    unconfirmed_.reset();
     has_left_ = true;
   }
 
   NodeId id() const { return id_; }
   const std::optional<FollowerFetch>& last_fetch() const { return last_; }
-  // Where its log ends; 0 before the first fetch: it may lack everything.
+  // How far its log is committed; 0 before the first fetch: it may lack everything.
   Offset end() const { return last_.has_value() ? last_->next_wanted : 0; }
   // Its last fetch asked for `offset`, and it has not left the in-sync set since.
   bool is_at(Offset offset) const { return last_.has_value() && !has_left_ && last_->next_wanted == offset; }
@@ -57,11 +59,19 @@ class Follower {
   std::optional<Instant> caught_up_at() const { return caught_up_at_; }
 
  private:
+  // The leader's log ended there at that time.
+  struct Mark {
+    Offset end = 0;
+    Instant at;
+  };
+  std::optional<Mark> mark_reached_by(Offset offset, Mark present) const;
+
   NodeId id_;
   std::optional<FollowerFetch> last_;
   Offset leader_end_then_ = no_offset;  // when `last_` came
   Told told_;
   std::optional<Instant> caught_up_at_;
+  std::optional<Mark> unconfirmed_;  // the oldest one that it has fetched, but not synced
   bool silent_ = false;
   bool has_left_ = false;  // since `last_`, which therefore shows nothing about the present
 };

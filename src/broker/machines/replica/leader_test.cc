@@ -314,6 +314,55 @@ TEST_CASE("a follower that keeps up with a steady load stays, though it never as
   }
 }
 
+void fetch_ahead(Led& led, NodeId follower, Offset committed, Offset from, std::int64_t ms = 0) {
+  led.leader.on_follower_fetch({.follower = follower, .next_wanted = committed, .at = at(ms), .ahead_offset = from});
+}
+
+TEST_CASE("records that a follower has fetched count for nothing until it has synced them") {
+  Leader::Start start = of_three();
+  start.members.in_sync = {1, 2};
+  Led led(start);
+  led.grow(10);
+  fetch_ahead(led, 2, 4, 10);
+  CHECK(led.leader.high_watermark() == 4);
+  CHECK_FALSE(led.leader.is_idle(2, 10, at(0)));
+  fetch_ahead(led, 3, 2, 10);
+  CHECK(led.wished().empty());
+  led.fetch(2, 10);
+  CHECK(led.leader.high_watermark() == 10);
+  led.fetch(3, 10);
+  CHECK(led.wished() == std::vector<NodeId>{1, 2, 3});
+}
+
+TEST_CASE("a follower stays in sync while its disk is many fetches behind, and leaves when its disk stops") {
+  Led led(of_three());
+  std::int64_t ms = 0;
+  for (; ms < 100'000; ms += 100) {
+    led.grow(ms + 100, ms);
+    fetch_ahead(led, 2, std::max<Offset>(ms - 1'000, 0), ms, ms);
+    fetch_ahead(led, 3, std::clamp<Offset>(ms - 1'000, 0, 60'000), ms, ms);
+    led.leader.tick(at(ms));
+    if (const auto wished = led.wished(); !wished.empty()) {
+      CHECK(wished == std::vector<NodeId>{1, 2});
+      break;
+    }
+  }
+  CHECK(ms > 88'000);
+  CHECK(ms <= 90'100);
+}
+
+TEST_CASE("the watermark does not wait for a follower that is still catching up, however it syncs") {
+  Leader::Start start = of_three();
+  start.members.in_sync = {1, 2};
+  Led led(start);
+  for (std::int64_t ms = 0; ms < 5'000; ms += 100) {
+    led.grow(1'000 + ms, ms);
+    fetch_ahead(led, 3, ms, ms + 100, ms);
+    led.fetch(2, 1'000 + ms, ms);
+    CHECK(led.leader.high_watermark() == 1'000 + ms);
+  }
+}
+
 TEST_CASE("a follower joins once it has what is committed and all that the leader began with") {
   Leader::Start start = of_three();
   start.members.in_sync = {1, 2};

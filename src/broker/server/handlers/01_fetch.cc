@@ -41,6 +41,21 @@ NodeId replica_of(const FetchRequest& request, std::int16_t version) {
   return api::fetch_has_replica_state(version) ? request.replica_state.replica_id : request.replica_id;
 }
 
+// docs/formats/wire.md, "Fetching ahead".
+bool reads_ahead(const FetchRequest& request, std::int16_t version) {
+  return request.can_fetch_ahead && replica_of(request, version) >= 0;
+}
+
+FetchWish wish_of(const FetchRequest::FetchPartition& asked, bool may_be_ahead) {
+  FetchWish wish{asked.fetch_offset, asked.log_start_offset, asked.partition_max_bytes, asked.current_leader_epoch,
+                 asked.last_fetched_epoch};
+  if (may_be_ahead && asked.fetch_offset >= 0 && asked.ahead_offset > asked.fetch_offset) {
+    wish.committed_end = std::exchange(wish.offset, asked.ahead_offset);
+    wish.last_fetched_epoch = asked.ahead_epoch;
+  }
+  return wish;
+}
+
 // Of a partition that is named twice Kafka takes the last wish, in the place of the first.
 void keep_last_of_each(std::vector<FetchPartitionWish>& wishes) {
   absl::flat_hash_map<FetchKey, std::size_t> places;
@@ -66,11 +81,11 @@ FetchSessions::Request session_request(const FetchRequest& request, std::int16_t
   std::size_t count = 0;
   for (const auto& topic : request.topics) count += topic.partitions.size();
   result.wishes.reserve(count);
+  const bool may_be_ahead = reads_ahead(request, version);
   for (const auto& topic : request.topics) {
     for (const auto& partition : topic.partitions) {
-      result.wishes.push_back({{topic.topic.str(), topic.topic_id, partition.partition},
-                               {partition.fetch_offset, partition.log_start_offset, partition.partition_max_bytes,
-                                partition.current_leader_epoch, partition.last_fetched_epoch}});
+      result.wishes.push_back(
+          {{topic.topic.str(), topic.topic_id, partition.partition}, wish_of(partition, may_be_ahead)});
     }
   }
   if (result.wishes.size() > 1) keep_last_of_each(result.wishes);
@@ -139,7 +154,8 @@ Plan plan(const std::vector<FetchPartitionWish>& wishes, Naming naming, FetchRol
                           .last_fetched_epoch = std::max(wish.wanted.last_fetched_epoch, no_epoch),
                           .log_start_offset = wish.wanted.log_start_offset,
                           .max_bytes = size_of(wish.wanted.max_bytes),
-                          .rank = wish.rank});
+                          .rank = wish.rank,
+                          .committed_end = wish.wanted.committed_end});
   }
   return plan;
 }
@@ -303,6 +319,7 @@ class Answering {
       response_.session_id =
           context_.doors.fetch_sessions->create(wanted_, owner, entries_, context_.doors.reactor->now());
     }
+    response_.reads_ahead = reads_ahead(request_, context_.version());
     context_.peer.fetch_session = response_.session_id;
     return std::move(response_);
   }

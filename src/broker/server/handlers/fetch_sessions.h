@@ -51,6 +51,7 @@ struct FetchWish {
   std::int32_t max_bytes = 0;
   Epoch current_leader_epoch = no_epoch;
   Epoch last_fetched_epoch = no_epoch;
+  Offset committed_end = no_offset;  // as in engine::ReadPart
 };
 
 struct FetchPartitionWish {

@@ -22,6 +22,9 @@ constexpr std::array passing = {ErrorCode::fenced_leader_epoch,    ErrorCode::un
                                 ErrorCode::not_leader_or_follower, ErrorCode::unknown_topic_or_partition,
                                 ErrorCode::unknown_topic_id,       ErrorCode::inconsistent_topic_id};
 
+// Only whole batches count, so the next one may not have fitted.
+bool is_near_limit(std::uint64_t bytes, std::int32_t limit) { return bytes > static_cast<std::uint64_t>(limit) / 2; }
+
 }  // namespace
 
 io::Task<void> LeaderLoop::take(const messages::FetchResponse& response) {
@@ -36,7 +39,9 @@ io::Task<void> LeaderLoop::take(const messages::FetchResponse& response) {
       turn_began = shared_.counters.copied_bytes;
     }
   }
-  is_idle_ = shared_.counters.copied_bytes - before < catching_up_bytes_min;
+  const std::uint64_t copied = shared_.counters.copied_bytes - before;
+  if (is_near_limit(copied, shared_.options.response_bytes_max)) pacer_.on_more_available();
+  is_idle_ = copied < catching_up_bytes_min;
   if (!differing_.empty()) co_await cut_differing();
   if (!out_of_range_.empty()) co_await come_back_into_range();
   if (!to_rebuild_.empty()) co_await begin_rebuilds();
@@ -102,8 +107,9 @@ io::Task<void> LeaderLoop::copy(TopicPartition id, FetchWish asked, const Partit
       }
       followed_.at(id).failures = 0;
       count_copied(id, outcome.bytes);
-      ahead_.push_back({id, partition->store().end(), outcome.bytes});
-      ahead_bytes_ += outcome.bytes;
+      pacer_.on_write(followed_.at(id).unsynced, partition->store().end(), outcome.bytes);
+      partition->watch_commit(commits_);
+      if (is_near_limit(outcome.bytes, asked.max_bytes)) pacer_.on_more_available();
       co_return;
     case Kind::outdated:
       co_return;

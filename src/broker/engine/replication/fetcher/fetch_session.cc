@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <climits>
+#include <utility>
 #include <vector>
 
 namespace highwater::engine {
@@ -42,8 +43,13 @@ void FetchSession::fill(messages::FetchRequest& request) {
     asked.current_leader_epoch = wish.leader_epoch;
     asked.fetch_offset = wish.offset;
     asked.last_fetched_epoch = wish.last_epoch;
+    // A leader that skips the tags must not count more than is committed.
+    if (wish.committed_end != no_offset) {
+      asked.ahead_offset = std::exchange(asked.fetch_offset, wish.committed_end);
+      asked.ahead_epoch = std::exchange(asked.last_fetched_epoch, wish.committed_epoch);
+    }
     asked.log_start_offset = wish.log_start;
-    asked.partition_max_bytes = partition_bytes_max_;
+    asked.partition_max_bytes = wish.max_bytes;
     topic_entry(request.topics, partition.topic_id).partitions.push_back(asked);
   };
   if (epoch_ == 0) {

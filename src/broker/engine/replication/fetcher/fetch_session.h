@@ -19,14 +19,16 @@ struct FetchWish {
   Offset offset = 0;
   Epoch last_epoch = no_epoch;  // of the record before `offset`
   Offset log_start = 0;
+  std::int32_t max_bytes = 0;
+  // Only when fetching ahead: the committed end, which is below `offset`, and the epoch of the record before it.
+  Offset committed_end = no_offset;
+  Epoch committed_epoch = no_epoch;
 
   bool operator==(const FetchWish&) const = default;
 };
 
 class FetchSession {
  public:
-  explicit FetchSession(std::int32_t partition_bytes_max) : partition_bytes_max_(partition_bytes_max) {}
-
   void put(const TopicPartition& partition, const FetchWish& wish);
   void remove(const TopicPartition& partition);
   // Null when it is not asked for. Valid until the next put().
@@ -40,7 +42,6 @@ class FetchSession {
   void restart();
 
  private:
-  std::int32_t partition_bytes_max_;
   std::int32_t id_ = 0;
   std::int32_t epoch_ = 0;  // 0: a new session
   absl::flat_hash_map<TopicPartition, FetchWish, TopicPartitionHash> wishes_;

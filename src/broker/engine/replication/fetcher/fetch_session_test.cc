@@ -16,8 +16,8 @@ messages::FetchRequest next_request(FetchSession& session) {
 }
 
 TEST_CASE("a request names what changed since the one before") {
-  FetchSession session(100);
-  session.put(first, {.leader_epoch = 3, .offset = 7, .last_epoch = 2, .log_start = 1});
+  FetchSession session;
+  session.put(first, {.leader_epoch = 3, .offset = 7, .last_epoch = 2, .log_start = 1, .max_bytes = 100});
   session.put(second, {});
   session.put(other, {});
   messages::FetchRequest request = next_request(session);
@@ -51,8 +51,25 @@ TEST_CASE("a request names what changed since the one before") {
   CHECK(request.forgotten_topics_data.empty());
 }
 
+TEST_CASE("Kafka's fields of a fetch ahead name the committed end") {
+  FetchSession session;
+  session.put(first, {.offset = 9, .last_epoch = 3, .committed_end = 7, .committed_epoch = 2});
+  auto asked = next_request(session).topics.at(0).partitions.at(0);
+  CHECK(asked.fetch_offset == 7);
+  CHECK(asked.last_fetched_epoch == 2);
+  CHECK(asked.ahead_offset == 9);
+  CHECK(asked.ahead_epoch == 3);
+
+  session.on_answer(5);
+  session.put(first, {.offset = 9, .last_epoch = 3});
+  asked = next_request(session).topics.at(0).partitions.at(0);
+  CHECK(asked.fetch_offset == 9);
+  CHECK(asked.last_fetched_epoch == 3);
+  CHECK(asked.ahead_offset == no_offset);
+}
+
 TEST_CASE("without a session every request names everything") {
-  FetchSession session(100);
+  FetchSession session;
   session.put(first, {});
   next_request(session);
   session.on_answer(5);

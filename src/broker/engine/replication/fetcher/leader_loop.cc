@@ -21,8 +21,9 @@ using messages::FetchResponse;
 constexpr std::int16_t lowest_fetch_version = 13;  // topic ids; every broker without ZooKeeper has it
 constexpr Duration first_pause = Duration::from_ms(5);
 constexpr std::uint32_t doublings_max = 16;
-// So much may be in memory or in the page cache before the loop waits for the disk.
-constexpr std::size_t ahead_max = std::size_t{32} << 20;
+// Per partition, unless replica.fetch.max.bytes is set. Without fetching ahead, one response is all that a sync covers.
+constexpr std::int32_t default_partition_bytes = 1 << 20;
+constexpr std::int32_t partition_bytes_per_sync = 8 << 20;
 constexpr Duration throttled_pause_max = Duration::from_ms(1000);  // then the rate may be another
 // How long an idle poll may still end by itself when a partition comes.
 constexpr Duration patience = Duration::from_ms(5);
@@ -38,7 +39,6 @@ LeaderLoop::LeaderLoop(FetcherShared& shared, NodeId leader)
       logger_(shared.logger.named("kafka.server.ReplicaFetcherThread",
                                   fmt::format("[ReplicaFetcher replicaId={}, leaderId={}, fetcherId={}] ",
                                               shared.options.node_id, leader, shared.self))),
-      session_(shared.options.partition_bytes_max),
       tasks_(reactor_.ready()) {}
 
 LeaderLoop::~LeaderLoop() {
@@ -76,6 +76,7 @@ void LeaderLoop::leave(const TopicPartition& id) {
   const auto followed = followed_.find(id);
   if (followed == followed_.end()) return;
   end_rest(id, followed->second);
+  pacer_.forget(followed->second.unsynced);
   followed_.erase(followed);
   session_.remove(id);
   if (followed_.empty()) due_.clear();
@@ -136,25 +137,42 @@ bool LeaderLoop::has_leader_a_new_life() {
   return std::exchange(leaders_life_, broker->epoch) != broker->epoch;
 }
 
-io::Task<void> LeaderLoop::let_disk_follow() {
-  while (!ahead_.empty()) {
-    const Ahead first = ahead_.front();
-    Partition* const partition = find(first.partition);
-    const bool is_done = partition == nullptr || partition->store().committed_end() >= first.end ||
-                         partition->store().end() < first.end || partition->store().disk().is_stalled;
-    if (!is_done && ahead_bytes_ <= ahead_max) break;
-    if (!is_done) {
-      co_await partition->committed(first.end);
-      continue;
-    }
-    ahead_bytes_ -= first.bytes;
-    ahead_.pop_front();
+io::Task<void> LeaderLoop::pace() {
+  for (;;) {
+    take_commits();
+    const bool is_paced = pacer_.is_full() || (leader_reads_ahead_ && !has_newcomers_);
+    const Instant next = is_paced ? pacer_.next_fetch(reactor_.now()) : reactor_.now();
+    if (next <= reactor_.now()) co_return;
+    co_await sleep_until(next);
   }
+}
+
+void LeaderLoop::take_commits() {
+  for (const TopicPartition& id : commits_->changed) {
+    const auto followed = followed_.find(id);
+    if (followed == followed_.end()) continue;
+    track_unsynced(followed->second, find(id));
+    // One that rests or is being rebuilt becomes due when that ends.
+    if (!followed->second.is_due && session_.find(id) != nullptr) make_due(id, followed->second);
+  }
+  commits_->changed.clear();
+}
+
+// Afterwards the pacer has writes of the partition exactly if a commit is expected, which `commits_` will tell.
+void LeaderLoop::track_unsynced(Followed& followed, Partition* partition) {
+  if (partition == nullptr || partition->store().disk().is_stalled) return pacer_.forget(followed.unsynced);
+  const Offset committed = partition->store().committed_end();
+  const Offset end = partition->store().end();
+  pacer_.on_committed(followed.unsynced, committed, reactor_.now());
+  // What is left was truncated or rolled back.
+  if (committed >= end) return pacer_.forget(followed.unsynced);
+  if (followed.unsynced.empty()) pacer_.on_found_unsynced(followed.unsynced, end, reactor_.now());
+  partition->watch_commit(commits_);
 }
 
 // Until everything that the next request acknowledges may be acknowledged.
 io::Task<void> LeaderLoop::settle() {
-  co_await let_disk_follow();
+  if (pacer_.has_unsynced()) co_await pace();
   while (!due_.empty()) {
     const TopicPartition id = due_.front();
     const auto followed = followed_.find(id);
@@ -170,29 +188,56 @@ io::Task<void> LeaderLoop::settle() {
     } else if (HW_PLANTED("cut_to_watermark") && !partition->has_caught_up() &&
                partition->high_watermark() < partition->store().end()) {
       co_await truncate(id, partition->high_watermark());
-    } else if (partition->may_fetch()) {
+    } else if (leader_reads_ahead_ ? partition->may_fetch_ahead() : partition->may_fetch()) {
       followed->second.is_due = false;
       due_.pop_front();
       ask_for(id, *partition);
     } else {
-      co_await partition->committed(partition->fetch_position().offset);
+      // Either also waits for the checkpoint of a new log start.
+      const Offset needed = leader_reads_ahead_ ? 0 : partition->store().end();
+      co_await partition->committed(needed);
     }
   }
 }
 
 // A replica that is in sync is never throttled: it would leave the in-sync set.
-void LeaderLoop::ask_for(const TopicPartition& id, const Partition& partition) {
-  const std::optional<Offset> survey = followed_.at(id).catch_up.survey_offset(partition.store().end());
+void LeaderLoop::ask_for(const TopicPartition& id, Partition& partition) {
+  Followed& followed = followed_.at(id);
+  track_unsynced(followed, &partition);
+  const std::optional<Offset> survey = followed.catch_up.survey_offset(partition.store().end());
   quota::ReplicationThrottle& throttle = shared_.host.follower_throttle();
   if (throttle.covers(id) && !partition.has_caught_up()) {
     const Duration pause = throttle.pause(reactor_.now());
     if (pause > Duration{}) return rest_for(id, std::min(pause, throttled_pause_max));
   }
   const FetchPosition place = partition.fetch_position();
-  session_.put(id, {.leader_epoch = partition.leader_epoch(),
-                    .offset = survey.value_or(place.offset),
-                    .last_epoch = survey.has_value() ? no_epoch : place.last_epoch,
-                    .log_start = place.log_start});
+  FetchWish wish{.leader_epoch = partition.leader_epoch(),
+                 .offset = survey.value_or(place.offset),
+                 .last_epoch = survey.has_value() ? no_epoch : place.last_epoch,
+                 .log_start = place.log_start,
+                 .max_bytes = bytes_to_ask(id)};
+  const Offset committed = partition.store().committed_end();
+  if (leader_reads_ahead_ && committed < std::min(wish.offset, place.offset)) {
+    wish.committed_end = committed;
+    wish.committed_epoch = partition.fetch_position(committed).last_epoch;
+    if (!pacer_.may_read(followed.unsynced)) wish.max_bytes = 0;
+  }
+  session_.put(id, wish);
+}
+
+std::int32_t LeaderLoop::bytes_to_ask(const TopicPartition& id) const {
+  const bool prefers_small = leader_reads_ahead_ || shared_.host.follower_throttle().covers(id);
+  return shared_.options.partition_bytes_max.value_or(prefers_small ? default_partition_bytes
+                                                                    : partition_bytes_per_sync);
+}
+
+void LeaderLoop::ask_all_again() {
+  std::vector<TopicPartition> asked;
+  for (const auto& [id, followed] : followed_)  // any order: sorted below
+    if (session_.find(id) != nullptr) asked.push_back(id);
+  std::ranges::sort(asked);
+  for (const TopicPartition& id : asked) make_due(id);
+  session_.restart();
 }
 
 io::Task<void> LeaderLoop::fetch() {
@@ -208,6 +253,8 @@ io::Task<void> LeaderLoop::fetch() {
   // About who is new the leader answers at once: an error or a log that differs should not wait for news.
   Duration wait = std::exchange(has_newcomers_, false) ? Duration{} : options.wait_max;
   if (!resting_.empty()) wait = std::clamp(resting_.begin()->first - reactor_.now(), Duration{}, wait);
+  if (leader_reads_ahead_) wait = pacer_.wait_max(reactor_.now(), wait);
+  request.can_fetch_ahead = true;
   request.max_wait_ms = static_cast<std::int32_t>(wait.ms());
   request.min_bytes = options.min_bytes;
   request.max_bytes = options.response_bytes_max;
@@ -218,6 +265,8 @@ io::Task<void> LeaderLoop::fetch() {
     request.topics.front().partitions.front().high_watermark = replica::deferrable_watermark;
 
   ++shared_.counters.fetches;
+  if (leader_reads_ahead_ && pacer_.has_unsynced()) ++shared_.counters.fetches_ahead;
+  pacer_.on_request();
   ++request_;
   asked_at_ = reactor_.wall_now();
   asked_metadata_ = shared_.image->offset();
@@ -225,6 +274,7 @@ io::Task<void> LeaderLoop::fetch() {
   const link::CallOptions call{.extra_time = wait};
   auto answer = co_await link::call<FetchResponse>(channel_, std::move(request), call);
   is_asking_ = false;
+  pacer_.on_response(reactor_.now());
   if (std::exchange(is_interrupted_, false)) co_return;
   if (!answer.has_value()) co_return co_await fail("does not answer");
   const FetchResponse& response = answer->value;
@@ -238,6 +288,8 @@ io::Task<void> LeaderLoop::fetch() {
   if (failures_ > 1) logger_.info("Node {} answers again", leader_);
   failures_ = 0;
   session_.on_answer(response.session_id);
+  // Another program answers at that address now. Its records may begin at the committed ends.
+  if (std::exchange(leader_reads_ahead_, response.reads_ahead) && !response.reads_ahead) co_return ask_all_again();
   co_await take(response);
 }
 
@@ -297,22 +349,22 @@ Duration LeaderLoop::pause_after(std::uint32_t failures) const {
   return std::min(pause, shared_.options.backoff_max);
 }
 
-// Or until wake().
-io::Future<io::Done> LeaderLoop::sleep_until(Instant time) {
+// Or until wake(), or a commit.
+io::Task<void> LeaderLoop::sleep_until(Instant time) {
   auto [promise, future] = reactor_.make_future<io::Done>();
-  waker_ = std::move(promise);
-  ++alarm_;
-  if (time != Instant::never()) tasks_.spawn(ring(time, alarm_));
-  return std::move(future);
+  commits_->waker = std::move(promise);
+  io::TaskGroup alarm(reactor_.ready());  // cancels the timer
+  if (time != Instant::never()) alarm.spawn(ring(time));
+  co_await std::move(future);
 }
 
-io::Task<void> LeaderLoop::ring(Instant time, std::uint64_t alarm) {
+io::Task<void> LeaderLoop::ring(Instant time) {
   co_await reactor_.sleep_until(time);
-  if (alarm == alarm_) wake();
+  wake();
 }
 
 void LeaderLoop::wake() {
-  if (waker_.pending()) waker_.complete({});
+  if (commits_->waker.pending()) commits_->waker.complete({});
 }
 
 }  // namespace highwater::engine

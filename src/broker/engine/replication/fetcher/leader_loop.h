@@ -1,10 +1,11 @@
 // Fetches from one leader for those partitions of one core that follow it, all in one request after the other:
 //
-//   what changed -> until the disk has what the offsets acknowledge -> Fetch -> copy, cut or rest -> again
+//   wait for the disk (replica::FetchPacer) -> what changed -> Fetch -> copy, cut or rest -> again
 //
 // A partition that fails rests alone, outside of the session; pauses begin short, for after an election the metadata of
-// leader and follower are only moments apart. The offset that is asked for is durable here, except far behind the
-// leader's watermark, where the loop reads ahead of the disk (log::may_ask_behind).
+// leader and follower are only moments apart. If the leader reads ahead, a fetch names both the log end and the
+// committed end (docs/decisions/0025). Otherwise the offset that is asked for is committed here, except far behind the
+// leader's watermark (log::may_ask_behind).
 // Owned by the Fetcher. Kafka: AbstractFetcherThread, ReplicaFetcherThread, RemoteLeaderEndPoint.
 #pragma once
 
@@ -26,6 +27,7 @@
 #include "broker/engine/replication/fetcher/options.h"
 #include "broker/engine/replication/replica_manager/replica_manager.h"
 #include "broker/engine/routing/cores.h"
+#include "broker/machines/replica/fetch_pacer.h"
 #include "common/foundation/base/log.h"
 #include "common/io/task.h"
 #include "common/link/peers.h"
@@ -38,6 +40,7 @@ class CompactionChanges;
 
 struct FetcherCounters {
   std::uint64_t fetches = 0;
+  std::uint64_t fetches_ahead = 0;  // sent while records were not synced, to a leader that reads ahead
   std::uint64_t copied_bytes = 0;
   std::uint64_t cuts = 0;
   std::uint64_t restarts = 0;         // of logs that have nothing in common with the leader's
@@ -87,12 +90,7 @@ class LeaderLoop {
     bool copies_local_log = false;            // the store lacks records that the leader has locally, so none is skipped
     bool is_due = false;                      // then due_ names it
     std::optional<Instant> rests_until = {};  // its entry in resting_
-  };
-  // Not on the disk yet, and asked beyond already.
-  struct Ahead {
-    TopicPartition partition;
-    Offset end = 0;
-    std::size_t bytes = 0;
+    replica::FetchPacer::Writes unsynced = {};
   };
 
   io::Task<void> run();
@@ -100,8 +98,12 @@ class LeaderLoop {
   // The leader has registered anew since it was dialled, or since the last call.
   bool has_leader_a_new_life();
   io::Task<void> settle();
-  io::Task<void> let_disk_follow();
-  void ask_for(const TopicPartition& id, const Partition& partition);
+  io::Task<void> pace();
+  void take_commits();
+  void track_unsynced(Followed& followed, Partition* partition);
+  void ask_for(const TopicPartition& id, Partition& partition);
+  std::int32_t bytes_to_ask(const TopicPartition& id) const;
+  void ask_all_again();
   io::Task<void> fetch();
   io::Task<void> interrupt(std::uint64_t request);
   io::Task<void> fail(std::string_view what);
@@ -163,8 +165,8 @@ class LeaderLoop {
   void leave_others();
   void end_rests();
   Duration pause_after(std::uint32_t failures) const;
-  io::Future<io::Done> sleep_until(Instant time);
-  io::Task<void> ring(Instant time, std::uint64_t alarm);
+  io::Task<void> sleep_until(Instant time);
+  io::Task<void> ring(Instant time);
   void wake();
 
   FetcherShared& shared_;
@@ -180,8 +182,8 @@ class LeaderLoop {
   std::set<TopicPartition> out_of_range_;
   std::map<TopicPartition, Rebuild> to_rebuild_;
   std::size_t rebuilds_ = 0;  // under way
-  std::deque<Ahead> ahead_;
-  std::size_t ahead_bytes_ = 0;
+  replica::FetchPacer pacer_;
+  std::shared_ptr<CommitWatch> commits_ = std::make_shared<CommitWatch>();  // its waker is also that of wake()
 
   std::shared_ptr<link::Channel> channel_;
   std::optional<BrokerEpoch> leaders_life_;  // when it was dialled
@@ -191,12 +193,11 @@ class LeaderLoop {
   WallTime asked_at_;                     // its time
   Offset asked_metadata_ = no_offset;     // and the offset of the image then
   std::optional<Instant> consumer_seen_;  // when records last arrived that a consumer of this replica waited for
+  bool leader_reads_ahead_ = false;       // as its last response said
   bool is_asking_ = false;
   bool has_newcomers_ = false;
   bool is_idle_ = false;  // the answer before brought little: this request probably waits for news
   bool is_interrupted_ = false;
-  io::Promise<io::Done> waker_;
-  std::uint64_t alarm_ = 0;
   io::TaskGroup tasks_;  // last: its frames use all of the above
 };
 

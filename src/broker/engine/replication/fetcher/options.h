@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "common/foundation/base/ids.h"
@@ -16,7 +17,7 @@ struct FetcherOptions {
   std::string listener = "PLAINTEXT";                   // inter.broker.listener.name
   Duration wait_max = Duration::from_ms(500);           // replica.fetch.wait.max.ms
   std::int32_t min_bytes = 1;                           // replica.fetch.min.bytes
-  std::int32_t partition_bytes_max = 1 << 20;           // replica.fetch.max.bytes
+  std::optional<std::int32_t> partition_bytes_max;      // replica.fetch.max.bytes, if it is set
   std::int32_t response_bytes_max = 10 << 20;           // replica.fetch.response.max.bytes
   Duration backoff_max = Duration::from_ms(1000);       // replica.fetch.backoff.ms: the first pauses are much shorter
   Duration answer_timeout = Duration::from_ms(30'000);  // replica.socket.timeout.ms

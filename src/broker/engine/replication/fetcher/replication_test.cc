@@ -160,13 +160,15 @@ TEST_CASE("after crashes, elections and cut connections all logs are equal and h
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     CAPTURE(seed);
     TestCluster cluster(seed);
+    // With a slow disk, a follower has unsynced records at most of the faults.
+    if (seed % 2 == 0) cluster.machines[seed % TestCluster::nodes]->disk().conditions().slowness = 10;
     cluster.start_all();
     cluster.world.run_for(Duration::from_ms(500));
     for (int i = 0; i < 25; ++i) {
       const auto node = static_cast<NodeId>(cluster.random.between(1, TestCluster::nodes));
       const auto other = static_cast<NodeId>(cluster.random.between(1, TestCluster::nodes));
       io::sim::Machine& machine = *cluster.machines[static_cast<std::size_t>(node - 1)];
-      switch (cluster.random.between(0, 7)) {
+      switch (cluster.random.between(0, 8)) {
         case 0:
           cluster.kill(node);
           break;
@@ -184,6 +186,9 @@ TEST_CASE("after crashes, elections and cut connections all logs are equal and h
           break;
         case 5:
           cluster.world.fabric().heal_all();
+          break;
+        case 6:
+          if (TestBroker* const broker = cluster.find(node)) broker->listener.reads_ahead ^= true;
           break;
         default:
           cluster.start(node);

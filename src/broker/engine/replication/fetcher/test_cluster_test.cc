@@ -42,7 +42,6 @@ metadata::ImageHandle image_of_brokers() {
 
 FetcherOptions options_of(FetcherOptions options, NodeId id) {
   options.node_id = id;
-  options.partition_bytes_max = 10'000;
   options.answer_timeout = Duration::from_seconds(3);
   return options;
 }
@@ -107,6 +106,7 @@ TestCluster::TestCluster(std::uint64_t seed, std::int32_t partitions)
       settings(small_segments()),
       acknowledged(static_cast<std::size_t>(partitions)),
       led_(static_cast<std::size_t>(partitions)) {
+  fetching.partition_bytes_max = 10'000;
   for (NodeId id = 1; id <= nodes; ++id)
     machines[static_cast<std::size_t>(id - 1)] = &world.add_machine({.name = host_of(id)});
 }

@@ -21,6 +21,8 @@ class TestListener {
   // Listens from now on; the node outlives it.
   explicit TestListener(TestNode& node);
 
+  bool reads_ahead = true;                 // else it skips those tags, as Apache Kafka does
+  std::int32_t partition_bytes_asked = 0;  // the last time
   std::uint64_t fetches = 0;
   std::uint64_t partitions_named = 0;  // in all requests
   std::uint64_t delays_allowed = 0;    // fetches that let a new high watermark wait

@@ -4,6 +4,7 @@
 #include <doctest/doctest.h>
 
 #include <array>
+#include <utility>
 
 #include "broker/machines/replica/follower_update.h"
 #include "common/foundation/wire/reader.h"
@@ -151,6 +152,7 @@ io::Task<messages::FetchResponse> TestListener::fetch(messages::FetchRequest req
   for (const auto& topic : request.topics) {
     for (const auto& asked : topic.partitions) {
       ++partitions_named;
+      partition_bytes_asked = asked.partition_max_bytes;
       if (asked.high_watermark == replica::deferrable_watermark) ++delays_allowed;
       session.wishes[{topic.topic_id, asked.partition}].asked = asked;
     }
@@ -159,13 +161,18 @@ io::Task<messages::FetchResponse> TestListener::fetch(messages::FetchRequest req
     for (const std::int32_t index : topic.partitions) session.wishes.erase({topic.topic_id, index});
 
   std::vector<ReadPart> parts;
-  for (const auto& [id, wish] : session.wishes)
+  response.reads_ahead = reads_ahead && request.can_fetch_ahead;
+  for (const auto& [id, wish] : session.wishes) {
     parts.push_back({.partition = id,
                      .offset = wish.asked.fetch_offset,
                      .current_leader_epoch = wish.asked.current_leader_epoch,
                      .last_fetched_epoch = wish.asked.last_fetched_epoch,
                      .log_start_offset = wish.asked.log_start_offset,
                      .max_bytes = static_cast<std::size_t>(wish.asked.partition_max_bytes)});
+    if (!response.reads_ahead || wish.asked.ahead_offset == no_offset) continue;
+    parts.back().committed_end = std::exchange(parts.back().offset, wish.asked.ahead_offset);
+    parts.back().last_fetched_epoch = wish.asked.ahead_epoch;
+  }
   ReadOptions options;
   options.max_bytes = static_cast<std::size_t>(request.max_bytes);
   options.min_bytes = static_cast<std::size_t>(request.min_bytes);

@@ -47,8 +47,7 @@ bool Partition::follows(NodeId leader, Epoch epoch) const {
          leader_epoch_ == epoch;
 }
 
-FetchPosition Partition::fetch_position() const {
-  const Offset end = store_.end();
+FetchPosition Partition::fetch_position(Offset end) const {
   FetchPosition place{.offset = end, .log_start = store_.start()};
   if (end > store_.start() && !HW_PLANTED("fetch_without_epoch"))
     place.last_epoch = store_.admission().epochs().epoch_at(end - 1).value_or(no_epoch);
@@ -56,8 +55,13 @@ FetchPosition Partition::fetch_position() const {
 }
 
 bool Partition::may_fetch() const {
-  return !following_.start_moves &&
+  return may_fetch_ahead() &&
          log::may_ask_behind(store_.end(), store_.committed_end(), following_.leaders_high_watermark);
+}
+
+bool Partition::has_committed_leaders_watermark() const {
+  return following_.has_response &&
+         std::max(high_watermark_, store_.committed_end()) >= following_.leaders_high_watermark;
 }
 
 CopyOutcome Partition::copy(ByteView records, const LeaderResponse& answer) {
@@ -134,6 +138,11 @@ io::Future<io::Done> Partition::committed(Offset end) {
   return std::move(future);
 }
 
+void Partition::watch_commit(const std::shared_ptr<CommitWatch>& watch) {
+  following_.watch = watch;
+  following_.watched_end = store_.committed_end();
+}
+
 bool Partition::may_acknowledge(Offset end) const {
   return !following_.start_moves && store_.committed_end() >= std::min(end, store_.end());
 }
@@ -146,6 +155,12 @@ void Partition::notify_waiters() {
     waiter.promise.complete({});
     return true;
   });
+  if (following_.watch == nullptr) return;
+  const Offset committed = store_.committed_end();
+  if (waits && !following_.must_back_off && committed == following_.watched_end && committed < store_.end()) return;
+  const std::shared_ptr<CommitWatch> watch = std::exchange(following_.watch, nullptr);
+  watch->changed.push_back(identity_.id);
+  if (watch->waker.pending()) watch->waker.complete({});
 }
 
 }  // namespace highwater::engine

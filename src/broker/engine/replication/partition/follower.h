@@ -2,6 +2,7 @@
 // ReplicaFetcherThread.processPartitionData.
 #pragma once
 
+#include <memory>
 #include <vector>
 
 #include "common/foundation/base/ids.h"
@@ -40,6 +41,12 @@ struct CopyOutcome {
   Offset first = no_offset;
 };
 
+// Collects the partitions whose committed end has moved, or never will; see Partition::watch_commit().
+struct CommitWatch {
+  std::vector<TopicPartition> changed;
+  io::Promise<io::Done> waker;  // completed with each, if it is pending
+};
+
 struct Following {
   struct Waiter {
     Offset end;
@@ -56,6 +63,8 @@ struct Following {
   Offset refused_at = no_offset;  // the log end when the disk last refused a write
   bool must_back_off = false;
   std::vector<Waiter> waiters;
+  std::shared_ptr<CommitWatch> watch;
+  Offset watched_end = no_offset;  // the committed end when the watch began
 };
 
 }  // namespace highwater::engine

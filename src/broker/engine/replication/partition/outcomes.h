@@ -77,6 +77,9 @@ struct ReadPart {
   Offset log_start_offset = no_offset;  // the follower's; consumers send -1
   std::size_t max_bytes = 0;
   std::uint64_t rank = 0;  // in a session: identifies the part, and lower ranks are served first
+  // Of a follower that fetches ahead: how far its log is committed, below `offset`. With `max_bytes` 0 it gets no
+  // records.
+  Offset committed_end = no_offset;
 };
 
 // Unique on this node; 0 is none.

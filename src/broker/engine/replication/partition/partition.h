@@ -133,11 +133,15 @@ class Partition final : private StoreListener {
   // Follower side (follower.cc). Whether the replica currently follows `leader` in `epoch`.
   bool follows(NodeId leader, Epoch epoch) const;
   NodeId followed_leader() const { return following_.leader; }
-  FetchPosition fetch_position() const;
+  FetchPosition fetch_position() const { return fetch_position(store_.end()); }
+  FetchPosition fetch_position(Offset end) const;
   // Whether a fetch from the log end is allowed; a fetch offset acknowledges all records before it.
   bool may_fetch() const;
+  // The same for a fetch that acknowledges only the committed end.
+  bool may_fetch_ahead() const { return !following_.start_moves; }
   // Whether the log has reached the last high watermark received in this epoch.
   bool has_caught_up() const { return following_.has_response && store_.end() >= following_.leaders_high_watermark; }
+  bool has_committed_leaders_watermark() const;
   // Records between this log's end and that high watermark.
   Offset follower_lag() const {
     return leads() ? 0 : std::max<Offset>(following_.leaders_high_watermark - store_.end(), 0);
@@ -150,6 +154,9 @@ class Partition final : private StoreListener {
   void on_disk_stalled() { notify_waiters(); }
   // Ready when all records below `end` may be acknowledged, when the replica stops following, or its disk stalls.
   io::Future<io::Done> committed(Offset end);
+  // Tells `watch` once: when the committed end moves, a write is refused, the disk stalls or the replica stops
+  // following. Replaces an earlier watch.
+  void watch_commit(const std::shared_ptr<CommitWatch>& watch);
   // Returns the leader's log start offset if this log should adopt it, and then pauses fetching.
   std::optional<Offset> begin_following_start();
   // Applies the checkpointed start and resumes fetching. Pass no_offset if the checkpoint failed.

@@ -29,11 +29,13 @@ void Partition::note_fetch(const ReadPart& part, const ReadOptions& options) {
   ReadOutcome checked;
   const bool is_here = prepare_read(part, options, checked).readable;
   if (!is_here && !(checked.diverging.has_value() && HW_PLANTED("differing_log_counts"))) return;
+  const bool is_ahead = part.committed_end != no_offset && !HW_PLANTED("unsynced_offset_counts");
   leader_->on_follower_fetch({.follower = options.replica,
                               .broker_epoch = options.replica_epoch,
-                              .next_wanted = part.offset,
+                              .next_wanted = is_ahead ? part.committed_end : part.offset,
                               .log_start = part.log_start_offset,
-                              .at = reactor_.now()});
+                              .at = reactor_.now(),
+                              .ahead_offset = is_ahead ? part.offset : no_offset});
   settle();
 }
 
@@ -122,6 +124,7 @@ Partition::ReadBounds Partition::prepare_read(const ReadPart& part, const ReadOp
   if (options.replica >= 0) {
     // A follower may read uncommitted records, but none that a full disk could still roll back.
     bounds.upper = store_.written_end();
+    if (part.committed_end != no_offset && part.max_bytes == 0) bounds.upper = std::min(bounds.upper, part.offset);
     outcome.has_offset_update = owes_news(options.replica);
   } else {
     bounds.upper = options.isolation == Isolation::read_committed ? last_stable_offset() : high_watermark_;

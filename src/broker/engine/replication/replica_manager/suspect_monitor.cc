@@ -57,7 +57,7 @@ Membership membership_of(const HostedPartition& hosted) {
   const NodeId self = hosted.partition->identity().self;
   Membership membership{.is_in_sync = contains(assignment.in_sync, self),
                         .is_reported_lost = assignment.directory == metadata::lost_directory,
-                        .has_caught_up = hosted.partition->has_caught_up()};
+                        .has_caught_up = hosted.partition->has_committed_leaders_watermark()};
   if (assignment.leader != no_node)
     membership.leader = assignment.leader == self ? Membership::Leader::self : Membership::Leader::other;
   for (const NodeId node : assignment.replicas) {
