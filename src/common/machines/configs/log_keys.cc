@@ -122,7 +122,8 @@ constexpr ConfigKey log_rows[] = {
     {"replica.fetch.backoff.ms", int32, "1000", "0..", medium, read_only, built,
      "Pause of a follower after a failed fetch."},
     {"replica.fetch.max.bytes", int32, "1048576", "0..", medium, read_only, built,
-     "Bytes that a follower asks for per partition; a larger batch is still sent whole."},
+     "Bytes that a follower asks for per partition; a larger batch is still sent whole. If it is not set, 8 MiB from a "
+     "leader that does not let it fetch ahead of its sync, such as Apache Kafka."},
     {"replica.fetch.min.bytes", int32, "1", "", high, read_only, built,
      "Bytes that an answer to a follower should have at least."},
     {"replica.fetch.response.max.bytes", int32, "10485760", "0..", medium, read_only, built,
