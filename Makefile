@@ -102,9 +102,9 @@ bench: setup ## benchmark beside Apache Kafka in one run
 	@build_support/build.sh release highwater highwater-services bench
 	@bench/run.sh
 
-bench-table: setup ## print the tables of docs/performance.md on the broker
+bench-table: setup ## print the broker's tables of docs/performance.md; OPTIONS=--help
 	@build_support/build.sh release highwater bench clients_bench >&2
-	@python3 -B -m bench.broker.table --bin build/release/bin --jars "$$(tests/harness/apache/jars.sh)"
+	@python3 -B -m bench.broker.table --bin build/release/bin --jars "$$(tests/harness/apache/jars.sh)" $(OPTIONS)
 
 hostile: setup ## bad input at 50,000/s for SECONDS=600, and what others feel of it
 	@build_support/build.sh release highwater flood

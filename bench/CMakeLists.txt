@@ -4,10 +4,9 @@ highwater_test_program(rawgen TOOL SOURCES broker/rawgen.cc broker/steady.cc bro
   DEPS common/foundation/crypto PkgConfig::SSL)
 highwater_test_program(flood TOOL SOURCES broker/flood.cc broker/connection.cc ${wire} DEPS common/foundation/crypto PkgConfig::SSL)
 highwater_test_program(bare_loop TOOL SOURCES broker/bare_loop.cc DEPS common/foundation/crypto)
-highwater_test_program(bare_replica TOOL SOURCES broker/bare_replica.cc ${wire} DEPS common/foundation/crypto PkgConfig::URING)
 highwater_test_program(calibrate TOOL SOURCES broker/calibrate.cc DEPS common/foundation/crypto)
 highwater_test_program(txn_load TOOL SOURCES broker/txn_load.cc DEPS client/library)
-add_custom_target(bench DEPENDS rawgen bare_loop bare_replica calibrate txn_load)
+add_custom_target(bench DEPENDS rawgen bare_loop calibrate txn_load)
 
 highwater_test_program(client_load TOOL SOURCES client/client_load.cc DEPS client/library)
 add_custom_target(clients_bench DEPENDS client_load txn_load)

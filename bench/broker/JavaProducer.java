@@ -10,21 +10,18 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
+import org.apache.kafka.clients.consumer.CloseOptions;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.Callback;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerConfig;
 import org.apache.kafka.clients.producer.ProducerRecord;
-import org.apache.kafka.clients.producer.RoundRobinPartitioner;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
-/**
- * The load of producers.py through Kafka's client with its defaults. It takes the commands of rdkafka_producer.cc. With 0 keys,
- * records go to the partitions in turn.
- */
+/** The load of producers.py through Kafka's client with its defaults. It takes the commands of rdkafka_producer.cc. */
 public final class JavaProducer {
   private static final int PATIENCE_SECONDS = 120;
 
@@ -33,31 +30,42 @@ public final class JavaProducer {
     if (problem != null) failure.set(problem);
   };
   private final KafkaProducer<byte[], byte[]> producer;
-  private final KafkaConsumer<byte[], byte[]> consumer;
+  private final String bootstrap;
   private final String topic;
   private final byte[] value;
   private final long keys;
+  private KafkaConsumer<byte[], byte[]> consumer;
   private long sent;
 
   private JavaProducer(String bootstrap, String topic, int valueBytes, long keys) {
+    this.bootstrap = bootstrap;
     this.topic = topic;
     this.keys = keys;
     value = new byte[valueBytes];
     new Random(1).nextBytes(value);
     Properties settings = new Properties();
     settings.put(ProducerConfig.BOOTSTRAP_SERVERS_CONFIG, bootstrap);
-    consumer = new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer());
     settings.put(ProducerConfig.ACKS_CONFIG, "all");
-    if (keys == 0) settings.put(ProducerConfig.PARTITIONER_CLASS_CONFIG, RoundRobinPartitioner.class);
     producer = new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer());
+  }
+
+  private void openConsumer() {
+    Properties settings = new Properties();
+    settings.put(ProducerConfig.BOOTSTRAP_SERVERS_CONFIG, bootstrap);
+    consumer = new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer());
     List<TopicPartition> all = producer.partitionsFor(topic).stream().map(one -> new TopicPartition(topic, one.partition())).toList();
     consumer.assign(all);
-    all.forEach(one -> consumer.seek(one, 0));
+    consumer.endOffsets(all).forEach(consumer::seek);
+  }
+
+  private void closeConsumer() {
+    if (consumer != null) consumer.close(CloseOptions.timeout(Duration.ZERO));
+    consumer = null;
   }
 
   private void send(long due) {
     ByteBuffer.wrap(value).putLong(sent).putLong(due);
-    byte[] key = keys == 0 ? null : ByteBuffer.allocate(Long.BYTES).putLong(sent % keys).array();
+    byte[] key = ByteBuffer.allocate(Long.BYTES).putLong(sent % keys).array();
     producer.send(new ProducerRecord<>(topic, key, value), callback);
     ++sent;
   }
@@ -84,6 +92,7 @@ public final class JavaProducer {
   }
 
   private String steady(long rate, double seconds) throws Exception {
+    if (consumer == null) openConsumer();
     long first = sent;
     int count = (int) (rate * seconds);
     CompletableFuture<String> latencies = CompletableFuture.supplyAsync(() -> take(first, count));
@@ -98,7 +107,7 @@ public final class JavaProducer {
   }
 
   private String flood(double seconds) throws Exception {
-    consumer.close();
+    closeConsumer();
     long first = sent;
     long began = System.nanoTime();
     while (System.nanoTime() - began < seconds * 1e9) send(0);
@@ -119,7 +128,7 @@ public final class JavaProducer {
           case "steady" -> answer = load.steady(Long.parseLong(words[1]), Double.parseDouble(words[2]));
           case "flood" -> answer = load.flood(Double.parseDouble(words[1]));
           case "close" -> {
-            load.consumer.close();
+            load.closeConsumer();
             load.producer.close();
           }
           default -> throw new IllegalArgumentException(line);

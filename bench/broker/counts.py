@@ -13,14 +13,15 @@ limit       the MB/s that a cloud disk allows at these counts
 CPU         of all brokers, in microseconds per record"""
 
 import argparse
+import itertools
 import os
 import sys
 import tempfile
 from contextlib import ExitStack
 
 from bench.broker.loaded_cluster import BROKERS, LoadedCluster, end_on_sigterm
-from bench.broker.producers import VALUE_BYTES, Load, committed_records, create_topic, open_clients
-from tests.harness.faults.limited_disk import CLOUD_DISK, UNLIMITED, LimitedDisk, is_available
+from bench.broker.producers import CLIENT_NAMES, VALUE_BYTES, Client, check_growth, create_topic, high_watermarks, open_clients
+from tests.harness.faults.limited_disk import CLOUD_DISK, UNLIMITED, LimitedDisk, is_available, unlimited, write_back
 from tests.harness.servers import Apache, apache_jars
 
 DEVICES = {"cached": (CLOUD_DISK, True), "uncached": (CLOUD_DISK, False), "unlimited": (UNLIMITED, True)}
@@ -28,39 +29,29 @@ HEADER = (f"{'device':10}{'client':11}{'partitions':>10}{'MB/s':>7}{'B/B':>6}{'o
           f"{'limit':>6}{'CPU':>6}")
 
 
-def write_back(disks: list[LimitedDisk]) -> None:
-    for disk in disks:
-        with disk.unlimited():
-            pass
+def measure(cluster: LoadedCluster, disks: list[LimitedDisk], client: Client, partitions: int, arguments: argparse.Namespace) -> str:
+    def send(seconds: float) -> dict[str, float]:
+        return client.steady(arguments.rate * 1e6 / VALUE_BYTES, seconds) if arguments.rate else client.flood(seconds)
 
-
-def measure(cluster: LoadedCluster, disks: list[LimitedDisk], load: Load, arguments: argparse.Namespace) -> str:
-    def send(seconds: float) -> list[float]:
-        words = ("steady", int(arguments.rate * 1e6 / VALUE_BYTES)) if arguments.rate else ("flood",)
-        return [float(word) for word in load.client(*words, seconds).split()]
-
-    with ExitStack() as stack:
-        for disk in disks:
-            stack.enter_context(disk.unlimited())
-        topic = create_topic(cluster, load.partitions)
-        load.client("open", ",".join(node.bootstrap for node in cluster.brokers()), topic, VALUE_BYTES, load.keys)
-        load.client("steady", 10_000, 0.5)  # the first write to a log creates files
+    with unlimited(disks):
+        topic = create_topic(cluster, partitions)
+        client.open(cluster, topic)
+        client.steady(10_000, 0.5)  # the first write to a log creates files
     send(arguments.lead_in)
     write_back(disks)
-    stored, cpu, before = committed_records(cluster, topic), cluster.cpu_seconds(), [disk.counts() for disk in disks]
-    records, *times = send(arguments.seconds)
+    offsets, cpu, before = high_watermarks(cluster, topic), cluster.cpu_seconds(), [disk.counts() for disk in disks]
+    sent = send(arguments.seconds)
     cpu, during = cluster.cpu_seconds() - cpu, [disk.counts() - earlier for disk, earlier in zip(disks, before, strict=True)]
     write_back(disks)
     total = [disk.counts() - earlier for disk, earlier in zip(disks, before, strict=True)]
-    if (stored := committed_records(cluster, topic) - stored) != records:
-        raise RuntimeError(f"{records:.0f} records were acknowledged, but {topic} grew by {stored}")
-    load.client("close")
+    check_growth(cluster, topic, offsets, sent["records"])
+    client.close()
     counts, early = max(zip(total, during, strict=True), key=lambda pair: pair[0].bytes_written)
-    mb = records * VALUE_BYTES / 1e6
-    limit = mb / max(counts.operations / CLOUD_DISK.operations_per_second, counts.bytes_written / CLOUD_DISK.bytes_per_second)
-    return (f"{arguments.rate or mb / times[0]:7.1f}{counts.bytes_written / mb / 1e6:6.2f}{counts.operations / mb:8.1f}{counts.syncs / mb:9.2f}"
-            f"{counts.bytes_written / counts.writes / 1e3:9.0f}{1 - early.bytes_written / counts.bytes_written:6.0%}{limit:6.0f}"
-            f"{cpu / records * 1e6:6.1f}" + (f"  p50 {times[1]:.1f} ms, p99 {times[0]:.1f} ms" if arguments.rate else ""))
+    mb = sent["records"] * VALUE_BYTES / 1e6
+    return (f"{arguments.rate or sent['mb_per_s']:7.1f}{counts.bytes_written / mb / 1e6:6.2f}{counts.operations / mb:8.1f}{counts.syncs / mb:9.2f}"
+            f"{counts.bytes_written / counts.writes / 1e3:9.0f}{1 - early.bytes_written / counts.bytes_written:6.0%}"
+            f"{mb / CLOUD_DISK.seconds_for(counts):6.0f}{cpu / sent['records'] * 1e6:6.1f}"
+            + (f"  p50 {sent['p50_ms']:.1f} ms, p99 {sent['p99_ms']:.1f} ms" if arguments.rate else ""))
 
 
 def parse() -> argparse.Namespace:
@@ -68,7 +59,7 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--bin", required=True, help="the folder of highwater and rdkafka_producer")
     parser.add_argument("--broker-bin", help="the folder of another highwater, such as an earlier one")
     parser.add_argument("--folder", help="where the disks' content lies; the system's folder for temporary files without it")
-    parser.add_argument("--clients", nargs="+", choices=("java", "librdkafka"), default=["librdkafka"])
+    parser.add_argument("--clients", nargs="+", choices=CLIENT_NAMES, default=["librdkafka"])
     parser.add_argument("--partitions", type=int, nargs="+", default=[100])
     parser.add_argument("--devices", nargs="+", choices=DEVICES, default=["cached"], help="a cloud disk with or without a volatile cache, or no limits")
     parser.add_argument("--nodes", type=int, choices=(1, 3), default=1)
@@ -90,13 +81,13 @@ def main() -> int:
     settings = {"min.insync.replicas": str(min(arguments.nodes, 2)), "highwater.cores": "1"} | dict(one.split("=", 1) for one in arguments.set)
     print(HEADER, flush=True)
     with open_clients(arguments.bin, apache, arguments.clients) as clients:
-        for device, partitions, name in ((a, b, c) for a in arguments.devices for b in arguments.partitions for c in clients):
+        for device, partitions, name in itertools.product(arguments.devices, arguments.partitions, clients):
             limits, has_cache = DEVICES[device]
             with ExitStack() as stack:
                 folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="highwater-counts-", dir=arguments.folder))
                 cluster = LoadedCluster("highwater", folder, os.path.abspath(arguments.broker_bin or arguments.bin), None, BROKERS[:arguments.nodes], settings)
                 disks = [stack.enter_context(LimitedDisk(node.data, limits=limits, has_cache=has_cache)) for node in cluster.brokers()]
-                figures = measure(stack.enter_context(cluster), disks, Load(clients[name], partitions, 1 << 62), arguments)
+                figures = measure(stack.enter_context(cluster), disks, clients[name], partitions, arguments)
                 print(f"{device:10}{name:11}{partitions:10,}{figures}", flush=True)
     return 0
 

@@ -1,7 +1,9 @@
 // The load of producers.py through librdkafka with its defaults. Each line on standard input is a command, and is
 // answered with "ok ..." or "FAIL why". A load ends when all its records are acknowledged.
-//   open BOOTSTRAP TOPIC VALUE_BYTES KEYS   a producer and a consumer of an empty topic, with so many different keys
-//   steady RECORDS_PER_SECOND SECONDS       -> records, p99 and p50 in ms from when a record was due to its consumption
+//   open BOOTSTRAP TOPIC VALUE_BYTES KEYS   a producer, with so many different keys
+//   steady RECORDS_PER_SECOND SECONDS       -> records, p99 and p50 in ms from when a record was due to its
+//   consumption.
+//                                           The first one opens a consumer at the end of the topic.
 //   flood SECONDS                           closes the consumer and sends flat out -> records, seconds
 //   close
 #include <librdkafka/rdkafka.h>
@@ -53,7 +55,7 @@ struct Stamp {
   std::int64_t due_ns;
 };
 
-// Reads all partitions without a group.
+// Reads all partitions from their ends, without a group.
 class Consumer {
  public:
   Consumer(const std::string& bootstrap, const std::string& topic)
@@ -64,7 +66,17 @@ class Consumer {
     require(rd_kafka_metadata(client_, 0, topic_, &metadata, patience_ms) == 0, "no metadata");
     partitions_ = metadata->topics[0].partition_cnt;
     rd_kafka_metadata_destroy(metadata);
-    for (int i = 0; i < partitions_; ++i) rd_kafka_consume_start_queue(topic_, i, 0, queue_);
+    // RD_KAFKA_OFFSET_END would be resolved later, perhaps after the first records.
+    rd_kafka_topic_partition_list_t* const ends = rd_kafka_topic_partition_list_new(partitions_);
+    for (int i = 0; i < partitions_; ++i)
+      rd_kafka_topic_partition_list_add(ends, topic.c_str(), i)->offset = RD_KAFKA_OFFSET_END;
+    require(rd_kafka_offsets_for_times(client_, ends, patience_ms) == 0, "no end offsets");
+    for (int i = 0; i < partitions_; ++i) {
+      const rd_kafka_topic_partition_t& end = ends->elems[i];
+      require(end.err == RD_KAFKA_RESP_ERR_NO_ERROR && end.offset >= 0, "an end offset is missing");
+      rd_kafka_consume_start_queue(topic_, end.partition, end.offset, queue_);
+    }
+    rd_kafka_topic_partition_list_destroy(ends);
   }
   ~Consumer() {
     for (int i = 0; i < partitions_; ++i) rd_kafka_consume_stop(topic_, i);
@@ -107,7 +119,7 @@ class Load {
   Load(const std::string& bootstrap, const std::string& topic, std::size_t value_bytes, std::int64_t keys)
       : client_(open_client(RD_KAFKA_PRODUCER, bootstrap)),
         topic_(rd_kafka_topic_new(client_, topic.c_str(), nullptr)),
-        consumer_(std::make_unique<Consumer>(bootstrap, topic)),
+        bootstrap_(bootstrap),
         value_(value_bytes, 0),
         keys_(keys) {
     require(value_bytes >= sizeof(Stamp) && keys > 0, "values are too short, or there are no keys");
@@ -120,6 +132,7 @@ class Load {
   }
 
   void steady(std::int64_t rate, double seconds) {
+    if (!consumer_) consumer_ = std::make_unique<Consumer>(bootstrap_, rd_kafka_topic_name(topic_));
     const std::int64_t first = sent_;
     const auto count = static_cast<std::int64_t>(static_cast<double>(rate) * seconds);
     bench::Latencies latencies;
@@ -163,6 +176,7 @@ class Load {
 
   rd_kafka_t* client_;
   rd_kafka_topic_t* topic_;
+  std::string bootstrap_;
   std::unique_ptr<Consumer> consumer_;
   std::string value_;
   std::int64_t keys_;

@@ -1,5 +1,6 @@
-"""Prints the broker's tables of docs/performance.md as Markdown, from one run beside Apache Kafka. Progress goes to standard error.
-Each line is printed when it is measured. A section that fails says so, the others still run, and the exit status is 1."""
+"""Prints the broker's tables of docs/performance.md as Markdown, from a comparison with Apache Kafka. Progress goes to standard error.
+One system is under load at a time. With the defaults, this takes about five hours and up to 100 GB; --rounds 3 --variant-rounds 1 --seconds 3
+takes half an hour. A section that fails says so, the others still run, and the exit status is 1. For counts alone, see counts.py."""
 
 import argparse
 import contextlib
@@ -8,45 +9,37 @@ import importlib
 import os
 import platform
 import shutil
-import signal
 import sys
 import tempfile
 import time
 import traceback
-from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from types import ModuleType
 
-from bench.broker.loaded_cluster import disk_rate, end_on_sigterm
+from bench.broker.large_writes import direct_rate
+from bench.broker.loaded_cluster import end_on_sigterm
 from bench.broker.table_run import Run, progress
+from bench.broker.windows import LEGEND
 
 # Sections that share a server are neighbours, so that no other section runs beside its idle JVM.
 SECTIONS = ("replicas", "disk", "broker", "reads", "scale")
 REMOVERS = 16
 
 
-def machine(run: Run) -> str:
+def introduction(run: Run) -> str:
     with open("/proc/cpuinfo", encoding="utf-8") as file:
         model = next((line.partition(":")[2].strip() for line in file if line.startswith("model name")), platform.machine())
     memory = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") / 2**30
-    text = f"Measured on {len(os.sched_getaffinity(0))} CPUs ({model}) with {memory:.0f} GiB and Linux {platform.release().partition('-')[0]}."
+    lines = [f"Measured on {len(os.sched_getaffinity(0))} CPUs ({model}) with {memory:.0f} GiB and Linux {platform.release().partition('-')[0]}."]
     if run.smoke:
-        return f"{text}\n**A smoke run: the figures mean nothing.**"
-    return f"{text}\nThe disk writes and syncs {disk_rate(run.root):.0f} MB/s."
-
-
-@contextlib.contextmanager
-def time_limit(seconds: float) -> Iterator[None]:
-    def expire(*_: object) -> None:
-        raise RuntimeError(f"the section took more than {seconds:.0f} s")
-
-    signal.signal(signal.SIGALRM, expire)
-    signal.alarm(int(seconds))
-    try:
-        yield
-    finally:
-        signal.alarm(0)
+        lines.append("**A smoke run: the figures mean nothing.**")
+    else:
+        lines.append(f"The disk takes {run.stored([], ['direct writes'], partial(direct_rate, run.root)):,.0f} MB/s of direct, synced writes.")
+    if run.jars:
+        lines += [f"Apache is warmed up on the same loads, for at most {run.options.warm_seconds:g} s. \"Fewer threads\" are one network and two I/O threads;",
+                  "\"flushing\" is `log.flush.interval.messages=1`, which matches Highwater's default."]
+    return "\n".join([*lines, "", LEGEND])
 
 
 def remove_folder(folder: str) -> None:
@@ -58,14 +51,12 @@ def remove_folder(folder: str) -> None:
 
 def print_section(run: Run, section: ModuleType) -> None:
     print(f"\n### {section.TITLE}\n", flush=True)
-    cpus = os.sched_getaffinity(0)
     run.folder = tempfile.mkdtemp(prefix=f"{section.__name__.rpartition('.')[2]}-", dir=run.root)
     try:
-        with time_limit(2 * section.SECONDS * max(run.warm_factor, 1)), contextlib.closing(section.measure(run)) as lines:
+        with contextlib.closing(section.measure(run)) as lines:
             for line in lines:
                 print(line, flush=True)
     finally:
-        os.sched_setaffinity(0, cpus)
         remove_folder(run.folder)
 
 
@@ -94,7 +85,7 @@ def print_sections(run: Run, names: list[str]) -> bool:
             report_failure(name, problem)
             run.close_shared()  # their state is unknown
         os.sync()  # the next section must not pay for this one's write-back
-        progress(f"{name} took {time.monotonic() - began:.0f} s of {section.SECONDS}")
+        progress(f"{name} took {time.monotonic() - began:.0f} s")
     return succeeded
 
 
@@ -104,15 +95,21 @@ def main() -> int:
     parser.add_argument("--jars", default="", help="Apache Kafka's jars; without them only Highwater is measured")
     parser.add_argument("--sections", nargs="+", choices=SECTIONS, default=SECTIONS)
     parser.add_argument("--folder", help="where the logs lie; the system's folder for temporary files without it")
-    parser.add_argument("--warm-factor", type=float, default=1, help="multiplies the longest time for which a JVM is warmed up")
+    parser.add_argument("--earlier", help="the folder of an earlier highwater, whose rates on the machine's own disk are a further column")
+    parser.add_argument("--rounds", type=int, default=5, help="the runs of each system on each load")
+    parser.add_argument("--variant-rounds", type=int, help="fewer runs for the variants: other settings, disks without a cache, Apache on cloud disks")
+    parser.add_argument("--seconds", type=float, default=30, help="of a run")
+    parser.add_argument("--records-per-second", type=int, default=1000, help="the fixed rate of the section replicas, which Apache must carry")
+    parser.add_argument("--warm-seconds", type=float, default=600, help="no further load of a JVM's warm-up begins after this time")
+    parser.add_argument("--results", help="a file that gets every run's figures as JSON. What it holds for the same programs and options is not measured again")
     parser.add_argument("--smoke", action="store_true", help="only checks that everything runs: small loads, short windows, no warm-up")
     arguments = parser.parse_args()
     if len(os.sched_getaffinity(0)) < 2 and list(arguments.sections) != ["scale"]:
         parser.error("broker and client need a CPU each")
     end_on_sigterm()
     with tempfile.TemporaryDirectory(prefix="highwater-table-", dir=arguments.folder) as root:
-        run = Run(arguments.bin, arguments.jars, root, arguments.smoke, arguments.warm_factor)
-        print(machine(run), flush=True)
+        run = Run(arguments, root)
+        print(introduction(run), flush=True)
         try:
             return 0 if print_sections(run, [name for name in SECTIONS if name in arguments.sections]) else 1
         finally:

@@ -1,53 +1,76 @@
 """The section of table.py on one broker: its start, its memory, and produce requests to one partition."""
 
 import os
-import statistics
-from collections.abc import Callable, Iterator
-from contextlib import ExitStack
-from typing import Any
+from collections import defaultdict
+from collections.abc import Iterator
+from functools import partial
 
-from bench.broker.brokers import WINDOW_SECONDS, Broker, Highwater
-from bench.broker.run import PRODUCE_64K, PRODUCE_900
-from bench.broker.table_run import SINGLE, JitMeter, Run, head, row
+from bench.broker.apache_settings import apply_settings
+from bench.broker.table_run import APACHE, APACHE_FEWER_THREADS, APACHE_FLUSHING, Run, System, head, row
+from bench.broker.table_single import SINGLE, WithTls, observe_single, single, warm_single
+from bench.broker.windows import Window, cell, disturbed_sentence
 
 TITLE = "One broker"
-SECONDS = 75
 SHARES = (SINGLE,)
-WARM_SECONDS, WINDOWS = 40, 3
-LOADS = {"produce, 900 B requests, 64 in flight": PRODUCE_900, "produce, 64 KiB requests, 16 in flight": PRODUCE_64K}
+CONNECTIONS, IN_FLIGHT = 8, 5
+SMALL, LARGE = 900, 65536
+WARM_SECONDS = 2
 
 
-def cell(work: dict[str, Any], windows: list[dict[str, float]]) -> str:
-    def median(figure: Callable[[dict[str, float]], float]) -> float:
-        return statistics.median(map(figure, windows))
+def produce(run: Run, broker: WithTls, size: int, seconds: float) -> Window:
+    broker.topics += 1
+    topic = f"bench-{broker.topics}"
 
-    p99 = f"p99 {median(lambda one: one['p99_us'] / 1e3):.1f} ms"
-    if work is PRODUCE_900:
-        rate, cpu = median(lambda one: one["requests_per_s"]), median(lambda one: one["cpu_ns"] / 1e3 / one["requests"])
-        return f"{round(rate, -2):,.0f}/s at {cpu:.1f} µs of CPU each, {p99}"
-    return f"{median(lambda one: one['mb_per_s']):,.0f} MB/s at {median(lambda one: one['cpu_ns'] / one['bytes']):.2f} CPU s per GB, {p99}"
+    def load(length: float) -> Window:
+        result = broker.load("produce", topic, length, bytes=size, window=IN_FLIGHT, connections=CONNECTIONS)
+        return {key: result[key] for key in ("requests", "bytes", "requests_per_s", "mb_per_s")}
+
+    load(0.1)  # creates the topic
+    os.sync()
+    found = observe_single(run, broker, partial(load, seconds))
+    broker.delete(topic)
+    return found | {"thousands_per_s": found["requests_per_s"] / 1e3, "cpu_us": found["cpu_seconds"] / found["requests"] * 1e6,
+                    "cpu_s_per_gb": found["cpu_seconds"] / found["bytes"] * 1e9, "listens_ms": broker.listens_after * 1e3,
+                    "first_mib": broker.mib_after_start, "highest_mib": broker.memory("VmHWM")}
+
+
+def turn(run: Run, system: System) -> list[Window]:
+    broker = single(run, system)
+
+    def load(settings: System, seconds: float) -> list[Window]:
+        if system.is_apache:
+            apply_settings(broker.node, settings.settings)
+        return [produce(run, broker, size, seconds) for size in (SMALL, LARGE)]
+
+    if broker.topics == 0 and system.is_apache:
+        warm_single(run, broker, [partial(load, variant, WARM_SECONDS) for variant in (APACHE, APACHE_FLUSHING, APACHE)])
+    elif broker.topics == 0:
+        produce(run, broker, SMALL, run.seconds(WARM_SECONDS))  # the journal grows to its size
+    found = load(system, run.window_seconds)
+    if system.is_apache:
+        apply_settings(broker.node, {})
+    return found
 
 
 def measure(run: Run) -> Iterator[str]:
-    seconds, windows = run.seconds(WINDOW_SECONDS), 1 if run.smoke else WINDOWS
-    yield f"The broker has one CPU and a raw client the other. One partition, `acks=all`, medians of {windows} alternating windows of {seconds:g} s."
-    with ExitStack() as stack:
-        unsynced = Highwater(run.binaries, os.path.join(run.folder, "page-cache"), "page-cache", os.path.join(run.binaries, "rawgen"))
-        stack.callback(unsynced.node.kill)
-        after_start = [unsynced.memory("VmRSS")]
-        ours, *peers = map(run.single, run.kinds)
-        brokers: list[Broker] = [ours, unsynced, *peers]
-        yield head("", "Highwater, synced (default)", "`log.durability=page-cache`", *["Apache Kafka, not synced (default)"] * len(peers))
-        yield row("start until the port listens", *(f"{one.listens_after * 1e3:,.0f} ms" for one in brokers))
-        after_start = [ours.mib_after_start, *after_start, *(one.mib_after_start for one in peers)]
-        yield row("resident memory after the start", *(f"{mib:.0f} MiB" for mib in after_start))
-        pids = [one.pid for one in peers]
-        if peers:
-            run.warm(pids, lambda: [peers[0].measure(work, seconds) for work in LOADS.values()], WARM_SECONDS)
-        with JitMeter(pids) as jit:
-            for name, work in LOADS.items():
-                rounds = [[one.measure(work, seconds) for one in brokers] for _ in range(windows)]
-                yield row(name, *(cell(work, list(of_one)) for of_one in zip(*rounds, strict=True)))
-        yield row("highest resident memory", *(f"{one.memory('VmHWM'):,.0f} MiB" for one in brokers))
-        if peers:
-            yield f"\n{jit.sentence()}"
+    unsynced = System("Highwater, `page-cache`", run.binaries, {"log.durability": "page-cache"}, is_variant=True)
+    systems = run.available(run.highwater, *run.earlier, unsynced, APACHE, APACHE_FEWER_THREADS, APACHE_FLUSHING)
+    small, large = defaultdict(list), defaultdict(list)
+    for number, system in run.turns(systems):
+        of_small, of_large = run.stored([system], ("one broker", run.window_seconds, number), partial(turn, run, system))
+        small[system.title].append(of_small)
+        large[system.title].append(of_large)
+
+    def once(figure: str) -> list[str]:
+        """Apache's variants share one process."""
+        return ["" if one.is_apache and one.is_variant else f"{max(window[figure] for window in large[one.title]):,.0f}" for one in systems]
+
+    yield f"The broker has one CPU, and a raw client the other. {CONNECTIONS} connections with {IN_FLIGHT} requests each write to one partition, with `acks=all`."
+    yield run.runs_sentence(systems)
+    yield head("", *(one.title for one in systems))
+    yield row("start until the port listens, ms", *once("listens_ms"))
+    yield row("resident memory after the start, MiB", *once("first_mib"))
+    yield row("highest resident memory, MiB", *once("highest_mib"))
+    yield row("900 B requests: thousands per second / CPU µs each", *(cell(small[one.title], "thousands_per_s", "cpu_us") for one in systems))
+    yield row("64 KiB requests: MB/s / CPU s per GB", *(cell(large[one.title], "mb_per_s", "cpu_s_per_gb") for one in systems))
+    yield disturbed_sentence([window for windows in (*small.values(), *large.values()) for window in windows])

@@ -1,122 +1,57 @@
 """The section of table.py on cloud disks: ordinary producers on three brokers, each with a limited disk (limited_disk.py) of its own."""
 
-import os
-from collections.abc import Iterator, Mapping
-from contextlib import ExitStack, contextmanager
-from dataclasses import dataclass
+import statistics
+from collections.abc import Iterator
+from dataclasses import replace
 
-from bench.broker.loaded_cluster import LoadedCluster
-from bench.broker.producers import RECORDS_PER_SECOND, VALUE_BYTES, Load, committed_records, opened
-from bench.broker.table_replicas import CLIENT_NAMES, shared_client
-from bench.broker.table_run import Run, head, row
-from tests.harness.faults.limited_disk import CLOUD_DISK, Counts, LimitedDisk, is_available
+from bench.broker.producers import CLIENT_NAMES, VALUE_BYTES
+from bench.broker.table_clusters import CLUSTERS, Case, client_names, measure_turns
+from bench.broker.table_run import APACHE, APACHE_FLUSHING, Run, System, head, row
+from bench.broker.windows import Window, cell, disturbed_sentence, fixed_rate_cell, undisturbed
+from tests.harness.faults.limited_disk import is_available
 
 TITLE = "Cloud disks"
-SECONDS = 150
-SHARES = ("client",)
-KEYS = 1 << 62
-LEAD_IN_SECONDS, FLOOD_SECONDS, STEADY_SECONDS, PAGE_CACHE_SECONDS = 0.5, 3.0, 3.0, 2.0
+SHARES = (CLUSTERS,)
+# By partitions and client.
+STEADY_MB_PER_S = {1: {"java": 10, "librdkafka": 40}, 100: {"java": 25, "librdkafka": 25}, 1000: {"java": 10, "librdkafka": 10}}
+SMOKE_MB_PER_S = {10: {"java": 1, "librdkafka": 1}}
+SATURATED = 0.9
 
 
-@dataclass
-class Site:
-    cluster: LoadedCluster
-    disks: list[LimitedDisk]
-
-    @contextmanager
-    def unlimited(self) -> Iterator[None]:
-        with ExitStack() as stack:
-            for disk in self.disks:
-                stack.enter_context(disk.unlimited())
-            yield
-
-    def counts(self) -> list[Counts]:
-        """After writing what the page cache still holds."""
-        with self.unlimited():
-            pass
-        return [disk.counts() for disk in self.disks]
+def without_cache(system: System) -> System:
+    return replace(system, title=f"{system.title}, no cache", has_cache=False, is_variant=True)
 
 
-@dataclass
-class Flood:
-    records: float
-    seconds: float
-    counts: Counts  # of the disk that wrote most
+def rate_cell(floods: list[Window]) -> str:
+    def is_bound_by_cpus(flood: Window) -> bool:
+        return flood["busy"] > SATURATED and flood["mb_per_s"] < SATURATED * flood["disk_mb_per_s"]
 
-    @property
-    def records_per_second(self) -> float:
-        """A short window can leave writes in the page cache, so this is at most the rate that the disk could sustain."""
-        return self.records / max(self.seconds, self.counts.operations / CLOUD_DISK.operations_per_second,
-                                  self.counts.bytes_written / CLOUD_DISK.bytes_per_second)
-
-    @property
-    def mb_per_s(self) -> float:
-        return self.records_per_second * VALUE_BYTES / 1e6
-
-
-@contextmanager
-def open_site(folder: str, binaries: str, settings: Mapping[str, str]) -> Iterator[Site]:
-    cluster = LoadedCluster("highwater", folder, binaries, None, extra=dict(settings))
-    with ExitStack() as stack:
-        disks = [stack.enter_context(LimitedDisk(node.data)) for node in cluster.brokers()]
-        yield Site(stack.enter_context(cluster), disks)
-
-
-@contextmanager
-def opened_topic(site: Site, load: Load, lead_in_seconds: float) -> Iterator[str]:
-    """The limits do not apply while the topic is created and deleted."""
-    with ExitStack() as stack:
-        with site.unlimited():
-            topic = stack.enter_context(opened(site.cluster, load))
-            load.client("steady", 2 * RECORDS_PER_SECOND, lead_in_seconds)
-        yield topic
-        with site.unlimited():
-            stack.close()
-
-
-def flood(site: Site, load: Load, topic: str, seconds: float) -> Flood:
-    stored, before = committed_records(site.cluster, topic), site.counts()
-    records, took = map(float, load.client("flood", seconds).split())
-    counts = [now - earlier for now, earlier in zip(site.counts(), before, strict=True)]
-    stored = committed_records(site.cluster, topic) - stored
-    if stored != records:
-        raise RuntimeError(f"{records:.0f} records were acknowledged, but {topic} grew by {stored}")
-    return Flood(records, took, max(counts, key=lambda one: one.bytes_written))
-
-
-def latencies(load: Load, records_per_second: float, seconds: float) -> tuple[float, float]:
-    """The p50 and the p99 in ms."""
-    _, p99_ms, p50_ms = map(float, load.client("steady", int(records_per_second), seconds).split())
-    return p50_ms, p99_ms
+    return "≥" * all(map(is_bound_by_cpus, undisturbed(floods))) + cell(floods, "mb_per_s")
 
 
 def measure(run: Run) -> Iterator[str]:
     if not is_available():
         yield "NOT RUN: the limited disk needs root, FUSE and loop devices"
         return
-    names = list(CLIENT_NAMES) if run.apache else ["librdkafka"]
-    clients = {name: shared_client(run, name) for name in names}
-    loads = [(name, Load(client, count, KEYS)) for count in ((10,) if run.smoke else (1, 100, 1000)) for name, client in clients.items()]
-    lead_in = run.seconds(LEAD_IN_SECONDS)
+    systems = run.available(run.highwater, replace(APACHE, is_variant=True), APACHE_FLUSHING, without_cache(run.highwater), without_cache(APACHE_FLUSHING))
+    rates = SMOKE_MB_PER_S if run.smoke else STEADY_MB_PER_S
+    cases = [Case(count, {name: int(rates[count][name] * 1e6 / VALUE_BYTES) for name in client_names(run)}, True) for count in rates]
+    found = measure_turns(run, systems, cases)
+    rows = [(name, case.partitions) for case in cases for name in case.rates]
 
-    yield "Each of three brokers has a disk of 3,000 operations and 125 MB/s, with 1 ms for a sync (`tests/harness/faults/limited_disk.py`). One producer"
-    yield "sends keyed records of 1 KiB to three replicas, with `acks=all` and otherwise its defaults. A rate is at most what the disk could"
-    yield "sustain, with the write-back after the window. Latency runs until a consumer has the record, at half of the synced rate. A cell"
-    yield "with two figures has the default and `log.durability=page-cache`; the brokers, the disks and the clients share the CPUs."
-    yield head("client", "partitions", "MB/s", "bytes written per byte", "operations per MB", "p50, ms", "p99, ms")
-    synced = []
-    with open_site(os.path.join(run.folder, "fsync"), run.binaries, {}) as site:
-        for _, load in loads:
-            with opened_topic(site, load, lead_in) as topic:
-                own = flood(site, load, topic, run.seconds(FLOOD_SECONDS))
-            with opened_topic(site, load, lead_in):  # a flood closes the consumer
-                synced.append((own, *latencies(load, own.records_per_second / 2, run.seconds(STEADY_SECONDS))))
-    with open_site(os.path.join(run.folder, "page-cache"), run.binaries, {"log.durability": "page-cache"}) as site:
-        for (name, load), (own, p50_ms, p99_ms) in zip(loads, synced, strict=True):
-            with opened_topic(site, load, lead_in) as topic:
-                peer_p50_ms, peer_p99_ms = latencies(load, own.records_per_second / 2, run.seconds(PAGE_CACHE_SECONDS))
-                peer = flood(site, load, topic, run.seconds(PAGE_CACHE_SECONDS))
-            sent = own.records * VALUE_BYTES
-            yield row(CLIENT_NAMES[name], f"{load.partitions:,}", f"{own.mb_per_s:.0f} / {peer.mb_per_s:.0f}",
-                      f"{own.counts.bytes_written / sent:.2f}", f"{own.counts.operations / sent * 1e6:.0f}",
-                      f"{p50_ms:.0f} / {peer_p50_ms:.0f}", f"{p99_ms:.0f} / {peer_p99_ms:.0f}")
+    yield "The same producer, but each broker has a disk of 3,000 operations and 125 MB/s (`tests/harness/faults/limited_disk.py`). A sync takes 1 ms."
+    yield "With \"no cache\", each write takes 1 ms instead, and writes overlap, as on most network disks."
+    yield f"{run.runs_sentence(systems)} The highest rate, in MB/s, is at most what the disk sustains with the"
+    yield "write-back after the run. At rates with ≥, the CPUs were the limit."
+    yield head("client, partitions", *(one.title for one in systems), "Highwater's bytes written per byte", "its operations per MB")
+    for name, count in rows:
+        ours = found[run.highwater.title, count, f"{name} flood"]
+        yield row(f"{CLIENT_NAMES[name]}, {count:,}", *(rate_cell(found[one.title, count, f"{name} flood"]) for one in systems),
+                  f"{statistics.median(one['bytes_per_byte'] for one in ours):.2f}", f"{statistics.median(one['operations_per_mb'] for one in ours):.0f}")
+
+    yield "\nAt fixed rates: p50 / p99 in ms."
+    yield head("client, partitions", "MB/s", *(one.title for one in systems))
+    for name, count in rows:
+        yield row(f"{CLIENT_NAMES[name]}, {count:,}", rates[count][name],
+                  *(fixed_rate_cell(found[one.title, count, f"{name} steady"], "p50_ms", "p99_ms") for one in systems))
+    yield disturbed_sentence([window for windows in found.values() for window in windows])

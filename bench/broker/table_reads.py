@@ -2,24 +2,25 @@
 
 import glob
 import os
-import statistics
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from functools import partial
 
 from bench.broker.brokers import BareLoop, Broker, Highwater
-from bench.broker.table_run import SINGLE, JitMeter, Run, WithTls, head, row
+from bench.broker.table_run import APACHE, Run, head, row
+from bench.broker.table_single import SINGLE, WithTls, observe_single, single, warm_single
+from bench.broker.windows import Window, cell, disturbed_sentence, fixed_rate_cell
 from tests.harness.faults.limited_disk import CLOUD_DISK, LimitedDisk, is_available
 from tests.harness.wire.kafka_wire import Connection, produce_when_led
 
 TITLE = "Reads"
-SECONDS = 150
 SHARES = (SINGLE,)
 TOPIC, FETCH_BYTES = "history", 1 << 20
-WARM_SECONDS, WINDOWS, WINDOW_SECONDS = 40, 3, 1.0
-CACHED_BYTES, SMOKE_BYTES, PASS_SECONDS_MAX = 512 << 20, 128 << 20, 60
-RECORDS_PER_SECOND, LEAD_IN_SECONDS, STEADY_SECONDS = 5000, 0.5, 3.0
+CACHED_BYTES, SMOKE_BYTES, PASS_SECONDS_MAX, WARM_SECONDS = 512 << 20, 128 << 20, 60, 2
+RECORDS_PER_SECOND, LEAD_IN_SECONDS = 5000, 0.5
+
+Reader = Callable[[], Window]
 
 
 def fill(broker: Broker, size: float) -> None:
@@ -28,12 +29,14 @@ def fill(broker: Broker, size: float) -> None:
         size -= broker.load("produce", TOPIC, 0.1, bytes=65536, window=1)["bytes"]
 
 
-def read(broker: Broker, seconds: float, tls: bool = False, once: bool = False) -> float:
-    """CPU seconds per GB."""
+def read(run: Run, broker: Broker, seconds: float, tls: bool = False, once: bool = False) -> Window:
     port = broker.tls_port if tls and isinstance(broker, WithTls) else broker.port
-    before = broker.cpu_ns()
-    result = broker.load("history", TOPIC, seconds, port=port, bytes=FETCH_BYTES, tls=int(tls), once=int(once))
-    return float((broker.cpu_ns() - before) / result["bytes"])
+
+    def load() -> Window:
+        return {"bytes": broker.load("history", TOPIC, seconds, port=port, bytes=FETCH_BYTES, tls=int(tls), once=int(once))["bytes"]}
+
+    found = observe_single(run, broker, load)
+    return found | {"cpu_s_per_gb": found["cpu_seconds"] / found["bytes"] * 1e9}
 
 
 def restart(broker: Broker) -> None:
@@ -41,9 +44,9 @@ def restart(broker: Broker) -> None:
     broker.start()
 
 
-def first_pass(broker: Broker, tls: bool) -> float:
+def first_pass(run: Run, broker: Broker, tls: bool) -> Window:
     restart(broker)
-    return read(broker, PASS_SECONDS_MAX, tls, once=True)
+    return read(run, broker, PASS_SECONDS_MAX, tls, once=True)
 
 
 def evict(broker: Broker) -> None:
@@ -54,28 +57,25 @@ def evict(broker: Broker) -> None:
             os.posix_fadvise(segment.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
 
-def pass_from_disk(broker: Broker) -> float:
+def pass_from_disk(run: Run, broker: Broker) -> Window:
     evict(broker)
-    return read(broker, PASS_SECONDS_MAX, once=True)
+    return read(run, broker, PASS_SECONDS_MAX, once=True)
 
 
-def medians(windows: int, readers: list[Callable[[], float] | None]) -> list[str]:
-    """The readers take turns, in changing order: a JVM goes on compiling during the window after its own."""
-    figures: dict[Callable[[], float], list[float]] = {reader: [] for reader in readers if reader}
-    order = list(figures)
-    for _ in range(windows):
-        for reader in order:
-            figures[reader].append(reader())
+def in_turns(run: Run, *readers: Reader | None) -> list[list[Window]]:
+    found: list[list[Window]] = [[] for _ in readers]
+    order = [(reader, windows) for reader, windows in zip(readers, found, strict=True) if reader]
+    for _ in range(run.rounds):
+        for reader, windows in order:
+            windows.append(reader())
         order.reverse()
-    return [f"{statistics.median(figures[reader]):.3f}" if reader else "" for reader in readers]
+    return found
 
 
-def cached_reads(run: Run) -> Iterator[str]:
-    seconds, windows = run.seconds(WINDOW_SECONDS), 1 if run.smoke else WINDOWS
-    yield f"A raw client reads one partition, 1 MiB at a time. The broker's CPU seconds per GB, medians of {windows}"
-    yield "alternating windows. Highwater checks an old segment, here one from before a restart, for its first reader. The others check nothing."
+def cached_reads(run: Run) -> dict[str, list[list[Window]]]:
+    """By row, the windows of Highwater, the bare loop and Apache."""
     with ExitStack() as stack:
-        ours, *peers = map(run.single, run.kinds)
+        ours, *peers = (single(run, system) for system in run.available(run.highwater, APACHE))
         bare = BareLoop(run.binaries, os.path.join(run.folder, "bare"), ours.rawgen)
         stack.callback(bare.stop)
         for broker in (ours, bare, *peers):
@@ -83,29 +83,23 @@ def cached_reads(run: Run) -> Iterator[str]:
             if broker is not bare:
                 stack.callback(broker.delete, TOPIC)
         os.sync()
-        pids = [peer.pid for peer in peers]
-        if peers:
-            run.warm(pids, lambda: [read(peers[0], seconds, tls) for tls in (False, True)], WARM_SECONDS)
+        for peer in peers:
+            warm_single(run, peer, [lambda: [read(run, peers[0], WARM_SECONDS, tls) for tls in (False, True)]])
 
-        def compare(name: str, reader: Callable[[], float], tls: bool) -> str:
-            others = [None if tls else partial(read, bare, seconds), *(partial(read, peer, seconds, tls) for peer in peers)]
-            return row(name, *medians(windows, [reader, *others]))
+        def repeated(tls: bool) -> list[list[Window]]:
+            return in_turns(run, *(None if tls and one is bare else partial(read, run, one, run.window_seconds, tls) for one in (ours, bare, *peers)))
 
-        yield head("", "Highwater", "a bare `sendfile` loop", *["Apache Kafka"] * len(peers))
-        with JitMeter(pids) as jit:
-            yield compare("new segment", partial(read, ours, seconds), False)
-            for tls, suffix in ((False, ""), (True, ", over TLS")):
-                first = medians(windows, [partial(first_pass, ours, tls)])
-                yield row(f"old segment, first reader{suffix}", *first, "", *[""] * len(peers))
-                yield compare(f"old segment, further readers{suffix}", partial(read, ours, seconds, tls), tls)
-            yield row("from the disk, first reader", *medians(windows, [partial(pass_from_disk, one) for one in (ours, bare, *peers)]))
-            yield compare("from the disk, further readers", partial(read, ours, seconds), False)
-        if peers:
-            yield f"\n{jit.sentence()}"
+        rows = {"new segment": repeated(False)}
+        for tls, suffix in ((False, ""), (True, ", over TLS")):
+            rows[f"old segment, first reader{suffix}"] = in_turns(run, partial(first_pass, run, ours, tls), None, *[None] * len(peers))
+            rows[f"old segment, further readers{suffix}"] = repeated(tls)
+        rows["from the disk, first reader"] = in_turns(run, *(partial(pass_from_disk, run, one) for one in (ours, bare, *peers)))
+        rows["from the disk, further readers"] = repeated(False)
+    return rows
 
 
-def steady(broker: Broker, disk: LimitedDisk, seconds: float, has_reader: bool) -> tuple[float, float, float]:
-    """The p50 and the p99 in ms, and the MB/s of the reader."""
+def steady(run: Run, broker: Broker, disk: LimitedDisk, has_reader: bool) -> Window:
+    seconds = run.window_seconds
     broker.topics += 1
     topic = f"steady-{broker.topics}"
     with disk.unlimited():
@@ -115,37 +109,46 @@ def steady(broker: Broker, disk: LimitedDisk, seconds: float, has_reader: bool) 
                 connection.create_topic(name, 1)
             produce_when_led(connection, TOPIC, 0, [b""])  # waits until the log is open
         broker.load("steady", f"{topic}-lead-in", min(seconds, LEAD_IN_SECONDS), rate=RECORDS_PER_SECOND)
-    before = disk.counts()
-    with ThreadPoolExecutor(1) as pool:
-        reader = pool.submit(broker.load, "history", TOPIC, seconds, bytes=FETCH_BYTES, once=1) if has_reader else None
-        latency = broker.load("steady", topic, seconds, rate=RECORDS_PER_SECOND)
-        got = reader.result() if reader else {"bytes": 0, "mb_per_s": 0}
-    if (disk.counts() - before).bytes_read < got["bytes"]:
-        raise RuntimeError("the reader was served from the page cache")
-    return latency["p50_us"] / 1e3, latency["p99_us"] / 1e3, got["mb_per_s"]
+
+    def load() -> Window:
+        before = disk.counts()
+        with ThreadPoolExecutor(1) as pool:
+            reader = pool.submit(broker.load, "history", TOPIC, seconds, bytes=FETCH_BYTES, once=1) if has_reader else None
+            latency = broker.load("steady", topic, seconds, rate=RECORDS_PER_SECOND)
+            got = reader.result() if reader else {"bytes": 0, "mb_per_s": 0}
+        if (disk.counts() - before).bytes_read < got["bytes"]:
+            raise RuntimeError("the reader was served from the page cache")
+        return {"p50_ms": latency["p50_us"] / 1e3, "p99_ms": latency["p99_us"] / 1e3, "mb_per_s": got["mb_per_s"]}
+
+    return observe_single(run, broker, load)
 
 
-def disk_reads(run: Run) -> Iterator[str]:
-    if not is_available():
-        yield "\nNOT RUN: the limited disk needs root, FUSE and loop devices"
-        return
-    seconds, windows = run.seconds(STEADY_SECONDS), 1 if run.smoke else WINDOWS
-    yield f"\nOne broker on a limited disk (`tests/harness/faults/limited_disk.py`) takes {RECORDS_PER_SECOND:,} synced records of 1 KB a second. Latency runs"
-    yield f"until a consumer has the record. Medians of {windows} alternating windows of {seconds:g} s."
+def disk_reads(run: Run) -> list[list[Window]]:
+    """Without a reader, and with one."""
     folder = os.path.join(run.folder, "limited")
     with ExitStack() as stack:
         disk = stack.enter_context(LimitedDisk(os.path.join(folder, "data")))
         with disk.unlimited():
             broker = Highwater(run.binaries, folder, "fsync", os.path.join(run.binaries, "rawgen"))
             stack.callback(broker.node.kill)
-            fill(broker, seconds * CLOUD_DISK.bytes_per_second)
-        rounds = [[steady(broker, disk, seconds, has_reader) for has_reader in (False, True)] for _ in range(windows)]
-    yield head("", "p50, ms", "p99, ms", "the reader's MB/s")
-    for name, results in zip(("alone", "beside a consumer that catches up from the disk"), zip(*rounds, strict=True), strict=True):
-        p50_ms, p99_ms, mb_per_s = map(statistics.median, zip(*results, strict=True))
-        yield row(name, f"{p50_ms:.1f}", f"{p99_ms:.1f}", f"{mb_per_s:.0f}" if mb_per_s else "")
+            fill(broker, run.window_seconds * CLOUD_DISK.bytes_per_second)
+        return in_turns(run, *(partial(steady, run, broker, disk, has_reader) for has_reader in (False, True)))
 
 
 def measure(run: Run) -> Iterator[str]:
-    yield from cached_reads(run)
-    yield from disk_reads(run)
+    highwater, *peers = systems = run.available(run.highwater, APACHE)
+    rows = run.stored(systems, ("reads", run.window_seconds, run.rounds), partial(cached_reads, run))
+    yield "A raw client reads one partition, 1 MiB at a time. Highwater checks an old segment, here one from before a restart, for its first reader,"
+    yield f"who reads it once. The others check nothing. {run.runs_sentence()} The broker's CPU seconds per GB:"
+    yield head("", "Highwater", "a bare `sendfile` loop", *["Apache"] * len(peers))
+    for name, columns in rows.items():
+        yield row(name, *(cell(windows, "cpu_s_per_gb") for windows in columns))
+    if not is_available():
+        yield "\nNOT RUN: the limited disk needs root, FUSE and loop devices"
+        return
+    alone, beside = run.stored([highwater], ("reads from a limited disk", run.window_seconds, run.rounds), partial(disk_reads, run))
+    yield f"\nOne Highwater broker on a cloud disk takes {RECORDS_PER_SECOND:,} records of 1 KB a second."
+    yield head("", "p50 / p99, ms")
+    yield row("alone", fixed_rate_cell(alone, "p50_ms", "p99_ms"))
+    yield row(f"beside a consumer that catches up from the disk at {cell(beside, 'mb_per_s')} MB/s", fixed_rate_cell(beside, "p50_ms", "p99_ms"))
+    yield disturbed_sentence([window for columns in (*rows.values(), [alone, beside]) for windows in columns for window in windows])

@@ -1,111 +1,117 @@
-"""What table.py gives each of its sections: the programs, a folder, servers that sections share, and the warm-up of a JVM.
+"""What table.py gives each of its sections: the options, the systems and their order, stored results, shared servers and the warm-up of a JVM.
 
 A section is a module with
   TITLE     its heading
-  SECONDS   what it takes, with its warm-up; it is ended after twice that
-  SHARES    the names of what it takes from `Run.shared`, such as SINGLE; each is closed after the last section that names it
-  measure(run) -> Iterator[str]   lines of Markdown: the method, then the table"""
+  SHARES    the names of what it takes from `Run.shared`; each is closed after the last section that names it
+  measure(run) -> Iterator[str]   lines of Markdown: the method, then the tables"""
 
+import argparse
+import hashlib
+import json
 import os
 import sys
 import time
-from collections.abc import Callable, Iterable, Iterator
-from contextlib import AbstractContextManager, ExitStack, contextmanager
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager, ExitStack
+from dataclasses import dataclass, field
+from functools import cache
 from typing import Any, TypeVar
 
-from bench.broker.brokers import JIT_SHARE_MAX, Apache, Broker, Highwater, compiler_cpu_ns, process_cpu_ns
-from bench.broker.loaded_cluster import LoadedCluster
+from bench.broker.apache_settings import FEWER_THREADS, FLUSHES
+from bench.broker.brokers import JIT_SHARE_MAX
+from bench.broker.windows import Window
 from tests.harness import servers
-from tests.harness.security.certificates import RSA, Authority
 
-SINGLE, CLUSTER = "single", "cluster"
-NAMES = {"highwater": "Highwater", "apache": "Apache Kafka"}
 SMOKE_SECONDS = 0.3
-JIT_SPAN_SECONDS = 8
 
-Shared = TypeVar("Shared")
-
-
-class WithTls(Broker):
-    """Has a listener with TLS 1.3 and AES-128-GCM beside the plain one."""
-
-    def __init__(self, authority: Authority, *arguments: str) -> None:
-        self.authority, self.tls_port = authority, int(servers.free_port())
-        super().__init__(*arguments)
-
-    def prepare(self) -> None:
-        listeners = f"PLAINTEXT://127.0.0.1:{self.port},SSL://127.0.0.1:{self.tls_port}"
-        self.node.add_settings({
-            "listeners": f"{listeners},CONTROLLER://127.0.0.1:{self.controller_port}",
-            "advertised.listeners": listeners,
-            "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT",
-            "ssl.cipher.suites": "TLS_AES_128_GCM_SHA256",
-            **self.authority.pem_settings(self.authority.issue("/CN=broker")),
-        })
-        super().prepare()
-
-    def start(self) -> None:
-        super().start()
-        self.mib_after_start = float(self.memory("VmRSS"))
-        servers.wait_for_port(self.tls_port, self.server.process, 60)
+Value = TypeVar("Value")
 
 
-class HighwaterWithTls(WithTls, Highwater):
-    pass
+@dataclass(frozen=True)
+class System:
+    """A column of a table."""
 
-
-class ApacheWithTls(WithTls, Apache):
-    pass
-
-
-class JitMeter:
-    """Sums up, over all blocks `with meter:`, the CPU time of these JVMs and that of their compiler threads."""
-
-    def __init__(self, pids: Iterable[int]) -> None:
-        self.pids, self.compiler, self.total = list(pids), 0, 0
-
-    def __enter__(self) -> "JitMeter":
-        self.add(-1)
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.add(1)
-
-    def add(self, sign: int) -> None:
-        self.compiler += sign * sum(map(compiler_cpu_ns, self.pids))
-        self.total += sign * sum(map(process_cpu_ns, self.pids))
+    title: str
+    binaries: str = ""  # the folder of highwater; empty for Apache
+    settings: Mapping[str, Any] = field(default_factory=dict)
+    is_variant: bool = False  # it is measured in fewer rounds
+    has_cache: bool = True  # its limited disks, if it has any
 
     @property
-    def share(self) -> float:
-        return max(self.compiler, 0) / self.total if self.total else 0.0
+    def is_apache(self) -> bool:
+        return not self.binaries
 
-    def sentence(self) -> str:
-        verdict = "" if self.share <= JIT_SHARE_MAX else ", so it was not fully warm"
-        return f"While it was measured, Apache's JIT compiler took {self.share * 100:.0f} % of its CPU time{verdict}."
+
+APACHE = System("Apache, not synced")
+APACHE_FEWER_THREADS = System("Apache, fewer threads", settings=FEWER_THREADS, is_variant=True)
+APACHE_FLUSHING = System("Apache, flushing", settings=FLUSHES, is_variant=True)
+
+
+@cache
+def digest(binaries: str) -> str:
+    with open(os.path.join(binaries, "highwater"), "rb") as program:
+        return hashlib.file_digest(program, "sha256").hexdigest()[:12]
 
 
 class Run:
-    def __init__(self, binaries: str, jars: str, root: str, smoke: bool, warm_factor: float) -> None:
-        self.binaries, self.jars, self.root = os.path.abspath(binaries), jars, root
-        self.smoke, self.warm_factor = smoke, warm_factor
-        self.apache = servers.Apache(jars, ".") if jars else None  # for Java clients
-        self.kinds = ["highwater", "apache"] if jars else ["highwater"]
+    def __init__(self, options: argparse.Namespace, root: str) -> None:
+        self.options, self.root = options, root
+        self.binaries, self.jars, self.smoke = os.path.abspath(options.bin), options.jars, options.smoke
+        self.rounds = 1 if self.smoke else options.rounds
+        self.variant_rounds = min(self.rounds, self.rounds if options.variant_rounds is None else options.variant_rounds)
+        self.window_seconds = self.seconds(options.seconds)
+        self.apache = servers.Apache(self.jars, ".") if self.jars else None  # for Java clients
+        self.highwater = System("Highwater", self.binaries)
+        self.earlier = [System("earlier Highwater", os.path.abspath(options.earlier))] if options.earlier else []
         self.folder = root  # table.py gives each section an empty one
         self.stacks: dict[str, ExitStack] = {}
         self.open: dict[str, dict[str, Any]] = {}
+        self.results: dict[str, Any] = {}
+        if options.results and os.path.exists(options.results):
+            with open(options.results, encoding="utf-8") as file:
+                self.results = dict(map(json.loads, file))
 
     def seconds(self, full: float) -> float:
-        """The length of a window."""
+        """Short in a smoke run."""
         return min(full, SMOKE_SECONDS) if self.smoke else full
 
-    def shared(self, name: str, kind: str, make: Callable[[str], AbstractContextManager[Shared]]) -> Shared:
+    def available(self, *systems: System) -> list[System]:
+        return [one for one in systems if (self.jars or not one.is_apache) and (self.variant_rounds or not one.is_variant)]
+
+    def turns(self, systems: Sequence[System]) -> Iterator[tuple[int, System]]:
+        """Each round reverses the order. Variants take part in the last rounds, when a JVM is warmest."""
+        for number in range(self.rounds):
+            for system in reversed(systems) if number % 2 else systems:
+                if not system.is_variant or number >= self.rounds - self.variant_rounds:
+                    yield number, system
+
+    def runs_sentence(self, systems: Sequence[System] = ()) -> str:
+        variants = [one.title for one in systems if one.is_variant and self.variant_rounds < self.rounds]
+        others = f", and {self.variant_rounds} for each variant" if variants else ""
+        return f"Runs last {self.window_seconds:g} s; there are {self.rounds} in alternating order{others}."
+
+    def stored(self, systems: Iterable[System], key: Iterable[object], measure: Callable[[], Value]) -> Value:
+        """Measures only what --results does not hold for the same programs. The value must survive JSON."""
+        programs = (f"{one.title} {os.path.basename(self.jars) if one.is_apache else digest(one.binaries)}" for one in systems)
+        name = ", ".join(map(str, (*key, *programs, *["smoke"] * self.smoke)))
+        if name not in self.results:
+            began = time.monotonic()
+            self.results[name] = measure()
+            progress(f"{name}: {time.monotonic() - began:.0f} s")
+            if self.options.results:
+                with open(self.options.results, "a", encoding="utf-8") as file:
+                    print(json.dumps([name, self.results[name]]), file=file)
+        found: Value = self.results[name]
+        return found
+
+    def shared(self, name: str, kind: str, make: Callable[[str], AbstractContextManager[Value]]) -> Value:
         """The first call enters `make(folder)`, and later ones get the same result, also in other sections."""
         of_name = self.open.setdefault(name, {})
         if kind not in of_name:
-            folder = os.path.join(self.root, f"shared-{name}-{kind}-{time.monotonic_ns()}")
+            folder = os.path.join(self.root, f"{name}-{time.monotonic_ns()}")
             os.makedirs(folder)
             of_name[kind] = self.stacks.setdefault(name, ExitStack()).enter_context(make(folder))
-        found: Shared = of_name[kind]
+        found: Value = of_name[kind]
         return found
 
     def close_shared(self, keep: Iterable[str] = ()) -> None:
@@ -114,37 +120,13 @@ class Run:
                 del self.open[name]
                 closing.push(self.stacks.pop(name))
 
-    def single(self, kind: str) -> WithTls:
-        """One node on brokers.BROKER_CPU with its default durability. Delete the topics that you create."""
-
-        @contextmanager
-        def make(folder: str) -> Iterator[WithTls]:
-            authority, rawgen = Authority(os.path.join(folder, "ca"), RSA), os.path.join(self.binaries, "rawgen")
-            broker: WithTls = (ApacheWithTls(authority, self.jars, folder, "page-cache", rawgen) if kind == "apache"
-                               else HighwaterWithTls(authority, self.binaries, folder, "fsync", rawgen))
-            try:
-                yield broker
-            finally:
-                broker.node.kill()
-
-        return self.shared(SINGLE, kind, make)
-
-    def cluster(self, kind: str) -> LoadedCluster:
-        """A controller and three brokers with their defaults. Delete the topics that you create."""
-        return self.shared(CLUSTER, kind, lambda folder: LoadedCluster(kind, folder, self.binaries, self.apache))
-
-    def warm(self, pids: Iterable[int], load: Callable[[], object], most_seconds: float) -> None:
-        """Repeats `load` until the JIT compilers of these JVMs are nearly idle, or the time is over."""
-        pids, began = list(pids), time.monotonic()
-        end = began + (0 if self.smoke else most_seconds * self.warm_factor)
-        while time.monotonic() < end:
-            span_end = min(end, time.monotonic() + JIT_SPAN_SECONDS)
-            with JitMeter(pids) as meter:
-                load()
-                while time.monotonic() < span_end:
-                    load()
-            progress(f"warm-up, {time.monotonic() - began:.0f} s: the JIT compiler takes {meter.share:.1%}")
-            if meter.share <= JIT_SHARE_MAX:
+    def warm(self, loads: Sequence[Callable[[], list[Window]]]) -> None:
+        """Repeats the loads until a JVM's compilers are nearly idle during all of them, or --warm-seconds are over."""
+        began, shares = time.monotonic(), list[float]()
+        while not self.smoke and time.monotonic() - began < self.options.warm_seconds:
+            shares.append(max(window["jit"] for window in loads[len(shares) % len(loads)]()))
+            progress(f"warm-up, {time.monotonic() - began:.0f} s: the JIT compiler takes up to {shares[-1]:.1%}")
+            if len(shares) >= len(loads) and max(shares[-len(loads):]) <= JIT_SHARE_MAX:
                 return
 
 

@@ -9,13 +9,13 @@ from collections.abc import Callable, Iterator
 
 from bench.broker.brokers import process_cpu_ns
 from bench.broker.table_run import Run, head, row
+from bench.broker.windows import Window, disturbances, observe
 from tests.harness.node import Node
 from tests.harness.waiting import until
 from tests.harness.wire.kafka_wire import Connection, record_batch
 from tests.harness.wire.wide_topics import end_offsets, write_to_all
 
 TITLE = "Many partitions"
-SECONDS = 260
 SHARES = ()
 TOPICS, PARTITIONS = 100, 1000
 IDLE_SECONDS = 60  # the broker's longest round of checkpoints
@@ -113,10 +113,10 @@ def write_steadily(broker: WideBroker, seconds: float, latencies: list[float]) -
         time.sleep(max(began + (number + 1) / REQUESTS_PER_SECOND - time.monotonic(), 0))
 
 
-def measure(run: Run) -> Iterator[str]:
+def lines(run: Run) -> Iterator[str]:
     broker = WideBroker(run)
     busy, idle_seconds = broker.partitions, run.seconds(IDLE_SECONDS)
-    yield f"One Highwater node with its defaults and {len(broker.ends) * busy:,} partitions, each with one replica and at least one record."
+    yield f"One Highwater node with its defaults and {len(broker.ends) * busy:,} partitions, each with one replica and at least one record. One run."
     yield "A start ends when every partition has answered with its right end offset."
     yield head("", "")
     broker.node.format()
@@ -150,3 +150,17 @@ def measure(run: Run) -> Iterator[str]:
         yield row("highest resident memory", f"{max(highest, broker.mib('VmHWM')):,.0f} MiB")
     finally:
         broker.node.kill()
+
+
+def measure(run: Run) -> Iterator[str]:
+    def collect() -> list[str]:
+        found: list[str] = []
+
+        def load() -> Window:
+            found.extend(lines(run))
+            return {}
+
+        causes = disturbances(observe(load, []))
+        return found + [f"\nThis run was disturbed ({', '.join(causes)})."] * bool(causes)
+
+    yield from run.stored([run.highwater], ["many partitions"], collect)

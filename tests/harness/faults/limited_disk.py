@@ -16,7 +16,7 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import astuple, dataclass
@@ -36,6 +36,10 @@ class Limits:
     operations_per_second: int = 3000
     bytes_per_second: int = 125_000_000
     sync_ns: int = 1_000_000
+
+    def seconds_for(self, counts: "Counts") -> float:
+        """The least time that these requests take."""
+        return max(counts.operations / self.operations_per_second, (counts.bytes_read + counts.bytes_written) / self.bytes_per_second)
 
 
 CLOUD_DISK, UNLIMITED = Limits(), Limits(0, 0, 0)
@@ -154,10 +158,8 @@ class LimitedDisk:
     @contextmanager
     def unlimited(self) -> Iterator[None]:
         """To prepare a measurement. What was written meanwhile is synced before the limits apply again."""
-        self.command("limit", *astuple(UNLIMITED))
-        yield
-        run("sync", "--file-system", self.path)
-        self.command("limit", *astuple(self.limits))
+        with unlimited([self]):
+            yield
 
     def cut(self, seed: int = 0) -> None:
         """Loses every write that is not durable, or with a seed a random half of those blocks. All I/O fails from now on."""
@@ -170,6 +172,23 @@ class LimitedDisk:
         self.command("restore")
         self.mount()
         self.command("limit", *astuple(self.limits))
+
+
+@contextmanager
+def unlimited(disks: Sequence[LimitedDisk]) -> Iterator[None]:
+    for disk in disks:
+        disk.command("limit", *astuple(UNLIMITED))
+    yield
+    with ThreadPoolExecutor() as pool:
+        list(pool.map(lambda disk: run("sync", "--file-system", disk.path), disks))
+    for disk in disks:
+        disk.command("limit", *astuple(disk.limits))
+
+
+def write_back(disks: Sequence[LimitedDisk]) -> None:
+    """Writes what the page cache still holds, without the limits."""
+    with unlimited(disks):
+        pass
 
 
 def open_direct(path: str) -> int:

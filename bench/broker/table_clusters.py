@@ -1,0 +1,175 @@
+"""The clusters of the sections `replicas` and `disk`, and the turn that one system takes on them.
+
+One Apache cluster serves all variants and both kinds of disk, because its warm-up takes minutes. Between its turns it has no topic, and its
+CPU time counts as that of other processes. It is not stopped, since it would wake up to expired sessions."""
+
+import os
+import time
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import ExitStack, contextmanager
+from dataclasses import dataclass
+from functools import partial
+
+from bench.broker.apache_settings import apply_settings, set_value
+from bench.broker.brokers import JIT_SHARE_MAX
+from bench.broker.loaded_cluster import BROKERS, LoadedCluster
+from bench.broker.producers import CLIENT_NAMES, VALUE_BYTES, Client, check_growth, create_topic, high_watermarks, open_clients
+from bench.broker.table_run import APACHE, APACHE_FLUSHING, Run, System
+from bench.broker.windows import Window, cpu_seconds, observe
+from tests.harness.faults.limited_disk import Counts, LimitedDisk, is_available, unlimited, write_back
+
+CLUSTERS = "clusters"
+DISK_BYTES = 16 << 30
+LEAD_IN_SECONDS, LEAD_INS_MAX = 1.0, 2
+SETTLE_SECONDS, SETTLE_SECONDS_MAX, SETTLED_CPUS = 0.1, 3, 0.1
+WARM_RECORDS_PER_SECOND, WARM_SECONDS = 3000, 2.0
+
+
+@dataclass(frozen=True)
+class Case:
+    partitions: int
+    rates: Mapping[str, float]  # by client, the records per second of its steady load
+    is_limited: bool = False
+
+
+def client_names(run: Run) -> list[str]:
+    return list(CLIENT_NAMES) if run.jars else ["librdkafka"]
+
+
+class Clusters:
+    """Each starts and is warmed up at its first turn. All use the same clients, and the same limited disks."""
+
+    def __init__(self, run: Run, folder: str, stack: ExitStack) -> None:
+        self.run, self.folder, self.stack = run, folder, stack
+        self.clients = stack.enter_context(open_clients(run.binaries, run.apache, client_names(run)))
+        numbers = BROKERS if "disk" in run.options.sections and is_available() else ()
+        self.disks = [stack.enter_context(LimitedDisk(os.path.join(folder, f"disk-{number}"), DISK_BYTES)) for number in numbers]
+        self.started: dict[object, LoadedCluster] = {}
+
+    def start(self, system: System, is_limited: bool) -> LoadedCluster:
+        name = f"cluster-{len(self.started)}"
+        cluster = LoadedCluster("apache" if system.is_apache else "highwater", os.path.join(self.folder, name), system.binaries, self.run.apache)
+        for node, disk in zip(cluster.brokers(), self.disks if system.is_apache or is_limited else [], strict=False):
+            own, node.data = node.data, os.path.join(disk.path, name)
+            node.add_settings({"metadata.log.dir": own, "log.dirs": f"{own},{node.data}" if system.is_apache else node.data})
+        return self.stack.enter_context(cluster)
+
+    def warm(self, system: System, is_limited: bool) -> None:
+        many, rates = 10 if self.run.smoke else 100, dict.fromkeys(self.clients, WARM_RECORDS_PER_SECOND)
+
+        def load(variant: System, case: Case) -> list[Window]:
+            return list(self.windows(variant, case, self.run.seconds(WARM_SECONDS)).values())
+
+        if system.is_apache:
+            self.run.warm([partial(load, variant, Case(count, rates, is_limited)) for variant, count in ((APACHE, many), (APACHE, 1), (APACHE_FLUSHING, many))])
+        else:
+            load(system, Case(many, {}, is_limited))  # the journal grows to its size
+
+    def prepare(self, system: System, is_limited: bool) -> LoadedCluster:
+        key = "apache" if system.is_apache else (system.title, is_limited)
+        if key not in self.started:
+            self.started[key] = self.start(system, is_limited)
+            self.warm(system, is_limited)
+        cluster = self.started[key]
+        for node in cluster.brokers() if system.is_apache else []:
+            apply_settings(node, system.settings)
+            if self.disks:
+                own, limited = str(node.settings["log.dirs"]).split(",")
+                node.data, other = (limited, own) if is_limited else (own, limited)
+                set_value(node, "cordoned.log.dirs", other)
+        return cluster
+
+    def turn(self, system: System, case: Case) -> dict[str, Window]:
+        """By "CLIENT steady" and "CLIENT flood"."""
+        with ExitStack() as stack:
+            for disk in [] if system.has_cache else self.disks:
+                stack.enter_context(disk.writing_through())
+            return self.windows(system, case, self.run.window_seconds)
+
+    def windows(self, system: System, case: Case, seconds: float) -> dict[str, Window]:
+        cluster, disks = self.prepare(system, case.is_limited), self.disks if case.is_limited else []
+        idle = [node.process.process.pid for other in self.started.values() if other is not cluster for node in other.nodes.values() if node.process]
+        with unlimited(disks):
+            topic = Topic(cluster, create_topic(cluster, case.partitions), disks, idle)
+            for client in self.clients.values():
+                client.open(cluster, topic.name)
+                client.steady(20 * case.partitions + 1000, 0.2)  # the first write to a log creates files
+                client.flood(0)  # closes its consumer
+        os.sync()
+        wait_until_idle(idle)
+        # The floods come last, since they leave Apache's writes in the page cache.
+        found = {f"{name} steady": topic.steady(self.clients[name], rate, seconds) for name, rate in case.rates.items()}
+        found |= {f"{name} flood": topic.flood(client, seconds) for name, client in self.clients.items()}
+        with unlimited(disks):
+            for client in self.clients.values():
+                client.close()
+            cluster.delete({0: topic.name})
+        return found
+
+
+@dataclass
+class Topic:
+    cluster: LoadedCluster
+    name: str
+    disks: list[LimitedDisk]
+    idle_pids: list[int]
+
+    def steady(self, client: Client, rate: float, seconds: float) -> Window:
+        def window(length: float) -> Window:
+            return observe(partial(client.steady, rate, length), self.cluster.broker_pids(), self.idle_pids)
+
+        for _ in range(LEAD_INS_MAX):
+            if window(min(seconds, LEAD_IN_SECONDS))["jit"] <= JIT_SHARE_MAX:
+                break
+        found = window(seconds)
+        client.flood(0)  # closes its consumer
+        write_back(self.disks)
+        return found | {"cpu_us": found["cpu_seconds"] / found["records"] * 1e6}
+
+    def flood(self, client: Client, seconds: float) -> Window:
+        offsets, before = high_watermarks(self.cluster, self.name), [disk.counts() for disk in self.disks]
+        found = observe(partial(client.flood, seconds), self.cluster.broker_pids(), self.idle_pids)
+        check_growth(self.cluster, self.name, offsets, found["records"])
+        write_back(self.disks)
+        if self.disks:
+            found |= disk_figures([disk.counts() - earlier for disk, earlier in zip(self.disks, before, strict=True)], self.disks[0], found)
+        return found | {"cpu_us": found["cpu_seconds"] / found["records"] * 1e6}
+
+
+def disk_figures(counts: list[Counts], disk: LimitedDisk, flood: Window) -> Window:
+    """Of the busiest disk. A window can leave writes in the page cache, so its rate is cut to what the disk could sustain."""
+    most, mb = max(counts, key=disk.limits.seconds_for), flood["records"] * VALUE_BYTES / 1e6
+    limit = mb / disk.limits.seconds_for(most)
+    return {"bytes_per_byte": most.bytes_written / mb / 1e6, "operations_per_mb": most.operations / mb, "syncs_per_mb": most.syncs / mb,
+            "disk_mb_per_s": limit, "mb_per_s": min(flood["mb_per_s"], limit)}
+
+
+def wait_until_idle(pids: list[int]) -> None:
+    """A JVM goes on compiling after its turn."""
+    end = time.monotonic() + SETTLE_SECONDS_MAX
+    while time.monotonic() < end:
+        before = cpu_seconds(pids)
+        time.sleep(SETTLE_SECONDS)
+        if cpu_seconds(pids) - before < SETTLED_CPUS * SETTLE_SECONDS:
+            return
+
+
+def measure_turns(run: Run, systems: Sequence[System], cases: Sequence[Case]) -> dict[tuple[str, int, str], list[Window]]:
+    """By the system's title, the partitions and the name of the window. The earlier Highwater gets only the floods."""
+
+    @contextmanager
+    def make(folder: str) -> Iterator[Clusters]:
+        with ExitStack() as stack:
+            yield Clusters(run, folder, stack)
+
+    def turn(system: System, case: Case) -> dict[str, Window]:
+        return run.shared(CLUSTERS, "all", make).turn(system, Case(case.partitions, {}, case.is_limited) if system in run.earlier else case)
+
+    found = defaultdict(list)
+    for case in cases:
+        for number, system in run.turns(systems):
+            key = ("limited disks" if case.is_limited else "own disk", case.partitions, *case.rates.values(), run.window_seconds, number)
+            for name, window in run.stored([system], key, partial(turn, system, case)).items():
+                found[system.title, case.partitions, name].append(window)
+    return found

@@ -1,0 +1,110 @@
+"""A window is one timed run of a load. This records what else the machine did meanwhile, and turns several windows into a cell of a table."""
+
+import glob
+import os
+import statistics
+import time
+from collections import Counter
+from collections.abc import Callable, Iterable, Sequence
+from contextlib import suppress
+
+from bench.broker.brokers import JIT_SHARE_MAX, compiler_cpu_ns, process_cpu_ns
+
+# The figures of the load, and:
+#   seconds              its length
+#   cpu_seconds          of the measured servers, without their JIT compilers
+#   jit                  the compilers' share of the servers' whole CPU time
+#   busy, steal, others  shares of the machine's CPU time: not idle; taken by the hypervisor; used by processes that are not measured
+Window = dict[str, float]
+
+DISTURBANCES = {"steal": ("steal", 0.02), "JIT": ("jit", JIT_SHARE_MAX), "other processes": ("others", 0.05)}
+BUSY_MAX, LATE_SECONDS_MAX = 0.7, 0.5
+TICKS_PER_SECOND = os.sysconf("SC_CLK_TCK")
+KERNEL_THREADS = 2  # their parent
+
+LEGEND = (f"A figure is the median of several runs, and ± is their largest deviation from it. A run is disturbed above {DISTURBANCES['steal'][1] * 100:.0f} % steal time,\n"
+          f"{DISTURBANCES['other processes'][1] * 100:.0f} % for other processes, or {JIT_SHARE_MAX * 100:.0f} % of a JVM's CPU time for its JIT compiler. Disturbed runs are left out. If none remains, the\n"
+          "figure has the cause in parentheses, and is not to be compared. CPU times exclude the JIT compiler and the kernel's own threads.\n"
+          f"\"Overloaded\" means that the CPUs were more than {BUSY_MAX * 100:.0f} % busy, or that the system fell behind a fixed rate.")
+
+
+def idle_and_steal_seconds() -> tuple[float, float]:
+    """The mean of the CPUs."""
+    with open("/proc/stat", encoding="ascii") as file:
+        _, _, _, idle, waiting, _, _, steal = (int(word) / TICKS_PER_SECOND / (os.cpu_count() or 1) for word in file.readline().split()[1:9])
+    return idle + waiting, steal
+
+
+def foreign_cpu_seconds() -> float:
+    """Of all processes and their ended children, apart from this one, its descendants and the kernel's threads."""
+    parents, ticks = {}, {}
+    for path in glob.glob("/proc/[0-9]*/stat"):
+        with suppress(OSError), open(path, "rb") as file:  # the process may have ended
+            fields, pid = file.read().rpartition(b")")[2].split(), int(path.split("/")[2])
+            parents[pid], ticks[pid] = int(fields[1]), sum(map(int, fields[11:15]))
+
+    def is_foreign(pid: int) -> bool:
+        return pid not in (os.getpid(), KERNEL_THREADS) and (pid not in parents or is_foreign(parents[pid]))
+
+    return sum(spent for pid, spent in ticks.items() if is_foreign(pid)) / TICKS_PER_SECOND
+
+
+def cpu_seconds(pids: Iterable[int]) -> float:
+    return float(sum(map(process_cpu_ns, pids))) / 1e9
+
+
+def observe(load: Callable[[], Window], pids: Sequence[int], idle_pids: Sequence[int] = ()) -> Window:
+    """`pids` are the measured servers, and `idle_pids` our other servers."""
+
+    def slow_counts() -> tuple[float, float, float]:
+        return cpu_seconds(pids), sum(map(compiler_cpu_ns, pids)) / 1e9, foreign_cpu_seconds() + cpu_seconds(idle_pids)
+
+    before = (*slow_counts(), *idle_and_steal_seconds(), time.monotonic())
+    figures = load()
+    machine = (*idle_and_steal_seconds(), time.monotonic())
+    cpu, compiler, others, idle, steal, seconds = (now - earlier for now, earlier in zip((*slow_counts(), *machine), before, strict=True))
+    return figures | {"seconds": seconds, "cpu_seconds": cpu - compiler, "jit": compiler / cpu if cpu else 0, "busy": 1 - idle / seconds,
+                      "steal": steal / seconds, "others": others / seconds / (os.cpu_count() or 1)}
+
+
+def disturbances(window: Window) -> list[str]:
+    return [name for name, (figure, limit) in DISTURBANCES.items() if window[figure] > limit]
+
+
+def is_overloaded(window: Window) -> bool:
+    """For a window at a fixed rate."""
+    return window["busy"] > BUSY_MAX or window.get("late_seconds", 0) > LATE_SECONDS_MAX
+
+
+def undisturbed(windows: list[Window]) -> list[Window]:
+    """All of them if there is none."""
+    return [window for window in windows if not disturbances(window)] or windows
+
+
+def spread(values: list[float]) -> str:
+    """With two or three significant digits."""
+    median = statistics.median(values)
+    digits = 0 if median >= 20 else 1 if median >= 2 else 2
+    deviation = max(abs(value - median) for value in values)
+    return f"{median:,.{digits}f}" + (f"±{deviation:,.{digits}f}" if len(values) > 1 else "")
+
+
+def cell(windows: list[Window], *figures: str) -> str:
+    """Empty without windows."""
+    if not windows:
+        return ""
+    used = undisturbed(windows)
+    causes = Counter(cause for window in used for cause in disturbances(window))
+    text = " / ".join(spread([window[figure] for window in used]) for figure in figures)
+    return f"{text} ({causes.most_common(1)[0][0]})" if causes else text
+
+
+def fixed_rate_cell(windows: list[Window], *figures: str) -> str:
+    """Leaving out single overloaded windows would hide the worst latencies, so they count unless they are half of all."""
+    used = undisturbed(windows)
+    return "overloaded" if used and 2 * sum(map(is_overloaded, used)) >= len(used) else cell(windows, *figures)
+
+
+def disturbed_sentence(windows: list[Window]) -> str:
+    count = sum(bool(disturbances(window)) for window in windows)
+    return f"\n{count} of these {len(windows)} runs were disturbed. The mean steal time was {statistics.mean(one['steal'] for one in windows) * 100:.1f} %."
