@@ -21,6 +21,7 @@ highwater_module(broker/machines/group NO_EXCEPTIONS
 highwater_module(broker/machines/log NO_EXCEPTIONS
   DEPS common/foundation/compress common/foundation/crypto common/protocol/api common/protocol/records
   LIBRARIES PkgConfig::ABSL PkgConfig::XXHASH)
+highwater_module(broker/machines/disk NO_EXCEPTIONS)
 highwater_module(broker/machines/raft COLD NO_EXCEPTIONS DEPS common/protocol/api common/protocol/messages)
 highwater_module(broker/machines/recovery COLD NO_EXCEPTIONS)
 highwater_module(broker/machines/replica NO_EXCEPTIONS)
@@ -42,9 +43,9 @@ highwater_module(broker/engine/log/journal NO_EXCEPTIONS
   DEPS common/foundation/crypto common/io common/protocol/records
   TEST_DEPS common/io/sim)
 highwater_module(broker/engine/log/storage NO_EXCEPTIONS
-  DEPS broker/engine/log/journal broker/machines/log broker/machines/recovery broker/machines/replica broker/machines/tiering
-    common/foundation/compress common/foundation/crypto common/foundation/metrics common/io common/machines/configs common/protocol/api
-    common/protocol/records
+  DEPS broker/engine/log/journal broker/machines/disk broker/machines/log broker/machines/recovery broker/machines/replica
+    broker/machines/tiering common/foundation/compress common/foundation/crypto common/foundation/metrics common/io common/machines/configs
+    common/protocol/api common/protocol/records
   TEST_DEPS common/io/sim)
 highwater_module(broker/engine/routing NO_EXCEPTIONS DEPS common/io)
 highwater_module(broker/engine/quorum/metadata_log NO_EXCEPTIONS

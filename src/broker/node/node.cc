@@ -11,6 +11,7 @@
 #include "broker/engine/log/dirs/journal_replay.h"
 #include "broker/engine/log/dirs/log_dirs.h"
 #include "broker/engine/log/dirs/starting_notes.h"
+#include "broker/engine/log/storage/disk_queue.h"
 #include "broker/engine/log/storage/file_names.h"
 #include "broker/engine/quorum/auto_balance/auto_balance.h"
 #include "broker/engine/quorum/controller/recovery_driver.h"
@@ -370,8 +371,12 @@ io::Task<Result<void>> Node::Body::make_rooms() {
   for (std::size_t i = first_away(); i < log_directories.size(); ++i) directories->set_offline(i);
   rooms.resize(cores.count());
   running.resize(cores.count());
+  const configs::ConfigReader config(configs::Scope::broker, settings.text);
+  const auto large_write_bytes = static_cast<std::uint64_t>(config.integer("highwater.large.write.bytes"));
+  std::vector<std::shared_ptr<engine::SharedScheduler>> schedulers(first_away());
+  for (auto& scheduler : schedulers) scheduler = std::make_shared<engine::SharedScheduler>(large_write_bytes);
   for (engine::CoreIndex core = 0; core < cores.count(); ++core) {
-    auto made = on_core(core, [this, core](std::unique_ptr<CoreRooms>& here) {
+    auto made = on_core(core, [this, core, schedulers](std::unique_ptr<CoreRooms>& here) {
       running[core] = std::make_unique<io::TaskGroup>(cores.reactor(core).ready());
       here =
           std::make_unique<CoreRooms>(CoreDeps{cores, core, settings, *security, *certificates, handlers, quotas,
@@ -380,6 +385,8 @@ io::Task<Result<void>> Node::Body::make_rooms() {
       for (std::size_t i = first_away(); i < log_directories.size(); ++i) here->host().mark_directory_missing(i);
       for (std::size_t i = 0; i < first_away() && reserves; ++i)
         here->host().disk_activity(i).budget = reserves->budget_of(log_directories[i].path);
+      for (std::size_t i = 0; i < schedulers.size(); ++i)
+        here->host().disk_activity(i).queue = std::make_shared<engine::DiskQueue>(cores.reactor(core), schedulers[i]);
     });
     co_await std::move(made);
   }

@@ -46,7 +46,8 @@ FileEngine::FileEngine(Poller& poller, Inbox& inbox, ReadyQueue& ready, Backgrou
       durable_thread_(inbox, "hw-journal", options.file_queue_limit),
       write_back_thread_(inbox, "hw-write-back", write_backs_max),
       worker_(&worker),
-      syncs_(inbox, [this](std::unique_ptr<FileOperation> operation) { carry_out(std::move(operation)); }) {
+      syncs_(inbox, [this](std::unique_ptr<FileOperation> operation) { carry_out(std::move(operation)); }),
+      groups_(inbox, [this](std::unique_ptr<FileOperation> operation) { carry_out(std::move(operation)); }) {
   if (options.file_engine == FileEngineKind::thread) return;
   ring_ = Ring::probe(poller, [this](std::unique_ptr<FileOperation> operation) {
     // The kernel had a reason to decline it that blocking calls do not have; a full queue is no reason to lose it.

@@ -6,6 +6,7 @@
 
 #include "common/io/linux/background.h"
 #include "common/io/linux/file_operation.h"
+#include "common/io/linux/group_syncs.h"
 #include "common/io/linux/linux_reactor.h"
 #include "common/io/linux/page_watch.h"
 #include "common/io/linux/ring.h"
@@ -26,6 +27,9 @@ class FileEngine {
   // False, and the operation gone, when there are too many under way.
   bool start(std::unique_ptr<FileOperation> operation);
   bool sync(std::unique_ptr<SyncOperation> operation);
+  void sync_in_group(std::unique_ptr<SyncOperation> operation, SyncKind kind) {
+    groups_.add(std::move(operation), kind);
+  }
   // Does nothing while many wait already.
   void start_write_back(std::shared_ptr<OpenFile> file, std::uint64_t end);
   // The worker takes what the page cache holds, and the rest is started as any other operation.
@@ -38,11 +42,13 @@ class FileEngine {
   // To be called at the end of a turn; false when it has to be called again soon.
   bool submit() {
     syncs_.begin();
+    groups_.begin();
     return ring_ == nullptr || ring_->submit();
   }
   // Finishes everything; what is closed later is closed on the spot.
   void stop() {
     syncs_.stop();
+    groups_.stop();
     ring_.reset();
     durable_thread_.stop();
     write_back_thread_.stop();
@@ -71,6 +77,7 @@ class FileEngine {
   std::unique_ptr<Ring> ring_;
   Volumes volumes_;
   SharedSyncs syncs_;
+  GroupSyncs groups_;
   PageTable page_table_;
   std::uint64_t refused_ = 0;
 };

@@ -205,6 +205,10 @@ void LinuxFile::end_direct_writes() {
 Future<IoStatus> LinuxFile::sync(SyncKind kind) {
   auto [promise, future] = make_future<IoStatus>(engine_->ready());
   auto operation = std::make_unique<SyncOperation>(file_, kind, std::move(promise));
+  if (kind == SyncKind::data_in_group || kind == SyncKind::data_in_background) {
+    engine_->sync_in_group(std::move(operation), kind);
+    return std::move(future);
+  }
   // After direct writes only a flush is left, which should not wait for a sync of the whole file system.
   const bool is_started = is_direct_ ? engine_->start(std::move(operation)) : engine_->sync(std::move(operation));
   if (!is_started) return Future<IoStatus>::ready(std::unexpected(IoError::other));

@@ -32,7 +32,9 @@ io::Task<IoStatus> create_future_folder(io::FileSystem& files, std::string path,
 
 namespace {
 
-constexpr std::size_t copy_bytes = std::size_t{1} << 20;
+// More at a time would keep the syncs of others waiting.
+constexpr std::size_t copy_bytes = std::size_t{256} << 10;
+constexpr std::uint64_t copy_sync_bytes = std::uint64_t{1} << 20;
 
 }  // namespace
 
@@ -54,6 +56,9 @@ io::Task<IoStatus> copy_file(io::FileSystem& files, std::string from, std::strin
     auto written = co_await (*target)->write(bytes, std::move(slices));
     if (!written.has_value()) co_return written;
     bytes += size;
+    if (bytes % copy_sync_bytes != 0) continue;
+    auto synced = co_await (*target)->sync(io::SyncKind::data_in_background);
+    if (!synced.has_value()) co_return synced;
   }
   if (HW_PLANTED("moved_before_durable")) co_return IoStatus{};
   auto synced = co_await (*target)->sync(io::SyncKind::data_and_metadata);

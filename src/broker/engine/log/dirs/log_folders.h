@@ -60,8 +60,9 @@ class LogFolders {
   io::Task<void> remove_scheduled();
 
   LogDirsProxy& log_dirs() { return log_dirs_; }
+  DiskActivity& disk_of(std::size_t directory) { return disks_[health_.directory(directory).path]; }
   // Null if the log directory has no reserve.
-  DiskBudget* budget_of(std::size_t directory) { return disks_[health_.directory(directory).path].budget; }
+  DiskBudget* budget_of(std::size_t directory) { return disk_of(directory).budget; }
   // For each log directory, whether it refuses producers.
   std::vector<bool> full_directories();
   FoundLogs& found() { return found_; }

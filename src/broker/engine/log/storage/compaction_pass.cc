@@ -190,6 +190,7 @@ bool CompactionPass::read_failed(const Segment& segment, IoError error) {
 }
 
 io::Task<bool> CompactionPass::go_on(std::uint64_t bytes) {
+  co_await admit_background(store_.disk(), bytes);
   const bool may = co_await guide_.after(bytes);
   if (may && store_.ready() && cuts_ == store_.cuts_) co_return true;
   co_return stop(End::cut_short);

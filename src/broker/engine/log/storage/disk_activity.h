@@ -4,11 +4,13 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <string>
 
 namespace highwater::engine {
 
 class DiskBudget;
+class DiskQueue;
 
 struct DiskActivity {
   // Counts as pending while it exists.
@@ -33,11 +35,12 @@ struct DiskActivity {
 
   std::uint64_t pending_writes = 0;
   std::uint64_t pending_syncs = 0;
-  std::uint64_t progress = 0;    // rises while the disk completes operations
-  std::uint64_t no_space = 0;    // writes that failed
-  bool wants_check = false;      // a log could not be opened, for want of space or of descriptors
-  bool is_stalled = false;       // set by the monitor; followers do not fetch meanwhile
-  DiskBudget* budget = nullptr;  // null if the directory has no reserve
+  std::uint64_t progress = 0;        // rises while the disk completes operations
+  std::uint64_t no_space = 0;        // writes that failed
+  bool wants_check = false;          // a log could not be opened, for want of space or of descriptors
+  bool is_stalled = false;           // set by the monitor; followers do not fetch meanwhile
+  DiskBudget* budget = nullptr;      // null if the directory has no reserve
+  std::shared_ptr<DiskQueue> queue;  // null if the directory has no scheduler
 };
 
 // By the path of the log directory. Entries are never removed.

@@ -50,6 +50,7 @@ void LogStore::append(ByteView batch, const log::BatchFacts& facts, const Slice&
   }
   ++counters_.appended_batches;
   counters_.appended_bytes += batch.size();
+  unreported_bytes_ += batch.size();
 
   const Offset end = facts.last_offset + 1;
   Staged* const last = staged_.empty() ? nullptr : &staged_.back();
@@ -60,7 +61,7 @@ void LogStore::append(ByteView batch, const log::BatchFacts& facts, const Slice&
   } else {
     staged_.push_back({&active, place.chunk, place.start, place.length, end});
   }
-  if (!committing_ || ahead_.is_allowed) reactor_.request_turn_end(*this);
+  if (!committing_ || ahead_.is_allowed || ticket_ != nullptr) reactor_.request_turn_end(*this);
 }
 
 // Besides flush(): what was written before space ran out, or before the durability became stricter.
@@ -83,6 +84,7 @@ void LogStore::resume_commits() {
 
 void LogStore::at_turn_end() {
   if (may_write_ahead()) tasks_.spawn(write_ahead());
+  if (ticket_ != nullptr && ticket_->is_waiting()) ticket_->resize(uncommitted_bytes());
   if (committing_ || !wants_commit()) return;
   committing_ = true;
   tasks_.spawn(commit_loop());
@@ -91,6 +93,17 @@ void LogStore::at_turn_end() {
 io::Task<void> LogStore::commit_loop() {
   CommitSlots& slots = shared_.commits;
   while (wants_commit()) {
+    commit_began_ = reactor_.now();
+    if (!may_sync_in_background() && needs_round()) {
+      auto collected = co_await wait_for_round();
+      if (!collected.has_value()) {
+        leave_round();
+        co_await commit_failed(collected.error());
+        if (state_ == State::ready) listener_.on_progress();
+        continue;
+      }
+      if (!wants_commit()) break;
+    }
     if (!slots.try_take()) {
       co_await slots.wait();
       if (!wants_commit()) {
@@ -98,7 +111,7 @@ io::Task<void> LogStore::commit_loop() {
         break;
       }
     }
-    if (may_sync_in_background()) {
+    if (ticket_ == nullptr && may_sync_in_background()) {
       is_sync_requested_ = false;
       is_syncing_in_background_ = true;
       tasks_.spawn(sync_in_background(durable_end_));  // it releases the slot
@@ -126,10 +139,12 @@ io::Task<void> LogStore::commit_loop() {
         slots.release();
       }
     }
+    leave_round();
     if (!written.has_value()) co_await commit_failed(written.error());
     schedule_flush();
     if (state_ == State::ready) listener_.on_progress();
   }
+  leave_round();
   committing_ = false;
   ahead_.small.clear();
   resume_commits();
@@ -140,7 +155,11 @@ io::Task<void> LogStore::commit_loop() {
 // the result is that of the writes that ran meanwhile.
 io::Task<IoStatus> LogStore::sync_written(Offset end) {
   for (;;) {
-    allow_write_ahead();
+    if (ticket_ != nullptr) {
+      allow_write_ahead_for_readers();
+    } else {
+      allow_write_ahead();
+    }
     IoStatus synced;
     {
       const DiskOperation operation(disk_, DiskOperation::Kind::sync);
@@ -150,14 +169,19 @@ io::Task<IoStatus> LogStore::sync_written(Offset end) {
       durable_end_ = end;
       note_segments_synced();
       answer_flushes();
+      note_committed();
       if (ahead_.is_running && state_ == State::ready) listener_.on_progress();
     } else {
       fence(fmt::format("syncing {} failed: {}", directory_, io::io_error_text(synced.error())));
     }
+    const bool is_last = ticket_ != nullptr || has_disk_backlog();
+    leave_round();
     // What was written meanwhile is synced at once, not after the write that is under way.
-    if (!ahead_.is_running || written_end_ <= end || state_ != State::ready) {
+    if (is_last || !ahead_.is_running || written_end_ <= end || state_ != State::ready) {
       auto written = co_await end_write_ahead();
-      if (!written.has_value() || written_end_ <= end || !has_large_write()) co_return written;
+      ahead_.is_small = false;
+      if (!written.has_value()) ahead_.small.clear();
+      if (is_last || !written.has_value() || written_end_ <= end || !has_large_write()) co_return written;
     }
     end = written_end_;
     listener_.on_progress();
@@ -213,6 +237,8 @@ io::Task<IoStatus> LogStore::write_run(std::span<const Staged> run) {
 
 // The segment before is complete in its file by now.
 io::Task<IoStatus> LogStore::begin_segment(Segment& segment) {
+  // A roll takes several syncs, and its release may wait for logs that wait for the next round.
+  leave_round();
   const DiskOperation operation(disk_, DiskOperation::Kind::sync);
   // Compaction, retention and repair change closed segments, so none may have entries in the journal.
   auto left = co_await leave_journal();
@@ -279,15 +305,16 @@ io::Task<io::IoResult<PooledFile::Use>> LogStore::use_patiently(PooledFile& file
   co_return use;
 }
 
-io::Task<IoStatus> LogStore::sync_segment(Segment& segment) {
+io::Task<IoStatus> LogStore::sync_segment(Segment& segment, io::SyncKind kind) {
   if (segment.synced == segment.written) co_return IoStatus{};
   const Segment::Pin pin(segment);
   auto file = co_await use_patiently(segment.log);
   if (!file.has_value()) co_return std::unexpected(file.error());
   const std::uint64_t covered = segment.written;
   const Instant started = reactor_.now();
-  if (!HW_PLANTED("ack_before_fsync")) {
-    auto synced = co_await (*file)->sync(io::SyncKind::data);
+  const bool is_in_round = kind == io::SyncKind::data_in_group && !is_syncing_in_background_;
+  if (!HW_PLANTED("ack_before_fsync") && !(is_in_round && HW_PLANTED("ack_before_group_sync"))) {
+    auto synced = co_await (*file)->sync(kind);
     // Whatever it says: a later sync that succeeds would prove nothing (a file system may allocate only now).
     if (!synced.has_value()) co_return std::unexpected(IoError::media);
   }
@@ -296,6 +323,7 @@ io::Task<IoStatus> LogStore::sync_segment(Segment& segment) {
     if (!is_whole) co_return std::unexpected(IoError::media);
   }
   ++counters_.syncs;
+  if (is_in_round) ++counters_.group_syncs;
   ++disk_.progress;
   counters_.sync_latency.record(reactor_.now() - started);
   segment.synced = std::max(segment.synced, covered);
@@ -306,11 +334,12 @@ io::Task<IoStatus> LogStore::sync_segment(Segment& segment) {
 io::Task<IoStatus> LogStore::sync_all() {
   co_await end_background_sync();
   if (fenced()) co_return std::unexpected(IoError::media);
-  auto synced = co_await sync_segments();
+  const io::SyncKind kind = ticket_ != nullptr ? io::SyncKind::data_in_group : io::SyncKind::data;
+  auto synced = co_await sync_segments(kind);
   co_return synced;
 }
 
-io::Task<IoStatus> LogStore::sync_segments() {
+io::Task<IoStatus> LogStore::sync_segments(io::SyncKind kind) {
   for (std::size_t i = 0; i < segments_.size();) {
     Segment& segment = *segments_[i];
     if (!segment.on_disk || segment.synced == segment.written) {
@@ -318,7 +347,7 @@ io::Task<IoStatus> LogStore::sync_segments() {
       continue;
     }
     const Offset base = segment.base;
-    auto synced = co_await sync_segment(segment);
+    auto synced = co_await sync_segment(segment, kind);
     if (!synced.has_value()) co_return synced;
     i = number_after(base);
   }

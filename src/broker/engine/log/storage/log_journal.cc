@@ -24,7 +24,7 @@ void LogStore::use_journal(const TopicPartition& partition) {
   // Logs that grow at the same rate must not all reach a step at once.
   write_back_phase_ = static_cast<std::uint32_t>(crypto::crc32c(as_bytes(directory_)) % write_back_bytes);
   journal_ = std::make_unique<JournaledLog>(found->second, partition, [this] {
-    is_sync_requested_ = true;
+    is_sync_requested_ = is_write_back_due_ = true;
     resume_commits();
   });
 }
@@ -33,16 +33,19 @@ bool LogStore::suits_journal(std::uint64_t bytes) const {
   return bytes < journal_append_bytes_max && !is_large_write(bytes) && !continues_large_writes(bytes);
 }
 
-// For the batches that were written ahead and the staged ones. An entry must continue durable bytes; otherwise a replay
-// would leave a hole before it.
+// An entry must continue durable bytes; otherwise a replay would leave a hole before it.
+bool LogStore::may_continue_in_journal() const { return durable_end_ == written_end_ || !ahead_.small.empty(); }
+
+// For the batches that were written ahead and the staged ones.
 std::optional<LogStore::JournalWrite> LogStore::plan_journal_write() {
   const std::vector<Staged> ahead = std::exchange(ahead_.small, {});
   if (journal_ == nullptr || settings_.durability != configs::Durability::fsync || is_sync_requested_) return {};
+  if (is_in_group_) return {};
   if (ahead.empty() && (staged_.empty() || durable_end_ != written_end_)) return {};
   const Segment& active = *segments_.back();
   if ((ahead.empty() ? staged_ : ahead).front().segment != &active || !active.on_disk) return {};
   // A copy of the folder would pass for complete without the journal.
-  if (written_end_ == closed_end_) return {};
+  if (durable_end_ == closed_end_) return {};
   std::uint64_t position = active.written;
   for (const Staged& piece : ahead) position -= piece.length;
   if (!suits_journal(active.size - position) || active.size > UINT32_MAX) return {};
@@ -69,9 +72,7 @@ io::Task<bool> LogStore::commit_to_journal(JournalWrite write) {
   const DiskActivity::Operation operation(disk_, DiskActivity::Operation::Kind::sync);
   const Instant started = reactor_.now();
   auto appended = journal_->append(write.entry, std::move(write.batches));
-  // Followers fetch what is written. Without them, fewer and larger writes are cheaper.
-  ahead_.is_small = started < readers_until_;
-  if (ahead_.is_small) allow_write_ahead();
+  allow_write_ahead_for_readers();
   const JournalOutcome outcome = co_await std::move(appended);
   ahead_.is_allowed = ahead_.is_small = false;
   if (outcome == JournalOutcome::unavailable) co_return false;
@@ -83,14 +84,17 @@ io::Task<bool> LogStore::commit_to_journal(JournalWrite write) {
   if (!journaled_from_.has_value()) journaled_from_ = durable_end_;
   durable_end_ = write.entry.end;
   answer_flushes();
+  note_committed();
   write_back(active, write.entry.position, end_position);
   co_return true;
 }
 
-// Whether the staged batches can be written now, and join the next entry.
+// Whether the staged batches can be written now, and join the next entry. Under a backlog, the next round takes any
+// size.
 bool LogStore::has_small_write() const {
   const Segment& active = *segments_.back();
   if (state_ != State::ready || staged_.empty() || staged_.front().segment != &active || !active.on_disk) return false;
+  if (ticket_ != nullptr) return true;
   std::uint64_t bytes = active.size - active.written;
   for (const Staged& piece : ahead_.small) bytes += piece.length;
   return suits_journal(bytes);
@@ -115,15 +119,21 @@ bool LogStore::may_sync_in_background() const {
 
 // Small writes go on through the journal meanwhile. It owns a commit slot.
 io::Task<void> LogStore::sync_in_background(Offset covered) {
+  io::SyncKind kind = io::SyncKind::data;
+  // Under a backlog, a group that yields to the journal would let it overflow.
+  if (std::exchange(is_write_back_due_, false))
+    kind = has_disk_backlog() ? io::SyncKind::data_in_group : io::SyncKind::data_in_background;
+  const std::uint64_t dirty_bytes = std::min(unsynced_bytes(), write_back_bytes);
   io::IoStatus synced;
   {
     const DiskActivity::Operation operation(disk_, DiskActivity::Operation::Kind::sync);
-    synced = co_await sync_segments();
+    synced = co_await sync_segments(kind);
   }
   shared_.commits.release();
   is_syncing_in_background_ = false;
   if (synced.has_value()) {
     journaled_from_ = durable_end_ > covered ? std::optional(covered) : std::nullopt;
+    if (DiskQueue* const queue = disk_queue()) queue->note_written_back(dirty_bytes);
     // A new request may be about later entries.
     if (!is_sync_requested_) journal_->note_request_synced();
   } else {
@@ -138,7 +148,7 @@ io::Task<void> LogStore::end_background_sync() {
 
 void LogStore::note_segments_synced() {
   journaled_from_.reset();
-  is_sync_requested_ = false;
+  is_sync_requested_ = is_write_back_due_ = false;
   if (journal_ == nullptr) return;
   journal_->note_synced();
   // A failed journal may lack the release of an earlier log of this partition, so its directory must go offline.

@@ -35,7 +35,7 @@ bool LogStore::has_large_write() const {
 
 bool LogStore::may_write_ahead() const {
   if (!ahead_.is_allowed || ahead_.is_running || !ahead_.status.has_value()) return false;
-  return ahead_.is_small ? has_small_write() : has_large_write();
+  return ahead_.is_small ? has_small_write() : has_large_write() && !has_disk_backlog();
 }
 
 io::Task<void> LogStore::write_ahead() {
@@ -57,6 +57,12 @@ io::Task<void> LogStore::write_ahead() {
 void LogStore::allow_write_ahead() {
   ahead_.is_allowed = true;
   if (may_write_ahead()) tasks_.spawn(write_ahead());
+}
+
+// Followers fetch what is written. Without them, fewer and larger writes are cheaper.
+void LogStore::allow_write_ahead_for_readers() {
+  ahead_.is_small = reactor_.now() < readers_until_;
+  if (ahead_.is_small) allow_write_ahead();
 }
 
 io::Task<io::IoStatus> LogStore::end_write_ahead() {

@@ -6,7 +6,8 @@
 //
 // Group commit: what is appended while a write is under way leaves with the next one. In fsync durability each write is
 // followed by an entry in the journal if it is small, else by its fdatasync; in page-cache durability only flush(),
-// flush.messages, flush.ms, a roll and close() sync.
+// flush.messages, flush.ms, a roll and close() sync. While the disk has a backlog, its scheduler (disk_queue.h) decides
+// when a write is made durable, and in which of the two ways.
 //
 // Failures (rule W11):
 //   no space   the partial write is cut back, everything above written_end is taken back, also from the Admission; the
@@ -29,6 +30,7 @@
 #include "broker/engine/log/journal/journal.h"
 #include "broker/engine/log/storage/commit_slots.h"
 #include "broker/engine/log/storage/disk_activity.h"
+#include "broker/engine/log/storage/disk_queue.h"
 #include "broker/engine/log/storage/leaving_files.h"
 #include "broker/engine/log/storage/open_files.h"
 #include "broker/engine/log/storage/segment.h"
@@ -79,6 +81,7 @@ struct StoreCounters {
   std::uint64_t direct_writes = 0;
   std::uint64_t write_backs = 0;
   std::uint64_t syncs = 0;
+  std::uint64_t group_syncs = 0;  // of those, in a round of the disk's scheduler
   std::uint64_t rolls = 0;
   std::uint64_t reads_from_tail = 0;
   std::uint64_t reads_from_files = 0;
@@ -322,14 +325,14 @@ class LogStore final : private io::TurnEndHook {
   io::Task<io::IoStatus> write_group(std::vector<Staged> group);
   io::Task<io::IoStatus> write_run(std::span<const Staged> run);
   io::Task<io::IoStatus> sync_all();
-  io::Task<io::IoStatus> sync_segments();
+  io::Task<io::IoStatus> sync_segments(io::SyncKind kind);
   io::Future<io::Done> next_idle_check();
   io::Task<void> idle();
   io::Task<void> all_written();
   io::Task<io::IoStatus> begin_segment(Segment& segment);
   io::Task<io::IoStatus> save_epochs();
   io::Task<io::IoStatus> seal_segment(Segment& segment);
-  io::Task<io::IoStatus> sync_segment(Segment& segment);
+  io::Task<io::IoStatus> sync_segment(Segment& segment, io::SyncKind kind = io::SyncKind::data);
   io::Task<io::IoResult<PooledFile::Use>> use_patiently(PooledFile& file);
   io::Task<void> sync_sealed();
   io::Task<io::IoStatus> write_indexes(Segment& segment);
@@ -350,6 +353,7 @@ class LogStore final : private io::TurnEndHook {
     std::vector<Slice> batches;
   };
   bool suits_journal(std::uint64_t bytes) const;
+  bool may_continue_in_journal() const;
   std::optional<JournalWrite> plan_journal_write();
   io::Task<bool> commit_to_journal(JournalWrite write);
   bool has_small_write() const;
@@ -359,6 +363,15 @@ class LogStore final : private io::TurnEndHook {
   io::Task<void> end_background_sync();
   void note_segments_synced();
   io::Task<io::IoStatus> leave_journal();
+
+  // A disk with a backlog: log_backlog.cc.
+  DiskQueue* disk_queue() const;
+  bool has_disk_backlog() const;
+  std::uint64_t uncommitted_bytes() const;
+  bool needs_round() const;
+  io::Task<io::IoStatus> wait_for_round();
+  void leave_round();
+  void note_committed();
 
   // flush.messages and flush.ms: log_flush.cc.
   bool has_too_many_unsynced() const;
@@ -375,7 +388,7 @@ class LogStore final : private io::TurnEndHook {
   // Large writes: log_large_writes.cc.
   struct WriteAhead {
     bool is_allowed = false;  // commit_loop() waits for a sync, or for the journal
-    bool is_small = false;    // it waits for the journal
+    bool is_small = false;    // it waits for the journal, for a round, or for the sync of a round
     bool is_running = false;
     io::IoStatus status;  // commit_loop() handles a failure after its sync
     io::Promise<io::Done> ended;
@@ -387,6 +400,7 @@ class LogStore final : private io::TurnEndHook {
   bool may_write_ahead() const;
   io::Task<void> write_ahead();
   void allow_write_ahead();
+  void allow_write_ahead_for_readers();
   io::Task<io::IoStatus> end_write_ahead();
   io::Task<io::IoStatus> write_past_cache(PooledFile::Use& file, std::span<const Staged> run);
 
@@ -508,6 +522,11 @@ class LogStore final : private io::TurnEndHook {
   Offset closed_end_ = no_offset;   // while the segments end here, the folder looks as a clean stop has left it
   bool is_sync_requested_ = false;  // by the journal, which wants to reuse its space
   bool is_syncing_in_background_ = false;
+  bool is_write_back_due_ = false;             // the journal has made that request, not the sweep of idle files
+  std::unique_ptr<DiskQueue::Ticket> ticket_;  // while the log waits for a round or is in one
+  bool is_in_group_ = false;                   // the round has its write go to the segment
+  Instant commit_began_;
+  std::uint64_t unreported_bytes_ = 0;  // appended since note_committed()
   std::uint32_t write_back_phase_ = 0;  // bytes
   Offset files_begin_ = 0;
   Offset local_floor_ = 0;  // the segments below it were dropped for their remote copies; at most end()

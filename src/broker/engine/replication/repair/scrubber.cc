@@ -102,6 +102,10 @@ io::Task<bool> Scrubber::scrub_segment(SegmentTarget target) {
 io::Task<bool> Scrubber::after_window(std::uint64_t bytes) {
   counters_.scrubbed_bytes += bytes;
   co_await pay_for(bytes);
+  if (HostedPartition* const hosted = targets_.find_online(current_->id)) {
+    auto admitted = admit_background(hosted->partition->store().disk(), bytes);
+    co_await std::move(admitted);
+  }
   co_return targets_.find_unchanged(*current_) != nullptr;
 }
 

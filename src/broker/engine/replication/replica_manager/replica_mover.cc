@@ -160,6 +160,12 @@ io::Task<IoStatus> ReplicaMover::take_space(std::size_t directory, std::size_t b
 // Fails if the move has ended. Short sleeps notice that, and a changed rate.
 io::Task<IoStatus> ReplicaMover::wait_for_throttle(TopicPartition id, std::uint64_t number, std::size_t bytes) {
   constexpr Duration sleep_max = Duration::from_ms(500);
+  if (const HostedPartition* const hosted = find(id, number)) {
+    auto source = admit_background(hosted->partition->store().disk(), bytes);
+    auto target = admit_background(folders_.disk_of(hosted->future->directory), bytes);
+    co_await std::move(source);
+    co_await std::move(target);
+  }
   while (const HostedPartition* const hosted = find(id, number)) {
     const Duration pause = throttle_.pause(reactor_.now());
     if (pause == Duration{}) {

@@ -1,0 +1,55 @@
+// A log on a disk with a backlog (docs/decisions/0025): its writes collect until the scheduler puts them into a round.
+#include <memory>
+#include <utility>
+
+#include "broker/engine/log/storage/disk_queue.h"
+#include "broker/engine/log/storage/log_store.h"
+
+namespace highwater::engine {
+
+// Null for a log that waits for no sync, or has no journal to choose.
+DiskQueue* LogStore::disk_queue() const {
+  return journal_ != nullptr && settings_.durability == configs::Durability::fsync ? disk_.queue.get() : nullptr;
+}
+
+bool LogStore::has_disk_backlog() const { return disk_queue() != nullptr && disk_queue()->has_backlog(); }
+
+// Appended, and not durable.
+std::uint64_t LogStore::uncommitted_bytes() const {
+  if (!may_continue_in_journal()) return unwritten_bytes() + unsynced_bytes();
+  // The pieces of a write that is under way are in both sums.
+  std::uint64_t bytes = unwritten_bytes();
+  for (const Staged& piece : ahead_.small) bytes += piece.end <= written_end_ ? piece.length : 0;
+  return bytes;
+}
+
+bool LogStore::needs_round() const {
+  return has_disk_backlog() && segments_.back()->on_disk && disk_queue()->schedules(uncommitted_bytes());
+}
+
+// Afterwards no write is under way. The result is that of the writes that ran meanwhile.
+io::Task<io::IoStatus> LogStore::wait_for_round() {
+  const bool may_journal = may_continue_in_journal();
+  ticket_ = std::make_unique<DiskQueue::Ticket>(*disk_queue(), uncommitted_bytes());
+  auto granted = ticket_->wait();
+  allow_write_ahead_for_readers();
+  const disk::Route route = co_await std::move(granted);
+  auto written = co_await end_write_ahead();
+  ahead_.is_small = false;
+  is_in_group_ = route == disk::Route::segment;
+  if (!may_journal || !written.has_value()) ahead_.small.clear();
+  co_return written;
+}
+
+void LogStore::leave_round() {
+  ticket_.reset();
+  is_in_group_ = false;
+}
+
+void LogStore::note_committed() {
+  const Duration latency = reactor_.now() - std::exchange(commit_began_, reactor_.now());
+  const std::uint64_t bytes = std::exchange(unreported_bytes_, 0);
+  if (DiskQueue* const queue = disk_queue()) queue->note_durable(bytes, latency);
+}
+
+}  // namespace highwater::engine
