@@ -12,6 +12,7 @@ from contextlib import ExitStack, closing
 from dataclasses import dataclass
 from typing import TextIO
 
+from tests.broker.interop.dead_letters.missing_copies import check_missing_copies
 from tests.broker.interop.rolling_takeover import NODES, SETTINGS, WISHES, Operator, check_same, replace, settle_group
 from tests.broker.interop.secured_cluster import ACCOUNTS
 from tests.harness import corpus
@@ -130,7 +131,10 @@ def play(cluster: Cluster, release: Release, operator: Operator, load: Conversat
         check(f"once node {number} runs {cluster.nodes[number].kind}")
         if number == NODES[-1]:
             print(queue("reread"), file=log, flush=True)
-    return f"{queue('finish')}; load: {load('finish')}, {load('followed')}"
+    finished = queue("finish")
+    without_copy = [(int(partition), int(offset)) for partition, offset in (one.split(":") for one in queue("without-copy").split())]
+    check_missing_copies(cluster, INDEX, without_copy)
+    return f"{finished}, {len(without_copy)} that Apache Kafka wrote without a copy; load: {load('finish')}, {load('followed')}"
 
 
 def run(binary: str, apache: Apache, folder: str, name: str, log: TextIO) -> str:

@@ -37,6 +37,7 @@ import org.apache.kafka.common.serialization.StringSerializer;
  *   <li>{@code slowly PERCENT}: the consumer goes on slowly, up to this part of the index
  *   <li>{@code catch-up}: it reaches that part, and each confirmed rejection has a dead letter
  *   <li>{@code reread}: the topic holds exactly the index
+ *   <li>{@code without-copy}: lists PARTITION:OFFSET of the records whose dead letters have only headers
  *   <li>{@code finish}: the group has nothing left, each record was delivered, and each rejected one has a dead letter
  * </ul>
  *
@@ -58,6 +59,7 @@ public final class IndexQueue {
     private final Set<Integer> delivered = ConcurrentHashMap.newKeySet();
     private final Set<Integer> confirmed = ConcurrentHashMap.newKeySet();
     private final Set<Integer> deadLetters = new HashSet<>();
+    private final List<String> withoutCopy = new ArrayList<>();
     private final KafkaConsumer<String, String> deadLetterReader;
     private int duplicates;
     private volatile int limit;
@@ -96,6 +98,7 @@ public final class IndexQueue {
             case "slowly" -> slowly(Integer.parseInt(words[1]));
             case "catch-up" -> catchUp();
             case "reread" -> reread();
+            case "without-copy" -> String.join(" ", withoutCopy);
             case "finish" -> finish();
             default -> throw new IllegalArgumentException("unknown command " + words[0]);
         };
@@ -111,7 +114,8 @@ public final class IndexQueue {
 
     private void checkContent(int number, ConsumerRecord<String, String> record) {
         if (number >= index.size() || !index.get(number).equals(new Entry(record.key(), record.value()))) {
-            throw new AssertionError(record.topic() + "-" + record.partition() + " offset " + record.offset() + " is not entry " + number);
+            throw new AssertionError(record.topic() + "-" + record.partition() + " offset " + record.offset() + " is not entry " + number
+                + " but " + record);
         }
     }
 
@@ -191,7 +195,11 @@ public final class IndexQueue {
     private void readDeadLetters() {
         for (ConsumerRecord<String, String> letter : deadLetterReader.poll(POLL)) {
             int number = numberAt(Integer.parseInt(header(letter, "partition")), Long.parseLong(header(letter, "offset")));
-            checkContent(number, letter);
+            if (letter.key() == null && letter.value() == null) {
+                withoutCopy.add(header(letter, "partition") + ":" + header(letter, "offset"));
+            } else {
+                checkContent(number, letter);
+            }
             if (!header(letter, "topic").equals(topic) || !header(letter, "group").equals(group)
                 || !isRejected(number) && Integer.parseInt(header(letter, "delivery.count")) < DELIVERY_LIMIT) {
                 throw new AssertionError("entry " + number + " has an unexpected dead letter: " + letter.headers());
