@@ -7,6 +7,7 @@
 
 #include "client/admin/configs.h"
 #include "client/admin/nodes.h"
+#include "common/protocol/api/topic_name.h"
 
 namespace highwater::client::admin {
 namespace {
@@ -32,6 +33,9 @@ io::Task<Result<ConfigEntries>> describe_broker_rules(Client client) {
 
 std::string DeadLetterSetup::problem() const {
   if (topic.empty()) return {};
+  if (!api::topic_name_problem(topic).empty())
+    return fmt::format("'{}' is not a valid topic name; use at most {} ASCII letters, digits, '.', '_' and '-'", topic,
+                       api::topic_name_length_max);
   if (share_version && *share_version < share_version_with_dead_letters)
     return fmt::format(
         "share.version is {}; when all nodes have Kafka 4.4's features, run kafka-features upgrade --feature "

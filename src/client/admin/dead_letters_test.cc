@@ -25,6 +25,7 @@ TEST_CASE("each obstacle to dead letters is named, and what is unknown is no obs
   CHECK(DeadLetterSetup{.topic = "dlq.jobs", .creates_topics = true, .topic_exists = false, .topic_is_enabled = false}
             .problem()
             .empty());
+  CHECK(DeadLetterSetup{.topic = "dlq.a b"}.problem().contains("not a valid topic name"));
   CHECK(DeadLetterSetup{.topic = "jobs"}.problem().empty());
   CHECK(DeadLetterSetup{.share_version = 1}.problem().empty());
 }

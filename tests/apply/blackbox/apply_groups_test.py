@@ -56,6 +56,7 @@ class Groups(unittest.TestCase):
         for old, new, message in (("prefix: failed.", "prefix: dead.", "line 4: .* does not begin with 'dead.'"),
                                   ("enable: true", "enable: false", "line 4: .* needs errors.deadletterqueue.group.enable=true"),
                                   ("  failed.jobs: {", "  other: {", "line 4: .* topic failed.jobs does not exist"),
+                                  ("name: failed.jobs", "name: failed.a b", "line 4: .* 'failed.a b' is not a valid topic name"),
                                   ("reset: earliest", "reset: soon", "line 5: "),
                                   ("::/32", "::/129", "line 7: .* is not an address range")):
             self.assertRegex(site.apply(FILE.replace(old, new), status=1), message)

@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include "broker/machines/controller/configs_change.h"
-#include "broker/machines/controller/topic_names.h"
 #include "common/machines/configs/alter_op.h"
 #include "common/machines/configs/dynamic_broker.h"
 #include "common/machines/configs/resource_rules.h"
@@ -13,6 +12,7 @@
 #include "common/machines/metadata/features.h"
 #include "common/protocol/api/internal_topics.h"
 #include "common/protocol/api/mirror.h"
+#include "common/protocol/api/topic_name.h"
 
 namespace highwater::controller {
 
@@ -83,7 +83,7 @@ std::optional<Refusal> Controller::check_step(const ConfigChange& change, std::s
 
 std::optional<Refusal> Controller::check_topic_configs(const ConfigChange& change) const {
   if (change.name.empty()) return Refusal{ErrorCode::invalid_request, "Default topic resources are not allowed."};
-  if (auto problem = topic_name_problem(change.name); !problem.empty()) {
+  if (auto problem = api::topic_name_problem(change.name); !problem.empty()) {
     return Refusal{ErrorCode::invalid_topic_exception, std::move(problem)};
   }
   if (change.after.contains(configs::restore_key)) {

@@ -8,7 +8,6 @@
 #include "broker/machines/controller/controller.h"
 #include "broker/machines/controller/limits.h"
 #include "broker/machines/controller/random_id.h"
-#include "broker/machines/controller/topic_names.h"
 #include "broker/machines/controller/wanted_topic.h"
 #include "common/machines/configs/restore_keys.h"
 #include "common/machines/configs/tiered_topic_rules.h"
@@ -16,6 +15,7 @@
 #include "common/machines/metadata/snapshot.h"
 #include "common/protocol/api/internal_topics.h"
 #include "common/protocol/api/mirror.h"
+#include "common/protocol/api/topic_name.h"
 #include "common/protocol/messages/create_topics_response.h"
 
 namespace highwater::controller {
@@ -85,7 +85,7 @@ metadata::MetadataRecord skip_producer_ids(ProducerId next) {
 }  // namespace
 
 bool Controller::name_and_configs_fit(Wanted& wanted) const {
-  if (auto problem = topic_name_problem(wanted.name); !problem.empty()) {
+  if (auto problem = api::topic_name_problem(wanted.name); !problem.empty()) {
     return wanted.refuse(ErrorCode::invalid_topic_exception, std::move(problem));
   }
   if (image_->find_topic(wanted.name) != nullptr) {

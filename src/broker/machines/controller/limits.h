@@ -10,7 +10,6 @@ namespace highwater::controller {
 inline constexpr std::size_t records_per_operation_max = 10'000;
 // Partitions that one CreateTopics request may ask for.
 inline constexpr std::int64_t partitions_per_request_max = 10'000;
-inline constexpr std::size_t topic_name_length_max = 249;
 // What the messages of one answer may come to, in bytes: few bytes of a request name many partitions, and each would
 // hear the name of its topic again. Beyond it codes go alone.
 inline constexpr std::size_t answer_text_bytes_max = std::size_t{4} << 20;

@@ -5,10 +5,12 @@
 #include <utility>
 
 #include "broker/machines/share/settings.h"
+#include "common/foundation/base/utf8.h"
 #include "common/machines/configs/dynamic_broker.h"
 #include "common/machines/configs/values.h"
 #include "common/machines/metadata/features.h"
 #include "common/machines/metadata/image.h"
+#include "common/protocol/api/topic_name.h"
 
 namespace highwater::share {
 namespace {
@@ -60,6 +62,8 @@ DeadLetterRoute route_dead_letters(const metadata::MetadataImage& image, const D
   const std::string name(text_of(of_group, topic_name_key));
   if (name.empty()) return {.explanation = fmt::format("{} was cleared.", topic_name_key)};
   if (rules.is_switched_off) return {.explanation = fmt::format("{} switches them off.", manager_key)};
+  if (const std::string problem = api::topic_name_problem(name); !problem.empty())
+    return waiting(DeadLetterObstacle::invalid_name, printable(problem) + '.');
   if (name.starts_with("__"))
     return waiting(DeadLetterObstacle::invalid_name, fmt::format("The name {} is reserved for internal topics.", name));
   if (!name.starts_with(rules.prefix))

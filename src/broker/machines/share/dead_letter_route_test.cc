@@ -57,6 +57,8 @@ TEST_CASE("dead letters wait for a topic that exists, has a permitted name and a
   CHECK(route_in(cluster).obstacle == DeadLetterObstacle::topic_not_enabled);
   cluster.set_for_group("errors.deadletterqueue.topic.name", "__consumer_offsets");
   CHECK(route_in(cluster).obstacle == DeadLetterObstacle::invalid_name);
+  cluster.set_for_group("errors.deadletterqueue.topic.name", "dlq.a b");
+  CHECK(route_in(cluster).obstacle == DeadLetterObstacle::invalid_name);
 }
 
 TEST_CASE("Kafka's no-op manager class, or none, switches dead letters off") {

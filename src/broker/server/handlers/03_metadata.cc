@@ -6,7 +6,6 @@
 #include <algorithm>
 
 #include "broker/engine/quorum/metadata_log/metadata_publisher.h"
-#include "broker/machines/controller/topic_names.h"
 #include "broker/server/handlers/cluster_view.h"
 #include "broker/server/handlers/handlers.h"
 #include "broker/server/handlers/pace.h"
@@ -14,6 +13,7 @@
 #include "common/machines/configs/broker_settings.h"
 #include "common/protocol/api/error_code.h"
 #include "common/protocol/api/internal_topics.h"
+#include "common/protocol/api/topic_name.h"
 #include "common/protocol/api/versions.h"
 #include "common/protocol/messages/metadata_request.h"
 #include "common/protocol/messages/metadata_response.h"
@@ -155,7 +155,7 @@ class Answering {
       missing_.push_back(failed_topic(ErrorCode::topic_authorization_failed, name));
       return;
     }
-    const bool valid = controller::topic_name_problem(name).empty();
+    const bool valid = api::topic_name_problem(name).empty();
     missing_.push_back(
         failed_topic(valid ? ErrorCode::unknown_topic_or_partition : ErrorCode::invalid_topic_exception, name));
     if (valid && may_create && to_create_.size() < TopicCreation::asked_for_max) to_create_.emplace_back(name);

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "broker/machines/controller/topic_names.h"
 #include "broker/server/handlers/broker_names.h"
 #include "broker/server/handlers/config_values.h"
 #include "broker/server/handlers/handlers.h"
@@ -12,6 +11,7 @@
 #include "common/foundation/base/log_levels.h"
 #include "common/machines/configs/broker_settings.h"
 #include "common/protocol/api/error_code.h"
+#include "common/protocol/api/topic_name.h"
 #include "common/protocol/messages/describe_configs_request.h"
 #include "common/protocol/messages/describe_configs_response.h"
 
@@ -112,7 +112,7 @@ class Describing {
     const std::string_view name = resource.resource_name.view();
     switch (static_cast<ResourceType>(resource.resource_type)) {
       case ResourceType::topic:
-        if (auto problem = controller::topic_name_problem(name); !problem.empty())
+        if (auto problem = api::topic_name_problem(name); !problem.empty())
           return refused(ErrorCode::invalid_topic_exception, std::move(problem));
         if (context_.image->find_topic(name) == nullptr) return refused(ErrorCode::unknown_topic_or_partition, "");
         return shown(resource, values_.of_resource({ResourceType::topic, ConfigSource::topic}, name, wanted));

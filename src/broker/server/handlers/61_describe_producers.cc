@@ -4,11 +4,11 @@
 
 #include "broker/engine/replication/replica_manager/partition_router.h"
 #include "broker/machines/controller/refusals.h"
-#include "broker/machines/controller/topic_names.h"
 #include "broker/server/handlers/handlers.h"
 #include "broker/server/handlers/leader_hint.h"
 #include "broker/server/handlers/pace.h"
 #include "common/protocol/api/error_code.h"
+#include "common/protocol/api/topic_name.h"
 #include "common/protocol/messages/describe_producers_request.h"
 #include "common/protocol/messages/describe_producers_response.h"
 
@@ -30,7 +30,7 @@ struct TopicError {
 };
 
 TopicError check_topic(std::string_view name, const metadata::TopicImage* image, const RequestContext& context) {
-  std::string problem = controller::topic_name_problem(name);
+  std::string problem = api::topic_name_problem(name);
   if (!problem.empty()) return {ErrorCode::invalid_topic_exception, std::move(problem)};
   ErrorCode code = ErrorCode::none;
   if (!context.allows(Operation::read, Resource::topic, name)) {

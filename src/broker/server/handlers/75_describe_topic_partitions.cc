@@ -2,13 +2,13 @@
 #include <algorithm>
 #include <set>
 
-#include "broker/machines/controller/topic_names.h"
 #include "broker/server/handlers/cluster_view.h"
 #include "broker/server/handlers/handlers.h"
 #include "broker/server/handlers/pace.h"
 #include "common/machines/configs/broker_settings.h"
 #include "common/protocol/api/error_code.h"
 #include "common/protocol/api/internal_topics.h"
+#include "common/protocol/api/topic_name.h"
 #include "common/protocol/messages/describe_topic_partitions_request.h"
 #include "common/protocol/messages/describe_topic_partitions_response.h"
 
@@ -79,8 +79,8 @@ class Page {
     }
     const metadata::TopicImage* image = context_.image->find_topic(name);
     if (image == nullptr) {
-      add_failed(name, !controller::topic_name_problem(name).empty() ? ErrorCode::invalid_topic_exception
-                                                                     : ErrorCode::unknown_topic_or_partition);
+      add_failed(name, !api::topic_name_problem(name).empty() ? ErrorCode::invalid_topic_exception
+                                                              : ErrorCode::unknown_topic_or_partition);
       return true;
     }
     return add_existing(*image);

@@ -4,13 +4,13 @@
 
 #include <utility>
 
-#include "broker/machines/controller/topic_names.h"
 #include "broker/server/handlers/group_call.h"
 #include "broker/server/handlers/group_handlers.h"
 #include "broker/server/handlers/group_protocols.h"
 #include "broker/server/handlers/topic_creation.h"
 #include "broker/server/handlers/topology_topics.h"
 #include "common/protocol/api/internal_topics.h"
+#include "common/protocol/api/topic_name.h"
 #include "common/protocol/messages/streams_group_heartbeat_request.h"
 #include "common/protocol/messages/streams_group_heartbeat_response.h"
 
@@ -37,7 +37,7 @@ std::optional<StreamsGroupHeartbeatResponse> refuse_topology(const StreamsGroupH
   std::vector<std::string_view> internal, invalid;
   for (const std::string_view topic : topics) {
     if (api::is_internal_topic(topic)) internal.push_back(topic);
-    if (!controller::topic_name_problem(topic).empty()) invalid.push_back(topic);
+    if (!api::topic_name_problem(topic).empty()) invalid.push_back(topic);
   }
   if (!internal.empty())
     return explained<StreamsGroupHeartbeatResponse>(

@@ -10,6 +10,7 @@
 #include "broker/server/network/peer_text.h"
 #include "common/io/reactor.h"
 #include "common/protocol/api/error_code.h"
+#include "common/protocol/api/topic_name.h"
 #include "common/protocol/messages/create_topics_request.h"
 #include "common/protocol/messages/create_topics_response.h"
 
@@ -119,7 +120,7 @@ io::Task<void> TopicCreation::create_and_tell(std::uint64_t waiter, io::Task<voi
 io::Task<void> TopicCreation::create(std::vector<std::string> topics, engine::ControllerCaller caller) {
   messages::CreateTopicsRequest request;
   for (const std::string& topic : topics) request.topics.push_back(wanted_topic(topic, settings_));
-  caller.request_bytes = topics.size() * controller::topic_name_length_max;
+  caller.request_bytes = topics.size() * api::topic_name_length_max;
 
   const messages::CreateTopicsResponse response =
       co_await controller_.ask<messages::CreateTopicsResponse>(request, std::move(caller));
