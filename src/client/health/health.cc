@@ -32,6 +32,10 @@ constexpr Rule under_replicated{Status::degraded, "under_replicated", "Partition
 constexpr Rule replicas_damaged{Status::degraded, "replicas_damaged", "Followers whose log is damaged or incomplete",
                                 "They recover from the other replicas. If this lasts, read their brokers' logs."};
 constexpr Rule tiering_faults{Status::degraded, "tiered_storage", "Replicas with a fault of tiered storage"};
+constexpr Rule dead_letters_stuck{
+    Status::degraded, "dead_letters_stuck",
+    "Partitions whose dead letters cannot be written, which stalls share groups",
+    "The broker's log names the group and the obstacle. To check the group's settings, run: highwater group show"};
 constexpr Rule brokers_down{Status::degraded, "brokers_down", "Brokers that are down",
                             "Start them. If one was removed for good, run: kafka-cluster unregister"};
 constexpr Rule brokers_unreachable{Status::degraded, "brokers_unreachable", "Brokers that do not respond",
@@ -227,6 +231,10 @@ void check_directory(const admin::DescribedDirectory& directory, BrokerHealth& b
     report(health, log_dirs_offline, name);
     return;
   }
+  for (const admin::DescribedLog& described : directory.logs)
+    if (described.fault == api::ReplicaFault::dead_letters_stuck)
+      report(health, dead_letters_stuck,
+             fmt::format("{}-{} on broker {}", described.topic, described.partition, broker.node.id));
   if (directory.fault == api::DirectoryFault::unknown) health.skipped.insert("damaged logs and stalled disks");
   if (directory.fault == api::DirectoryFault::stalled) report(health, log_dirs_stalled, name);
   if (directory.total_bytes <= 0 || directory.usable_bytes < 0 || directory.usable_bytes > directory.total_bytes) {

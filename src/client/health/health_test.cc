@@ -61,6 +61,12 @@ TEST_CASE("each fault is reported with its severity") {
     partition.eligible->clear();
     CHECK(awaited() == std::vector<std::string>{"t-0 on broker 2", "t-0 on broker 3"});
   }
+  SUBCASE("stuck dead letters hide no fault of the log") {
+    add_fault(1, api::ReplicaFault::dead_letters_stuck);
+    CHECK(verdict() == "degraded dead_letters_stuck");
+    add_fault(1, api::ReplicaFault::under_repair);
+    CHECK(verdict() == "critical unreadable_partitions:under_repair@1 dead_letters_stuck");
+  }
   SUBCASE("a replica that is being added raises the minimum") {
     partition = {.leader = 1, .replicas = {1, 2}, .isr = {1}};
     seen.adding[{"t", 0}] = 1;

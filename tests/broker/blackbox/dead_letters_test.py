@@ -1,10 +1,11 @@
 """Dead-letter topics of share groups, over the wire, on a node with two cores."""
 
+import json
 import re
 import unittest
 
 from tests.harness.cases.doc_runner import DocTest
-from tests.harness.cases.node_case import NodeTest
+from tests.harness.cases.node_case import NodeTest, run
 from tests.harness.monitoring import Scrape
 from tests.harness.node import format_directories
 from tests.harness.paths import BINARY, DOCS
@@ -15,7 +16,7 @@ from tests.harness.wire.kafka_wire import delete_records, produce_when_led
 from tests.harness.wire.keyed_records import records_in
 from tests.harness.wire.share_session import ACCEPT, REJECT, ShareSession
 
-METADATA, CREATE_TOPICS, ALTER_CONFIGS, INITIALIZE, READ_STATE = 3, 19, 44, 83, 84
+METADATA, CREATE_TOPICS, ALTER_CONFIGS, INITIALIZE, READ_STATE, DELETE_STATE = 3, 19, 44, 83, 84, 86
 TOPIC, BROKER, GROUP = 2, 4, 32
 ACKNOWLEDGED, ARCHIVING, ARCHIVED = 2, 3, 4
 SETTINGS = {
@@ -68,6 +69,11 @@ class DeadLetters(NodeTest):
     def scrape(self):
         return Scrape(int(re.search(r"Metrics are at \S+:(\d+)/metrics", self.node.output)[1]))
 
+    def problems(self):
+        """Those of the disk depend on the machine."""
+        status = json.loads(run("status", "-b", f"127.0.0.1:{self.node.port}", "-o", "json").stdout)
+        return {one["code"]: one["examples"] for one in status["problems"] if one["code"] != "disks_almost_full"}
+
     def await_pending(self, count, obstacle):
         until(PATIENCE, obstacle, lambda: self.scrape().sum("highwater_share_dead_letters_pending", group="workers", topic="jobs", obstacle=obstacle) == count)
 
@@ -109,8 +115,12 @@ class DeadLetters(NodeTest):
         self.await_pending(3, "produce_failed")
         self.assertGreater(self.scrape().sum("kafka_server_sharegroupmetrics_deadletterqueuefailedproducerequests_total"), 0)
         self.assertEqual(self.stored(), [ARCHIVING] * 3)
+        problems = until(PATIENCE, "a problem in the status", self.problems)
+        self.assertEqual(problems, {"dead_letters_stuck": ["jobs-0 on broker 1"]})
         self.configure(GROUP, "workers", {"topic.name": ""})
         until(PATIENCE, "archived records", lambda: self.stored() == [ARCHIVED] * 3)
+        self.assertEqual(self.problems(), {})
+        until(PATIENCE, "a second warning within a minute", lambda: "Dead letters are discarded" in self.node.output)
 
     def test_a_compacted_topic_gets_dead_letters_with_a_key_and_a_value(self):
         member = self.prepare()
@@ -130,6 +140,16 @@ class DeadLetters(NodeTest):
         self.assertEqual(self.prepare().acknowledge((1, 3, REJECT)), 0)
         self.connection.delete_topic("jobs")
         self.node.wait_for("3 pending dead letters are discarded")
+
+    def test_resetting_the_offsets_reports_the_discarded_dead_letters(self):
+        self.assertEqual(self.prepare().acknowledge((1, 3, [REJECT, ACCEPT, REJECT])), 0)
+        self.ask_coordinator(INITIALIZE, StateEpoch=2, StartOffset=4)
+        self.node.wait_for("are reset, so 2 pending dead letters are discarded")
+
+    def test_deleting_the_offsets_reports_the_discarded_dead_letters(self):
+        self.assertEqual(self.prepare().acknowledge((1, 3, REJECT)), 0)
+        self.ask_coordinator(DELETE_STATE)
+        self.node.wait_for("are deleted, so 3 pending dead letters are discarded")
 
     def test_a_group_that_consumes_its_dead_letter_topic_is_reported(self):
         member = self.prepare()

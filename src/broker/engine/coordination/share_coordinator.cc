@@ -2,6 +2,7 @@
 
 #include <string>
 #include <utility>
+#include <variant>
 
 #include "broker/machines/share_state/state_machine.h"
 
@@ -26,9 +27,15 @@ std::unique_ptr<coordination::Machine> ShareCoordinator::make_machine() {
 
 void ShareCoordinator::apply(const share_state::Key& key, const share_state::Operation& operation, Done done) {
   if (const ErrorCode error = why_not(); error != ErrorCode::none) return done(failed_outcome(error));
+  const bool is_reset = std::holds_alternative<share_state::Initialize>(operation);
+  const bool may_discard = is_reset || std::holds_alternative<share_state::Delete>(operation);
+  const std::int64_t pending = may_discard ? states().pending_dead_letters(key) : 0;
   response_ = [outcome = states().apply(key, operation, now()), done = std::move(done)](ErrorCode error) mutable {
     done(error == ErrorCode::none ? std::move(outcome) : failed_outcome(told_to_clients(error)));
   };
+  if (pending > 0 && states().pending_dead_letters(key) == 0)
+    deps().logger.warn("The offsets of the share partition {} are {}, so {} pending dead letters are discarded.",
+                       share_state::coordinator_key(key), is_reset ? "reset" : "deleted", pending);
   after_step();
 }
 

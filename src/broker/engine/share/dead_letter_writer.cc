@@ -71,7 +71,7 @@ io::Task<DeadLetterWriter::Outcome> DeadLetterWriter::run(const Request& request
       share::route_dead_letters(*deps_.image, deps_.topics.rules(), request.key.group, request.key.partition.index);
   Outcome outcome{.obstacle = route.obstacle, .explanation = route.explanation};
   if (route.action == Action::discard) {
-    warn(request.key, "Dead letters are discarded, because " + route.explanation);
+    warn(Warning::discarded, request.key, "Dead letters are discarded, because " + route.explanation);
     outcome.finished = request.due;
   }
   if (route.action == Action::create_topic) outcome = co_await create_topic(route.topic);
@@ -116,7 +116,7 @@ io::Task<DeadLetterWriter::Outcome> DeadLetterWriter::write(const Request& reque
   }
 
   if (route.partition.topic_id == key.partition.topic_id)
-    warn(key,
+    warn(Warning::own_topic, key,
          "The group consumes its own dead-letter topic, so each record that it gives up there returns as a new one.");
   ++counters_of(key.group).produces;
   const DeadLetterTopics::Response response = co_await deps_.topics.append(route, batch.bytes);
@@ -132,9 +132,11 @@ io::Task<DeadLetterWriter::Outcome> DeadLetterWriter::write(const Request& reque
   counters.records += static_cast<std::uint64_t>(batch.count);
   if (route.copies_records && batch.copies < batch.count) {
     counters.missing_copies += static_cast<std::uint64_t>(batch.count - batch.copies);
-    warn(key, fmt::format("Some dead letters from offset {} on have only headers: their records are deleted, or {} "
-                          "does not take them. highwater_share_dead_letters_without_copy_total counts them.",
-                          batch.letters.front().first, route.topic));
+    warn(Warning::without_copy, key,
+         fmt::format(
+             "Some dead letters from offset {} on have only headers: their records are deleted or cannot be "
+             "decompressed, or {} does not take them. highwater_share_dead_letters_without_copy_total counts them.",
+             batch.letters.front().first, route.topic));
   }
   outcome.sizing.on_written();
   outcome.finished = batch.letters;
@@ -175,13 +177,14 @@ DeadLetterCounters& DeadLetterWriter::counters_of(const std::string& group) {
   return by_group[by_group.size() < dead_letter_groups_max || by_group.contains(group) ? group : std::string()];
 }
 
-void DeadLetterWriter::warn(const share_state::Key& key, std::string_view text) {
+void DeadLetterWriter::warn(Warning kind, const share_state::Key& key, std::string_view text) {
   const Instant now = deps_.reactor.now();
   const auto is_old = [now](const auto& entry) { return now - entry.second >= dead_letter_warning_interval; };
-  if (const auto last = warned_at_.find(key.group); last != warned_at_.end() && !is_old(*last)) return;
-  std::erase_if(warned_at_, is_old);
-  if (warned_at_.size() >= dead_letter_groups_max) return;
-  warned_at_.emplace(key.group, now);
+  auto& by_group = warned_at_.at(std::to_underlying(kind));
+  if (const auto last = by_group.find(key.group); last != by_group.end() && !is_old(*last)) return;
+  std::erase_if(by_group, is_old);
+  if (by_group.size() >= dead_letter_groups_max) return;
+  by_group.emplace(key.group, now);
   const metadata::TopicImage* topic = deps_.image->find_topic(key.partition.topic_id);
   deps_.logger.warn("Share group {}, partition {}-{}: {}", key.group,
                     topic != nullptr ? topic->name : key.partition.topic_id.to_text(), key.partition.index, text);

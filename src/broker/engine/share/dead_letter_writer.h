@@ -3,7 +3,9 @@
 // wait in order. Kafka: ShareGroupDLQStateManager.
 #pragma once
 
+#include <array>
 #include <cstddef>
+#include <cstdint>
 #include <deque>
 #include <map>
 #include <string>
@@ -43,12 +45,13 @@ class DeadLetterWriter {
     std::string explanation = {};
     share::DeadLetterSizing sizing = {};  // for the next attempt
   };
+  enum class Warning : std::uint8_t { pending, discarded, without_copy, own_topic, feature_missing, count };
 
   explicit DeadLetterWriter(Deps deps);
 
   io::Future<Outcome> attempt(Request request);
-  // Logs at most one line per minute and group.
-  void warn(const share_state::Key& key, std::string_view text);
+  // Logs at most one line per minute, group and kind.
+  void warn(Warning kind, const share_state::Key& key, std::string_view text);
 
  private:
   struct Queued {
@@ -66,8 +69,9 @@ class DeadLetterWriter {
   Deps deps_;
   std::deque<Queued> queue_;
   std::size_t serving_ = 0;
-  std::map<std::string, Instant> warned_at_;  // by group; at most dead_letter_groups_max
-  io::TaskGroup tasks_;                       // last: destroyed first
+  // By kind and group; at most dead_letter_groups_max of each kind.
+  std::array<std::map<std::string, Instant>, static_cast<std::size_t>(Warning::count)> warned_at_;
+  io::TaskGroup tasks_;  // last: destroyed first
 };
 
 }  // namespace highwater::engine

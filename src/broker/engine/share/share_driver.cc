@@ -161,7 +161,8 @@ io::Task<void> ShareDriver::write([[maybe_unused]] std::shared_ptr<ShareDriver> 
     operation.leader_epoch = loaded_epoch_;
     if (lacks_dead_letter_feature(operation, *deps_.image, key_.group))
       deps_.dead_letters.warn(
-          key_, "Records that are given up get no dead letters until the feature share.version is raised to 2.");
+          DeadLetterWriter::Warning::feature_missing, key_,
+          "Records that are given up get no dead letters until the feature share.version is raised to 2.");
     share_state::Outcome outcome = co_await deps_.persister.call(key_, std::move(operation));
     ShareError error{consumer_error(outcome.error), std::move(outcome.message)};
     // A successor may have read the state before this write, and would deliver the records again.

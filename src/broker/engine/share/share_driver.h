@@ -85,6 +85,8 @@ class ShareDriver final : public std::enable_shared_from_this<ShareDriver>, priv
   void remove_waiter(ShareWaiter& waiter);
 
   SharePartitionSample sample() const;
+  // Whether the attempts to write them have been failing for longer than a change of leader takes.
+  bool has_stuck_dead_letters() const;
 
  private:
   struct User {
@@ -145,6 +147,7 @@ class ShareDriver final : public std::enable_shared_from_this<ShareDriver>, priv
   std::uint64_t expired_locks_ = 0;
   Offset image_offset_ = no_offset;  // of the metadata that the dead-letter setting comes from
   share::DeadLetterObstacle obstacle_ = share::DeadLetterObstacle::none;
+  Instant archiving_progressed_;  // when dead letters last became due or were written
 };
 
 }  // namespace highwater::engine

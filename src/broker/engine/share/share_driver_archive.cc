@@ -13,6 +13,7 @@ namespace {
 
 constexpr Retry::Delays dead_letter_delays{Duration::from_ms(50), Duration::from_seconds(5)};
 constexpr std::int32_t silent_dead_letter_failures = 4;  // a new topic or leader causes a few
+constexpr Duration dead_letters_stuck_after = Duration::from_seconds(5);
 
 }  // namespace
 
@@ -25,6 +26,7 @@ void ShareDriver::update_dead_letter_setting() {
 
 io::Task<void> ShareDriver::write_dead_letters([[maybe_unused]] std::shared_ptr<ShareDriver> self) {
   is_archiving_ = true;
+  archiving_progressed_ = deps_.reactor.now();
   share::DeadLetterSizing sizing;
   Retry retry(dead_letter_delays);
   for (Duration delay; state_->has_due_dead_letters();) {
@@ -41,17 +43,24 @@ io::Task<void> ShareDriver::write_dead_letters([[maybe_unused]] std::shared_ptr<
     if (outcome.finished.empty()) {
       delay = retry.next_delay();
       if (retry.failures() > silent_dead_letter_failures)
-        deps_.dead_letters.warn(key_, fmt::format("{} records wait for their dead letters. {}",
-                                                  state_->records_archiving(), outcome.explanation));
+        deps_.dead_letters.warn(DeadLetterWriter::Warning::pending, key_,
+                                fmt::format("{} records wait for their dead letters. {}", state_->records_archiving(),
+                                            outcome.explanation));
       continue;
     }
     retry.reset();
     delay = {};
+    archiving_progressed_ = deps_.reactor.now();
     state_->archive(outcome.finished);
     after_change();
   }
   is_archiving_ = false;
   after_change();
+}
+
+bool ShareDriver::has_stuck_dead_letters() const {
+  return is_archiving_ && obstacle_ != share::DeadLetterObstacle::none &&
+         deps_.reactor.now() - archiving_progressed_ >= dead_letters_stuck_after;
 }
 
 // While the group has no members, its offsets may be reset or deleted. The driver retires if they were. The epoch alone

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "broker/engine/replication/replica_manager/deadlines.h"
+#include "broker/engine/replication/replica_manager/replica_faults.h"
 #include "broker/engine/routing/cores.h"
 #include "broker/engine/share/requests.h"
 #include "common/foundation/base/log.h"
@@ -59,6 +60,8 @@ class SharePartitions {
                                                  ShareFetchOptions options);
   // Applied before any later call of this core. Completes when each part is durable or has failed.
   io::Future<std::vector<ShareError>> acknowledge(const ShareCaller& caller, std::vector<ShareAcks> parts);
+  // The partitions of all cores for which a group's dead letters cannot be written.
+  io::Task<std::vector<Faults::Replica>> find_stuck_dead_letters();
 
  private:
   class Wait;
@@ -77,6 +80,7 @@ class SharePartitions {
                                                      std::vector<ShareAcks> parts);
   io::Task<void> gather(std::vector<CoreIndex> owners, std::map<CoreIndex, io::Future<std::vector<ShareError>>> calls,
                         io::Promise<std::vector<ShareError>> promise);
+  std::vector<Faults::Replica> stuck_on_this_core() const;
   void wake(std::uint64_t wait);
 
   Deps deps_;

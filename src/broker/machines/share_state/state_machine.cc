@@ -29,6 +29,15 @@ Outcome StateMachine::apply(const Key& key, const Operation& operation, Now now)
   return std::visit([&](const auto& one) { return run(key, one, now); }, operation);
 }
 
+std::int64_t StateMachine::pending_dead_letters(const Key& key) {
+  const State* const state = find(key);
+  if (state == nullptr) return 0;
+  std::int64_t count = 0;
+  for (const Batch& batch : state->batches)
+    if (batch.state == archiving) count += batch.last - batch.first + 1;
+  return count;
+}
+
 Outcome StateMachine::run(const Key& key, const Initialize& initialize, Now now) {
   if (initialize.state_epoch < 0) return negative("state epoch");
   const State* const old = find(key);

@@ -33,6 +33,8 @@ class StateMachine final : public coordination::Machine {
 
   // The outcome may be sent when the records written so far are committed.
   Outcome apply(const Key& key, const Operation& operation, coordination::Now now);
+  // The number of records that wait for their dead letter.
+  std::int64_t pending_dead_letters(const Key& key);
   // Records written from now on get offsets at or above `end`.
   void on_log_end(Offset end) { log_end_ = end; }
   // Returns, once per prune interval, an offset below which the log is redundant when the records written so far are

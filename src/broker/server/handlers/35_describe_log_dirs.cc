@@ -7,6 +7,7 @@
 
 #include "broker/engine/replication/replica_manager/partition_router.h"
 #include "broker/engine/replication/replica_manager/replica_faults.h"
+#include "broker/engine/share/share_partitions.h"
 #include "broker/server/handlers/cordoned.h"
 #include "broker/server/handlers/handlers.h"
 #include "common/protocol/api/error_code.h"
@@ -83,7 +84,12 @@ io::Task<DescribeLogDirsResponse> describe_log_dirs(const DescribeLogDirsRequest
     described.is_cordoned = described.error_code == 0 && cordoned.contains(directory.path);
   }
   if (request.include_faults) {
-    const engine::Faults faults = co_await context.doors.partitions->find_faults();
+    engine::Faults faults = co_await context.doors.partitions->find_faults();
+    if (context.doors.share_partitions != nullptr) {
+      const auto stuck = co_await context.doors.share_partitions->find_stuck_dead_letters();
+      // First, because a client may keep only the last fault of a replica, and those of its log matter more.
+      faults.replicas.insert(faults.replicas.begin(), stuck.begin(), stuck.end());
+    }
     add_faults(faults, response.results);
   }
   co_return response;

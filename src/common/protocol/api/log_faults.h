@@ -17,6 +17,8 @@ enum class ReplicaFault : std::int8_t {
   remote_unreadable = 7,  // the leader has offsets in neither tier
   other_store = 8,        // its broker sees none of the recorded segments
   second_writer = 9,      // the store has complete segments that were never recorded
+  // Share groups.
+  dead_letters_stuck = 10,  // the leader keeps failing to write the dead letters of a group
 };
 
 enum class DirectoryFault : std::int8_t {
