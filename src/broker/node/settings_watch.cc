@@ -3,8 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cmath>
 #include <utility>
 
+#include "common/foundation/base/utf8.h"
 #include "common/machines/configs/waiting.h"
 
 namespace highwater::node {
@@ -21,6 +23,13 @@ configs::ConfigMap waiting(configs::Scope scope, const configs::ConfigMap& set, 
   return result;
 }
 
+std::string quota_entity_text(const metadata::QuotaEntity& entity) {
+  std::string text;
+  for (const auto& [type, name] : entity)
+    text += fmt::format("{}{} {}", text.empty() ? "" : ", ", type, name.value_or("<default>"));
+  return printable(text);
+}
+
 }  // namespace
 
 SettingsWatch::SettingsWatch(engine::MetadataPublisher& publisher, NodeId node, const NodeSecurity& security,
@@ -33,6 +42,7 @@ SettingsWatch::~SettingsWatch() {
 
 void SettingsWatch::start() {
   for (const auto& [resource, values] : publisher_.image()->all_configs()) tell(resource, {}, values);
+  warn_of_infinite_quotas(metadata::MetadataImage(), *publisher_.image());
   publisher_.subscribe(*this);
   following_ = true;
 }
@@ -40,6 +50,19 @@ void SettingsWatch::start() {
 void SettingsWatch::on_image(const metadata::ImageHandle& image, const metadata::MetadataDelta& delta) {
   for (const metadata::ConfigResource& resource : delta.configs())
     tell(resource, delta.base()->configs(resource.type, resource.name), image->configs(resource.type, resource.name));
+  if (delta.quotas_changed()) warn_of_infinite_quotas(*delta.base(), *image);
+}
+
+void SettingsWatch::warn_of_infinite_quotas(const metadata::MetadataImage& before, const metadata::MetadataImage& now) {
+  for (const auto& [entity, values] : now.client_quotas()) {
+    for (const auto& [key, value] : values) {
+      if (!std::isinf(value)) continue;
+      const metadata::QuotaValues* const old = before.client_quotas().find(entity);
+      if (old == nullptr || !old->contains(key) || !std::isinf(old->at(key)))
+        log_.warn("The quota {} of {} is infinite; Apache Kafka 4.4 refuses to set that. Use a large number.", key,
+                  quota_entity_text(entity));
+    }
+  }
 }
 
 void SettingsWatch::tell(const metadata::ConfigResource& resource, const configs::ConfigMap& before,

@@ -1,6 +1,6 @@
 // Says which settings of topics and brokers are kept and change nothing yet: one warning per topic when its
 // configuration is made, changed or found at the start, one per change for the brokers. Names only, so that no secret
-// gets into the log. On core 0.
+// gets into the log. Also warns of infinite quotas, which Apache Kafka 4.4 refuses. On core 0.
 #pragma once
 
 #include "broker/engine/quorum/metadata_log/metadata_publisher.h"
@@ -24,6 +24,7 @@ class SettingsWatch final : public engine::MetadataListener {
 
  private:
   void tell(const metadata::ConfigResource& resource, const configs::ConfigMap& before, const configs::ConfigMap& now);
+  void warn_of_infinite_quotas(const metadata::MetadataImage& before, const metadata::MetadataImage& now);
 
   engine::MetadataPublisher& publisher_;
   std::string node_;

@@ -2,6 +2,7 @@
 
 #include <doctest/doctest.h>
 
+#include <limits>
 #include <memory>
 #include <string>
 #include <vector>
@@ -27,8 +28,20 @@ struct Rig {
     record.resource_name = name;
     record.name = key;
     record.value = value;
+    publish({std::move(record), 0});
+  }
+  void set_quota(const std::string& user, double percentage) {
+    messages::ClientQuotaRecord record;
+    auto& part = record.entity.emplace_back();
+    part.entity_type = "user";
+    part.entity_name = user;
+    record.key = "request_percentage";
+    record.value = percentage;
+    publish({std::move(record), 0});
+  }
+  void publish(metadata::MetadataRecord record) {
     metadata::Records records;
-    records.push_back({std::move(record), 0});
+    records.push_back(std::move(record));
     REQUIRE(loader.on_batch(records, {next++, 1, 0}).has_value());
     auto publication = loader.publish();
     publisher.publish(publication->image, *publication->delta);
@@ -65,6 +78,19 @@ TEST_CASE("what was set before the start is told at the start, and never a value
   CHECK(rig.lines.texts[0].starts_with("The default of all brokers is configured"));
   CHECK(rig.lines.texts[1].ends_with(": listener.name.x.ssl.keystore.password"));
   CHECK(rig.lines.texts[1].find("secret") == std::string::npos);
+}
+
+TEST_CASE("an infinite quota causes one warning, at the start or when it is set") {
+  constexpr double infinite = std::numeric_limits<double>::infinity();
+  Rig rig;
+  rig.set_quota("ann", infinite);
+  SettingsWatch watch(rig.publisher, 1, rig.security, Logger(rig.lines, "test"));
+  watch.start();
+  rig.set_quota("bob", 50);
+  rig.set_quota("bob", infinite);
+  REQUIRE(rig.lines.texts.size() == 2);
+  CHECK(rig.lines.texts[0].starts_with("The quota request_percentage of user ann is infinite"));
+  CHECK(rig.lines.texts[1].contains("user bob"));
 }
 
 }  // namespace highwater::node
