@@ -60,7 +60,7 @@ class ControllerMembership(NodeTest):
         wait_registered(active, {1})
         self.assertEqual(unregister(broker, 2), NOT_REGISTERED)
 
-    def test_a_retired_controller_of_an_older_release_blocks_no_upgrade(self):
+    def test_a_controller_of_an_older_release_blocks_an_upgrade_before_its_first_fetch(self):
         cluster = self.cluster({1: "controller"}, dynamic=True)
         cluster.format("--release-version", "4.3")
         cluster.start()
@@ -70,8 +70,9 @@ class ControllerMembership(NodeTest):
                           Listeners=[{"Name": "CONTROLLER", "Host": "127.0.0.1", "Port": active.port, "SecurityProtocol": 0}],
                           Features=[{"Name": "metadata.version", "MinSupportedVersion": 7, "MaxSupportedVersion": 30}])
         self.assertEqual(registered["ErrorCode"], 0)
-        self.assertEqual(set_metadata_version(active, 33)["ErrorCode"], 0)
-        self.assertEqual(unregister(active, 4), 0)
+        refused = set_metadata_version(active, 33)
+        self.assertEqual(refused["ErrorCode"], INVALID_UPDATE_VERSION)
+        self.assertIn("Controller 4", refused["ErrorMessage"])
 
     def test_features_wait_for_the_registration_of_every_static_voter(self):
         cluster = self.cluster(dict.fromkeys((1, 2, 3), "controller"))

@@ -4,8 +4,12 @@
 
 #include "broker/engine/quorum/test_lab.h"
 #include "common/protocol/api/error_code.h"
+#include "common/protocol/messages/controller_registration_request.h"
+#include "common/protocol/messages/controller_registration_response.h"
 #include "common/protocol/messages/create_topics_request.h"
 #include "common/protocol/messages/create_topics_response.h"
+#include "common/protocol/messages/update_features_request.h"
+#include "common/protocol/messages/update_features_response.h"
 
 namespace highwater::engine {
 
@@ -91,7 +95,37 @@ io::Task<void> stopped_meanwhile(TestNode& node) {
   node.witness.done = true;
 }
 
+// Controller 4 supports no feature, does not vote and never fetches.
+io::Task<void> outlast_a_silent_controller(TestNode& node) {
+  const bool began = co_await node.begin();
+  REQUIRE(began);
+  const ControllerCaller caller;
+  messages::ControllerRegistrationRequest registration;
+  registration.controller_id = 4;
+  registration.incarnation_id = Uuid::from_halves(1, 4);
+  const auto registered = co_await node.own_channel.ask<messages::ControllerRegistrationResponse>(registration, caller);
+  REQUIRE(registered.error_code == 0);
+  messages::UpdateFeaturesRequest request;
+  auto& update = request.feature_updates.emplace_back();
+  update.feature = "metadata.version";
+  update.max_version_level = node.image().metadata_version();
+  io::Reactor& reactor = node.process.reactor(0);
+  for (const auto expected : {api::ErrorCode::invalid_update_version, api::ErrorCode::none}) {
+    co_await reactor.sleep_until(reactor.now() + Duration::from_seconds(160));
+    const auto response = co_await node.own_channel.ask<messages::UpdateFeaturesResponse>(request, caller);
+    CHECK(response.error_code == api::wire_code(expected));
+  }
+  co_await node.end();
+}
+
 }  // namespace
+
+TEST_CASE("a controller without a vote blocks a feature update until this leader has missed it for five minutes") {
+  Lab lab(1);
+  lab.start(outlast_a_silent_controller);
+  lab.world.run_for(Duration::from_seconds(400));
+  CHECK(lab.witness.done);
+}
 
 TEST_CASE("what is asked while a long decision is away is decided on what that one left") {
   Lab lab(1);

@@ -20,6 +20,13 @@ void Observers::on_fetch(const ReplicaKey& observer, Offset log_end, Offset lead
   progress.asked = now;
 }
 
+bool Observers::is_silent(NodeId node, Instant now) const {
+  const auto has_fetched = [&](const auto& entry) {
+    return entry.first.id == node && now - entry.second.asked < silence_max;
+  };
+  return now - since_ >= silence_max && std::ranges::none_of(all_, has_fetched);
+}
+
 bool Observers::has_caught_up(const ReplicaKey& observer, Instant now) const {
   const auto found = all_.find(observer);
   return found != all_.end() && found->second.caught_up.has_value() &&

@@ -25,9 +25,14 @@ class Observers {
   static constexpr std::size_t observers_max = 10'000;
   static constexpr Duration silence_max = Duration::from_seconds(300);
 
+  // `since` is when this leader was elected.
+  explicit Observers(Instant since = {}) : since_(since) {}
+
   // It holds everything below `log_end`, while the leader's log ends at `leader_end`.
   void on_fetch(const ReplicaKey& observer, Offset log_end, Offset leader_end, Instant now);
   void forget_silent(Instant now);
+  // Whether the node has certainly not fetched for silence_max. A new leader does not know that of any node.
+  bool is_silent(NodeId node, Instant now) const;
   // It asked within the hour, and had everything once: as a voter it would hold nothing up.
   bool has_caught_up(const ReplicaKey& observer, Instant now) const;
 
@@ -39,6 +44,7 @@ class Observers {
   const std::map<ReplicaKey, ObserverProgress, ByKey>& all() const { return all_; }
 
  private:
+  Instant since_;
   std::map<ReplicaKey, ObserverProgress, ByKey> all_;
 };
 

@@ -64,4 +64,13 @@ TEST_CASE("there are never more observers than the maximum: the longest silent o
   CHECK(observers.all().contains({-7, {}}));
 }
 
+TEST_CASE("a node is silent five minutes after its last fetch, and not earlier after the election") {
+  Observers observers(at(1000));
+  CHECK_FALSE(observers.is_silent(7, at(1299)));
+  observers.on_fetch({8, Uuid()}, 0, 0, at(1100));
+  CHECK(observers.is_silent(7, at(1300)));
+  CHECK_FALSE(observers.is_silent(8, at(1399)));
+  CHECK(observers.is_silent(8, at(1400)));
+}
+
 }  // namespace highwater::raft

@@ -21,7 +21,7 @@ struct EventContext {
   bool can_raise_kraft_version = true;
   WallTime wall_now = {};
   WallTime expiry_now = {};                      // decides what is removed; ignores a recent jump of the clock
-  std::vector<NodeId> retired_controllers = {};  // registered, but neither voters nor observers
+  std::vector<NodeId> retired_controllers = {};  // registered, but no voters and silent; only for events that need them
   std::string_view principal = {};               // of a client's request; set by its event
 };
 
@@ -35,6 +35,7 @@ class ControllerEvent : public CommitWaiter {
   virtual std::size_t bytes() const { return 0; }
   // Whether decide() or reject() may take too long for the event loop (rule L1).
   virtual bool is_long(const controller::Controller&) const { return false; }
+  virtual bool needs_retired_controllers() const { return false; }
   virtual Proposal decide(controller::Controller& controller, EventContext& context) = 0;
   virtual void reject(const controller::Refusal& why) = 0;
   virtual void respond() = 0;

@@ -21,10 +21,7 @@ std::vector<NodeId> retired_controllers(const metadata::MetadataImage& image, co
   std::vector<NodeId> retired;
   for (const auto& [id, controller] : image.controllers()) {
     const auto votes = [&](const raft::Voter& voter) { return voter.key.id == id; };
-    const auto observes = [&](const auto& replica) {
-      return replica.first.id == id && leader.now - replica.second.asked < raft::Observers::silence_max;
-    };
-    if (std::ranges::none_of(leader.raft.voters(), votes) && std::ranges::none_of(leader.replicas.all(), observes))
+    if (std::ranges::none_of(leader.raft.voters(), votes) && leader.replicas.is_silent(id, leader.now))
       retired.push_back(id);
   }
   return retired;
@@ -115,7 +112,7 @@ void ControllerEventQueue::rebuild_state() {
   machine_->activate(std::move(image), reactor_.now());
 }
 
-EventContext ControllerEventQueue::make_context() {
+EventContext ControllerEventQueue::make_context(const ControllerEvent& event) {
   const QuorumLeader leader = leader_.describe();
   return {{leader.now, leader.log_end},
           Random(reactor_.random().next()),
@@ -123,7 +120,7 @@ EventContext ControllerEventQueue::make_context() {
           leader.raft.can_raise_kraft_version(raft::kraft_version_highest),
           reactor_.wall_now(),
           reactor_.expiry_now(),
-          machine_ ? retired_controllers(machine_->image(), leader) : std::vector<NodeId>{}};
+          event.needs_retired_controllers() ? retired_controllers(machine_->image(), leader) : std::vector<NodeId>{}};
 }
 
 const controller::Refusal* ControllerEventQueue::check_runnable(const ControllerEvent& event) const {
@@ -134,7 +131,7 @@ const controller::Refusal* ControllerEventQueue::check_runnable(const Controller
 void ControllerEventQueue::run_inline(std::unique_ptr<ControllerEvent> event) {
   if (const controller::Refusal* refusal = check_runnable(*event)) return reject_now(*event, *refusal);
   const Instant started = precise_now();
-  EventContext context = make_context();
+  EventContext context = make_context(*event);
   const Proposal proposal = event->decide(*machine_, context);
   auto prepared = prepare_write(pending_state(), leader_.next_place(), proposal);
   processing_time_.record(precise_now() - started);
@@ -155,8 +152,9 @@ io::Task<void> ControllerEventQueue::run_queued() {
       continue;
     }
     const controller::Refusal* refusal = check_runnable(*event);
+    EventContext context = make_context(*event);
     auto operation = std::make_shared<BackgroundOperation>(BackgroundOperation{
-        pending_state(), std::move(event), make_context(), leader_.next_place(), refusal, std::nullopt});
+        pending_state(), std::move(event), std::move(context), leader_.next_place(), refusal, std::nullopt});
     co_await io::on_worker(reactor_, operation, &BackgroundOperation::run);
     processing_time_.record(precise_now() - started);
     finish(*operation);

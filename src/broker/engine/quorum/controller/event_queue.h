@@ -59,7 +59,7 @@ class ControllerEventQueue {
   PendingState pending_state() { return {replayer_.shared_loader(), machine_, batch_bytes_max()}; }
   std::size_t batch_bytes_max() const;
   Instant precise_now() const { return precise_clock_ != nullptr ? precise_clock_() : reactor_.now(); }
-  EventContext make_context();
+  EventContext make_context(const ControllerEvent& event);
   const controller::Refusal* check_runnable(const ControllerEvent& event) const;
   void run_inline(std::unique_ptr<ControllerEvent> event);
   io::Task<void> run_queued();

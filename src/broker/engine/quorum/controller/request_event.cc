@@ -24,6 +24,7 @@ class RequestEvent final : public ControllerEvent {
   bool is_long(const controller::Controller& controller) const override {
     return operation_->can_run_on_worker() && (size_ > short_request_bytes || operation_->is_expensive(controller));
   }
+  bool needs_retired_controllers() const override { return operation_->needs_retired_controllers(); }
   Proposal decide(controller::Controller& controller, EventContext& context) override {
     context.principal = principal_;
     return operation_->decide(controller, context);

@@ -16,6 +16,7 @@ class ControllerOperation {
   virtual bool can_run_on_worker() const = 0;
   // Whether it takes long even if the request is small.
   virtual bool is_expensive(const controller::Controller& controller) const = 0;
+  virtual bool needs_retired_controllers() const { return false; }
   // These set the response.
   virtual Proposal decide(controller::Controller& controller, EventContext& context) = 0;
   virtual void reject(const controller::Refusal& why) = 0;

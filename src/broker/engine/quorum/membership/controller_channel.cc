@@ -43,6 +43,7 @@ class TypedRequest final : public ControllerRequest {
   bool is_expensive(const controller::Controller& controller) const override {
     return request_dispatch::is_expensive(*request_, controller);
   }
+  bool needs_retired_controllers() const override { return std::is_same_v<Request, UpdateFeaturesRequest>; }
   Proposal decide(controller::Controller& controller, EventContext& context) override {
     if constexpr (is_voter_change<Request>) {
       std::unreachable();  // submit() makes no event of it

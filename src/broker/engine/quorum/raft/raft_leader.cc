@@ -62,7 +62,7 @@ void RaftLeader::activate(metadata::Publication first) {
   pending_.push_back({activation_end_, 0, std::move(first), nullptr});
   flushed_ = 0;
   rolled_back_to_ = no_offset;
-  replicas_ = {};
+  replicas_ = raft::Observers(reactor_.now());
   sent_ends_.clear();
   active_ = true;
   ++generation_;
