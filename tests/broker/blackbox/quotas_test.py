@@ -54,6 +54,16 @@ class Quotas(NodeTest):
                 self.assertEqual(errors(client.receive(0, 9)), set())
             self.assertGreater(time.monotonic() - begun, 0.5)
 
+    def test_the_loggers_of_throttling_and_of_failed_requests_have_kafkas_names(self):
+        self.start(quota_window_num="2")
+        names = ("org.apache.kafka.server.quota.ClientQuotaManager$ThrottledChannelReaper", "kafka.server.KafkaRequestHandler")
+        succeed(self.admin, 44, 1, {"Resources": [{"ResourceType": 8, "ResourceName": "1", "Configs": [{"Name": name, "Value": "DEBUG"} for name in names]}]})
+        self.speaker("lost").send(0, 9, produce_request("missing", record_batch([b"x"])) | {"Acks": 0})
+        self.node.wait_for("failed without a response")
+        set_quota(self.admin, "a", "producer_byte_rate", 1)
+        self.speaker("a").socket.sendall(apis()[0].frame(9, PRODUCE, client="a") * 2)
+        self.node.wait_for("because of a quota")
+
     def test_a_muted_client_delays_neither_others_nor_the_stop(self):
         self.start()
         set_quota(self.admin, "a", "producer_byte_rate", 1)

@@ -336,6 +336,8 @@ bool Connection::must_stay_muted() {
 
 io::Task<void> Connection::unmute_later() {
   muted_ = true;
+  room_.throttling_log.debug("The requests of {}:{} wait {} ms because of a quota", peer_.address, peer_.port,
+                             (peer_.muted_until - room_.reactor.now()).ms());
   co_await room_.reactor.sleep_until(peer_.muted_until);
   muted_ = false;
   if (!closed_) go_on();
@@ -468,6 +470,8 @@ void Connection::let_out(Slot& slot) {
 }
 
 void Connection::hang_up(std::string_view reason) {
+  room_.request_log.debug("A request of {}:{} failed without a response, so its connection is closed", peer_.address,
+                          peer_.port);
   if (!reason.empty()) {
     ++room_.counters.refused;
     room_.refusals.note(peer_.address, shown(reason) + ", closed", room_.reactor.now());

@@ -55,6 +55,8 @@ struct ConnectionRoom {
   Doors& doors;
   ConnectionLimits limits;
   RefusalLog refusals;
+  Logger request_log;
+  Logger throttling_log;
   NetworkCounters counters;
   Slice scratch;
   RequestMemory memory;

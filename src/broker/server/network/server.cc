@@ -38,8 +38,16 @@ Server::Server(const HandlerTable& handlers, Doors& doors, ServerOptions options
     : reactor_(*doors.reactor),
       log_(std::move(log)),
       options_(std::move(options)),
-      room_{*doors.reactor,   handlers, doors, options_.limits,
-            RefusalLog(log_), {},       {},    RequestMemory(options_.limits.memory)},
+      room_{*doors.reactor,
+            handlers,
+            doors,
+            options_.limits,
+            RefusalLog(log_),
+            log_.named("kafka.server.KafkaRequestHandler"),
+            log_.named("org.apache.kafka.server.quota.ClientQuotaManager$ThrottledChannelReaper"),
+            {},
+            {},
+            RequestMemory(options_.limits.memory)},
       background_(doors.reactor->ready()),
       serving_(doors.reactor->ready()) {
   room_.scratch = Slice::allocate(scratch_bytes);
