@@ -52,6 +52,7 @@ Result<GroupDescription> parse_consumer_group(const auto& group, NodeId node) {
          .target = assigned_partitions(member.target_assignment),
          .uses_consumer_protocol =
              member.member_type < 0 ? std::nullopt : std::optional(member.member_type == consumer_member)});
+  std::ranges::sort(description.members, {}, &MemberDescription::id);
   return unless_failed(group, std::move(description));
 }
 

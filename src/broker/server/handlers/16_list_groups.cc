@@ -6,6 +6,7 @@
 #include "broker/server/handlers/group_call.h"
 #include "broker/server/handlers/group_handlers.h"
 #include "broker/server/handlers/pace.h"
+#include "common/machines/configs/java_order.h"
 #include "common/protocol/messages/list_groups_request.h"
 #include "common/protocol/messages/list_groups_response.h"
 
@@ -27,8 +28,12 @@ std::vector<std::string> strings(const std::vector<wire::Text>& texts) {
 
 io::Task<ListGroupsResponse> list_groups(const ListGroupsRequest& request, RequestContext& context) {
   std::function<Listed(const group::GroupMachine&)> question =
-      [states = strings(request.states_filter), types = strings(request.types_filter)](
-          const group::GroupMachine& machine) { return machine.list(states, types); };
+      [states = strings(request.states_filter),
+       types = strings(request.types_filter)](const group::GroupMachine& machine) {
+        Listed groups = machine.list(states, types);
+        configs::sort_in_timeline_order(groups, [](const auto& group) { return group.group_id.view(); });
+        return groups;
+      };
   std::vector<engine::Coordinated<Listed>> answers = co_await context.doors.groups->query_all(std::move(question));
   const bool sees_all = context.allows(Operation::describe, Resource::cluster, cluster_resource, Audit::quiet);
   ListGroupsResponse response;

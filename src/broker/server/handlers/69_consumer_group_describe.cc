@@ -2,6 +2,7 @@
 #include "broker/server/handlers/group_description.h"
 #include "broker/server/handlers/group_handlers.h"
 #include "broker/server/handlers/group_protocols.h"
+#include "common/machines/configs/java_order.h"
 #include "common/protocol/messages/consumer_group_describe_request.h"
 #include "common/protocol/messages/consumer_group_describe_response.h"
 
@@ -27,9 +28,12 @@ bool may_see_topics(const Described& group, const RequestContext& context) {
 
 io::Task<ConsumerGroupDescribeResponse> consumer_group_describe(const ConsumerGroupDescribeRequest& request,
                                                                 RequestContext& context) {
-  return describe_each_group<ConsumerGroupDescribeResponse>(
-      request, context,
-      {speaks_consumer_protocol(context), &group::GroupMachine::describe_consumer_group, may_see_topics});
+  const GroupDescription<ConsumerGroupDescribeResponse> how{
+      speaks_consumer_protocol(context), &group::GroupMachine::describe_consumer_group, may_see_topics};
+  auto response = co_await describe_each_group(request, context, how);
+  for (Described& group : response.groups)
+    configs::sort_in_timeline_order(group.members, [](const auto& member) { return member.member_id.view(); });
+  co_return response;
 }
 
 }  // namespace highwater::server

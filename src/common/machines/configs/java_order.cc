@@ -67,4 +67,9 @@ std::vector<std::string_view> java_order(const ConfigMap& configs) {
   return java_order(std::move(names));
 }
 
+std::uint64_t timeline_hash(std::string_view name) {
+  constexpr std::uint64_t golden_ratio = 0x9E3779B97F4A7C15;
+  return static_cast<std::uint64_t>(std::int64_t{static_cast<std::int32_t>(java_hash(name))}) * golden_ratio;
+}
+
 }  // namespace highwater::configs

@@ -3,8 +3,11 @@
 // ClientQuotaControlManager; java.util.HashMap and String.hashCode of JDK 17.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "common/machines/configs/topic_settings.h"
@@ -20,5 +23,22 @@ std::vector<std::string_view> java_order(std::vector<std::string_view> names,
 
 // The keys of a configuration. In which order they were put in is not known any more.
 std::vector<std::string_view> java_order(const ConfigMap& configs);
+
+std::uint64_t timeline_hash(std::string_view name);
+
+// The order in which Kafka's coordinators list groups and members. Their tables take a name's slot from the highest
+// bits of timeline_hash(), so this is their order at any capacity, except among the names of one slot. Kafka:
+// BaseHashTable.
+template <class Item, class NameOf>
+void sort_in_timeline_order(std::vector<Item>& items, NameOf name_of) {
+  std::vector<std::pair<std::uint64_t, std::size_t>> order;
+  order.reserve(items.size());
+  for (const Item& item : items) order.emplace_back(timeline_hash(name_of(item)), order.size());
+  std::ranges::sort(order);
+  std::vector<Item> sorted;
+  sorted.reserve(items.size());
+  for (const auto& [hash, index] : order) sorted.push_back(std::move(items[index]));
+  items = std::move(sorted);
+}
 
 }  // namespace highwater::configs
