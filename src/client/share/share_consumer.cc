@@ -31,7 +31,7 @@ void ShareConsumer::limit_acquisition(std::int32_t records) {
   options_.acquire = AcquireMode::record_limit;
   options_.poll_records_max = std::clamp(records, 1, options_.poll_records_max);
   options_.wait_ms_max = std::min(options_.wait_ms_max, turn_ms);
-  last_fetched_ = last_fetched_.value_or(no_node);
+  fetches_in_turns_ = true;
 }
 
 void ShareConsumer::wakeup() {

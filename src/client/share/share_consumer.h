@@ -157,7 +157,8 @@ class ShareConsumer {
   std::deque<Buffered> buffered_;
   std::map<GroupPartition, std::map<Offset, Delivery>> delivered_;  // by the last poll, and not yet committed
   std::size_t renewing_ = 0;                                        // commits with renewals and without a result
-  std::optional<NodeId> last_fetched_;                              // set if only one broker is fetched from at a time
+  bool fetches_in_turns_ = false;                                   // from one broker at a time
+  NodeId last_fetched_ = no_node;
   bool is_woken_ = false;
   bool is_closing_ = false;
   std::optional<Duration> lock_timeout_;

@@ -140,6 +140,41 @@ TEST_CASE("in explicit mode a poll needs every record acknowledged, and a renewe
   CHECK(scene.acknowledged == Texts{"2-2:3", "0-0:2", "1-1:4"});
 }
 
+TEST_CASE("with limited acquisition the brokers are asked in turns, and none while a record waits") {
+  ShareScene scene(explicitly);
+  std::vector<std::string> asked;
+  scene.broker.leaders = {1, 2};
+  scene.broker.on<messages::MetadataRequest>([&scene](const auto& request) {
+    messages::MetadataResponse response = scene.broker.metadata(request);
+    response.brokers.push_back({.node_id = 2, .host = "bootstrap", .port = 9092});
+    return response;
+  });
+  scene.broker.on<messages::ShareGroupHeartbeatRequest>([&scene](const auto& request) {
+    messages::ShareGroupHeartbeatResponse response = scene.heartbeat(request);
+    response.assignment->topic_partitions[0].partitions = {0, 1};
+    return response;
+  });
+  scene.broker.on<messages::ShareFetchRequest>([&](const auto& request) {
+    CHECK(request.max_records == 1);
+    asked.push_back(scene.broker.last_host);
+    if (asked.size() == 4 || asked.size() == 5) scene.acquired = {{0, 0, 1}};
+    messages::ShareFetchResponse response = scene.fetch(request);
+    response.responses[0].partitions[0].partition_index = asked.back() == "broker" ? 0 : 1;
+    return response;
+  });
+  scene.append(0, 1);
+  scene.consumer->limit_acquisition(1);
+  REQUIRE(scene.poll().value() == Texts{"0#1"});
+  scene.broker.run_for(Duration::from_seconds(1));
+  CHECK(asked == Texts{"broker", "bootstrap", "broker", "bootstrap"});
+  CHECK(scene.consumer->acknowledge({"jobs", 1}, 0, AcknowledgeType::accept));
+  scene.consumer->limit_acquisition(1);
+  REQUIRE(scene.poll().value() == Texts{"0#1"});
+  scene.broker.run_for(Duration::from_seconds(1));
+  CHECK(asked == Texts{"broker", "bootstrap", "broker", "bootstrap", "broker"});
+  CHECK(scene.acknowledged == Texts{"0-0:1"});
+}
+
 TEST_CASE("a refused acknowledgement reaches the commit and the listener") {
   ShareScene scene;
   std::vector<AcknowledgementResult> results;

@@ -32,10 +32,10 @@ void ShareConsumer::request_fetches() {
     return entry.second->session.is_lost() && !entry.second->is_busy && entry.second->commits.empty();
   });
   auto by_leader = member_->partitions_by_leader();
-  if (last_fetched_ && !by_leader.empty()) {
+  if (fetches_in_turns_ && !by_leader.empty()) {
     const auto is_asked = [](const auto& entry) { return entry.second->is_fetching || !entry.second->wanted.empty(); };
     if (std::ranges::any_of(leaders_, is_asked)) return;
-    const auto next = by_leader.upper_bound(*last_fetched_);
+    const auto next = by_leader.upper_bound(last_fetched_);
     const NodeId chosen = (next == by_leader.end() ? by_leader.begin() : next)->first;
     std::erase_if(by_leader, [chosen](const auto& entry) { return entry.first != chosen; });
     last_fetched_ = chosen;
