@@ -14,7 +14,8 @@ highwater_module(cli/kafka/client_metrics COLD NO_EXCEPTIONS DEPS cli/framework 
 highwater_module(cli/kafka/cluster COLD NO_EXCEPTIONS DEPS cli/framework cli/kafka/broker_api_versions client/admin)
 highwater_module(cli/kafka/configs COLD NO_EXCEPTIONS
   DEPS cli/framework cli/queries client/admin common/foundation/crypto common/io/linux common/machines/configs)
-highwater_module(cli/record_io NO_EXCEPTIONS DEPS cli/framework cli/queries client/consumer client/producer common/io common/io/linux)
+highwater_module(cli/record_io NO_EXCEPTIONS DEPS cli/framework cli/queries client/consumer client/producer common/io common/io/linux
+  common/protocol/records)
 highwater_module(cli/kafka/console_consumer NO_EXCEPTIONS
   DEPS cli/formats cli/framework cli/record_io client/consumer common/machines/configs)
 highwater_module(cli/kafka/console_producer NO_EXCEPTIONS DEPS cli/framework cli/record_io client/producer)
@@ -45,6 +46,7 @@ highwater_module(cli/kafka/topics COLD NO_EXCEPTIONS
 highwater_module(cli/kafka/transactions COLD NO_EXCEPTIONS DEPS cli/framework cli/queries client/admin)
 highwater_module(cli/kafka/verifiable_consumer COLD NO_EXCEPTIONS DEPS cli/framework cli/record_io)
 highwater_module(cli/kafka/verifiable_producer COLD NO_EXCEPTIONS DEPS cli/framework cli/record_io)
+highwater_module(cli/kafka/verifiable_share_consumer COLD NO_EXCEPTIONS DEPS cli/framework cli/queries cli/record_io client/share)
 highwater_module(cli/commands NO_EXCEPTIONS
   DEPS cli/formats cli/framework cli/kafka/topics cli/queries cli/record_io client/admin client/cluster client/consumer client/producer
     client/rights common/foundation/crypto common/io common/io/linux common/machines/configs common/program/launcher common/protocol/api
@@ -67,7 +69,7 @@ highwater_module(cli/dispatch/all COLD NO_EXCEPTIONS
     cli/kafka/features cli/kafka/get_offsets cli/kafka/groups cli/kafka/leader_election cli/kafka/log_dirs cli/kafka/metadata_quorum
     cli/kafka/metadata_shell cli/kafka/producer_perf_test cli/kafka/reassign_partitions cli/kafka/share_groups
     cli/kafka/streams_application_reset cli/kafka/streams_groups cli/kafka/topics cli/kafka/transactions cli/kafka/verifiable_consumer
-    cli/kafka/verifiable_producer cli/status cli/tiered cli/verify common/program/launcher)
+    cli/kafka/verifiable_producer cli/kafka/verifiable_share_consumer cli/status cli/tiered cli/verify common/program/launcher)
 highwater_module(cli/dispatch/none COLD NO_EXCEPTIONS DEPS cli/dispatch)
 highwater_module(cli/main COLD
   DEPS broker/node broker/node/backup broker/node/format broker/node/init broker/node/process broker/node/scripts cli/dispatch

@@ -38,6 +38,26 @@ class ShareTools(admin_tools_test.ToolTest):
         self.assertIn("Dead-letter topic: dlq.jobs\n", self.tool("group", "show", "queue").stdout)
         self.assertEqual(json.loads(self.tool("group", "show", "queue", "--output", "json").stdout)["dead_letter_topic"], "dlq.jobs")
 
+    def verify(self, topic: str, *words: str) -> list[dict]:
+        lines = self.tool("verifiable-share-consumer", "--topic", topic, "--group-id", topic, "--offset-reset-strategy", "earliest", *words).stdout
+        return [json.loads(line) for line in lines.splitlines()]
+
+    def test_the_verifiable_share_consumer_reports_records_and_acknowledgements(self) -> None:
+        events = self.verify("jobs", "--max-messages", "9", "--verbose")
+        self.assertEqual([one["name"] for one in events], ["startup_complete", "offset_reset_strategy_set", *["record_data"] * 9, "records_consumed",
+                                                           "offsets_acknowledged", "shutdown_complete", "shutdown_requested"])
+        self.assertEqual([(one["offset"], one["value"]) for one in events[2:11]], [(offset, "x") for offset in range(9)])
+        for event in events[11:13]:
+            self.assertEqual(event["partitions"], [{"topic": "jobs", "partition": 0, "count": 9, "offsets": list(range(9))}])
+
+    def test_the_verifiable_share_consumer_follows_its_pattern(self) -> None:
+        events = self.verify("mails", "--max-messages", "12", "--acknowledgement-mode", "sync", "--ack-pattern", "accept,renew,reject")
+        self.assertEqual([one["ackTypeCounts"] for one in events if one["name"] == "offsets_acknowledged"],
+                         [{"ACCEPT": 3, "REJECT": 3, "RENEW": 3}, {"REJECT": 3}])
+        for mode, pattern in ("auto", "accept"), ("sync", "renew"), ("sync", "gap"), ("soon", ""):
+            refused = self.tool("verifiable-share-consumer", "--topic", "mails", "--group-id", "g", "--acknowledgement-mode", mode, "--ack-pattern", pattern, status=1)
+            self.assertIn("error: --ack", refused.stderr)
+
     def test_a_streams_group_has_an_assignor_and_no_stored_topology(self) -> None:
         speaker = group_client.Speaker(self.port)
         self.addCleanup(speaker.close)

@@ -13,7 +13,7 @@ TOOLS = (
     "kafka-console-producer", "kafka-consumer-groups", "kafka-consumer-perf-test", "kafka-delete-records", "kafka-dump-log",
     "kafka-e2e-latency", "kafka-get-offsets", "kafka-groups", "kafka-leader-election", "kafka-log-dirs", "kafka-metadata-shell",
     "kafka-producer-perf-test", "kafka-reassign-partitions", "kafka-topics", "kafka-verifiable-consumer",
-    "kafka-verifiable-producer")
+    "kafka-verifiable-producer", "kafka-verifiable-share-consumer")
 
 # The options before a command are read first, so those that must stand there do.
 HELP = "\n".join([f"{tool} --help" for tool in (*TOOLS, *COMMANDS)] +

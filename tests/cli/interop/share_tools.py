@@ -19,6 +19,7 @@ from tests.harness.wire.kafka_wire import Connection, leader_of, record_batch
 SHARE = "kafka-share-groups --bootstrap-server {b}"
 STREAMS = "kafka-streams-groups --bootstrap-server {b}"
 CONSUME = "kafka-console-share-consumer --bootstrap-server {b} --topic jobs"
+VERIFY = "kafka-verifiable-share-consumer --bootstrap-server {b} --topic jobs --offset-reset-strategy earliest"
 RESET = "kafka-streams-application-reset --bootstrap-server {b}"
 COUNTED = "--formatter-property print.delivery=true --formatter-property print.offset=true"
 FILES = {"plan.csv": "words,0,2\nwords,1,0\n", "jobs.csv": "jobs,0,4\n", "other.csv": "other,jobs,0,1\n"}
@@ -95,6 +96,9 @@ SHARE_LINES = f"""
 {SHARE} --delete-offsets --group queue --topic jobs --topic missing
 {SHARE} --describe --group queue
 *{SHARE} --delete --group queue --group busy --group nobody
+{VERIFY} --group-id verified --max-messages 5 --verbose
+{VERIFY} --group-id patterned --max-messages 5 --acknowledgement-mode sync --ack-pattern reject
+{VERIFY} --group-id patterned --ack-pattern reject
 """
 
 STREAMS_LINES = f"""

@@ -36,6 +36,7 @@
 #include "cli/kafka/transactions/transactions.h"
 #include "cli/kafka/verifiable_consumer/verifiable_consumer.h"
 #include "cli/kafka/verifiable_producer/verifiable_producer.h"
+#include "cli/kafka/verifiable_share_consumer/verifiable_share_consumer.h"
 #include "cli/status/status.h"
 #include "cli/tiered/tiered.h"
 #include "cli/verify/verify.h"
@@ -97,6 +98,8 @@ constexpr std::array of_kafka = {
     Tool{"transactions", "List and describe transactions; abort hanging ones", run_transactions},
     Tool{"verifiable-consumer", "Consume records and report events as JSON lines", run_verifiable_consumer},
     Tool{"verifiable-producer", "Produce increasing numbers and report events as JSON lines", run_verifiable_producer},
+    Tool{"verifiable-share-consumer", "Consume records in a share group and report events as JSON lines",
+         run_verifiable_share_consumer},
 };
 constexpr std::array cli_verbs = {
     Tool{"topic", "List, show, create and delete topics", run_topic},

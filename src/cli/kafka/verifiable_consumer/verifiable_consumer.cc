@@ -75,8 +75,6 @@ std::expected<Plan, Misread> read_plan(const Arguments& arguments) {
               .close_timeout = Duration::from_ms(arguments.integer("--close-timeout").value_or(30'000))};
 }
 
-Json text_or_null(const records::Nullable& value) { return value.present ? Json(as_text(value.bytes)) : Json(nullptr); }
-
 class Reader final : private client::RecordSink {
  public:
   Reader(Session& session, Plan plan)
@@ -125,13 +123,7 @@ class Reader final : private client::RecordSink {
     Summary& summary = summaries_[partition];
     if (summary.count++ == 0) summary.first = record.offset;
     summary.last = record.offset;
-    if (plan_.tells_records)
-      print_event(reactor_->wall_now(), "record_data",
-                  {{"key", text_or_null(record.key)},
-                   {"value", text_or_null(record.value)},
-                   {"topic", source.topic},
-                   {"partition", source.partition},
-                   {"offset", record.offset}});
+    if (plan_.tells_records) print_record_event(reactor_->wall_now(), source.topic, source.partition, record);
     return true;
   }
 
