@@ -155,6 +155,8 @@ class FileSystem {
   virtual Future<IoResult<MemorySpace>> memory() = 0;
   // Whole small files (checkpoints, properties): at most `limit` bytes or IoError::other.
   virtual Future<IoResult<Slice>> read_file(std::string path, std::size_t limit) = 0;
+  // The size of each file, in one step and without opening it. Nothing for a folder, or after any error.
+  virtual Future<std::vector<std::optional<std::uint64_t>>> sizes(std::vector<std::string> paths) = 0;
   // Durable replacement: `path`.tmp is written and fsynced, renamed over `path`, the folder fsynced.
   virtual Future<IoStatus> replace_file(std::string path, Slice content) = 0;
   // The same for many files at the price of two syncs of their file systems, not of two syncs each; the syncs also

@@ -180,6 +180,15 @@ Future<IoResult<Slice>> LinuxFileSystem::read_file(std::string path, std::size_t
   return read_on_thread<Slice>(*engine_, [path = std::move(path), limit] { return paths::read_file(path, limit); });
 }
 
+Future<std::vector<std::optional<std::uint64_t>>> LinuxFileSystem::sizes(std::vector<std::string> paths) {
+  using Sizes = std::vector<std::optional<std::uint64_t>>;
+  if (engine_->thread().full()) engine_->refuse();
+  Sizes unknown(paths.size());
+  return engine_->thread().call<Sizes>(
+      engine_->ready(), [names = std::move(paths)] { return paths::sizes(names); }, std::move(unknown),
+      Job::Order::shared);
+}
+
 Future<IoStatus> LinuxFileSystem::replace_file(std::string path, Slice content) {
   return engine_->call<void>(
       [path = std::move(path), content = std::move(content)] { return paths::replace_file(path, content); });

@@ -282,6 +282,9 @@ Task<void> keep_house(LinuxReactor& reactor, const TemporaryFolder& folder) {
   const IoResult<Slice> content = co_await files.read_file(folder / "a/y", 3);
   REQUIRE(content);
   CHECK(as_text(content->view()) == "two");
+  const std::vector<std::string> asked{folder / "a/y", folder / "a/z", folder / "a/b"};
+  const auto sizes = co_await files.sizes(asked);
+  CHECK(sizes == std::vector<std::optional<std::uint64_t>>{3, std::nullopt, std::nullopt});
   const IoResult<DiskSpace> space = co_await files.space(folder.path());
   REQUIRE(space);
   CHECK(space->total_bytes >= space->usable_bytes);

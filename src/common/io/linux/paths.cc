@@ -183,6 +183,16 @@ IoResult<Slice> read_file(const std::string& path, std::size_t limit) {
   return content.part(0, got);
 }
 
+std::vector<std::optional<std::uint64_t>> sizes(const std::vector<std::string>& paths) {
+  std::vector<std::optional<std::uint64_t>> found(paths.size());
+  for (std::size_t i = 0; i < paths.size(); ++i) {
+    struct stat facts{};
+    if (::stat(paths[i].c_str(), &facts) == 0 && S_ISREG(facts.st_mode))
+      found[i] = static_cast<std::uint64_t>(facts.st_size);
+  }
+  return found;
+}
+
 namespace {
 
 // One descriptor on each file system that was written to. The kernel tells of every write-back that failed there since

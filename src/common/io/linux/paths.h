@@ -1,6 +1,8 @@
 // Blocking work on paths, for the file thread. The rules of FileSystem (io/file.h) hold.
 #pragma once
 
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -21,6 +23,7 @@ IoStatus remove_tree(const std::string& path);
 IoStatus sync_directory(const std::string& path);
 IoResult<DiskSpace> space(const std::string& path);
 IoResult<Slice> read_file(const std::string& path, std::size_t limit);
+std::vector<std::optional<std::uint64_t>> sizes(const std::vector<std::string>& paths);
 IoStatus replace_file(const std::string& path, const Slice& content);
 // Few files are synced one by one: a whole file system may hold much that others wrote.
 IoStatus replace_files(const std::vector<NewFile>& files);

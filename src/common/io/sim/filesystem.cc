@@ -322,6 +322,16 @@ Future<IoResult<Slice>> SimFileSystem::read_file(std::string path, std::size_t l
   });
 }
 
+Future<std::vector<std::optional<std::uint64_t>>> SimFileSystem::sizes(std::vector<std::string> paths) {
+  using Sizes = std::vector<std::optional<std::uint64_t>>;
+  return single<Sizes>([this, paths = std::move(paths)] {
+    Sizes found(paths.size());
+    for (std::size_t i = 0; i < paths.size(); ++i)
+      if (const auto inode = disk_->open(paths[i], OpenMode::read); inode.has_value()) found[i] = (*inode)->file.size();
+    return found;
+  });
+}
+
 Future<IoStatus> SimFileSystem::replace_file(std::string path, Slice content) {
   auto [promise, future] = reactor_->make_future<IoStatus>();
   auto inode = std::make_shared<InodePtr>();
