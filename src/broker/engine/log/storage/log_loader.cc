@@ -368,6 +368,7 @@ io::Task<void> LogLoader::fit_epochs(Offset start, Offset end) {
     store_.epochs_dirty_ = true;
   }
   const bool beyond = known.truncate_from_end(end);
+  if (plan().was_closed_cleanly && !store_.epochs_dirty_) store_.loaded_.epochs = known;
   const bool below = known.truncate_from_start(start);
   if (beyond || below) store_.epochs_dirty_ = true;
   if (local_start_.has_value() && !store_.is_tiered() && local_start_->log_start < local_start_->local_start) {

@@ -216,6 +216,12 @@ io::Future<io::Done> LogStore::next_idle_check() {
   return std::move(future);
 }
 
+bool LogStore::has_only_new_empty_epochs() const {
+  log::EpochCache with_records = admission_.epochs();
+  with_records.truncate_from_end(end());
+  return loaded_.epochs.has_value() && std::ranges::equal(with_records.entries(), loaded_.epochs->entries());
+}
+
 io::Task<Result<void, StoreError>> LogStore::close() {
   std::vector<io::NewFile> last;
   auto closed = co_await close_but_for(last);
@@ -245,12 +251,15 @@ io::Task<Result<void, StoreError>> LogStore::close_but_for(std::vector<io::NewFi
   if (needs_time_index_note(active))
     last.push_back(
         {join_path(directory_, time_index_note_name), Slice::copy_of(as_bytes(time_index_note_text(active)))});
+  const bool is_unchanged = end() == closed_end_ && cuts_ == 0;
+  if (is_unchanged && shared_.omits_empty_epochs && has_only_new_empty_epochs()) epochs_dirty_ = false;
   // Kafka expects the file even when it says nothing.
   if (epochs_dirty_ || !epochs_on_disk_) last.push_back(epochs_file());
   if (is_tiered()) last.push_back(TieredLog(*this).file());
   // Of a log that nothing was ever written to Kafka leaves none (ProducerStateManager.takeSnapshot).
   // The one at a local start is there already, or must stay missing (tiered_log.h).
-  if (end() > 0 && (end() > local_start() || start() == local_start())) {
+  const bool has_snapshot = is_unchanged && loaded_.snapshot == end();
+  if (!has_snapshot && end() > 0 && (end() > local_start() || start() == local_start())) {
     Slice producers = co_await encode_producers();
     last.push_back({join_path(directory_, offset_file_name(end(), suffix::snapshot)), std::move(producers)});
   }

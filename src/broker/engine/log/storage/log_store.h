@@ -72,6 +72,7 @@ struct StoreShared {
   compress::ContextShelf shelf;                      // for batches that are validated or rewritten
   std::int64_t producer_expiration_ms = 86'400'000;  // producer.id.expiration.ms
   std::uint64_t large_write_bytes = 0;               // highwater.large.write.bytes; 0: no write is large
+  bool omits_empty_epochs = false;  // closing a log does not rewrite its epochs only for those without records
 };
 
 struct StoreCounters {
@@ -451,6 +452,7 @@ class LogStore final : private io::TurnEndHook {
   io::Task<io::IoResult<Offset>> cut_whole(Offset end_offset);
   io::Task<io::IoStatus> begin_behind_remote(Slice producers);
   // `folder` is the listing of the log's folder, if the caller has one.
+  bool has_only_new_empty_epochs() const;
   io::Task<io::IoStatus> rebuild_producers(const std::vector<io::DirectoryEntry>* folder = nullptr);
   io::Task<io::IoStatus> refresh_largest(Segment& segment);
   io::Task<io::IoResult<TimestampOffset>> largest_from(Segment& segment, Offset from);
@@ -541,6 +543,11 @@ class LogStore final : private io::TurnEndHook {
   bool syncing_sealed_ = false;
   bool epochs_dirty_ = false;
   bool epochs_on_disk_ = false;
+  // What the folder had when the log was opened.
+  struct LoadedFiles {
+    Offset snapshot = no_offset;
+    std::optional<log::EpochCache> epochs;  // those with records; kept only if the log was closed
+  } loaded_;
   std::vector<io::Promise<io::Done>> idle_waiters_;
   io::TaskGroup tasks_;  // last: frames go before what they refer to
 };

@@ -137,6 +137,7 @@ io::Task<IoStatus> LogStore::rebuild_producers(const std::vector<io::DirectoryEn
   auto done = co_await rebuild.run(fresh, segments_, end());
   if (!done.has_value()) co_return done;
   admission_.mutable_producers().take_producers(std::move(fresh.mutable_producers()));
+  loaded_.snapshot = rebuild.snapshot_offset();
   if (rebuild.lacks_remote_producers()) txn_index_check_.distrust_below(end());
   done = co_await rebuild.remove_useless();
   co_return done;

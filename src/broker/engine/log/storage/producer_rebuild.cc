@@ -89,6 +89,7 @@ io::Task<io::IoStatus> ProducerRebuild::load_newest(log::Admission& admission,
     producers.reset(at);
     if (log::load_snapshot(content->view(), at, deps_.reactor.expiry_now(), expiration_ms_, producers).has_value()) {
       producers.set_end_offset(at);
+      snapshot_offset_ = at;
       co_return io::IoStatus{};
     }
     deps_.logger.warn("The producer snapshot {} is damaged; removing it and using an older one", path);

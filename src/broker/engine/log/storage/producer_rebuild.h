@@ -38,6 +38,8 @@ class ProducerRebuild {
   io::Task<io::IoStatus> remove_useless();
   // run() has found no snapshot, although the log starts below its first segment (tiered_log.h).
   bool lacks_remote_producers() const { return lacks_remote_producers_; }
+  // Of the snapshot that run() has used, or no_offset.
+  Offset snapshot_offset() const { return snapshot_offset_; }
 
  private:
   io::Task<io::IoStatus> load_newest(log::Admission& admission, const std::vector<std::unique_ptr<Segment>>& segments,
@@ -50,6 +52,7 @@ class ProducerRebuild {
   std::int64_t expiration_ms_;
   std::vector<std::string> useless_;  // paths
   bool lacks_remote_producers_ = false;
+  Offset snapshot_offset_ = no_offset;
 };
 
 }  // namespace highwater::engine
