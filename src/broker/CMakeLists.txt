@@ -80,11 +80,11 @@ highwater_module(broker/engine/log/cleaner NO_EXCEPTIONS
 highwater_module(broker/engine/log/integrity NO_EXCEPTIONS
   DEPS broker/engine/log/storage broker/engine/replication/partition broker/machines/log common/io common/protocol/records)
 highwater_module(broker/engine/replication/replica_manager NO_EXCEPTIONS
-  DEPS broker/engine/log/cleaner broker/engine/log/dirs broker/engine/log/integrity broker/engine/log/storage
+  DEPS broker/engine/log/cleaner broker/engine/log/dirs broker/engine/log/integrity broker/engine/log/journal broker/engine/log/storage
     broker/engine/replication/partition broker/engine/routing broker/machines/log broker/machines/quota broker/machines/recovery
     broker/machines/replica common/io common/machines/configs common/machines/metadata common/protocol/api common/protocol/records
   LIBRARIES PkgConfig::ABSL
-  TEST_DEPS broker/engine/log/journal broker/engine/test_node common/io/linux common/io/sim)
+  TEST_DEPS broker/engine/test_node common/io/linux common/io/sim)
 highwater_module(broker/engine/coordination NO_EXCEPTIONS
   DEPS broker/engine/log/storage broker/engine/quorum/membership broker/engine/quorum/metadata_log broker/engine/replication/partition
     broker/engine/replication/replica_manager broker/engine/routing broker/machines/coordination broker/machines/group
@@ -145,8 +145,8 @@ highwater_module(broker/engine/share NO_EXCEPTIONS
     common/foundation/metrics common/io common/link common/machines/metadata common/protocol/api common/protocol/messages
   TEST_DEPS broker/engine/remote/reads broker/engine/test_node)
 highwater_module(broker/engine/test_node FOR_TESTS
-  DEPS broker/engine/log/cleaner broker/engine/log/dirs broker/engine/log/storage broker/engine/replication/replica_manager
-    broker/engine/routing common/io common/io/sim common/protocol/records
+  DEPS broker/engine/log/cleaner broker/engine/log/dirs broker/engine/log/journal broker/engine/log/storage
+    broker/engine/replication/replica_manager broker/engine/routing common/io common/io/sim common/protocol/records
   LIBRARIES doctest_main)
 highwater_module(broker/server/network NO_EXCEPTIONS PARSER
   DEPS broker/auth broker/engine/log/storage broker/engine/quorum/metadata_log broker/engine/replication/partition broker/engine/routing

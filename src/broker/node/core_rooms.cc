@@ -32,6 +32,7 @@ engine::ReplicaManagerOptions host_options(const CoreDeps& deps) {
   const configs::ConfigReader config(configs::Scope::broker, settings.text);
   options.large_write_bytes = static_cast<std::uint64_t>(config.integer("highwater.large.write.bytes"));
   options.journal_bytes = static_cast<std::uint64_t>(config.integer("highwater.journal.bytes"));
+  options.journal_groups = &deps.journal_groups;
   options.journal_age_max = settings.log.flush_offset_checkpoint_interval;
   options.set_aside_retention = Duration::from_ms(config.integer("highwater.set.aside.retention.ms"));
   options.lag_max = settings.fetch.replica_lag_max;

@@ -70,6 +70,7 @@ struct CoreDeps {
   server::ClientQuotas& quotas;
   engine::LogDirs& directories;
   engine::CleanerSlots& cleaner_slots;
+  engine::JournalGroups& journal_groups;
   engine::RemoteFetchQuota& remote_fetch_quota;
   ConnectionFeed& connections;
   server::ConnectionExchange& exchange;

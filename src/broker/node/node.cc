@@ -11,6 +11,7 @@
 #include "broker/engine/log/dirs/journal_replay.h"
 #include "broker/engine/log/dirs/log_dirs.h"
 #include "broker/engine/log/dirs/starting_notes.h"
+#include "broker/engine/log/journal/journal_group.h"
 #include "broker/engine/log/storage/disk_queue.h"
 #include "broker/engine/log/storage/file_names.h"
 #include "broker/engine/quorum/auto_balance/auto_balance.h"
@@ -161,6 +162,7 @@ struct Node::Body {
   std::vector<BoundListener> listeners;
   std::optional<engine::LogDirs> directories;
   engine::CleanerSlots cleaner_slots;
+  engine::JournalGroups journal_groups;
   engine::RemoteFetchQuota remote_fetch_quota;
   std::optional<ConnectionFeed> connections;
   server::ConnectionExchange exchange;
@@ -378,10 +380,10 @@ io::Task<Result<void>> Node::Body::make_rooms() {
   for (engine::CoreIndex core = 0; core < cores.count(); ++core) {
     auto made = on_core(core, [this, core, schedulers](std::unique_ptr<CoreRooms>& here) {
       running[core] = std::make_unique<io::TaskGroup>(cores.reactor(core).ready());
-      here =
-          std::make_unique<CoreRooms>(CoreDeps{cores, core, settings, *security, *certificates, handlers, quotas,
-                                               *directories, cleaner_slots, remote_fetch_quota, *connections, exchange,
-                                               log_files, log_sink.levels(), log, metrics_clock, remote_storage});
+      here = std::make_unique<CoreRooms>(CoreDeps{cores, core, settings, *security, *certificates, handlers, quotas,
+                                                  *directories, cleaner_slots, journal_groups, remote_fetch_quota,
+                                                  *connections, exchange, log_files, log_sink.levels(), log,
+                                                  metrics_clock, remote_storage});
       for (std::size_t i = first_away(); i < log_directories.size(); ++i) here->host().mark_directory_missing(i);
       for (std::size_t i = 0; i < first_away() && reserves; ++i)
         here->host().disk_activity(i).budget = reserves->budget_of(log_directories[i].path);

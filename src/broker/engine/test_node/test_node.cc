@@ -38,6 +38,7 @@ TestNode::TestNode(std::vector<io::Reactor*> reactors, std::string root, configs
     options.directories = log_directories;
     options.retention_check_interval = Duration::from_seconds(5);
     options.journal_bytes = 256 << 10;
+    options.journal_groups = &journal_groups_;
     options.journal_age_max = Duration::from_seconds(1);
     hosts_.push_back(std::make_unique<ReplicaManager>(
         ReplicaManager::Deps{cores_, core, logger, *directories_, cleaner_slots_}, options));

@@ -7,6 +7,7 @@
 
 #include "broker/engine/log/cleaner/cleaner_slots.h"
 #include "broker/engine/log/dirs/log_dirs.h"
+#include "broker/engine/log/journal/journal_group.h"
 #include "broker/engine/replication/replica_manager/partition_owner.h"
 #include "broker/engine/replication/replica_manager/partition_router.h"
 #include "broker/engine/replication/replica_manager/replica_manager.h"
@@ -84,6 +85,7 @@ class TestNode {
       std::make_shared<const metadata::MetadataImage>();  // empty, so partitions are placed by hash
   std::unique_ptr<LogDirs> directories_;
   CleanerSlots cleaner_slots_;
+  JournalGroups journal_groups_;
   std::vector<std::unique_ptr<ReplicaManager>> hosts_;
   std::vector<std::unique_ptr<PartitionRouter>> routers_;
 

@@ -15,6 +15,7 @@
 #include "broker/engine/log/dirs/segment_replay.h"
 #include "broker/engine/log/dirs/suspect_files.h"
 #include "broker/engine/log/journal/journal_scan.h"
+#include "broker/engine/log/journal/journal_spares.h"
 #include "broker/engine/log/storage/checkpoint_text.h"
 #include "broker/engine/log/storage/file_names.h"
 #include "broker/machines/recovery/verdict.h"
@@ -375,19 +376,33 @@ io::Task<Result<ReplayReport>> Replay::run(Listing listing, Guard guard) {
   co_return report_;
 }
 
+std::optional<std::string> spare_name_of(const io::DirectoryEntry& entry) {
+  const auto journal = parse_journal_file_name(entry.name);
+  if (entry.is_directory || !journal.has_value() || *journal >= journals_max) return std::nullopt;
+  for (std::size_t number = 0; number < 2; ++number)
+    if (entry.name == journal_file_name(*journal, number)) return journal_spare_name(*journal, number);
+  return std::nullopt;
+}
+
 // A journal that lacks some of its files would look damaged, so it is marked as replayed first. A rename does that also
 // on a full disk.
-io::Task<io::IoStatus> remove_journal_directory(io::FileSystem& files, std::string directory, Listing listing) {
+io::Task<io::IoStatus> remove_journal_directory(io::FileSystem& files, std::string root, Listing listing,
+                                                Spares spares) {
+  const std::string directory = join_path(root, journal_directory_name);
   io::IoStatus done;
   if (!listing.empty() && !has_name(listing, journal_replayed_name)) {
-    std::string first = join_path(directory, listing.front().name);
-    listing.erase(listing.begin());
-    done = co_await files.rename(std::move(first), join_path(directory, journal_replayed_name));
+    std::string last = join_path(directory, listing.back().name);  // a notice, unless the creation was interrupted
+    listing.pop_back();
+    done = co_await files.rename(std::move(last), join_path(directory, journal_replayed_name));
   }
   if (done.has_value()) done = co_await files.sync_directory(directory);
   for (const io::DirectoryEntry& entry : listing) {
     if (!done.has_value() || entry.name == journal_replayed_name) continue;
-    done = co_await files.remove_tree(join_path(directory, entry.name));
+    const std::string path = join_path(directory, entry.name);
+    const auto spare = spare_name_of(entry);
+    if (spares == Spares::keep && spare.has_value()) (void)co_await files.rename(path, join_path(root, *spare));
+    done = co_await files.remove_tree(path);
+    if (!done.has_value() && done.error() == IoError::not_found) done = {};
   }
   if (done.has_value()) done = co_await files.sync_directory(directory);
   if (done.has_value()) done = co_await files.remove_tree(directory);
@@ -399,6 +414,8 @@ io::Task<io::IoStatus> remove_journal_directory(io::FileSystem& files, std::stri
 io::Task<Result<ReplayReport>> replay_journal(io::Reactor& reactor, Logger logger, std::string root, OnLoss on_loss,
                                               std::vector<std::string> all_roots) {
   const Instant started = reactor.now();
+  const bool has_room = co_await has_room_for_spares(reactor.files(), root);
+  if (!has_room) co_await remove_spares(reactor.files(), root, 0);
   const std::string directory = join_path(root, journal_directory_name);
   const auto listing = co_await reactor.files().list(directory);
   if (!listing.has_value() && listing.error() != IoError::not_found) co_return failed(directory, listing.error());
@@ -419,7 +436,9 @@ io::Task<Result<ReplayReport>> replay_journal(io::Reactor& reactor, Logger logge
   }
   for (const JournalLoss& loss : report->losses) logger.error("{} may lack records: {}", loss.folder, loss.reason);
   if (on_loss == OnLoss::keep_journal && !report->losses.empty()) co_return report;
-  const auto removed = co_await remove_journal(reactor.files(), root);
+  // A damaged file may lie on bad sectors.
+  const Spares spares = report->losses.empty() ? Spares::keep : Spares::remove;
+  const auto removed = co_await remove_journal(reactor.files(), root, spares);
   if (!removed.has_value()) co_return std::unexpected(removed.error());
   co_return report;
 }
@@ -429,7 +448,7 @@ io::Task<bool> has_clean_marker(io::FileSystem& files, std::string root) {
   co_return marker.has_value();
 }
 
-io::Task<Result<void>> remove_journal(io::FileSystem& files, std::string root) {
+io::Task<Result<void>> remove_journal(io::FileSystem& files, std::string root, Spares spares) {
   const std::string directory = join_path(root, journal_directory_name);
   const std::string guard = join_path(root, journal_guard_name);
   const auto listing = co_await files.list(directory);
@@ -447,7 +466,9 @@ io::Task<Result<void>> remove_journal(io::FileSystem& files, std::string root) {
     if (done.has_value()) done = co_await files.remove(join_path(root, journal_end_name(core)));
   if (done.has_value() && !ends->empty()) done = co_await files.sync_directory(root);
   if (done.has_value() && listing.has_value()) {
-    done = co_await remove_journal_directory(files, directory, *listing);
+    const bool has_room = co_await has_room_for_spares(files, root);
+    if (!has_room) spares = Spares::remove;
+    done = co_await remove_journal_directory(files, root, *listing, spares);
     if (done.has_value()) done = co_await files.sync_directory(root);
   }
   if (!done.has_value())

@@ -37,7 +37,10 @@ io::Task<Result<ReplayReport>> replay_journal(io::Reactor& reactor, Logger logge
 
 io::Task<bool> has_clean_marker(io::FileSystem& files, std::string root);
 
-// Durably removes the journal, if there is one. All segments of the directory must be synced.
-io::Task<Result<void>> remove_journal(io::FileSystem& files, std::string root);
+enum class Spares : std::uint8_t { keep, remove };
+
+// Durably removes the journal, if there is one. All segments of the directory must be synced. Its files stay as spare
+// files (journal_spares.h), unless the volume is almost full.
+io::Task<Result<void>> remove_journal(io::FileSystem& files, std::string root, Spares spares = Spares::keep);
 
 }  // namespace highwater::engine

@@ -6,6 +6,7 @@
 #include <iterator>
 #include <utility>
 
+#include "broker/engine/log/journal/journal_link.h"
 #include "common/foundation/base/planted.h"
 #include "common/foundation/crypto/crc32c.h"
 
@@ -13,8 +14,6 @@ namespace highwater::engine {
 
 namespace {
 
-constexpr std::uint64_t file_bytes_min = std::uint64_t{32} << 10;
-constexpr std::uint64_t volume_share = 16;  // the journals take at most this part of a small volume
 constexpr std::uint64_t largest_block_bytes = std::uint64_t{2} << 20;
 // A file grows by zeros ahead of small blocks, so that most syncs have no metadata to write. For large blocks, the
 // zeros would cost more than that saves. The acknowledgements of one block wait for each step.
@@ -25,10 +24,6 @@ constexpr std::size_t concurrent_logs_min = 4;
 constexpr Duration interval_per_log = Duration::from_us(12);
 constexpr Duration interval_max = Duration::from_ms(6);
 constexpr std::uint64_t prompt_block_bytes = std::uint64_t{128} << 10;
-constexpr std::string_view notice_text =
-    "This directory holds acknowledged records that the partitions' files may lack. Highwater removes it when it "
-    "starts\n"
-    "or stops cleanly. Before you start Apache Kafka or copy a partition's folder, run: highwater journal replay\n";
 constexpr Duration age_min = Duration::from_ms(100);
 
 io::Future<JournalOutcome> at_once(JournalOutcome outcome) { return io::Future<JournalOutcome>::ready(outcome); }
@@ -44,7 +39,19 @@ JournalCounters& JournalCounters::operator+=(const JournalCounters& other) {
 }
 
 JournaledLog::JournaledLog(Journal& journal, const TopicPartition& partition, std::function<void()> request_sync)
-    : journal_(journal), partition_(partition), request_sync_(std::move(request_sync)) {}
+    : journal_(journal), partition_(partition), request_sync_(std::move(request_sync)), core_(journal.options_.core) {}
+
+JournaledLog::~JournaledLog() { is_forwarded() ? journal_.link_->forget(*this) : journal_.forget(*this); }
+
+void JournaledLog::note_synced() { is_forwarded() ? journal_.link_->note_synced(*this) : journal_.note_synced(*this); }
+
+void JournaledLog::note_request_synced() {
+  is_forwarded() ? journal_.link_->note_request_synced(*this) : journal_.note_request_synced(*this);
+}
+
+bool JournaledLog::has_entries() const {
+  return is_forwarded() ? journal_.link_->has_entries(*this) : journal_.is_live(generation_);
+}
 
 io::Future<JournalOutcome> JournaledLog::append(JournalEntry entry, std::vector<Slice> batches) {
   entry.partition = partition_;
@@ -53,6 +60,7 @@ io::Future<JournalOutcome> JournaledLog::append(JournalEntry entry, std::vector<
 }
 
 void JournaledLog::note_fenced() {
+  if (is_forwarded()) return journal_.link_->note_fenced(*this);
   if (is_unsynced() || has_request_) journal_.fail("a log with entries in the journal was fenced");
 }
 
@@ -65,12 +73,19 @@ Journal::Journal(io::Reactor& reactor, Logger logger, std::string log_directory,
     : reactor_(reactor),
       logger_(std::move(logger)),
       log_directory_(std::move(log_directory)),
-      options_(options),
+      options_(std::move(options)),
+      number_(options_.group != nullptr ? options_.group->number_of(options_.core) : 0),
+      bursts_(options_.group != nullptr ? options_.group->cores() : 1),
       tasks_(reactor.ready()) {
   options_.age_max = std::max(options_.age_max, age_min);
+  if (options_.group != nullptr) link_ = std::make_unique<JournalLink>(*this, options_.group, options_.core);
 }
 
-io::Task<void> Journal::stop() {
+Journal::~Journal() = default;
+
+io::Task<void> Journal::stop() { return link_ != nullptr ? link_->stop() : close(); }
+
+io::Task<void> Journal::close() {
   fail("the broker has stopped");
   co_await writing_.wait(reactor_);
   for (File& file : files_) file.handle.reset();
@@ -88,10 +103,11 @@ std::uint64_t Journal::block_bytes_max() const {
 }
 
 io::Future<JournalOutcome> Journal::submit(JournaledLog& log, const JournalEntry& entry, std::vector<Slice> batches) {
+  if (link_ != nullptr && link_->forwards()) return link_->submit(log, entry, std::move(batches));
   if (state_ == State::failed) return at_once(JournalOutcome::failed);
   const bool lacks_space = reactor_.now() < no_space_until_;
   if (state_ == State::absent) {
-    if (!is_working_ && !lacks_space && !is_stopping_) tasks_.spawn(create());
+    begin_creation();
     return at_once(JournalOutcome::unavailable);
   }
   auto [promise, future] = reactor_.make_future<JournalOutcome>();
@@ -101,6 +117,7 @@ io::Future<JournalOutcome> Journal::submit(JournaledLog& log, const JournalEntry
   if (is_full_ || lacks_space || !fits) {
     refuse(std::move(request));
   } else {
+    bursts_.note_append(reactor_.now(), log.core_, pending_.size());
     pending_bytes_ += entry.length;
     pending_.push_back(std::move(request));
   }
@@ -145,61 +162,9 @@ void Journal::fail(std::string reason) {
   if (state_ == State::failed) return;
   state_ = State::failed;
   failure_ = std::move(reason);
+  if (link_ != nullptr) link_->note_failed();
   for (Request& request : std::exchange(pending_, {})) finish(request, JournalOutcome::failed);
   for (Request& request : std::exchange(awaiting_recycling_, {})) finish(request, JournalOutcome::failed);
-}
-
-io::Task<void> Journal::create() {
-  is_working_ = true;
-  writing_.begin();
-  const io::IoStatus created = co_await create_files();
-  if (state_ == State::absent && created.has_value()) {
-    state_ = State::ready;
-    logger_.info("The journal of core {} in {} may grow to {} bytes", options_.core, log_directory_, 2 * capacity_);
-  }
-  if (!created.has_value()) {
-    no_space_until_ = reactor_.now() + no_space_pause;
-    if (!std::exchange(has_warned_, true))
-      logger_.warn("The journal in {} cannot be created: {}. Each log syncs its own writes until it can",
-                   log_directory_, io::io_error_text(created.error()));
-  }
-  is_working_ = false;
-  writing_.end();
-}
-
-io::Task<io::IoStatus> Journal::create_files() {
-  io::FileSystem& files = reactor_.files();
-  const auto space = co_await files.space(log_directory_);
-  if (!space.has_value()) co_return std::unexpected(space.error());
-  const std::uint64_t share = std::min(options_.bytes, space->total_bytes / volume_share) / options_.cores / 2;
-  capacity_ = std::max(file_bytes_min, share - (share % journal_page_bytes));
-
-  const std::string directory = fmt::format("{}/{}", log_directory_, journal_directory_name);
-  auto done = co_await create_end_file();
-  if (done.has_value()) done = co_await files.make_directories(directory);
-  if (done.has_value()) done = co_await files.sync_directory(log_directory_);
-  const std::uint64_t journal_id = reactor_.random().next();
-  for (std::size_t number = 0; number < files_.size() && done.has_value(); ++number) {
-    File& file = files_[number];
-    file.header = {.generation = number + 1, .salt = journal_id + number + 1};
-    Slice header = Slice::allocate(journal_header_bytes);
-    encode_journal_header(file.header, header.writable());
-    const std::string path = fmt::format("{}/{}", directory, journal_file_name(options_.core, number));
-    done = co_await files.replace_file(path, std::move(header));
-    if (!done.has_value()) break;
-    auto opened = co_await files.open(path, io::OpenMode::read_write);
-    if (!opened.has_value()) co_return std::unexpected(opened.error());
-    file.handle = std::move(*opened);
-    file.handle->begin_direct_writes();  // otherwise the writes go through the page cache
-    file.first_sequence = sequence_;
-  }
-  std::string notice = fmt::format("{}/{}", directory, journal_notice_name(options_.core));
-  if (done.has_value()) done = co_await files.replace_file(std::move(notice), Slice::copy_of(as_bytes(notice_text)));
-  // Last, so that a guard without any file shows that the journal was lost.
-  std::string guard = fmt::format("{}/{}", log_directory_, journal_guard_name);
-  if (done.has_value()) done = co_await files.make_directories(std::move(guard));
-  if (done.has_value()) done = co_await files.sync_directory(log_directory_);
-  co_return done;
 }
 
 void Journal::wake() {
@@ -216,13 +181,14 @@ void Journal::at_turn_end() {
 
 bool Journal::is_block_due() {
   if (pending_.empty()) return false;
-  if (reactor_.now() >= next_block_at_ || pending_bytes_ >= prompt_block_bytes) return true;
-  if (!std::exchange(has_block_timer_, true)) tasks_.spawn(wake_for_block());
+  const Instant due = std::max(next_block_at_, bursts_.due());
+  if (reactor_.now() >= due || pending_bytes_ >= prompt_block_bytes) return true;
+  if (!std::exchange(has_block_timer_, true)) tasks_.spawn(wake_for_block(due));
   return false;
 }
 
-io::Task<void> Journal::wake_for_block() {
-  co_await reactor_.sleep_until(next_block_at_);
+io::Task<void> Journal::wake_for_block(Instant due) {
+  co_await reactor_.sleep_until(due);
   has_block_timer_ = false;
   wake();
 }
@@ -258,7 +224,7 @@ std::size_t Journal::count_next_block(std::uint64_t& bytes) const {
 io::Task<void> Journal::write_block() {
   std::uint64_t bytes = 0;
   const auto count = static_cast<std::ptrdiff_t>(count_next_block(bytes));
-  if (current().end + bytes > capacity_ && !older().is_used) switch_files();
+  if (current().end + bytes > std::max(current().allocated, wanted_bytes()) && !older().is_used) switch_files();
   is_full_ = current().end + bytes > capacity_;
   if (is_full_ || reactor_.now() < no_space_until_) {
     refuse_pending();
@@ -285,12 +251,16 @@ io::Task<void> Journal::write_block() {
   std::uint64_t allocated = file.allocated;
   if (file.end + bytes > allocated) {
     const std::uint64_t growth = bytes < prompt_block_bytes ? std::min(file.end + bytes, growth_bytes_max) : 0;
-    allocated = std::min(capacity_, file.end + bytes + growth);
+    // Zeros beyond the wanted size would keep the files from changing roles there.
+    const std::uint64_t limit = file.end + bytes <= wanted_bytes() ? wanted_bytes() : capacity_;
+    allocated = std::min(limit, file.end + bytes + growth);
     Slice zeros = io::aligned_slice(allocated - file.end - bytes);
     std::ranges::fill(zeros.writable(), 0);
     if (!zeros.empty()) slices.push_back(std::move(zeros));
   }
+  const Instant started = reactor_.now();
   const io::IoStatus done = co_await file.handle->write_durably(file.end, std::move(slices));
+  bursts_.note_block(reactor_.now() - started);
   const bool lacks_space = !done.has_value() && done.error() == io::IoError::no_space;
 
   if (done.has_value()) {

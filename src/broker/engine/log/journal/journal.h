@@ -1,5 +1,6 @@
 // The journal of one core and log directory: one write and one sync make the small appends of many logs durable. It
-// only writes; engine/log/dirs/journal_replay.h reads it at the next start. See docs/formats/journal.md.
+// only writes; engine/log/dirs/journal_replay.h reads it at the next start. See docs/formats/journal.md. Where cores
+// share the files (journal_group.h), the others only forward their logs' calls (journal_link.h).
 //
 // Blocks go to the current one of two files. When that is full or old, the files change roles. The logs with entries in
 // the older file then sync their segments, and the file is recycled under a new generation.
@@ -15,6 +16,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/engine/log/journal/core_bursts.h"
 #include "broker/engine/log/journal/journal_format.h"
 #include "common/foundation/base/log.h"
 #include "common/foundation/base/slice.h"
@@ -27,10 +29,13 @@ namespace highwater::engine {
 
 inline constexpr std::size_t journal_append_bytes_max = std::size_t{128} << 10;
 
+class JournalGroup;
+class JournalLink;
+
 struct JournalOptions {
   std::uint64_t bytes = 0;  // highwater.journal.bytes, for all cores together
   std::size_t core = 0;
-  std::size_t cores = 1;
+  std::shared_ptr<JournalGroup> group = nullptr;  // null on a node with one core
   Duration age_max = Duration::from_seconds(60);  // of a file's first entry, when the files change roles
 };
 
@@ -54,11 +59,14 @@ class JournaledLog;
 class Journal final : private io::TurnEndHook {
  public:
   Journal(io::Reactor& reactor, Logger logger, std::string log_directory, JournalOptions options);
+  ~Journal();
+  Journal(const Journal&) = delete;
+  Journal& operator=(const Journal&) = delete;
 
   // The node is stopping: a log that is closed from now on never changes again, so it needs no release.
   void begin_stop() { is_stopping_ = true; }
   bool is_stopping() const { return is_stopping_; }
-  // Ends all writing. The files stay.
+  // This core's logs are closed. All writing has ended when it has returned on every core. The files stay.
   io::Task<void> stop();
 
   const std::string& failure() const { return failure_; }
@@ -66,6 +74,7 @@ class Journal final : private io::TurnEndHook {
 
  private:
   friend class JournaledLog;
+  friend class JournalLink;
   enum class State : std::uint8_t { absent, ready, failed };
   static constexpr Duration no_space_pause = Duration::from_seconds(1);
 
@@ -95,15 +104,22 @@ class Journal final : private io::TurnEndHook {
   static void finish(Request& request, JournalOutcome outcome);
   void forget(JournaledLog& log);
   void fail(std::string reason);
+  io::Task<void> close();
+
+  // The files: journal_creation.cc.
+  void begin_creation();
+  io::Task<void> create();
+  io::Task<io::IoResult<std::size_t>> create_files();
+  io::Task<io::IoStatus> create_file(std::size_t number, std::uint64_t journal_id);
+  io::Task<io::IoResult<std::size_t>> count_journals();
+  io::Task<io::IoStatus> take_allocated_space(File& file);
 
   // Writing: journal.cc.
   void at_turn_end() override;
   void wake();
   bool is_block_due();
-  io::Task<void> wake_for_block();
+  io::Task<void> wake_for_block(Instant due);
   io::Task<void> work();
-  io::Task<void> create();
-  io::Task<io::IoStatus> create_files();
   std::size_t count_next_block(std::uint64_t& bytes) const;
   io::Task<void> write_block();
   Slice encode(JournalBlock& block, std::size_t bytes);
@@ -120,6 +136,7 @@ class Journal final : private io::TurnEndHook {
   void note_used(File& file);
   io::Task<void> note_old_later(File& file, std::uint64_t generation);
   void note_entry(JournaledLog& log);
+  std::uint64_t wanted_bytes();
   bool wants_switch();
   void switch_files();
   io::Task<void> pace_syncs(std::uint64_t generation);
@@ -133,6 +150,7 @@ class Journal final : private io::TurnEndHook {
   Logger logger_;
   std::string log_directory_;
   JournalOptions options_;
+  std::size_t number_;  // in the names of its files
   State state_ = State::absent;
   std::string failure_;
   std::uint64_t capacity_ = 0;  // of each file
@@ -149,6 +167,7 @@ class Journal final : private io::TurnEndHook {
   std::deque<Request> pending_;
   std::uint64_t pending_bytes_ = 0;  // of their batches
   Instant next_block_at_;
+  CoreBursts bursts_;
   bool has_block_timer_ = false;
   std::vector<Request> in_flight_;           // `log` is null if it was destroyed meanwhile
   std::vector<Request> awaiting_recycling_;  // releases that found no room
@@ -164,7 +183,8 @@ class Journal final : private io::TurnEndHook {
   std::size_t syncing_ = 0;  // logs that were asked to sync and have not finished
   JournalCounters counters_;
   io::WaitGroup writing_;
-  io::TaskGroup tasks_;  // last, so that tasks are destroyed first
+  std::unique_ptr<JournalLink> link_;  // null without a group. Its proxies use the members above
+  io::TaskGroup tasks_;                // last, so that tasks are destroyed first
 };
 
 // The part of one log in a journal, which must outlive it. Make one call at a time, and wait for its outcome.
@@ -172,20 +192,20 @@ class JournaledLog {
  public:
   // `request_sync` asks the log to sync its segments soon, and to call note_synced() or note_request_synced() then.
   JournaledLog(Journal& journal, const TopicPartition& partition, std::function<void()> request_sync);
-  ~JournaledLog() { journal_.forget(*this); }
+  ~JournaledLog();
   JournaledLog(const JournaledLog&) = delete;
   JournaledLog& operator=(const JournaledLog&) = delete;
 
   // For batches that are written to the segment already, behind durable ones. Sets partition, length and checksum.
   io::Future<JournalOutcome> append(JournalEntry entry, std::vector<Slice> batches);
   // The segments no longer depend on any entry of this log.
-  void note_synced() { journal_.note_synced(*this); }
+  void note_synced();
   // The same for the entries from before the last `request_sync` only. It may be called while an append waits.
-  void note_request_synced() { journal_.note_request_synced(*this); }
+  void note_request_synced();
   // They never will be synced, so the journal's space cannot be reused and the journal fails.
   void note_fenced();
   // Whether a replay may write to the log's files.
-  bool has_entries() const { return journal_.is_live(generation_); }
+  bool has_entries() const;
   // Durably ends that. Call it after note_synced(), before the log changes in any way other than by an append to the
   // same segment. Never `unavailable`.
   io::Future<JournalOutcome> release();
@@ -194,11 +214,15 @@ class JournaledLog {
 
  private:
   friend class Journal;
+  friend class JournalLink;
+  bool is_forwarded() const { return forwarded_id_ != 0; }
   bool is_unsynced() const { return is_syncing_ || is_listed_[0] || is_listed_[1]; }
 
   Journal& journal_;
   TopicPartition partition_;
   std::function<void()> request_sync_;
+  std::size_t core_;                 // that owns the log
+  std::uint64_t forwarded_id_ = 0;   // if set, the members below are those of its proxy on the writing core
   std::uint64_t generation_ = 0;     // of its last entry, unless that was released
   std::array<bool, 2> is_listed_{};  // in File::unsynced
   bool has_request_ = false;         // without an outcome yet

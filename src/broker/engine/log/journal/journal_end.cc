@@ -17,7 +17,7 @@ constexpr Duration end_sync_delay = Duration::from_ms(100);
 
 // Before the journal's files, whose creation syncs the name. LogDirs has removed the file of an earlier run.
 io::Task<io::IoStatus> Journal::create_end_file() {
-  std::string path = fmt::format("{}/{}", log_directory_, journal_end_name(options_.core));
+  std::string path = fmt::format("{}/{}", log_directory_, journal_end_name(number_));
   auto opened = co_await reactor_.files().open(std::move(path), io::OpenMode::create_truncate);
   if (!opened.has_value()) co_return std::unexpected(opened.error());
   end_file_ = std::move(*opened);
@@ -48,7 +48,7 @@ io::Task<void> Journal::sync_end_later() {
 // No record depends on the file, so a full disk is no failure.
 void Journal::check_end_file(const io::IoStatus& status) {
   if (status.has_value() || status.error() == io::IoError::no_space) return;
-  fail(fmt::format("writing {}/{} failed: {}", log_directory_, journal_end_name(options_.core),
+  fail(fmt::format("writing {}/{} failed: {}", log_directory_, journal_end_name(number_),
                    io::io_error_text(status.error())));
 }
 

@@ -72,13 +72,17 @@ std::size_t first_number_in(std::string_view name) {
 
 }  // namespace
 
-std::string journal_file_name(std::size_t core, std::size_t number) {
-  return fmt::format("{}-{}.journal", core, number);
+std::string journal_file_name(std::size_t journal, std::size_t number) {
+  return fmt::format("{}-{}.journal", journal, number);
 }
 
-std::string journal_notice_name(std::size_t core) { return fmt::format("do-not-remove-{}.txt", core); }
+std::string journal_spare_name(std::size_t journal, std::size_t number) {
+  return fmt::format("highwater-journal-spare-{}-{}", journal, number);
+}
 
-std::string journal_end_name(std::size_t core) { return fmt::format("{}{}", end_file_prefix, core); }
+std::string journal_notice_name(std::size_t journal) { return fmt::format("do-not-remove-{}.txt", journal); }
+
+std::string journal_end_name(std::size_t journal) { return fmt::format("{}{}", end_file_prefix, journal); }
 
 std::optional<std::size_t> parse_journal_end_name(std::string_view name) {
   if (!name.starts_with(end_file_prefix)) return std::nullopt;

@@ -22,14 +22,19 @@ inline constexpr std::string_view journal_guard_name = ".kafka_cleanshutdown";
 // In the journal's directory: the other files there are no longer needed.
 inline constexpr std::string_view journal_replayed_name = "replayed";
 
-// Each core has two files, number 0 and number 1.
-std::string journal_file_name(std::size_t core, std::size_t number);
+// Of a log directory. Earlier releases had one for each core, so a replay accepts any number.
+inline constexpr std::size_t journals_max = 4;
+
+// Each journal has two files, number 0 and number 1.
+std::string journal_file_name(std::size_t journal, std::size_t number);
+// The name of such a file in the log directory itself, while no journal uses it.
+std::string journal_spare_name(std::size_t journal, std::size_t number);
 // Created behind them, so it shows that both are lost. Its text is a warning for the operator.
-std::string journal_notice_name(std::size_t core);
-// The core of any of these names.
+std::string journal_notice_name(std::size_t journal);
+// The journal of any of these names.
 std::optional<std::size_t> parse_journal_file_name(std::string_view name);
 // In the log directory itself, so that it also shows an older copy of the journal's whole directory.
-std::string journal_end_name(std::size_t core);
+std::string journal_end_name(std::size_t journal);
 std::optional<std::size_t> parse_journal_end_name(std::string_view name);
 
 inline constexpr std::size_t journal_page_bytes = 4096;

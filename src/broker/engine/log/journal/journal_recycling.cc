@@ -11,13 +11,16 @@ namespace highwater::engine {
 
 namespace {
 
-// More would delay the journal's own syncs.
-constexpr std::size_t syncing_max = 3;
+// Logs that are asked in one turn sync as a group, which costs a fraction of their single syncs.
+constexpr std::size_t batch_logs_max = 64;
 // Each holds a file descriptor.
 constexpr std::size_t urgent_syncing_max = 256;
 // The syncs are spread over this part of age_max, or until the current file is half full.
 constexpr std::int64_t spread_share = 4;
 constexpr std::int64_t spread_steps = 64;
+// A file grows beyond this only while the other one is in use. Growing costs zeros, and reuse one sync for each log.
+constexpr std::uint64_t wanted_bytes_min = std::uint64_t{16} << 20;
+constexpr std::uint64_t wanted_bytes_per_log = std::uint64_t{2} << 20;
 constexpr Duration step_min = Duration::from_ms(1);
 
 }  // namespace
@@ -37,6 +40,12 @@ void Journal::note_entry(JournaledLog& log) {
   log.generation_ = current().header.generation;
   if (HW_PLANTED("journal_reused_early")) return;
   if (!std::exchange(log.is_listed_[current_], true)) current().unsynced.emplace(log.partition_, &log);
+}
+
+// Of the current file.
+std::uint64_t Journal::wanted_bytes() {
+  const std::uint64_t for_logs = std::max(current().unsynced.size(), to_sync_) * wanted_bytes_per_log;
+  return std::min(capacity_, std::max(wanted_bytes_min, for_logs));
 }
 
 bool Journal::wants_switch() {
@@ -60,17 +69,20 @@ io::Task<void> Journal::pace_syncs(std::uint64_t generation) {
   }
 }
 
-// When the journal is about to overflow, many logs are asked at once, so that io/linux can combine their syncs.
+// One batch at a time, unless the journal is about to overflow.
 void Journal::request_syncs() {
   auto& unsynced = older().unsynced;
   if (state_ != State::ready || unsynced.empty()) return;
-  const double fill = static_cast<double>(current().end - journal_header_bytes) / static_cast<double>(capacity_);
-  const bool is_urgent = is_full_ || !awaiting_recycling_.empty() || fill >= 0.75;
+  const auto filled = static_cast<double>(current().end - journal_header_bytes);
+  const bool is_urgent = is_full_ || !awaiting_recycling_.empty() || filled >= 0.75 * static_cast<double>(capacity_);
+  const double fill = filled / static_cast<double>(wanted_bytes());
   const double elapsed = static_cast<double>((reactor_.now() - switched_at_).nanoseconds) * spread_share /
                          static_cast<double>(options_.age_max.nanoseconds);
   const double may_remain = static_cast<double>(to_sync_) * (1 - std::max(elapsed, 2 * fill));
-  const std::size_t limit = is_urgent ? urgent_syncing_max : syncing_max;
-  while (!unsynced.empty() && syncing_ < limit && (is_urgent || static_cast<double>(unsynced.size()) > may_remain)) {
+  const bool is_due = is_urgent ? syncing_ <= urgent_syncing_max / 2
+                                : syncing_ == 0 && static_cast<double>(unsynced.size()) > may_remain;
+  const std::size_t limit = is_urgent ? urgent_syncing_max : batch_logs_max;
+  while (is_due && !unsynced.empty() && syncing_ < limit) {
     JournaledLog& log = *unsynced.extract(unsynced.begin()).mapped();
     log.is_listed_[current_ ^ 1] = false;
     log.is_syncing_ = true;

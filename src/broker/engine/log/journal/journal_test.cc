@@ -244,15 +244,15 @@ TEST_CASE("without room for a release, it waits until the log's entries are recy
   CHECK(scan_of(fixture.contents()).logs.empty());
 }
 
-TEST_CASE("the syncs of an old file are spread over time") {
-  Fixture fixture(4 << 20, 100);
+TEST_CASE("the syncs of an old file are spread over time, in batches") {
+  Fixture fixture(8 << 20, 320);
   fixture.run([&fixture] {
-    for (int i = 0; i < 100; ++i) fixture.begin_append(i);
+    for (int i = 0; i < 320; ++i) fixture.begin_append(i);
   });
   fixture.run([] {}, Duration::from_seconds(59));
   int synced = 0;
   int steps = 0;
-  for (; synced < 100; ++steps) {
+  for (; synced < 320; ++steps) {
     REQUIRE(steps < 200);
     int now = 0;
     fixture.run(
@@ -264,7 +264,8 @@ TEST_CASE("the syncs of an old file are spread over time") {
           now = static_cast<int>(asked.size());
         },
         Duration::from_ms(100));
-    CHECK(now <= 3);
+    CHECK(now % 64 == 0);
+    CHECK(now <= 64);
     synced += now;
   }
   CHECK(steps > 100);

@@ -9,6 +9,8 @@
 #include "broker/engine/log/cleaner/producer_expiry.h"
 #include "broker/engine/log/dirs/log_folders.h"
 #include "broker/engine/log/integrity/file_reads.h"
+#include "broker/engine/log/journal/journal_group.h"
+#include "broker/engine/log/journal/journal_spares.h"
 #include "broker/engine/replication/partition/schema_validator.h"
 #include "broker/engine/replication/replica_manager/append_processor.h"
 #include "broker/engine/replication/replica_manager/follower_monitor.h"
@@ -69,10 +71,22 @@ struct ReplicaManager::Impl final : PartitionEvents, ReplicaRemover::Listener {
     tasks.spawn(close_idle_files());
     store.producer_expiration_ms = options.producer_expiration_ms;
     store.large_write_bytes = options.large_write_bytes;
-    if (options.journal_bytes == 0) return;
-    const JournalOptions journal{options.journal_bytes, deps.self, deps.cores.count(), options.journal_age_max};
-    for (const LogDirs::Directory& directory : options.directories)
-      store.journals.try_emplace(directory.path, reactor, logger, directory.path, journal);
+    for (std::size_t i = 0; i < options.directories.size(); ++i) add_journal(deps, i);
+  }
+
+  void add_journal(const Deps& deps, std::size_t directory) {
+    const std::string& path = options.directories[directory].path;
+    if (options.journal_bytes == 0) {
+      if (sweeps_directories) tasks.spawn(remove_spares(reactor.files(), path, 0));
+      return;
+    }
+    JournalOptions journal{.bytes = options.journal_bytes, .core = deps.self, .age_max = options.journal_age_max};
+    std::vector<io::Reactor*> reactors(deps.cores.count());
+    for (CoreIndex core = 0; core < reactors.size(); ++core) reactors[core] = &deps.cores.reactor(core);
+    if (reactors.size() > 1)
+      journal.group =
+          options.journal_groups->of(path, reactors, deps.cores.owner(static_cast<std::uint32_t>(directory)));
+    store.journals.try_emplace(path, reactor, logger, path, std::move(journal));
   }
 
   void on_change(Partition& partition) override {

@@ -27,6 +27,7 @@
 
 namespace highwater::engine {
 
+class JournalGroups;
 class ReadSessions;
 
 struct ReplicaManagerOptions {
@@ -35,8 +36,9 @@ struct ReplicaManagerOptions {
   std::size_t tail_bytes = std::size_t{32} << 20;   // memory for the newest bytes of all logs of this core
   std::size_t index_bytes = std::size_t{32} << 20;  // memory for indexes of inactive segments
   std::size_t open_files = 4096;
-  std::uint64_t large_write_bytes = 128 << 10;           // highwater.large.write.bytes
-  std::uint64_t journal_bytes = 0;                       // highwater.journal.bytes
+  std::uint64_t large_write_bytes = 128 << 10;  // highwater.large.write.bytes
+  std::uint64_t journal_bytes = 0;              // highwater.journal.bytes
+  JournalGroups* journal_groups = nullptr;      // the same for all cores; needed if there are several, and a journal
   Duration journal_age_max = Duration::from_ms(60'000);  // log.flush.offset.checkpoint.interval.ms
   std::uint64_t max_decompressed_batch_bytes = std::uint64_t{2} << 30;
   std::int64_t producer_expiration_ms = 86'400'000;                // producer.id.expiration.ms

@@ -1,0 +1,132 @@
+#include "broker/server/network/produce_window.h"
+
+#include <doctest/doctest.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <utility>
+
+#include "common/foundation/base/random.h"
+
+namespace highwater::server {
+namespace {
+
+// A producer, its connection and a disk that syncs all started requests at once, in steps of 10 µs.
+struct WindowModel {
+  // The producer sends when it has fewer than `window` requests in flight, and a pause has passed since the last one.
+  std::size_t window = 5;
+  std::int64_t pause_min_us = 60;
+  std::int64_t pause_max_us = 60;
+  std::int64_t turnaround_us = 200;  // from a response to the next request
+  std::int64_t sync_us = 1400;
+  std::size_t request_bytes = 16 << 10;
+
+  std::size_t answered = 0;
+  std::size_t syncs = 0;
+  std::size_t delayed = 0;  // requests that were held
+  std::int64_t longest_hold_us = 0;
+
+  void run(std::int64_t ms) {
+    answered = syncs = delayed = 0;
+    longest_hold_us = 0;
+    for (const std::int64_t end = now_us + (ms * 1000); now_us < end; now_us += 10) step();
+  }
+
+  void step() {
+    const Instant now = Instant{} + Duration::from_us(now_us);
+    if (syncing != 0 && now_us >= sync_end_us) {
+      if (waiting + in_flight >= window) next_send_us = std::max(next_send_us, now_us + turnaround_us);
+      for (; syncing != 0; --syncing, --in_flight, ++answered) machine.note_response(now);
+    }
+    const bool sends = waiting + in_flight < window && now_us >= next_send_us;
+    if (sends) {
+      if (waiting++ == 0) waiting_since_us = now_us;
+      next_send_us = now_us + random.between(pause_min_us, pause_max_us);
+    }
+    if (waiting != 0) {
+      if (!machine.hold_until(now, {waiting, in_flight, (waiting + in_flight) * request_bytes}).has_value()) {
+        longest_hold_us = std::max(longest_hold_us, now_us - waiting_since_us);
+        in_flight += std::exchange(waiting, 0);
+      } else if (sends) {
+        ++delayed;
+      }
+    }
+    if (syncing == 0 && in_flight != 0) {
+      syncing = in_flight;
+      sync_end_us = now_us + sync_us;
+      ++syncs;
+    }
+  }
+
+  ProduceWindow machine = {};
+  Random random{1};
+  std::int64_t now_us = 0;
+  std::int64_t next_send_us = 0;
+  std::int64_t sync_end_us = 0;
+  std::int64_t waiting_since_us = 0;
+  std::size_t waiting = 0;
+  std::size_t in_flight = 0;
+  std::size_t syncing = 0;
+};
+
+TEST_CASE("a producer that is limited by its window gets one sync for each window") {
+  for (std::size_t window = 2; window <= ProduceWindow::requests_max; ++window) {
+    CAPTURE(window);
+    WindowModel model{.window = window};
+    model.run(100);
+    model.run(500);
+    CHECK(model.answered + window >= model.syncs * window);
+    CHECK_MESSAGE(model.answered > window * 500'000 / 2100, "two groups would need 2.8 ms for a window");
+  }
+}
+
+TEST_CASE("nothing is held for one request in flight, a fast disk, or large or many requests") {
+  for (WindowModel model :
+       {WindowModel{.window = 1}, WindowModel{.sync_us = 200}, WindowModel{.request_bytes = 1 << 20},
+        WindowModel{.window = 64, .pause_min_us = 10, .pause_max_us = 10, .request_bytes = 900}}) {
+    model.run(500);
+    CHECK(model.answered > 100);
+    CHECK(model.delayed == 0);
+  }
+}
+
+TEST_CASE("a producer that sends at its own pace is hardly ever held") {
+  for (const std::int64_t pause_us : {400, 800, 1200, 1600, 3000}) {
+    for (const std::int64_t jitter_us : {std::int64_t{0}, pause_us}) {
+      CAPTURE(pause_us);
+      CAPTURE(jitter_us);
+      WindowModel model{.window = 1000,
+                        .pause_min_us = pause_us - jitter_us,
+                        .pause_max_us = pause_us + jitter_us,
+                        .request_bytes = 900};
+      model.run(3000);
+      model.run(10'000);
+      CHECK(model.delayed * 200 < model.answered);
+    }
+  }
+}
+
+TEST_CASE("a producer that slows down to one request at a time waits at most twice, and briefly") {
+  WindowModel model;
+  model.run(200);
+  while (model.waiting != 0 || model.in_flight != model.window) model.step();
+  model.window = 1;
+  model.run(200);
+  CHECK(model.delayed <= 2);
+  CHECK(model.longest_hold_us <= ProduceWindow::hold_max.us());
+}
+
+TEST_CASE("a request behind one that is stuck is held for a limited time, and not at all if no other can follow") {
+  WindowModel model;
+  model.run(200);
+  const Instant now = Instant{} + Duration::from_us(model.now_us);
+  const std::optional<Instant> until = model.machine.hold_until(now, {.waiting = 1, .in_flight = 1});
+  REQUIRE(until.has_value());
+  CHECK(until.value_or(now) <= now + ProduceWindow::merge_max);
+  CHECK_FALSE(model.machine.hold_until(until.value_or(now), {.waiting = 2, .in_flight = 1}).has_value());
+  CHECK_FALSE(model.machine.hold_until(now, {.waiting = 1, .may_grow = false}).has_value());
+}
+
+}  // namespace
+}  // namespace highwater::server
