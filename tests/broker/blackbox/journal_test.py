@@ -73,6 +73,18 @@ class Journal(NodeTest):
         self.cut_power()
         self.assert_serves(self.values)
 
+    def test_the_files_stay_as_spare_files_until_the_journal_is_turned_off(self) -> None:
+        self.cut_power()
+        self.assert_serves(self.values)
+        spares = glob.glob(f"{self.data}/highwater-journal-spare-*")
+        space = shutil.disk_usage(self.data)
+        if space.free < min(3 << 30, space.total // 6):
+            self.skipTest("an almost full volume keeps no spare files")
+        self.assertTrue(any(self.values[-1] in content(path) for path in spares), spares)
+        self.assertEqual(self.replay().stdout, f"{self.data}: there is no journal\n")
+        self.server(self.config(highwater_journal_bytes="0"))
+        until(PATIENCE, "the removal of the spare files", lambda: not any(map(os.path.exists, spares)))
+
     def test_other_commands_name_the_journal_until_the_command_has_replayed_it(self) -> None:
         self.cut_power()
         self.assertIn("highwater journal replay", run("dump-log", "--files", self.segment).stderr)

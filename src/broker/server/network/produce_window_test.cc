@@ -5,8 +5,10 @@
 #include <algorithm>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <utility>
 
+#include "broker/server/network/test_stage.h"
 #include "common/foundation/base/random.h"
 
 namespace highwater::server {
@@ -126,6 +128,44 @@ TEST_CASE("a request behind one that is stuck is held for a limited time, and no
   CHECK(until.value_or(now) <= now + ProduceWindow::merge_max);
   CHECK_FALSE(model.machine.hold_until(until.value_or(now), {.waiting = 2, .in_flight = 1}).has_value());
   CHECK_FALSE(model.machine.hold_until(now, {.waiting = 1, .may_grow = false}).has_value());
+}
+
+// Each request takes until it is released, which is long enough for a slow disk.
+void send_windows_of_two(Stage& stage, Client& client) {
+  stage.connect(client, "");
+  for (int round = 0; round < 8; ++round) {
+    stage.send(client, produce(1, "hold-a") + produce(2, "hold-b"));
+    stage.doors().release("hold-a");
+    stage.release("hold-b");
+  }
+  stage.doors().events.clear();
+  client.received.clear();
+}
+
+TEST_CASE("a connection starts a held request with the rest of its window, or soon without it") {
+  Stage stage;
+  Client client;
+  send_windows_of_two(stage, client);
+  const std::uint64_t read = stage.program->server->counters().bytes_in;
+  stage.TwoMachines::send(client, produce(1, "a"));
+  while (stage.program->server->counters().bytes_in == read) stage.run(Duration::from_us(20));
+  CHECK(stage.doors().events.empty());
+  Correlations expected{1, 2};
+  SUBCASE("the rest") { stage.send(client, produce(2, "b")); }
+  SUBCASE("another kind of request") { stage.send(client, fetch(2, "b")); }
+  SUBCASE("nothing") {
+    stage.run(ProduceWindow::hold_max + Duration::from_us(100));
+    CHECK(stage.doors().events == Events{"start a", "end a"});
+    expected = {1};
+  }
+  SUBCASE("the end of the connection") {
+    client.socket->close();
+    expected = {};
+  }
+  stage.run();
+  REQUIRE_FALSE(stage.doors().events.empty());
+  CHECK(stage.doors().events.front() == "start a");
+  CHECK(client.correlations() == expected);
 }
 
 }  // namespace
