@@ -85,10 +85,13 @@ struct ReadPart {
 // Unique on this node; 0 is none.
 using ReadSessionId = std::uint64_t;
 
+class SessionWatch;
+
 // The cores' side of a fetch session; see PartitionRouter::read_in_session().
 struct ReadSession {
   ReadSessionId id = 0;
-  std::vector<std::uint32_t> cores;  // that know it
+  std::vector<std::uint32_t> cores;     // that know it
+  std::shared_ptr<SessionWatch> watch;  // null on a node with one core
 };
 
 enum class Isolation : std::uint8_t { read_uncommitted, read_committed };
@@ -138,6 +141,7 @@ struct ReadOutcome {
   std::size_t readable = 0;
   NodeId preferred_replica = no_node;  // where the consumer should read instead
   bool has_offset_update = false;      // for followers: the high watermark or log start changed
+  bool may_defer_update = false;       // that change may wait for records to go with
   bool awaits_remote = false;          // its records are being loaded from the remote store
   // In a session only: what was read, and whether later reads may leave it out.
   ReadPart part;

@@ -1,5 +1,6 @@
 #include "broker/engine/replication/replica_manager/follower_monitor.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace highwater::engine {
@@ -26,9 +27,29 @@ void FollowerMonitor::on_fetch(NodeId broker) {
 
 void FollowerMonitor::on_answer(NodeId broker) { pulse_.on_answer(broker, reactor_.now()); }
 
+void FollowerMonitor::add_session(NodeId broker, const std::shared_ptr<SessionWatch>& watch) {
+  std::vector<std::weak_ptr<SessionWatch>>& watches = sessions_[broker];
+  std::erase_if(watches, [](const std::weak_ptr<SessionWatch>& one) { return one.expired(); });
+  watches.emplace_back(watch);
+}
+
+void FollowerMonitor::note_session_fetches() {
+  const Instant since = std::exchange(sessions_checked_at_, reactor_.now());
+  const auto has_fetched = [since](const std::weak_ptr<SessionWatch>& one) {
+    const std::shared_ptr<SessionWatch> watch = one.lock();
+    return watch != nullptr && watch->has_fetched_since(since);
+  };
+  for (const auto& [broker, watches] : sessions_) {
+    if (std::ranges::none_of(watches, has_fetched)) continue;
+    on_fetch(broker);
+    on_answer(broker);
+  }
+}
+
 io::Task<void> FollowerMonitor::check_liveness() {
   for (;;) {
     co_await reactor_.next_tick(replica::Pulse::beat);
+    note_session_fetches();
     for (const NodeId silent : pulse_.tick(reactor_.now())) {
       const auto notify = [this, silent](Partition& partition) {
         if (pulse_.is_silent(silent)) partition.note_silence(silent);

@@ -2,7 +2,12 @@
 // replicas that lag for too long. Kafka: the isr-expiration task of ReplicaManager.
 #pragma once
 
+#include <map>
+#include <memory>
+#include <vector>
+
 #include "broker/engine/replication/partition/hosted_partitions.h"
+#include "broker/engine/replication/replica_manager/session_watch.h"
 #include "broker/machines/replica/pulse.h"
 #include "common/io/reactor.h"
 
@@ -18,9 +23,12 @@ class FollowerMonitor {
 
   void on_fetch(NodeId broker);
   void on_answer(NodeId broker);
+  // The fetches of this session count even if they do not visit this core.
+  void add_session(NodeId broker, const std::shared_ptr<SessionWatch>& watch);
   void set_probe_results(const replica::ProbeResults& results) { pulse_.set_probe_results(results); }
 
  private:
+  void note_session_fetches();
   io::Task<void> check_liveness();
   io::Task<void> check_lag();
   template <class Visit>
@@ -30,6 +38,8 @@ class FollowerMonitor {
   HostedPartitions& partitions_;
   Options options_;
   replica::Pulse pulse_;
+  std::map<NodeId, std::vector<std::weak_ptr<SessionWatch>>> sessions_;
+  Instant sessions_checked_at_;
   bool checks_liveness_ = false;  // from the first fetch on
   io::TaskGroup tasks_;
 };

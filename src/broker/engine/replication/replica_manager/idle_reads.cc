@@ -4,19 +4,23 @@
 
 namespace highwater::engine {
 
-void IdleReads::note_fetch(NodeId replica, Instant now) {
-  replica_ = replica;
+void IdleReads::note_fetch(const ReadOptions& options, Instant now) {
+  replica_ = options.replica;
+  has_rack_ = !options.rack.empty();
   fetched_at_ = now;
 }
 
 // Otherwise the first append after a long pause would find the follower lagging since that pause began.
 void IdleReads::note_repeated_fetch(const Entry& entry) const {
-  if (replica_ >= 0) entry.seen.partition->note_repeated_fetch(replica_, entry.part.offset, fetched_at_);
+  if (replica_ < 0) return;
+  const Instant at = watch_ != nullptr ? std::max(fetched_at_, watch_->fetched_at()) : fetched_at_;
+  entry.seen.partition->note_repeated_fetch(replica_, entry.part.offset, at);
 }
 
 void IdleReads::add(const ReadPart& part, const SeenPartition& seen) {
   remove(part.partition);
-  entries_.try_emplace(part.partition, Entry{part, seen});
+  entries_.try_emplace(part.partition,
+                       Entry{part, seen, seen.partition->high_watermark(), seen.partition->store().start()});
   seen.partition->idle_sessions.push_back(id_);
 }
 
@@ -28,6 +32,19 @@ void IdleReads::remove(const TopicPartition& id) {
     std::erase(found->second.seen.partition->idle_sessions, id_);
   }
   entries_.erase(found);
+}
+
+// A consumer with a rack is redirected when the ISR changes.
+bool IdleReads::may_ignore_change(const Partition& partition) const {
+  if (replica_ >= 0 || has_rack_) return false;
+  const Entry& entry = entries_.at(partition.identity().id);
+  return partition.check_leader(entry.seen.leader_epoch) == ErrorCode::none &&
+         partition.high_watermark() == entry.high_watermark && partition.last_stable_offset() == entry.seen.stable &&
+         partition.store().start() == entry.log_start;
+}
+
+void IdleReads::report() const {
+  if (watch_ != nullptr) watch_->report(core_);
 }
 
 void IdleReads::on_change(Partition& partition) {
@@ -78,7 +95,12 @@ void ReadSessions::end(ReadSessionId id) {
   IdleReads* const session = find(id);
   if (session == nullptr) return;
   session->change_all();
+  session->report();  // to a fetch that still waits
   sessions_.erase(id);
+}
+
+void ReadSessions::report_all() const {
+  for (const auto& [id, session] : sessions_) session.report();
 }
 
 IdleReads* ReadSessions::find(ReadSessionId id) {

@@ -9,11 +9,14 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "broker/engine/replication/partition/outcomes.h"
 #include "broker/engine/replication/partition/partition.h"
+#include "broker/engine/replication/replica_manager/session_watch.h"
 
 namespace highwater::engine {
 
@@ -33,17 +36,24 @@ struct SeenPartition {
 // Of one session.
 class IdleReads {
  public:
-  explicit IdleReads(ReadSessionId id) : id_(id) {}
+  IdleReads(ReadSessionId id, std::shared_ptr<SessionWatch> watch, CoreIndex core)
+      : id_(id), watch_(std::move(watch)), core_(core) {}
 
   // A fetch stands for all idle partitions too.
-  void note_fetch(NodeId replica, Instant now);
+  void note_fetch(const ReadOptions& options, Instant now);
+  NodeId replica() const { return replica_; }
+  const std::shared_ptr<SessionWatch>& watch() const { return watch_; }
   // Replaces an entry of the same partition.
   void add(const ReadPart& part, const SeenPartition& seen);
   void remove(const TopicPartition& id);
+  // Whether a change of the partition is one that this session's consumer cannot see, such as an uncommitted append.
+  bool may_ignore_change(const Partition& partition) const;
   // The caller removes the session from Partition::idle_sessions.
   void on_change(Partition& partition);
   // As if every partition had changed.
   void change_all();
+  // Makes the session's current or next fetch read on this core.
+  void report() const;
 
   bool has_changes() const { return !changed_.empty(); }
   // Moves the changed entries into `parts`, which are and stay ordered by rank.
@@ -57,13 +67,18 @@ class IdleReads {
   struct Entry {
     ReadPart part;
     SeenPartition seen;
+    Offset high_watermark = no_offset;
+    Offset log_start = no_offset;
     bool is_changed = false;  // if not, seen.partition exists and lists this session in idle_sessions
   };
 
   void note_repeated_fetch(const Entry& entry) const;
 
   ReadSessionId id_;
+  std::shared_ptr<SessionWatch> watch_;  // may be null
+  CoreIndex core_;
   NodeId replica_ = no_node;
+  bool has_rack_ = false;
   Instant fetched_at_;
   absl::flat_hash_map<TopicPartition, Entry, TopicPartitionHash> entries_;
   std::vector<TopicPartition> changed_;  // may name entries that were removed since
@@ -73,9 +88,13 @@ class IdleReads {
 // All sessions with partitions on one core. Calls for an unknown session do nothing.
 class ReadSessions {
  public:
-  void begin(ReadSessionId id) { sessions_.try_emplace(id, id); }
+  // `core` is this one.
+  void begin(ReadSessionId id, std::shared_ptr<SessionWatch> watch, CoreIndex core) {
+    sessions_.try_emplace(id, id, std::move(watch), core);
+  }
   void forget(ReadSessionId id, const std::vector<TopicPartition>& partitions);
   void end(ReadSessionId id);
+  void report_all() const;
   IdleReads* find(ReadSessionId id);
   std::size_t size() const { return sessions_.size(); }
 

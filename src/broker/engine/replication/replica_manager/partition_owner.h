@@ -16,7 +16,7 @@ inline CoreIndex owner_of(const Cores& cores, const metadata::MetadataImage& ima
   if (cores.count() == 1) return 0;
   const metadata::TopicImage* topic = image.find_topic(partition.topic_id);
   if (topic != nullptr) return owner_of(cores, *topic, partition.index);
-  return static_cast<CoreIndex>(Cores::spread(partition, cores.count()));
+  return cores.owner(static_cast<std::uint32_t>(Cores::spread(partition, cores.owner_count())));
 }
 
 }  // namespace highwater::engine

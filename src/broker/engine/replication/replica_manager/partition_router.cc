@@ -2,14 +2,17 @@
 
 #include <algorithm>
 #include <iterator>
+#include <memory>
 #include <utility>
 
 #include "broker/engine/replication/partition/hosted_partitions.h"
+#include "broker/engine/replication/partition/leader_lease.h"
 #include "broker/engine/replication/partition/remote_reader.h"
 #include "broker/engine/replication/replica_manager/idle_reads.h"
 #include "broker/engine/replication/replica_manager/read_wait.h"
 #include "broker/engine/replication/replica_manager/replica_manager.h"
 #include "broker/engine/replication/replica_manager/scatter_gather.h"
+#include "broker/engine/replication/replica_manager/session_watch.h"
 
 namespace highwater::engine {
 
@@ -112,14 +115,14 @@ io::Task<void> PartitionRouter::settled() {
 io::Future<std::vector<ReadOutcome>> PartitionRouter::read(std::vector<ReadPart> parts, ReadOptions options) {
   if (cores_.count() == 1 && !parts.empty()) return read_on(self_, std::move(parts), std::move(options), 0);
   std::vector<SubRequest> sub_requests = split(parts);
-  return read_split(std::move(sub_requests), std::move(parts), std::move(options));
+  return read_split(std::move(sub_requests), std::move(parts), std::move(options), nullptr);
 }
 
 // In the order of this core's reads.
 template <class Work>
-void PartitionRouter::with_sessions(CoreIndex core, Work work) {
+void PartitionRouter::with_sessions(CoreIndex core, Work work, Wake wake) {
   if (core == self_) return work(managers_[core]->read_sessions());
-  cores_.post(core, [manager = managers_[core], work = std::move(work)] { work(manager->read_sessions()); });
+  cores_.post(core, [manager = managers_[core], work = std::move(work)] { work(manager->read_sessions()); }, wake);
 }
 
 void PartitionRouter::add_cores(std::vector<SubRequest>& sub_requests, const std::vector<CoreIndex>& cores) {
@@ -133,20 +136,36 @@ io::Future<std::vector<ReadOutcome>> PartitionRouter::read_in_session(ReadSessio
   if (session.id == 0) session.id = ++last_session_ * cores_.count() + self_;
   options.session = session.id;
   if (cores_.count() == 1 && !session.cores.empty()) return read_on(self_, std::move(parts), std::move(options), 0);
+  if (cores_.count() > 1 && session.watch == nullptr) session.watch = std::make_shared<SessionWatch>();
   std::vector<SubRequest> sub_requests = split(parts);
   for (const SubRequest& sub_request : sub_requests) {
-    if (std::ranges::find(session.cores, sub_request.core) != session.cores.end()) continue;
-    session.cores.push_back(sub_request.core);
-    with_sessions(sub_request.core, [id = session.id](ReadSessions& sessions) { sessions.begin(id); });
+    const CoreIndex core = sub_request.core;
+    if (std::ranges::find(session.cores, core) != session.cores.end()) continue;
+    session.cores.push_back(core);
+    with_sessions(core, [id = session.id, watch = session.watch, core](ReadSessions& sessions) {
+      sessions.begin(id, watch, core);
+    });
   }
-  add_cores(sub_requests, session.cores);
-  return read_split(std::move(sub_requests), std::move(parts), std::move(options));
+  if (session.cores.size() == 1) return read_on(session.cores.front(), std::move(parts), std::move(options), 0);
+  if (session.cores.empty()) return io::Future<std::vector<ReadOutcome>>::ready({});
+  // The end of the lease is no event of the partitions. Every core has a copy of the same lease.
+  if (options.replica < 0 && !managers_[self_]->lease().is_held()) add_cores(sub_requests, session.cores);
+  return read_split(std::move(sub_requests), std::move(parts), std::move(options), session.watch);
 }
 
 void PartitionRouter::forget(const ReadSession& session, const std::vector<TopicPartition>& idle) {
   if (idle.empty()) return;
-  for (const CoreIndex core : session.cores)
-    with_sessions(core, [id = session.id, idle](ReadSessions& sessions) { sessions.forget(id, idle); });
+  for (const CoreIndex core : session.cores) {
+    std::vector<TopicPartition> there;
+    // The owner of a deleted topic's partition is no longer known.
+    std::ranges::copy_if(idle, std::back_inserter(there), [&](const TopicPartition& partition) {
+      const metadata::TopicImage* const topic = image_->find_topic(partition.topic_id);
+      return topic == nullptr || owner_of(cores_, *topic, partition.index) == core;
+    });
+    if (there.empty()) continue;
+    auto work = [id = session.id, there = std::move(there)](ReadSessions& sessions) { sessions.forget(id, there); };
+    with_sessions(core, std::move(work), Wake::no);
+  }
 }
 
 void PartitionRouter::end(const ReadSession& session) {
@@ -155,12 +174,15 @@ void PartitionRouter::end(const ReadSession& session) {
 }
 
 io::Future<std::vector<ReadOutcome>> PartitionRouter::read_split(std::vector<SubRequest> sub_requests,
-                                                                 std::vector<ReadPart> parts, ReadOptions options) {
+                                                                 std::vector<ReadPart> parts, ReadOptions options,
+                                                                 std::shared_ptr<SessionWatch> session) {
   // Without parts there is nothing to wake it; Kafka answers such a fetch at once.
-  if (sub_requests.empty()) return io::Future<std::vector<ReadOutcome>>::ready({});
-  if (sub_requests.size() == 1) return read_on(sub_requests.front().core, std::move(parts), options, 0);
+  if (session == nullptr && sub_requests.empty()) return io::Future<std::vector<ReadOutcome>>::ready({});
+  if (session == nullptr && sub_requests.size() == 1)
+    return read_on(sub_requests.front().core, std::move(parts), options, 0);
   auto [promise, future] = cores_.reactor(self_).make_future<std::vector<ReadOutcome>>();
-  tasks_.spawn(gather_reads(std::move(sub_requests), std::move(parts), options, std::move(promise)));
+  tasks_.spawn(
+      gather_reads(std::move(sub_requests), std::move(parts), options, std::move(session), std::move(promise)));
   return std::move(future);
 }
 
@@ -185,6 +207,44 @@ std::size_t apply_limits(std::vector<ReadOutcome>& outcomes, const std::vector<R
     total += size;
   }
   return readable;
+}
+
+// When the offset updates of a round must reach the follower.
+Instant updates_due(const std::vector<ReadOutcome>& outcomes, Instant deferred_until) {
+  const auto is_urgent = [](const ReadOutcome& one) { return one.has_offset_update && !one.may_defer_update; };
+  if (std::ranges::any_of(outcomes, is_urgent)) return {};
+  return std::ranges::any_of(outcomes, &ReadOutcome::has_offset_update) ? deferred_until : Instant::never();
+}
+
+// The parts, each from the offset behind what could be read.
+std::vector<ReadPart> parts_behind(std::vector<ReadPart> parts, const std::vector<ReadOutcome>& outcomes) {
+  for (std::size_t i = 0; i < parts.size(); ++i) {
+    if (outcomes[i].readable_end <= parts[i].offset || outcomes[i].awaits_remote) continue;
+    parts[i].offset = outcomes[i].readable_end;
+    parts[i].last_fetched_epoch = no_epoch;  // it belonged to the previous offset
+  }
+  return parts;
+}
+
+// The first core that has something new ends the round for all.
+struct WatchRound {
+  void end() {
+    if (promise.pending()) promise.complete({});
+  }
+
+  io::Promise<io::Done> promise;
+  std::vector<CoreIndex> unchanged;
+};
+
+io::Task<void> end_round_after_read(WatchRound& round, io::Future<std::vector<ReadOutcome>> read, CoreIndex core) {
+  auto outcomes = co_await std::move(read);
+  std::erase(round.unchanged, core);
+  round.end();
+}
+
+io::Task<void> end_round_after(WatchRound& round, io::Future<io::Done> timer) {
+  co_await std::move(timer);
+  round.end();
 }
 
 }  // namespace
@@ -226,74 +286,87 @@ io::Task<std::vector<ReadOutcome>> PartitionRouter::read_round(std::vector<SubRe
 }
 
 io::Task<void> PartitionRouter::gather_reads(std::vector<SubRequest> sub_requests, std::vector<ReadPart> parts,
-                                             ReadOptions options, io::Promise<std::vector<ReadOutcome>> promise) {
+                                             ReadOptions options, std::shared_ptr<SessionWatch> session,
+                                             io::Promise<std::vector<ReadOutcome>> promise) {
   io::Reactor& reactor = cores_.reactor(self_);
   ReadOptions at_once = options;
   at_once.deadline = at_once.remote_deadline = reactor.now();
+  const Instant deferred_until = reactor.now() + watermark_delay;
+  // Kept across the rounds, because a core counts an update as sent when it is read.
+  Instant update_due = Instant::never();
+  if (session != nullptr) session->note_fetch(reactor.now());
   LastRound last;
   for (;;) {
+    if (session != nullptr) {
+      const std::vector<CoreIndex> reported = session->take_reports();
+      add_cores(sub_requests, reported);
+      for (const CoreIndex core : reported) std::erase(last.unchanged, core);
+    }
     auto outcomes = co_await read_round(sub_requests, parts, at_once, std::move(last));
     at_once.has_arrived_now = options.has_arrived_now = false;
     const std::size_t bytes = apply_limits(outcomes, parts, options.max_bytes);
-    const Instant until = waits_until(outcomes, bytes, options);
+    update_due = std::min(update_due, updates_due(outcomes, deferred_until));
+    const Instant until = std::min(update_due, waits_until(outcomes, bytes, options, update_due));
     if (until <= reactor.now() || !promise.wanted()) {
+      if (session != nullptr) session->note_response(reactor.now());
       promise.complete(std::move(outcomes));
       co_return;
     }
-    std::vector<ReadPart> behind = parts;
-    for (std::size_t i = 0; i < behind.size(); ++i) {
-      if (outcomes[i].readable_end <= behind[i].offset || outcomes[i].awaits_remote) continue;
-      behind[i].offset = outcomes[i].readable_end;
-      behind[i].last_fetched_epoch = no_epoch;  // it belonged to the previous offset
+    // A core whose parts have all become idle reports to the session.
+    std::vector<CoreIndex> unchanged;
+    std::vector<SubRequest> watched;
+    for (const SubRequest& sub_request : sub_requests) {
+      if (std::ranges::all_of(sub_request.parts, [&](std::size_t i) { return outcomes[i].is_idle; })) {
+        unchanged.push_back(sub_request.core);
+      } else {
+        watched.push_back(sub_request);
+      }
     }
     ReadOptions watching = options;
     watching.deadline = watching.remote_deadline = until;
-    auto unchanged = co_await wait_for_change(sub_requests, std::move(behind), std::move(watching));
-    // A watch does not report every new offset, so a fetch that ends empty asks all cores.
-    if (until <= reactor.now()) unchanged.clear();
+    auto quiet =
+        co_await wait_for_change(std::move(watched), parts_behind(parts, outcomes), std::move(watching), session);
+    // A watch does not report every new offset, so a fetch that ends empty asks those cores again.
+    if (until > reactor.now()) unchanged.insert(unchanged.end(), quiet.begin(), quiet.end());
     last = {std::move(outcomes), std::move(unchanged)};
   }
 }
 
-// The first core that has something new ends the round for all.
-struct PartitionRouter::WatchRound {
-  std::uint64_t round = 0;
-  io::Promise<io::Done> promise;
-  std::vector<CoreIndex> unchanged = {};
-};
-
-io::Task<std::vector<CoreIndex>> PartitionRouter::wait_for_change(std::vector<SubRequest> sub_requests,
-                                                                  std::vector<ReadPart> parts, ReadOptions options) {
-  auto [promise, future] = cores_.reactor(self_).make_future<io::Done>();
-  WatchRound watched{++last_watch_, std::move(promise)};
+io::Task<std::vector<CoreIndex>> PartitionRouter::wait_for_change(std::vector<SubRequest> watched,
+                                                                  std::vector<ReadPart> parts, ReadOptions options,
+                                                                  std::shared_ptr<SessionWatch> session) {
+  io::Reactor& reactor = cores_.reactor(self_);
+  auto [promise, future] = reactor.make_future<io::Done>();
+  const auto round = std::make_shared<WatchRound>();
+  round->promise = std::move(promise);
+  if (session != nullptr) {
+    // Only this core may own the round, even for a moment.
+    auto wake = [&cores = cores_, home = self_, waiting = std::weak_ptr<WatchRound>(round)] {
+      cores.post(home, [waiting] {
+        if (const std::shared_ptr<WatchRound> current = waiting.lock()) current->end();
+      });
+    };
+    if (!session->wait(std::move(wake))) co_return std::vector<CoreIndex>();
+  }
   // The number is unique on this node, so that a round of one core never cancels that of another.
-  const std::uint64_t watch = watched.round << 8 | self_;
-  rounds_.push_back(&watched);
+  const std::uint64_t watch = ++last_watch_ << 8 | self_;
   options.min_bytes = 1;
-  for (const auto& [core, which] : sub_requests) {
-    watched.unchanged.push_back(core);
-    tasks_.spawn(watch_one(read_on(core, copy(parts, which), options, watch), watched.round, core));
+  io::TaskGroup waits(reactor.ready());
+  if (watched.empty()) waits.spawn(end_round_after(*round, reactor.sleep_until(options.deadline)));
+  for (const auto& [core, which] : watched) {
+    round->unchanged.push_back(core);
+    waits.spawn(end_round_after_read(*round, read_on(core, copy(parts, which), options, watch), core));
   }
   co_await std::move(future);
-  std::erase(rounds_, &watched);
-  for (const CoreIndex core : watched.unchanged) {
+  if (session != nullptr) session->stop_waiting();
+  for (const CoreIndex core : round->unchanged) {
     if (core == self_) {
       managers_[core]->cancel_read(watch);
     } else {
       cores_.post(core, [manager = managers_[core], watch] { manager->cancel_read(watch); }, Wake::no);
     }
   }
-  co_return std::move(watched.unchanged);
-}
-
-io::Task<void> PartitionRouter::watch_one(io::Future<std::vector<ReadOutcome>> read, std::uint64_t round,
-                                          CoreIndex core) {
-  auto outcomes = co_await std::move(read);
-  for (WatchRound* watched : rounds_) {
-    if (watched->round != round) continue;
-    std::erase(watched->unchanged, core);
-    if (watched->promise.pending()) watched->promise.complete({});
-  }
+  co_return round->unchanged;
 }
 
 io::Future<std::vector<OffsetResult>> PartitionRouter::find_offsets(std::vector<OffsetQuery> queries,

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string_view>
 #include <vector>
@@ -49,6 +50,7 @@ class PartitionRouter {
   // had is_idle, and that were not forgotten since. The outcomes are ordered by rank, name their parts, and leave out
   // idle partitions that have not changed. A session begins with its first read and has one read at a time, always with
   // the same reader. A caller that drops outcomes must end the session. It may move to another core's router.
+  // Cores that have only unchanged idle partitions get no message (session_watch.h).
   io::Future<std::vector<ReadOutcome>> read_in_session(ReadSession& session, std::vector<ReadPart> parts,
                                                        ReadOptions options);
   void forget(const ReadSession& session, const std::vector<TopicPartition>& idle);
@@ -101,9 +103,9 @@ class PartitionRouter {
 
   static void add_cores(std::vector<SubRequest>& sub_requests, const std::vector<CoreIndex>& cores);
   template <class Work>
-  void with_sessions(CoreIndex core, Work work);
+  void with_sessions(CoreIndex core, Work work, Wake wake = Wake::now);
   io::Future<std::vector<ReadOutcome>> read_split(std::vector<SubRequest> sub_requests, std::vector<ReadPart> parts,
-                                                  ReadOptions options);
+                                                  ReadOptions options, std::shared_ptr<SessionWatch> session);
   io::Task<std::vector<ReadOutcome>> read_round(std::vector<SubRequest>& sub_requests, std::vector<ReadPart>& parts,
                                                 ReadOptions options, LastRound last);
 
@@ -121,14 +123,12 @@ class PartitionRouter {
   io::Task<void> gather_appends(std::vector<SubRequest> sub_requests, std::vector<AppendPart> parts,
                                 AppendOptions options, io::Promise<std::vector<AppendOutcome>> promise);
   io::Task<void> gather_reads(std::vector<SubRequest> sub_requests, std::vector<ReadPart> parts, ReadOptions options,
-                              io::Promise<std::vector<ReadOutcome>> promise);
+                              std::shared_ptr<SessionWatch> session, io::Promise<std::vector<ReadOutcome>> promise);
   io::Task<void> gather_offsets(std::vector<SubRequest> sub_requests, std::vector<OffsetQuery> queries,
                                 Isolation isolation, io::Promise<std::vector<OffsetResult>> promise);
-  struct WatchRound;
-  // Returns the cores that have reported no change.
-  io::Task<std::vector<CoreIndex>> wait_for_change(std::vector<SubRequest> sub_requests, std::vector<ReadPart> parts,
-                                                   ReadOptions options);
-  io::Task<void> watch_one(io::Future<std::vector<ReadOutcome>> read, std::uint64_t round, CoreIndex core);
+  // Returns those of the `watched` cores that have reported no change. A report to `session` also ends the wait.
+  io::Task<std::vector<CoreIndex>> wait_for_change(std::vector<SubRequest> watched, std::vector<ReadPart> parts,
+                                                   ReadOptions options, std::shared_ptr<SessionWatch> session);
 
   Cores& cores_;
   CoreIndex self_;
@@ -136,7 +136,6 @@ class PartitionRouter {
   const metadata::ImageHandle& image_;
   std::uint64_t last_watch_ = 0;
   std::uint64_t last_session_ = 0;
-  std::vector<WatchRound*> rounds_;
   io::TaskGroup tasks_;
 };
 

@@ -153,7 +153,10 @@ void ReadProcessor::join_session(Call& call, IdleReads& session) {
   // Neither is an event of the partitions.
   if (partitions_.is_stopping() || (call.options.replica < 0 && !lease_.is_held())) session.change_all();
   session.take_changed(call.parts);
-  if (call.options.has_arrived_now) session.note_fetch(call.options.replica, reactor_.now());
+  if (!call.options.has_arrived_now) return;
+  if (call.options.replica >= 0 && session.replica() < 0 && session.watch() != nullptr)
+    followers_.add_session(call.options.replica, session.watch());
+  session.note_fetch(call.options, reactor_.now());
 }
 
 void ReadProcessor::note_idle(const Call& call, std::vector<ReadOutcome>& outcomes) {
@@ -199,13 +202,16 @@ bool ReadProcessor::is_throttled(const Partition& partition, const ReadOptions& 
          !partition.leader()->in_sync().has(options.replica) && leader_throttle_.is_exceeded(reactor_.now());
 }
 
-void ReadProcessor::note_response(const Call& call, const std::vector<ReadOutcome>& outcomes) {
+void ReadProcessor::note_response(const Call& call, std::vector<ReadOutcome>& outcomes) {
   followers_.on_answer(call.options.replica);
   if (call.watch != 0) return;  // the router re-reads before it responds
   for (std::size_t i = 0; i < outcomes.size(); ++i) {
     const auto serving = partitions_.serving(call.parts[i].partition);
-    if (serving.has_value() && outcomes[i].error == ErrorCode::none)
+    if (serving.has_value() && outcomes[i].error == ErrorCode::none) {
+      if (outcomes[i].has_offset_update)
+        outcomes[i].may_defer_update = update_due(call, *(*serving)->partition) > reactor_.now();
       (*serving)->partition->note_sent(call.options.replica, outcomes[i]);
+    }
     if (serving.has_value() && outcomes[i].file.length != 0)
       (*serving)->partition->integrity.sent_unchecked[call.options.replica] = call.parts[i].offset;
     if (leader_throttle_.covers(call.parts[i].partition)) leader_throttle_.record(outcomes[i].size(), reactor_.now());
@@ -222,13 +228,14 @@ void ReadProcessor::cancel(std::uint64_t watch) {
 }
 
 void ReadProcessor::release(Partition& partition) {
-  wake_idle(partition);
+  wake_idle(partition, Change::removal);
   for (const auto& [call, place] : std::vector(partition.parked))
     if (const auto read = calls_.find(call); read != calls_.end() && !read->second->reading) serve(call, When::at_once);
   partition.parked.clear();
 }
 
 void ReadProcessor::end_all() {
+  sessions_.report_all();
   std::vector<std::uint64_t> waiting;
   for (const auto& [id, call] : calls_)
     if (!call->reading) waiting.push_back(id);
@@ -494,20 +501,23 @@ bool ReadProcessor::is_worth_reading(Call& call, SeenPartition& seen) {
   return call.bytes_since != 0 && call.bytes_found + call.bytes_since >= call.options.min_bytes;
 }
 
-void ReadProcessor::wake_idle(Partition& partition) {
-  for (const ReadSessionId id : partition.idle_sessions) {
+void ReadProcessor::wake_idle(Partition& partition, Change change) {
+  std::erase_if(partition.idle_sessions, [&](ReadSessionId id) {
     IdleReads& session = *sessions_.find(id);
+    if (change == Change::state && session.may_ignore_change(partition)) return false;
     session.on_change(partition);
-    if (session.parked_call == 0 || (!changed_sessions_.empty() && changed_sessions_.back() == id)) continue;
-    changed_sessions_.push_back(id);
-    reactor_.request_turn_end(*this);
-  }
-  partition.idle_sessions.clear();
+    session.report();
+    if (session.parked_call != 0 && (changed_sessions_.empty() || changed_sessions_.back() != id)) {
+      changed_sessions_.push_back(id);
+      reactor_.request_turn_end(*this);
+    }
+    return true;
+  });
 }
 
 void ReadProcessor::on_change(Partition& partition) {
   if (HW_PLANTED("forgotten_wake_up")) return;
-  wake_idle(partition);
+  wake_idle(partition, Change::state);
   if (partition.change_pending || partition.parked.empty()) return;
   partition.change_pending = true;
   changed_.push_back(partition.identity().id);

@@ -48,6 +48,7 @@ class ReadProcessor final : private io::TurnEndHook {
 
  private:
   enum class When : std::uint8_t { enough, at_once };  // whether min_bytes still counts
+  enum class Change : std::uint8_t { state, removal };
 
   struct Call final : Deadline {
     Call(ReadProcessor& in, std::uint64_t number, std::vector<ReadPart> what, ReadOptions how,
@@ -78,7 +79,7 @@ class ReadProcessor final : private io::TurnEndHook {
   bool needs_lease(const Call& call) const;
   io::Task<void> serve_with_lease(std::uint64_t id);
   void note_fetches(const Call& call);
-  void note_response(const Call& call, const std::vector<ReadOutcome>& outcomes);
+  void note_response(const Call& call, std::vector<ReadOutcome>& outcomes);
   void serve(std::uint64_t id, When when);
   bool read_from_memory(const Call& call, std::vector<ReadOutcome>& outcomes);
   io::Task<void> read_from_files(std::uint64_t id, When when);
@@ -94,7 +95,7 @@ class ReadProcessor final : private io::TurnEndHook {
   bool park_on_changed(Call& call, IdleReads& session);
   void join_session(Call& call, IdleReads& session);
   void note_idle(const Call& call, std::vector<ReadOutcome>& outcomes);
-  void wake_idle(Partition& partition);
+  void wake_idle(Partition& partition, Change change);
 
   io::Reactor& reactor_;
   Logger logger_;
