@@ -89,8 +89,18 @@ void FileOperation::run() {
   }
 }
 
+// A large buffer begins at the same place in a cache line as its source. Otherwise the copy can take twice as long or
+// more, as on AMD's Zen 3 for a page of the file and a block from malloc.
+Slice read_buffer(std::uint64_t offset, std::size_t length) {
+  constexpr std::size_t line_bytes = 64;
+  constexpr std::size_t aligned_bytes_min = 16 << 10;
+  if (length < aligned_bytes_min) return Slice::allocate(length);
+  const Slice block = Slice::allocate(length + line_bytes - 1);
+  return block.part((offset - reinterpret_cast<std::uintptr_t>(block.data())) % line_bytes, length);
+}
+
 ReadOperation::ReadOperation(std::shared_ptr<OpenFile> file, std::uint64_t offset, std::size_t length)
-    : FileOperation(Kind::read, std::move(file), offset), buffer_(Slice::allocate(length)) {
+    : FileOperation(Kind::read, std::move(file), offset), buffer_(read_buffer(offset, length)) {
   if (length > 0) vectors_.push_back({buffer_.writable().data(), length});
 }
 

@@ -74,6 +74,9 @@ class FileOperation : public Job {
   IoStatus outcome_;
 };
 
+// For `length` bytes that the kernel copies from `offset` of a file.
+Slice read_buffer(std::uint64_t offset, std::size_t length);
+
 class ReadOperation final : public FileOperation {
  public:
   ReadOperation(std::shared_ptr<OpenFile> file, std::uint64_t offset, std::size_t length);

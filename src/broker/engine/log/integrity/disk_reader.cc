@@ -121,10 +121,15 @@ io::Task<void> DiskReader::run(Device& device, const DiskActivity& activity) {
 // The job's next blocks that are not cached; empty at its end.
 ByteSpan DiskReader::take_missing(Job& job, std::size_t blocks_max) {
   ByteSpan missing{job.left.begin, job.left.begin};
+  if (job.left.size() == 0) return missing;
+  // One question usually answers for all blocks of a read.
+  const std::uint64_t first_end = std::min(job.left.begin + (blocks_max * block_bytes), job.left.end);
+  const io::Cached first = job.file->if_open()->cached(job.left.begin, first_end - job.left.begin);
   while (job.left.size() != 0 && missing.size() < blocks_max * block_bytes) {
     const ByteSpan block{job.left.begin, std::min(job.left.begin + block_bytes, job.left.end)};
     job.left.begin = block.end;
-    const io::Cached cached = job.file->if_open()->cached(block.begin, block.size());
+    const bool is_known = block.end <= first_end && first != io::Cached::some;
+    const io::Cached cached = is_known ? first : job.file->if_open()->cached(block.begin, block.size());
     if (!lacks_pages(cached)) {
       if (missing.size() != 0) break;
       missing = {block.end, block.end};
