@@ -2,6 +2,13 @@
 
 namespace highwater::engine {
 
+namespace {
+
+// With fewer cores, the partitions would lose too large a share of them.
+constexpr std::size_t reserves_first_from = 8;
+
+}  // namespace
+
 std::size_t detail::CallSlots::put(std::unique_ptr<Entry> entry) {
   if (free_.empty()) {
     entries_.push_back(std::move(entry));
@@ -19,7 +26,7 @@ std::unique_ptr<detail::CallSlots::Entry> detail::CallSlots::take(std::size_t sl
   return std::move(entries_[slot]);
 }
 
-Cores::Cores(std::vector<io::Reactor*> reactors) {
+Cores::Cores(std::vector<io::Reactor*> reactors) : first_owner_(reactors.size() >= reserves_first_from ? 1 : 0) {
   HW_CHECK(!reactors.empty());
   for (io::Reactor* reactor : reactors)
     cores_.push_back({reactor, std::make_unique<detail::CallSlots>(), std::make_unique<std::atomic<std::uint64_t>>(0)});

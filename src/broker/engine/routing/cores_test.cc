@@ -2,6 +2,7 @@
 
 #include <doctest/doctest.h>
 
+#include <array>
 #include <deque>
 #include <set>
 
@@ -86,6 +87,17 @@ TEST_CASE("partitions that are made one after the other go round the cores") {
   HandReactor r0, r1, r2;
   const Cores cores({&r0, &r1, &r2});
   for (std::uint32_t number = 0; number < 9; ++number) CHECK(cores.owner(number) == number % 3);
+}
+
+TEST_CASE("from eight cores on, core 0 owns no partitions") {
+  std::array<HandReactor, 8> machine;
+  std::vector<io::Reactor*> reactors;
+  reactors.reserve(machine.size());
+  for (HandReactor& reactor : machine) reactors.push_back(&reactor);
+  const Cores eight(reactors);
+  for (std::uint32_t number = 0; number < 21; ++number) CHECK(eight.owner(number) == 1 + (number % 7));
+  reactors.pop_back();
+  CHECK(Cores(reactors).owner(0) == 0);
 }
 
 TEST_CASE("partitions of one topic spread over all cores and topics begin on different ones") {

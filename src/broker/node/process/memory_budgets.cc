@@ -1,5 +1,6 @@
 #include "broker/node/process/memory_budgets.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 
@@ -9,6 +10,19 @@
 
 namespace highwater::node {
 namespace {
+
+// A core starts no fetch while its share for responses is taken, so that should exceed the largest one.
+constexpr std::int64_t queued_bytes_per_core = std::int64_t{64} << 20;
+
+// Not in the text, where a value below socket.request.max.bytes is invalid. A larger request is still read.
+void fit_queues(configs::NetworkSettings& network, const io::CgroupLimits& limits, std::size_t cores) {
+  const auto budget = [&](std::int64_t preferred) {
+    return limits.memory_budget(std::max(preferred, queued_bytes_per_core * static_cast<std::int64_t>(cores)), 8);
+  };
+  if (network.queued_max_request_bytes <= 0)
+    network.queued_max_request_bytes = budget(static_cast<std::int64_t>(server::RequestMemoryLimits{}.bytes));
+  network.queued_max_response_bytes = budget(network.queued_max_response_bytes);
+}
 
 void fit_remote_caches(configs::ConfigMap& text, const io::CgroupLimits& limits) {
   const auto tiering = configs::resolve_tiering_settings(text);
@@ -24,6 +38,7 @@ void fit_remote_caches(configs::ConfigMap& text, const io::CgroupLimits& limits)
 }  // namespace
 
 void fit_memory_budgets(configs::BrokerSettings& settings, const io::CgroupLimits& limits, std::size_t cores) {
+  fit_queues(settings.network, limits, cores);
   if (!limits.memory_bytes) return;
   // The text is changed too: DescribeConfigs shows it, and dynamic settings are laid over it.
   const auto fit = [&](const std::string& key, std::int64_t parts) {
@@ -37,13 +52,6 @@ void fit_memory_budgets(configs::BrokerSettings& settings, const io::CgroupLimit
   settings.own.index_bytes = fit("highwater.index.bytes", cache_parts);
   fit("log.cleaner.dedupe.buffer.size", 8);
   if (configs::has_tiered_storage(settings.text)) fit_remote_caches(settings.text, limits);
-
-  // Not in the text, where a value below socket.request.max.bytes is invalid. A larger request is still read.
-  configs::NetworkSettings& network = settings.network;
-  if (network.queued_max_request_bytes <= 0)
-    network.queued_max_request_bytes =
-        limits.memory_budget(static_cast<std::int64_t>(server::RequestMemoryLimits{}.bytes), 8);
-  network.queued_max_response_bytes = limits.memory_budget(network.queued_max_response_bytes, 8);
 }
 
 }  // namespace highwater::node

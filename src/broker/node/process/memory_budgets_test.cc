@@ -7,11 +7,11 @@
 namespace highwater::node {
 namespace {
 
-configs::BrokerSettings fitted(const io::CgroupLimits& limits, configs::ConfigMap given = {}) {
+configs::BrokerSettings fitted(const io::CgroupLimits& limits, configs::ConfigMap given = {}, std::size_t cores = 2) {
   given.merge(dev_preset("data", 9092));
   auto settings = configs::resolve_broker_settings(given);
   REQUIRE(settings.has_value());
-  fit_memory_budgets(*settings, limits, 2);
+  fit_memory_budgets(*settings, limits, cores);
   return *settings;
 }
 
@@ -33,6 +33,12 @@ TEST_CASE("a large memory limit changes no budget") {
   CHECK(settings.own.tail_bytes == 32 << 20);
   CHECK(settings.network.queued_max_request_bytes == 1 << 30);
   CHECK(settings.network.queued_max_response_bytes == 1 << 30);
+}
+
+TEST_CASE("each of many cores has room for the largest response") {
+  CHECK(fitted({}, {}, 64).network.queued_max_response_bytes == std::int64_t{4} << 30);
+  CHECK(fitted({}, {}, 64).network.queued_max_request_bytes == std::int64_t{4} << 30);
+  CHECK(fitted({.memory_bytes = 1 << 30}, {}, 64).network.queued_max_response_bytes == 128 << 20);
 }
 
 TEST_CASE("configured budgets hold under any memory limit") {

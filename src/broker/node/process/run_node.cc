@@ -14,6 +14,7 @@
 
 #include "broker/node/config/load.h"
 #include "broker/node/node.h"
+#include "broker/node/process/core_count.h"
 #include "broker/node/process/dev_cluster.h"
 #include "broker/node/process/dev_services.h"
 #include "broker/node/process/dial_settings.h"
@@ -49,13 +50,6 @@ struct Manner {
   DevServices* services = nullptr;
   int ready = -1;  // a descriptor that gets a byte and the metrics URL when clients are served
 };
-
-// highwater.cores, or when that is 0: one on one or two CPUs, else half of those this process may use, at most 4.
-std::size_t core_count(int configured) {
-  if (configured > 0) return static_cast<std::size_t>(configured);
-  const int cpus = io::usable_cpus();
-  return cpus <= 2 ? 1 : static_cast<std::size_t>(std::min(cpus / 2, 4));
-}
 
 std::string clients_table(const Node& node) {
   std::string table;
@@ -258,13 +252,15 @@ ExitStatus run(LoadedConfig& config, const program::LogOptions& log_options, con
     fmt::print(stderr, "highwater: {}\n", http_settings.error().text);
     return ExitStatus::bad_configuration;
   }
-  auto remote_storage = open_remote_store(config.settings.text, core_count(config.settings.own.cores));
+  const std::size_t descriptors = program::raise_descriptor_limit();
+  const std::size_t reactors = core_count(
+      config.settings, {static_cast<std::size_t>(io::usable_cpus()), io::usable_memory_bytes(), descriptors});
+  auto remote_storage = open_remote_store(config.settings.text, reactors);
   if (!remote_storage) {
     fmt::print(stderr, "highwater: {}\n", printable(remote_storage.error().text));
     return ExitStatus::bad_configuration;
   }
-  const std::size_t descriptors = program::raise_descriptor_limit();
-  auto cores = io::Cores::start(core_count(config.settings.own.cores), {});
+  auto cores = io::Cores::start(reactors, {});
   if (!cores) {
     fmt::print(stderr, "highwater: {}\n", cores.error().text);
     return ExitStatus::error;
@@ -274,6 +270,7 @@ ExitStatus run(LoadedConfig& config, const program::LogOptions& log_options, con
   logger.info("Highwater {} (Kafka 4.4); {} core(s), file I/O through {}", HIGHWATER_VERSION, (*cores)->size(),
               (*cores)->reactor(0).file_engine() == io::FileEngineKind::io_uring ? "io_uring" : "a file thread");
   const io::CgroupLimits limits = io::read_cgroup_limits();
+  scale_limits_to_cores(config.settings, reactors);
   fit_memory_budgets(config.settings, limits, (*cores)->size());
   if (limits.memory_bytes)
     logger.info("The default memory budgets follow the cgroup's limit of {} MiB", *limits.memory_bytes >> 20);

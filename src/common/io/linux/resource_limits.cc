@@ -1,6 +1,7 @@
 #include "common/io/linux/resource_limits.h"
 
 #include <sched.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cmath>
@@ -141,6 +142,11 @@ int usable_cpus() {
   const int cpus = sched_getaffinity(0, sizeof set, &set) == 0 ? std::max(CPU_COUNT(&set), 1) : 1;
   const std::optional<double> quota = read_cgroup_limits().cpus;
   return quota && *quota < cpus ? static_cast<int>(std::ceil(*quota)) : cpus;
+}
+
+std::uint64_t usable_memory_bytes() {
+  const std::int64_t installed = std::max<std::int64_t>(::sysconf(_SC_PHYS_PAGES), 0) * ::sysconf(_SC_PAGESIZE);
+  return static_cast<std::uint64_t>(std::min(installed, read_cgroup_limits().memory_bytes.value_or(installed)));
 }
 
 }  // namespace highwater::io

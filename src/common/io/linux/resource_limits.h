@@ -23,5 +23,7 @@ CgroupLimits read_cgroup_limits(const std::string& root = "");
 
 // Those of the affinity mask, but at most the quota, rounded up. At least 1.
 int usable_cpus();
+// That of the machine, but at most the limit.
+std::uint64_t usable_memory_bytes();
 
 }  // namespace highwater::io

@@ -22,7 +22,8 @@ constexpr ConfigKey own_rows[] = {
     {"highwater.auto.balance.throttle.bytes.per.second", int64, "52428800", "1024..", medium, cluster_wide, built,
      "Rate at which a broker copies for automatic balancing, on top of the writes to the moving partitions."},
     {"highwater.cores", int32, "0", "0..64", medium, read_only, built,
-     "Reactors, one per core; 0 takes one on one or two CPUs, else half of them, at most 4."},
+     "Reactors. 0 takes three quarters of the CPUs that the process may use; beyond four, at most one per 512 MiB of "
+     "memory and per 1,024 file descriptors."},
     {"highwater.disk.reserve.bytes", int64, "-1", "-1..", medium, read_only, built,
      "Free space that producers may not use on the disk of a log directory, so that retention, deletions and the "
      "metadata log work when it is full. -1 is a sixteenth of the disk, from 2 to 512 MiB. 0 turns the reserve and its "
