@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <span>
 #include <utility>
 
 #include "broker/engine/quorum/metadata_log/metadata_publisher.h"
@@ -304,7 +305,8 @@ void Connection::end_of_stream() {
 
 void Connection::start_what_may_start() {
   if (std::exchange(starting_, true)) return;
-  while (next_waiting_ < waiting_.size() && !closed_ && !closing_when_sent_) {
+  const bool is_held = awaits_window();
+  while (!is_held && next_waiting_ < waiting_.size() && !closed_ && !closing_when_sent_) {
     const Waiting& next = waiting_[next_waiting_];
     const bool overlaps = next.handler != nullptr && next.handler == last_started_ && may_overlap(*next.handler);
     if (in_flight_ > 0 && !overlaps) break;
@@ -325,6 +327,30 @@ void Connection::start_what_may_start() {
   starting_ = false;
   close_when_sent();
   if (room_made_.pending() && (may_read() || may_leave())) room_made_.complete({});
+}
+
+bool Connection::awaits_window() {
+  const auto produces = [](const Waiting& request) {
+    return request.handler != nullptr && is_produce(*request.handler);
+  };
+  const std::span<const Waiting> waiting = std::span(waiting_).subspan(next_waiting_);
+  if (waiting.empty() || !only_produce_in_flight_ || !produces(waiting.front())) return false;
+  const auto count = static_cast<std::size_t>(std::ranges::find_if_not(waiting, produces) - waiting.begin());
+  const ProduceWindow::Load load{count, in_flight_, waiting_bytes_ + in_flight_bytes_,
+                                 count == waiting.size() && may_read()};
+  const std::optional<Instant> until = window_.hold_until(room_.reactor.now(), load);
+  if (!until) {
+    hold_timer_.reset();
+  } else if (!hold_timer_ || held_until_ != *until) {
+    held_until_ = *until;
+    hold_timer_.emplace(room_.reactor.ready()).spawn(end_hold_at(*until));
+  }
+  return until.has_value();
+}
+
+io::Task<void> Connection::end_hold_at(Instant until) {
+  co_await room_.reactor.sleep_until(until);
+  room_.reactor.request_turn_end(*this);
 }
 
 // A client that pauses by itself (KIP-219) costs no timer.
@@ -405,6 +431,7 @@ Connection::Slot& Connection::fill(std::size_t slot) {
   if (trace_ && trace_->slot == slot) trace_->completed = room_.doors.metrics->clock();
   --in_flight_;
   in_flight_bytes_ -= place.request_bytes;
+  if (only_produce_in_flight_) window_.note_response(room_.reactor.now());
   if (in_flight_ == 0) only_produce_in_flight_ = true;
   last_active_ = room_.reactor.now();
   return place;

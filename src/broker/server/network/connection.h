@@ -17,6 +17,7 @@
 #include "broker/server/network/answer.h"
 #include "broker/server/network/connection_parts.h"
 #include "broker/server/network/dispatch.h"
+#include "broker/server/network/produce_window.h"
 #include "broker/server/network/refusal_log.h"
 #include "broker/server/network/request_memory.h"
 #include "broker/server/network/server_metrics.h"
@@ -143,6 +144,8 @@ class Connection final : private io::TurnEndHook, private DirectOwner {
   // Requests.
   void start_what_may_start();
   void keep_what_waits();
+  bool awaits_window();
+  io::Task<void> end_hold_at(Instant until);
   bool must_stay_muted();
   io::Task<void> unmute_later();
   void start(Waiting request);
@@ -194,6 +197,7 @@ class Connection final : private io::TurnEndHook, private DirectOwner {
   bool only_produce_in_flight_ = true;
   const Handler* last_started_ = nullptr;
   std::unique_ptr<RequestTrace> trace_;
+  ProduceWindow window_;
 
   std::optional<wire::Writer> written_;  // answers of direct requests, on their way to unsent_
   std::vector<Piece> unsent_;
@@ -211,6 +215,8 @@ class Connection final : private io::TurnEndHook, private DirectOwner {
   bool input_ended_ = false;
   bool closing_when_sent_ = false;
   bool closed_ = false;
+  std::optional<io::TaskGroup> hold_timer_;
+  Instant held_until_;   // while there is a timer
   io::TaskGroup tasks_;  // last: its frames go first
 };
 
