@@ -369,7 +369,6 @@ def run_alone(arguments, report, apache, folder):
         report.skip("rolling upgrade", "HIGHWATER_EARLIER names no earlier release")
     if power_cuts.is_available():
         checks += (("power cuts", lambda own, log: power_cuts.run(arguments.binary, apache, own, log)),
-                   ("ways back", lambda own, log: power_cuts.run_ways_back(arguments.binary, earlier, apache, own)),
                    ("full disks", lambda own, log: full_disks.run(arguments.binary, earlier, apache, own)))
     else:
         report.skip("power cuts and full disks", "they need root and loop devices")

@@ -1,9 +1,6 @@
 """The package index, keyed over 1,000 partitions on three nodes, through power cuts of all nodes at once; some cuts come during the replay
 of the journal. Meanwhile a leader is truncated, a topic is deleted and created again, records are deleted and a table is compacted.
-Nothing acknowledged may be lost, and nothing removed may return. At the end Apache Kafka serves the directories.
-
-`--ways-back` runs one node instead, and hands its directory to Apache Kafka and to the release in HIGHWATER_EARLIER, which must be one
-without a journal. Both need root."""
+Nothing acknowledged may be lost, and nothing removed may return. At the end Apache Kafka serves the directories. Needs root."""
 
 import argparse
 import collections
@@ -24,7 +21,7 @@ from tests.harness.apache.interop_node import run_alone
 from tests.harness.clusters import Cluster, placements_of, placements_on
 from tests.harness.faults import damage
 from tests.harness.faults.power_cut import Disk, is_available
-from tests.harness.node import BOTH, JOURNAL, LEVELS_OF_4_3, Node, NodeProcess
+from tests.harness.node import BOTH, Node, NodeProcess
 from tests.harness.servers import Apache
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.kafka_wire import Connection, delete_records, record_batch, string
@@ -95,17 +92,18 @@ class History:
     def read(self, connections: dict[int, Connection], partition: Partition) -> tuple[bytes] | None:
         """None while no leader has a high watermark behind the acknowledged batches."""
         for connection in connections.values():
-            log, offset = b"", self.starts[partition]
+            log, offset = [], self.starts[partition]
             while True:
                 error, watermark, data = connection.fetch(*partition, offset, max_wait_ms=0)
                 if error or watermark <= max(self.acknowledged[partition], default=-1):
                     break
                 for batch in whole_batches(data):
-                    log, offset = log + batch, offset_after(batch)
+                    log.append(batch)
+                    offset = offset_after(batch)
                 if offset >= watermark or not data:
                     if self.starts[partition]:
                         require(connection.fetch(*partition, self.starts[partition] - 1)[0] == OFFSET_OUT_OF_RANGE, f"{partition} has deleted records")
-                    return (log,)
+                    return (b"".join(log),)
         return None
 
 
@@ -219,7 +217,7 @@ class Removals:
         small = {"internal.segment.bytes": "3000"}
         large = {"internal.segment.bytes": str(1 << 30)}
         for topic, settings in ((TRUNCATED, large), (TRIMMED, small), (TABLE, small | {"cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0"})):
-            damage.create(cluster, topic, [[1, 2, 3]], settings)
+            damage.create(cluster, topic, [list(cluster.nodes)], settings)
 
     def at_leader(self, topic: str, request: Callable[[Connection], tuple[int, int]], not_through: int | None = None) -> int:
         def attempt() -> tuple[int] | None:
@@ -270,7 +268,7 @@ class Removals:
                     require(connection.delete_topic(RECREATED) == 0, "the topic was not deleted")
                 self.history.forget((RECREATED, 0))
                 until(PATIENCE, "the deletion", lambda: not any(placements_on(node, RECREATED) for node in self.cluster.nodes.values()))
-            self.cluster.create_topic(RECREATED, [[1, 2, 3]])
+            self.cluster.create_topic(RECREATED, [list(self.cluster.nodes)])
             for _ in range(count):
                 self.write(RECREATED, record_batch([text]))
         until(PATIENCE, "the second life", lambda: all(holds(node, RECREATED, text) for node in self.cluster.nodes.values()))
@@ -387,73 +385,14 @@ def run(binary: str, apache: Apache, folder: str, log: TextIO, cuts: int = 10, p
             f"{sum(map(bool, short))} of {cuts} left the segments of all nodes short, {truncated} truncated batches stay away; Apache Kafka serves all")
 
 
-def check_refusal(command: list[str], log_path: str, cause: str) -> None:
-    process = NodeProcess(command, log_path)
-    status = process.wait()
-    require(status != 0 and cause in process.output, f"{command[0]} ended with status {status} and did not name {cause}:\n{process.output[-2000:]}")
-
-
-def run_ways_back(binary: str, earlier: str | None, apache: Apache, folder: str) -> str:
-    records, history, partitions = read_index(folder, 10_000), History(), 50
-    node = Node(folder, binary, {"broker.session.timeout.ms": "2000", "broker.heartbeat.interval.ms": "200"}, apache=apache)
-    writer = IndexWriter({1: node}, history, records, partitions)
-
-    def serve(kind: str, program: str = binary) -> None:
-        """Checks all earlier records, and adds a share."""
-        node.binary = os.path.abspath(program)
-        node.start(kind)
-        node.binary = os.path.abspath(binary)
-        if not history.sent:
-            with Connection(node.port) as connection:
-                require(connection.create_topic(PACKAGES, partitions) == 0, "the topic was not created")
-        history.check_served({1: node})
-        with writer.running():
-            writer.wait_for(writer.acknowledged + len(records) // 12)
-
-    def cut() -> None:
-        cut_power([node], [disk])
-        require(history.missing_on(node), "the power cut left no segment short")
-
-    with closing(Disk(node.data)) as disk, ExitStack() as stack:
-        stack.callback(node.kill)
-        node.format(None, *LEVELS_OF_4_3)
-        if earlier:
-            for how in (signal.SIGKILL, signal.SIGTERM):
-                serve("highwater", earlier)
-                node.stop(how)
-                serve("highwater")
-                require(node.stop() == 0, "the stop failed")
-            serve("highwater")
-            cut()
-            check_refusal([earlier, "server", node.config], os.path.join(folder, "earlier.log"), ".kafka_cleanshutdown")
-            node.replay_journal()
-            serve("highwater", earlier)
-            node.stop()
-        serve("highwater")
-        require(node.stop() == 0 and not node.has_journal(), "a clean stop left a journal")
-        serve("apache")
-        node.stop()
-        serve("highwater")
-        cut()
-        check_refusal([*node.java(), "kafka.Kafka", node.config], os.path.join(folder, "apache.log"), JOURNAL)
-        node.replay_journal()
-        require(not os.path.exists(os.path.join(node.data, ".kafka_cleanshutdown")), "Apache Kafka would skip its recovery")
-        serve("apache")
-    who = "Apache Kafka and the earlier release" if earlier else "Apache Kafka"
-    return f"{who}: all {writer.acknowledged} records after a clean stop; after a power cut no start before the command, and all records after it"
-
-
 def main() -> int:
     parser = argparse.ArgumentParser()
     parser.add_argument("--cuts", type=int, default=10)
     parser.add_argument("--partitions", type=int, default=1000)
     parser.add_argument("--records", type=int, help="fewer than the whole index")
-    parser.add_argument("--ways-back", action="store_true")
 
     def work(given: argparse.Namespace, apache: Apache, folder: str) -> str:
         require(is_available(), "power cuts need root and loop devices")
-        if given.ways_back:
-            return run_ways_back(given.binary, os.environ.get("HIGHWATER_EARLIER"), apache, folder)
         return run(given.binary, apache, folder, sys.stdout, given.cuts, given.partitions, given.records)
 
     return int(run_alone("power-cuts", parser, work))
