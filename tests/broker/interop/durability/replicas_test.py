@@ -23,6 +23,7 @@ from tests.harness.paths import BINARY
 from tests.harness.waiting import PATIENCE, until
 
 ALL = (1, 2, 3)
+UNCACHED = 2  # its disk has no volatile cache
 ROTATED = [[1, 2, 3], [2, 3, 1], [3, 1, 2]]
 ON_THREE, ON_TWO = "on-three", "on-two"
 MIN_IN_SYNC = {ON_THREE: 3, ON_TWO: 2}
@@ -44,7 +45,8 @@ class Replicas(unittest.TestCase):
         kinds = {number: "apache" if number == apache_node else "highwater" for number in ALL}
         self.cluster = Cluster(folder, BINARY, apache, kinds, SETTINGS, roles=BOTH)
         self.nodes = self.cluster.nodes
-        self.disks = {number: self.enterContext(LimitedDisk(self.nodes[number].data)) for number in ALL if number != apache_node}
+        self.disks = {number: self.enterContext(LimitedDisk(node.data, has_cache=number != UNCACHED))
+                      for number, node in self.nodes.items() if number != apache_node}
         self.enterContext(closing(self.cluster))
         for number in self.disks:
             self.nodes[number].add_settings(NODE_SETTINGS[number])
@@ -68,8 +70,8 @@ class Replicas(unittest.TestCase):
 
     def slow_down(self, disk: LimitedDisk) -> None:
         """Returns just after an acknowledgement that had to wait for the slow disk."""
-        syncs = disk.command("limit", *astuple(replace(disk.limits, sync_ns=SLOW_SYNC_NS))).syncs
-        until(PATIENCE, "slow syncs", lambda: disk.counts().syncs >= syncs + 3)
+        before = disk.command("limit", *astuple(replace(disk.limits, sync_ns=SLOW_SYNC_NS)))
+        until(PATIENCE, "slow syncs", lambda: (since := disk.counts() - before).syncs >= 3 or not disk.has_cache and since.writes >= 30)
         self.producer.advance(1, ON_THREE)
 
     def wait_for_failover(self, victim: int) -> None:
