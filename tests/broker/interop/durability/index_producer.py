@@ -22,6 +22,7 @@ from tests.harness.wire.kafka_wire import Connection, string
 from tests.harness.wire.keyed_records import batch_of
 
 WINDOW = 5
+TIMEOUT_MS = 3000  # a request in flight waits this long when an ISR becomes too small
 METADATA_SECONDS = 0.3
 # From 3 KB to 500 KB, so that logs alternate between the journal and writes to their segments.
 RECORDS_PER_BATCH = (4, 20, 20, 20, 100, 600)
@@ -57,7 +58,7 @@ def produce_body(request: Request) -> bytes:
     topics: dict[str, list[bytes]] = collections.defaultdict(list)
     for (topic, index), batch in request.items():
         topics[topic].append(struct.pack(">ii", index, len(batch)) + batch)
-    return string(None) + struct.pack(">hii", -1, 30_000, len(topics)) + b"".join(
+    return string(None) + struct.pack(">hii", -1, TIMEOUT_MS, len(topics)) + b"".join(
         string(topic) + struct.pack(">i", len(parts)) + b"".join(parts) for topic, parts in topics.items())
 
 

@@ -137,7 +137,8 @@ class Replicas(unittest.TestCase):
 
         for topic, index in self.history.sent:
             until(PATIENCE, f"equal replicas of {topic}-{index}", lambda folder=f"{topic}-{index}": is_equal(folder))
-        for number, node in self.nodes.items():
+        # Apache Kafka first, since it does not stop without a quorum.
+        for number, node in reversed(self.nodes.items()):
             self.cluster.end(number)
             self.assertEqual(lacking(node.data, self.history, MIN_IN_SYNC), set(), f"node {number}")
         check_no_alarm(self.nodes[number] for number in self.disks)
