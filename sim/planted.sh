@@ -88,6 +88,9 @@ leader_without_lease                stalled_leader
 journal_reused_early                journal
 journal_release_skipped             journal_in_clusters
 journal_damage_taken_for_torn       journal_damage
+ack_before_group_sync               backlog,backlog_in_clusters
+journal_forwarded_ack_early         journal
+journal_spare_header_unsynced       journal
 
 finished_after_failed_upload        tiered
 late_deletion_unfenced              tiered_switches

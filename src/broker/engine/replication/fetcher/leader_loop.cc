@@ -80,6 +80,7 @@ void LeaderLoop::leave(const TopicPartition& id) {
   followed_.erase(followed);
   session_.remove(id);
   if (followed_.empty()) due_.clear();
+  wake();  // the loop may be waiting for that partition's sync
 }
 
 void LeaderLoop::make_due(const TopicPartition& id) {
@@ -150,7 +151,7 @@ io::Task<void> LeaderLoop::pace() {
 void LeaderLoop::take_commits() {
   for (const TopicPartition& id : commits_->changed) {
     const auto followed = followed_.find(id);
-    if (followed == followed_.end()) continue;
+    if (followed == followed_.end() || followed->second.unsynced.empty()) continue;
     track_unsynced(followed->second, find(id));
     // One that rests or is being rebuilt becomes due when that ends.
     if (!followed->second.is_due && session_.find(id) != nullptr) make_due(id, followed->second);
