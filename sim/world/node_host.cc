@@ -85,6 +85,7 @@ class NodeProgram : public io::sim::Program {
     }
     node::NodeDeps deps{.reactors = {}, .log = *host_->log_};
     for (std::uint32_t core = 0; core < process_->cores(); ++core) deps.reactors.push_back(&process_->reactor(core));
+    if (host_->spec_.id % 2 == 1) deps.eager_logs_max = 0;  // the others open all logs at their start
     deps.remote_storage.open_store = host_->spec_.open_store;
     node_ = std::make_unique<node::Node>(host_->spec_.settings, deps);
     const Result<void> started = co_await node_->start();

@@ -180,6 +180,7 @@ struct Node::Body {
   std::optional<io::Promise<std::string>> mourner;  // of whoever waits in failed()
   std::optional<std::string> failed;                // when nobody waited yet
   std::size_t log_files;
+  std::size_t eager_logs_max;
   std::int32_t connections_max;
   Instant (*metrics_clock)();
   engine::RemoteStorageDeps remote_storage;
@@ -200,6 +201,7 @@ struct Node::Body {
         quotas(quota_options(settings, deps.precise_clock)),
         exchange(cores),
         log_files(deps.log_files_per_core),
+        eager_logs_max(deps.eager_logs_max),
         connections_max(deps.connections_max),
         metrics_clock(deps.metrics_clock),
         remote_storage(std::move(deps.remote_storage)) {
@@ -384,6 +386,7 @@ io::Task<Result<void>> Node::Body::make_rooms() {
                                                   *directories, cleaner_slots, journal_groups, remote_fetch_quota,
                                                   *connections, exchange, log_files, log_sink.levels(), log,
                                                   metrics_clock, remote_storage});
+      here->host().set_eager_logs_max(eager_logs_max / cores.owner_count());
       for (std::size_t i = first_away(); i < log_directories.size(); ++i) here->host().mark_directory_missing(i);
       for (std::size_t i = 0; i < first_away() && reserves; ++i)
         here->host().disk_activity(i).budget = reserves->budget_of(log_directories[i].path);
@@ -583,7 +586,10 @@ io::Task<Result<void>> Node::Body::start_broker() {
   const bool has_leases = liveness_options(settings).floor > Duration{};
   for (engine::CoreIndex core = 0; core < cores.count(); ++core) {
     if (has_leases) tasks->spawn(health.run(core, &rooms[core]->host(), &rooms[core]->disk_monitor()));
-    auto serving = on_core(core, [owner](std::unique_ptr<CoreRooms>& here) { here->serve(owner); });
+    auto serving = on_core(core, [owner](std::unique_ptr<CoreRooms>& here) {
+      here->serve(owner);
+      here->host().open_deferred();
+    });
     co_await std::move(serving);
   }
   co_return Result<void>();
@@ -623,10 +629,14 @@ io::Task<Result<void>> Node::Body::close_partitions(BrokerEpoch epoch) {
   auto written = co_await checkpoints->write_all();
   if (!written) co_return written;
   Result<void> all_closed;
-  std::vector<std::size_t> closed;
+  std::vector<engine::LogDirs::ClosedDirectory> closed;
   for (std::size_t i = 0; i < log_directories.size(); ++i) {
     const bool clean = std::ranges::all_of(rooms, [i](const auto& here) { return here->host().clean(i); });
-    if (clean) closed.push_back(i);
+    if (clean) {
+      engine::LogDirs::ClosedDirectory& directory = closed.emplace_back();
+      directory.number = i;
+      for (const auto& here : rooms) directory.closed_lines += here->host().closed_lines(i);
+    }
     if (!clean && !directories->is_offline(i))
       all_closed = failure(fmt::format(
           "a log in {} could not be closed cleanly; the next start recovers this directory", log_directories[i].path));

@@ -39,6 +39,7 @@ struct NodeDeps {
   Instant (*metrics_clock)() = nullptr;                    // null: requests are not measured
   engine::RemoteStorageDeps remote_storage = {};           // needed if the settings enable tiered storage
   VolumeCalls volume_calls = {};                           // needed for a disk reserve
+  std::size_t eager_logs_max = 2000;  // a start opens so many in a moment; more are opened lazily after a clean stop
 };
 
 struct BoundListener {

@@ -35,7 +35,6 @@ CASES = [
     (".", "replication-offset-checkpoint", ALL),
     (".", "log-start-offset-checkpoint", (EMPTY, JUNK)),
     (".", "highwater-replicas", (JUNK,)),
-    (".", "highwater-log-starts", (JUNK,)),
     (".", "bootstrap.checkpoint", ALL),
     (METADATA, "leader-epoch-checkpoint", ALL),
     (METADATA, "quorum-state", ALL),

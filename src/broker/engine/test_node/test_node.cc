@@ -60,7 +60,7 @@ io::Task<void> TestNode::open_directories() {
     const auto replayed = co_await replay_journal(reactor(), logger, root, OnLoss::remove_journal, roots);
     REQUIRE(replayed.has_value());
   }
-  auto found = co_await directories_->open();
+  auto found = co_await directories_->open(previous);
   REQUIRE(found.has_value());
   for (FoundLog& log : *found) {
     const TopicPartition id{log.topic_id.value_or(Uuid{}), log.index};
@@ -88,7 +88,7 @@ io::Task<void> TestNode::start(std::int32_t partitions, Epoch epoch) {
 
 io::Task<void> TestNode::stop() {
   std::vector<LogPosition> positions;
-  std::vector<std::size_t> closed;
+  std::vector<LogDirs::ClosedDirectory> closed;
   for (const auto& host : hosts_) {
     co_await host->stop();
     for (LogPosition& position : host->positions()) positions.push_back(std::move(position));
@@ -99,9 +99,12 @@ io::Task<void> TestNode::stop() {
   CHECK(written.has_value());
   written = co_await directories_->checkpoints().write_log_starts(positions);
   CHECK(written.has_value());
-  for (std::size_t i = 0; i < directories_->all().size(); ++i)
-    if (std::ranges::all_of(hosts_, [i](const auto& host) { return host->clean(i); })) closed.push_back(i);
-  auto marked = co_await directories_->mark_clean(42, std::move(closed));
+  for (std::size_t i = 0; i < directories_->all().size(); ++i) {
+    if (!std::ranges::all_of(hosts_, [i](const auto& host) { return host->clean(i); })) continue;
+    closed.push_back({i});
+    for (const auto& host : hosts_) closed.back().closed_lines += host->closed_lines(i);
+  }
+  auto marked = co_await directories_->mark_clean(broker_epoch, std::move(closed));
   CHECK(marked.has_value());
   stopped = true;
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -73,6 +74,8 @@ class TestNode {
   LogDirs& directories() { return *directories_; }
   io::Reactor& reactor() { return cores_.reactor(0); }
   Cores& cores() { return cores_; }
+  std::optional<PreviousRegistration> previous;  // for open_directories()
+  BrokerEpoch broker_epoch = 42;                 // for stop()
   bool started = false;
   bool stopped = false;
   bool moving = false;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/engine/log/dirs/directory_manifest.h"
 #include "broker/engine/log/storage/file_names.h"
 #include "broker/node/backup/blocking_files.h"
 #include "common/foundation/base/try.h"
@@ -20,6 +21,15 @@ bool has_checksum(std::string_view checkpoint) {
 // A start ignores a checkpoint that cannot be parsed.
 Result<void> RootFiles::read_checkpoint(std::string_view name) {
   checkpoints_.erase(name);
+  // A backup has these copies in files of their own, which every release reads.
+  if (has_checksum(name)) {
+    HW_ASSIGN(const auto manifest, read_whole(engine::join_path(source_, engine::replica_list_name)));
+    engine::OffsetCopies copies = engine::parse_manifest(manifest.value_or("")).copies;
+    if (auto& copy = name == engine::protected_starts_name ? copies.log_starts : copies.compacted; copy.has_value()) {
+      checkpoints_[name] = std::move(*copy);
+      return {};
+    }
+  }
   HW_ASSIGN(const auto text, read_whole(engine::join_path(source_, name)));
   if (!text.has_value()) return {};
   auto offsets =

@@ -118,7 +118,10 @@ void write_logs(const Snapshot& node, Report& out) {
     end.add(labels, replica.end);
   }
   out.gauge("kafka_server_replicamanager_partitioncount", "Replicas on this broker.")
-      .add(node.replicas.size() + node.offline_replicas);
+      .add(node.replicas.size() + node.offline_replicas + node.unchecked_replicas);
+  out.gauge("highwater_logs_unchecked",
+            "Logs that the broker has not opened since its start. They lack metrics of their own.")
+      .add(node.unchecked_replicas);
   out.gauge("kafka_server_replicamanager_offlinereplicacount", "Replicas whose log has failed.")
       .add(node.offline_replicas);
   out.gauge("kafka_log_logmanager_offlinelogdirectorycount", "Log directories that have failed.")

@@ -121,6 +121,7 @@ void add_connection(const server::Connection& connection, Snapshot& out) {
 std::size_t add_replica(const TopicPartition& id, const engine::HostedPartition& hosted, Snapshot& out) {
   if (!hosted.is_online()) {
     if (!hosted.is_opening() && !hosted.is_being_removed()) ++out.offline_replicas;
+    if (hosted.closed.has_value()) ++out.unchecked_replicas;
     return 1;
   }
   const engine::Partition& partition = *hosted.partition;

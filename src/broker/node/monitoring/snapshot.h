@@ -110,6 +110,7 @@ struct Snapshot {
 
   std::deque<ReplicaSample> replicas;  // a vector would be reallocated on a core
   std::size_t offline_replicas = 0;
+  std::size_t unchecked_replicas = 0;  // that the start has left closed
   Offset follower_lag_max = 0;
   std::uint64_t set_asides = 0;
   std::uint64_t set_aside_failures = 0;

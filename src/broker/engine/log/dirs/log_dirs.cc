@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "broker/engine/log/dirs/disk_check_file.h"
+#include "broker/engine/log/dirs/folder_checks.h"
 #include "broker/engine/log/dirs/journal_replay.h"
 #include "broker/engine/log/dirs/starting_notes.h"
 #include "broker/engine/log/dirs/suspect_files.h"
@@ -23,7 +24,6 @@ using io::IoError;
 namespace {
 
 constexpr std::size_t small_file_bytes_max = 4096;
-constexpr std::size_t reads_at_once = 256;
 
 Failure broken(const std::string& path, IoError error) {
   return {fmt::format("{}: {}", path, io::io_error_text(error))};
@@ -32,13 +32,6 @@ Failure broken(const std::string& path, IoError error) {
 std::optional<Offset> find_offset(const OffsetsByName& offsets, const FoundLog& log) {
   const auto found = offsets.find({log.topic, log.index});
   return found == offsets.end() ? std::nullopt : std::optional(found->second);
-}
-
-std::string unknown_topic_text(const std::string& path, std::string_view problem) {
-  return fmt::format(
-      "{}: {}; only this file says whose the log is, and nothing was changed. Write two lines there, `version: 0` "
-      "and `topic_id: <id>` with the id that kafka-topics --describe shows, and start again",
-      path, problem);
 }
 
 // In the root of one log directory.
@@ -81,6 +74,12 @@ io::Task<void> remove_unused_origins(io::FileSystem& files, const DirectoryEvide
   for (const TopicPartition& partition : origins) (void)co_await remove_origin_note(files, directory.path, partition);
 }
 
+// After a failure, the journal and the next checkpoint still show a loss.
+io::Task<void> reply_when_written(io::Future<io::IoStatus> written, Reply<io::Done> reply) {
+  (void)co_await std::move(written);
+  reply.complete({});
+}
+
 std::vector<std::string> paths_of(const std::vector<LogDirs::Directory>& directories) {
   std::vector<std::string> paths;
   paths.reserve(directories.size());
@@ -95,20 +94,28 @@ LogDirs::LogDirs(io::Reactor& reactor, Logger logger, std::vector<Directory> all
       logger_(std::move(logger)),
       all_(std::move(all)),
       offline_(all_.size()),
-      checkpoints_(reactor, logger_, paths_of(all_), offline_),
+      checkpoints_(reactor, logger_, paths_of(all_), manifests_, offline_),
       stays_unclean_(all_.size()),
-      unwritten_(all_.size()),
-      tasks_(reactor.ready()) {}
+      tasks_(reactor.ready()) {
+  for (const Directory& directory : all_) manifests_.emplace_back(reactor, directory.path);
+}
+
+void LogDirs::set_offline(std::size_t number) {
+  offline_[number] = true;
+  manifests_[number].set_offline();
+}
 
 io::Task<Result<std::vector<FoundLog>>> LogDirs::open(std::optional<PreviousRegistration> previous) {
   lost_logs_ = {std::move(previous), {}};
   for (const Directory& directory : all_) lost_logs_.directories.push_back({directory.path, directory.id});
   present_.assign(all_.size(), {});
   std::vector<RootNotes> notes(all_.size());
+  std::vector<std::vector<io::DirectoryEntry>> listings(all_.size());
   for (std::size_t i = 0; i < all_.size(); ++i) {
-    const auto entries = co_await reactor_.files().list(all_[i].path);
+    auto entries = co_await reactor_.files().list(all_[i].path);
     if (!entries.has_value() && !offline_[i]) co_return std::unexpected(broken(all_[i].path, entries.error()));
-    if (entries.has_value()) notes[i] = notes_among(*entries);
+    if (entries.has_value()) listings[i] = std::move(*entries);
+    notes[i] = notes_among(listings[i]);
   }
   const bool has_starting_note = std::ranges::any_of(notes, &RootNotes::has_starting);
   std::vector<FoundLog> found;
@@ -120,7 +127,7 @@ io::Task<Result<std::vector<FoundLog>>> LogDirs::open(std::optional<PreviousRegi
       continue;
     }
     lost_logs_.was_start_incomplete = has_starting_note || notes[i].has_own_starting;
-    auto one = co_await open_one(i, found);
+    auto one = co_await open_one(i, std::move(listings[i]), found);
     if (!one.has_value()) co_return std::unexpected(one.error());
     if (!one->has_value() || (i > 0 && *one != epoch) || !lost_logs_.directories[i].run.is_complete()) agreed = false;
     epoch = *one;
@@ -136,13 +143,15 @@ io::Task<Result<std::vector<FoundLog>>> LogDirs::open(std::optional<PreviousRegi
   co_return found;
 }
 
-// Reads the list of replicas, the marker and the checkpoints. Returns the marker's broker epoch.
-io::Task<Result<std::optional<BrokerEpoch>>> LogDirs::examine_run(std::size_t number) {
+// Reads the manifest, the marker and the checkpoints. Returns the marker's broker epoch. `closed` is filled only if all
+// of them are as the broker's last run has left them.
+io::Task<Result<std::optional<BrokerEpoch>>> LogDirs::examine_run(std::size_t number, ClosedLogs& closed) {
   io::FileSystem& files = reactor_.files();
   const std::string& root = all_[number].path;
   DirectoryEvidence& evidence = lost_logs_.directories[number];
   const auto list = co_await files.read_file(join_path(root, replica_list_name), replica_list_bytes_max);
-  if (list.has_value()) evidence.replicas = parse_replica_list(as_text(list->view()));
+  DirectoryManifest manifest = list.has_value() ? parse_manifest(as_text(list->view())) : DirectoryManifest{};
+  evidence.replicas = std::move(manifest.replicas);
   evidence.is_blank = !list.has_value() && list.error() == IoError::not_found;
   const std::string path = join_path(root, clean_shutdown_name);
   const auto marker = co_await files.read_file(path, small_file_bytes_max);
@@ -152,12 +161,13 @@ io::Task<Result<std::optional<BrokerEpoch>>> LogDirs::examine_run(std::size_t nu
   // The outdated starts must be gone before end_start() gives the list a new epoch.
   const std::optional<BrokerEpoch> listed_in = evidence.replicas.broker_epoch;
   if (listed_in.has_value() && lost_logs_.previous.has_value() && *listed_in < lost_logs_.previous->epoch) {
+    manifest.copies.log_starts.reset();
     const std::string starts = join_path(root, protected_starts_name);
     const auto removed = co_await files.remove(starts);
     if (!removed.has_value() && removed.error() != IoError::not_found)
       co_return std::unexpected(broken(starts, removed.error()));
   }
-  auto read = co_await checkpoints_.read(number);
+  auto read = co_await checkpoints_.read(number, std::move(manifest.copies));
   if (!read.has_value()) co_return std::unexpected(read.error());
 
   using State = recovery::RunEvidence::Checkpoint;
@@ -172,6 +182,10 @@ io::Task<Result<std::optional<BrokerEpoch>>> LogDirs::examine_run(std::size_t nu
       .high_watermarks = state_of(checkpoints_.of(number).high_watermarks, &FinalCheckpoints::high_watermarks)};
   if (marker.has_value()) run.marker = parse_clean_shutdown(as_text(marker->view()));
   lost_logs_.note_run(number, run);
+  const bool is_last_run =
+      lost_logs_.previous.has_value() && run.marker == lost_logs_.previous->epoch && listed_in == run.marker;
+  if (is_last_run && run.recovery_points == State::final && run.high_watermarks == State::final)
+    closed = std::move(manifest.closed);
   co_return run.marker;
 }
 
@@ -199,17 +213,19 @@ io::Task<Result<void>> LogDirs::begin_run(std::size_t number) {
   co_return Result<void>{};
 }
 
-io::Task<Result<std::optional<BrokerEpoch>>> LogDirs::open_one(std::size_t number, std::vector<FoundLog>& found) {
+io::Task<Result<std::optional<BrokerEpoch>>> LogDirs::open_one(std::size_t number,
+                                                               std::vector<io::DirectoryEntry> entries,
+                                                               std::vector<FoundLog>& found) {
   io::FileSystem& files = reactor_.files();
   const std::string& root = all_[number].path;
   DirectoryEvidence& evidence = lost_logs_.directories[number];
-  const auto epoch = co_await examine_run(number);
+  ClosedLogs closed;
+  const auto epoch = co_await examine_run(number, closed);
   if (!epoch.has_value()) co_return epoch;
 
-  auto entries = co_await files.list(root);
-  if (!entries.has_value()) co_return std::unexpected(broken(root, entries.error()));
   const std::size_t found_before = found.size();
-  for (const io::DirectoryEntry& entry : *entries) {
+  found.reserve(found_before + entries.size());
+  for (const io::DirectoryEntry& entry : entries) {
     const std::string path = join_path(root, entry.name);
     if (!entry.is_directory) {
       // Left by a crash. The end files of a journal have this prefix too.
@@ -238,9 +254,15 @@ io::Task<Result<std::optional<BrokerEpoch>>> LogDirs::open_one(std::size_t numbe
     add_checkpointed(log);
     found.push_back(std::move(log));
   }
-  auto identified = co_await read_topic_ids(std::span(found).subspan(found_before));
+  const std::span<FoundLog> own = std::span(found).subspan(found_before);
+  co_await match_closed_logs(files, closed, own);
+  auto identified = co_await read_topic_ids(files, own);
   if (!identified.has_value()) co_return std::unexpected(identified.error());
-  note_missing(number, *entries, std::span(found).subspan(found_before));
+  for (const FoundLog& log : own) {
+    const auto topic_id = log.topic_id.has_value() ? log.topic_id : log.listed_id;
+    if (!log.is_copy && topic_id.has_value()) present_[number].topic_ids[{log.topic, log.index}] = *topic_id;
+  }
+  note_missing(number, entries, own);
   evidence.is_blank = evidence.is_blank && found.size() == found_before &&
                       checkpoints_.of(number).high_watermarks.on_disk == OffsetCheckpoint::OnDisk::absent;
   co_return epoch;
@@ -255,51 +277,6 @@ void LogDirs::add_checkpointed(FoundLog& log) const {
   if (log.is_copy) return;
   log.recovery_point = find_offset(checkpoints.recovery_points.offsets, log).value_or(0);
   log.compacted_to = find_offset(checkpoints.compacted.offsets, log);
-}
-
-// Many reads are under way at once, since waiting for the file thread costs more than a read.
-io::Task<Result<void>> LogDirs::read_topic_ids(std::span<FoundLog> logs) {
-  std::deque<io::Future<io::IoResult<Slice>>> reads;
-  std::size_t begun = 0;
-  for (FoundLog& log : logs) {
-    for (; begun < logs.size() && reads.size() < reads_at_once; ++begun)
-      reads.push_back(
-          reactor_.files().read_file(join_path(logs[begun].path, partition_metadata_name), small_file_bytes_max));
-    auto text = co_await std::move(reads.front());
-    reads.pop_front();
-    auto noted = co_await note_topic_id(log, std::move(text));
-    if (!noted.has_value()) co_return noted;
-    const auto topic_id = log.topic_id.has_value() ? log.topic_id : log.listed_id;
-    if (!log.is_copy && topic_id.has_value()) present_[log.directory].topic_ids[{log.topic, log.index}] = *topic_id;
-  }
-  co_return Result<void>{};
-}
-
-io::Task<Result<void>> LogDirs::note_topic_id(FoundLog& log, io::IoResult<Slice> text) {
-  const std::string path = join_path(log.path, partition_metadata_name);
-  if (!text.has_value() && text.error() == IoError::not_found) {
-    auto listed = co_await reactor_.files().list(log.path);
-    if (!listed.has_value()) co_return std::unexpected(broken(log.path, listed.error()));
-    log.is_incomplete = std::ranges::none_of(*listed, [](const io::DirectoryEntry& entry) {
-      const auto name = parse_offset_file_name(entry.name);
-      return name.has_value() && name->suffix == suffix::log;
-    });
-    if (!log.is_incomplete && log.listed_id.has_value()) log.damage = unknown_topic_text(path, "it is missing");
-    co_return Result<void>{};
-  }
-  const bool is_too_long = !text.has_value() && text.error() == IoError::other;
-  if (!text.has_value() && !is_too_long) co_return std::unexpected(broken(path, text.error()));
-  const Result<Uuid> id = is_too_long
-                              ? failure(fmt::format("it is longer than {} bytes, or no file", small_file_bytes_max))
-                              : parse_partition_metadata(as_text(text->view()));
-  if (!id.has_value()) {
-    log.damage = unknown_topic_text(path, id.error().text);
-  } else if (log.listed_id.has_value() && *id != *log.listed_id && is_same_topic(*id, *log.listed_id)) {
-    log.damage = unknown_topic_text(path, "its topic id is damaged");
-  } else {
-    log.topic_id = *id;
-  }
-  co_return Result<void>{};
 }
 
 // A renamed folder does not count as missing: a topic deleted just before a crash keeps its checkpoint entry.
@@ -328,45 +305,29 @@ void LogDirs::note_created(const LogName& name, const Uuid& topic_id, Reply<io::
   // Until the controller knows the replica's directory, nothing else shows that it is lost with it. A disk that hangs
   // must not hold up the others, so nobody waits for these lines.
   for (std::size_t i = 0; i < all_.size(); ++i)
-    if (i != name.directory) append_lines(i, journaled_replica_line({topic_id, name.index}));
+    if (i != name.directory) (void)manifests_[i].append(journaled_replica_line({topic_id, name.index}));
   note_moved(name, topic_id, std::move(reply));
 }
 
 void LogDirs::note_moved(const LogName& name, const Uuid& topic_id, Reply<io::Done> reply) {
-  unwritten_[name.directory].waiters.push_back(std::move(reply));
-  append_lines(name.directory, replica_list_line(name.topic, name.index, topic_id));
+  auto written = manifests_[name.directory].append(replica_list_line(name.topic, name.index, topic_id));
+  tasks_.spawn(reply_when_written(std::move(written), std::move(reply)));
 }
 
 // In every directory, because a log that has moved is still listed where it was created.
 void LogDirs::note_removed(const std::string& topic, const TopicPartition& partition) {
   for (ReplicaList& list : present_) list.remove(topic, partition.index, partition.topic_id);
   if (!present_.empty()) return;
-  for (std::size_t i = 0; i < all_.size(); ++i)
-    append_lines(i, removed_replica_line(topic, partition.index, partition.topic_id));
-}
-
-void LogDirs::append_lines(std::size_t number, const std::string& lines) {
-  unwritten_[number].lines += lines;
-  if (!std::exchange(unwritten_[number].is_writing, true)) tasks_.spawn(write_lines(number));
-}
-
-// The partitions of a topic share a sync. After a failure, the journal and the next checkpoint still show a loss.
-io::Task<void> LogDirs::write_lines(std::size_t number) {
-  ListLines& unwritten = unwritten_[number];
-  while (!unwritten.lines.empty()) {
-    std::string lines = std::exchange(unwritten.lines, {});
-    std::vector<Reply<io::Done>> waiters = std::exchange(unwritten.waiters, {});
-    if (!offline_[number]) (void)co_await append_to_replica_list(reactor_.files(), all_[number].path, std::move(lines));
-    for (Reply<io::Done>& waiter : waiters) waiter.complete({});
-  }
-  unwritten.is_writing = false;
-  if (auto waiter = std::exchange(unwritten.stop_waiter, std::nullopt)) waiter->complete({});
+  for (ManifestWriter& manifest : manifests_)
+    (void)manifest.append(removed_replica_line(topic, partition.index, partition.topic_id));
 }
 
 io::Task<void> LogDirs::end_start(BrokerEpoch epoch) {
+  // First, because its holder may be waiting for a manifest.
+  const OffsetCheckpoints::Lock held = co_await checkpoints_.lock();
   const LostLogs lost = std::exchange(lost_logs_, {});
   std::vector<ReplicaList> lists = std::exchange(present_, {});
-  for (ListLines& unwritten : unwritten_) unwritten.is_writing = true;
+  for (ManifestWriter& manifest : manifests_) manifest.hold();
   const bool has_offline = std::ranges::find(offline_, true) != offline_.end();
   bool is_written = !has_offline;
   for (std::size_t i = 0; i < lists.size(); ++i) {
@@ -395,7 +356,7 @@ io::Task<void> LogDirs::end_start(BrokerEpoch epoch) {
       (void)co_await reactor_.files().replace_file(join_path(all_[i].path, starting_note_name), Slice());
     }
   }
-  for (std::size_t i = 0; i < all_.size(); ++i) tasks_.spawn(write_lines(i));
+  for (ManifestWriter& manifest : manifests_) manifest.release();
 }
 
 // From here on, the next start takes the lack of one of these files for damage.
@@ -409,15 +370,12 @@ io::Task<Result<void>> LogDirs::write_run_files(std::size_t number, const Direct
       co_return std::unexpected(broken(marker, removed.error()));
   }
   // The sync that follows the list persists their names too.
-  const OffsetCheckpoints::Lock held = co_await checkpoints_.lock();
   const auto restored = co_await checkpoints_.restore_ends(number);
   if (!restored.has_value()) co_return restored;
-  const std::string path = join_path(root, replica_list_name);
-  std::string lines = replica_list_text(list);
-  for (const TopicPartition& partition : list.journaled) lines += journaled_replica_line(partition);
-  Slice text = Slice::copy_of(as_bytes(lines));
-  const auto replaced = co_await reactor_.files().replace_file(path, std::move(text));
-  if (!replaced.has_value()) co_return std::unexpected(broken(path, replaced.error()));
+  const auto replaced = co_await manifests_[number].replace(manifest_text(list, checkpoints_.copies(number)));
+  if (!replaced.has_value()) co_return std::unexpected(broken(join_path(root, replica_list_name), replaced.error()));
+  for (const std::string_view name : {protected_starts_name, protected_compacted_name})
+    (void)co_await reactor_.files().remove(join_path(root, name));
   co_return Result<void>{};
 }
 
@@ -444,19 +402,17 @@ void LogDirs::unlock_name(const LogName& name) {
   next.complete({});
 }
 
-io::Task<Result<void>> LogDirs::mark_clean(BrokerEpoch epoch, std::vector<std::size_t> closed) {
-  for (const std::size_t i : closed) {
+io::Task<Result<void>> LogDirs::mark_clean(BrokerEpoch epoch, std::vector<ClosedDirectory> closed) {
+  for (const auto& [i, closed_lines] : closed) {
     if (offline_[i]) continue;
     auto removed = co_await remove_journal(reactor_.files(), all_[i].path);
     if (!removed.has_value()) co_return removed;
     if (stays_unclean_[i]) continue;
-    // If this line is not written, the next start examines each folder instead.
-    auto [promise, listed] = reactor_.make_future<io::Done>();
-    unwritten_[i].stop_waiter = std::move(promise);
     const FinalCheckpoints stop{checkpoints_.of(i).recovery_points.checksum(),
                                 checkpoints_.of(i).high_watermarks.checksum()};
-    append_lines(i, stop_line(stop));
-    co_await std::move(listed);
+    const auto listed = co_await manifests_[i].append(closed_lines + stop_line(stop));
+    // If this line is not written either, the next start examines each folder instead.
+    if (!listed.has_value() && !closed_lines.empty()) (void)co_await manifests_[i].append(stop_line(stop));
     const std::string path = join_path(all_[i].path, clean_shutdown_name);
     Slice text = Slice::copy_of(as_bytes(clean_shutdown_text(epoch)));
     auto replaced = co_await reactor_.files().replace_file(path, std::move(text));

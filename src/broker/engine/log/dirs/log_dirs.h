@@ -1,4 +1,4 @@
-// The log directories of a node: the startup scan, the lists of replicas and the clean-shutdown marker. Owned by core
+// The log directories of a node: the startup scan, the manifests and the clean-shutdown marker. Owned by core
 // 0; other cores use LogDirsProxy. Formatting, meta.properties and the directory lock belong to node startup. Kafka:
 // LogManager, CleanShutdownFileHandler.
 #pragma once
@@ -13,7 +13,9 @@
 #include <utility>
 #include <vector>
 
+#include "broker/engine/log/dirs/directory_manifest.h"
 #include "broker/engine/log/dirs/lost_logs.h"
+#include "broker/engine/log/dirs/manifest_writer.h"
 #include "broker/engine/log/dirs/offset_checkpoints.h"
 #include "broker/engine/log/dirs/preferred_directories.h"
 #include "broker/engine/log/storage/checkpoint_text.h"
@@ -47,6 +49,8 @@ struct FoundLog {
   std::optional<Offset> protected_start;  // the same from the file with a checksum, if that could be read
   std::optional<Offset> compacted_to;
   std::optional<Uuid> listed_id;  // the topic id in the directory's list of replicas
+  // Set if the last segment is as the manifest has it. `topic_id` is then the listed one, until confirm_topic_id().
+  std::optional<ClosedLog> closed;
   // Evidence for the first verdict on the folder.
   bool is_unlisted = false;
   bool may_be_copied = false;  // unlisted, and from a directory that the broker no longer has
@@ -92,8 +96,8 @@ class LogDirs {
   void note_moved(const LogName& name, const Uuid& topic_id, Reply<io::Done> reply);
   // Call when a replica is no longer assigned to this broker, so that it is new if it is assigned again.
   void note_removed(const std::string& topic, const TopicPartition& partition);
-  // Call when every assigned replica is opened, and marked if it is suspect. Rewrites the lists of replicas, and the
-  // checkpoints of the log ends that are missing or damaged.
+  // Call when every assigned replica is opened or deferred, and marked if it is suspect. Rewrites the lists of
+  // replicas, and the checkpoints of the log ends that are missing or damaged.
   io::Task<void> end_start(BrokerEpoch epoch);
 
   // Serializes the use of a folder name, because topics with the same name and different ids may be created on
@@ -102,46 +106,41 @@ class LogDirs {
   void unlock_name(const LogName& name);
 
   // Stops all writes to the directory for the lifetime of the process.
-  void set_offline(std::size_t number) { offline_[number] = true; }
+  void set_offline(std::size_t number);
   bool is_offline(std::size_t number) const { return offline_[number]; }
 
   // The directory gets no clean-shutdown marker, because it holds a log that was not opened.
   void keep_unclean(std::size_t number) { stays_unclean_[number] = true; }
+  struct ClosedDirectory {
+    std::size_t number = 0;
+    std::string closed_lines = {};  // for its manifest; see add_closed_line()
+  };
   // Removes the journals and writes the clean-shutdown markers. Call after all logs of the `closed` directories are
   // closed and checkpointed. An offline directory gets no marker, so its logs are recovered when it returns
   // (LogManager.shutdown).
-  io::Task<Result<void>> mark_clean(BrokerEpoch epoch, std::vector<std::size_t> closed);
+  io::Task<Result<void>> mark_clean(BrokerEpoch epoch, std::vector<ClosedDirectory> closed);
 
  private:
-  struct ListLines {
-    std::string lines;
-    std::vector<Reply<io::Done>> waiters;
-    std::optional<io::Promise<io::Done>> stop_waiter;  // until all are written
-    bool is_writing = false;
-  };
-  io::Task<Result<std::optional<BrokerEpoch>>> open_one(std::size_t number, std::vector<FoundLog>& found);
-  io::Task<Result<void>> read_topic_ids(std::span<FoundLog> logs);
-  io::Task<Result<void>> note_topic_id(FoundLog& log, io::IoResult<Slice> text);
-  io::Task<Result<std::optional<BrokerEpoch>>> examine_run(std::size_t number);
+  io::Task<Result<std::optional<BrokerEpoch>>> open_one(std::size_t number, std::vector<io::DirectoryEntry> entries,
+                                                        std::vector<FoundLog>& found);
+  io::Task<Result<std::optional<BrokerEpoch>>> examine_run(std::size_t number, ClosedLogs& closed);
   io::Task<Result<void>> begin_run(std::size_t number);
   io::Task<Result<void>> write_run_files(std::size_t number, const DirectoryEvidence& evidence, ReplicaList list);
   void add_checkpointed(FoundLog& log) const;
   void note_missing(std::size_t number, const std::vector<io::DirectoryEntry>& entries,
                     std::span<const FoundLog> found);
-  void append_lines(std::size_t number, const std::string& lines);
-  io::Task<void> write_lines(std::size_t number);
 
   io::Reactor& reactor_;
   Logger logger_;
   std::vector<Directory> all_;
   std::optional<BrokerEpoch> previous_epoch_;
-  std::vector<bool> offline_;  // by directory
+  std::vector<bool> offline_;             // by directory
+  std::deque<ManifestWriter> manifests_;  // likewise
   OffsetCheckpoints checkpoints_;
   std::vector<bool> stays_unclean_;
   LostLogs lost_logs_;
   PreferredDirectories preferred_;
   std::vector<ReplicaList> present_;  // by directory, during the start: the logs that were found or created
-  std::vector<ListLines> unwritten_;  // by directory, after it
   std::map<LogName, std::deque<Reply<io::Done>>> locked_names_;  // with their waiters
   io::TaskGroup tasks_;                                          // last, so that tasks are destroyed first
 };

@@ -26,31 +26,34 @@ Failure checkpoint_failure(const std::string& path, IoError error) {
 std::uint32_t OffsetCheckpoint::checksum() const { return crypto::crc32c(as_bytes(offset_checkpoint_text(offsets))); }
 
 OffsetCheckpoints::OffsetCheckpoints(io::Reactor& reactor, Logger logger, std::vector<std::string> roots,
-                                     const std::vector<bool>& offline)
+                                     std::deque<ManifestWriter>& manifests, const std::vector<bool>& offline)
     : reactor_(reactor),
       logger_(std::move(logger)),
       roots_(std::move(roots)),
+      manifests_(manifests),
       offline_(offline),
       files_(roots_.size()),
       tasks_(reactor.ready()) {}
 
-io::Task<Result<void>> OffsetCheckpoints::read(std::size_t number) {
-  const std::string& root = roots_[number];
+io::Task<Result<void>> OffsetCheckpoints::read(std::size_t number, OffsetCopies copies) {
   Files& checkpoints = files_[number];
-  auto done = co_await read_offsets(join_path(root, recovery_point_checkpoint_name), checkpoints.recovery_points);
-  if (done.has_value())
-    done = co_await read_offsets(join_path(root, high_watermark_checkpoint_name), checkpoints.high_watermarks);
-  if (done.has_value())
-    done = co_await read_offsets(join_path(root, log_start_checkpoint_name), checkpoints.log_starts);
-  if (done.has_value()) done = co_await read_offsets(join_path(root, compacted_checkpoint_name), checkpoints.compacted);
-  if (done.has_value())
-    done = co_await read_offsets(join_path(root, protected_starts_name), checkpoints.protected_starts);
+  for (const auto& [checkpoint, copy] : {std::pair(&checkpoints.protected_starts, &copies.log_starts),
+                                         std::pair(&checkpoints.protected_compacted, &copies.compacted)}) {
+    if (!copy->has_value()) continue;
+    checkpoint->offsets = std::move(**copy);
+    checkpoint->on_disk = OnDisk::current;
+  }
+  for (Checkpoint* checkpoint :
+       {&checkpoints.recovery_points, &checkpoints.high_watermarks, &checkpoints.log_starts, &checkpoints.compacted,
+        &checkpoints.protected_starts, &checkpoints.protected_compacted}) {
+    if (checkpoint->on_disk == OnDisk::current) continue;
+    const auto done = co_await read_offsets(number, *checkpoint);
+    if (!done.has_value()) co_return done;
+  }
   if (checkpoints.protected_starts.on_disk != OnDisk::current && !checkpoints.log_starts.offsets.empty()) {
     checkpoints.protected_starts.offsets = checkpoints.log_starts.offsets;
     checkpoints.protected_starts.on_disk = OnDisk::unknown;
   }
-  if (done.has_value())
-    done = co_await read_offsets(join_path(root, protected_compacted_name), checkpoints.protected_compacted);
   // An offset that is too high would let the cleaner remove tombstones without the records that they delete.
   if (checkpoints.protected_compacted.on_disk == OnDisk::current) {
     const OffsetsByName& confirmed = checkpoints.protected_compacted.offsets;
@@ -61,10 +64,18 @@ io::Task<Result<void>> OffsetCheckpoints::read(std::size_t number) {
       offset = std::min(offset, limit);
     }
   }
-  co_return done;
+  co_return Result<void>{};
 }
 
-io::Task<Result<void>> OffsetCheckpoints::read_offsets(std::string path, Checkpoint& checkpoint) {
+OffsetCopies OffsetCheckpoints::copies(std::size_t number) const {
+  const auto copy_of = [](const Checkpoint& checkpoint) {
+    return checkpoint.on_disk == OnDisk::current ? std::optional(checkpoint.offsets) : std::nullopt;
+  };
+  return {copy_of(files_[number].protected_starts), copy_of(files_[number].protected_compacted)};
+}
+
+io::Task<Result<void>> OffsetCheckpoints::read_offsets(std::size_t number, Checkpoint& checkpoint) {
+  const std::string path = join_path(roots_[number], checkpoint.name);
   auto text = co_await reactor_.files().read_file(path, checkpoint_bytes_max);
   if (!text.has_value() && text.error() == IoError::not_found) {
     checkpoint.on_disk = OnDisk::absent;
@@ -72,7 +83,7 @@ io::Task<Result<void>> OffsetCheckpoints::read_offsets(std::string path, Checkpo
   }
   if (!text.has_value()) co_return std::unexpected(checkpoint_failure(path, text.error()));
   const std::string_view content = as_text(text->view());
-  auto parsed = checkpoint.is_protected ? parse_protected_checkpoint(content) : parse_offset_checkpoint(content);
+  auto parsed = checkpoint.copy.has_value() ? parse_protected_checkpoint(content) : parse_offset_checkpoint(content);
   // As Kafka: a checkpoint that cannot be read counts as absent, and its logs are recovered from their beginning.
   if (!parsed.has_value()) {
     logger_.warn("The checkpoint {} cannot be used: {}", path, parsed.error().text);
@@ -84,15 +95,13 @@ io::Task<Result<void>> OffsetCheckpoints::read_offsets(std::string path, Checkpo
 }
 
 io::Task<Result<void>> OffsetCheckpoints::restore_ends(std::size_t number) {
-  const std::string& root = roots_[number];
-  for (const auto& [name, checkpoint] : {std::pair(recovery_point_checkpoint_name, &files_[number].recovery_points),
-                                         std::pair(high_watermark_checkpoint_name, &files_[number].high_watermarks)}) {
-    const std::string file = join_path(root, name);
+  for (Checkpoint* checkpoint : {&files_[number].recovery_points, &files_[number].high_watermarks}) {
+    const std::string file = join_path(roots_[number], checkpoint->name);
     if (checkpoint->on_disk == OnDisk::absent) {
       const auto created = co_await reactor_.files().open(file, io::OpenMode::create);
       if (!created.has_value()) co_return std::unexpected(checkpoint_failure(file, created.error()));
     } else if (checkpoint->on_disk == OnDisk::unknown) {
-      const auto written = co_await write_offsets(file, *checkpoint, checkpoint->offsets);
+      const auto written = co_await write_offsets(number, *checkpoint, checkpoint->offsets);
       if (!written.has_value()) co_return written;
     }
   }
@@ -115,20 +124,22 @@ void OffsetCheckpoints::unlock() {
   for (io::Promise<io::Done>& waiter : std::exchange(lock_waiters_, {})) waiter.complete({});
 }
 
-io::Task<Result<void>> OffsetCheckpoints::write_offsets(std::string path, Checkpoint& checkpoint,
+io::Task<Result<void>> OffsetCheckpoints::write_offsets(std::size_t number, Checkpoint& checkpoint,
                                                         OffsetsByName offsets) {
   if (checkpoint.on_disk == OnDisk::current && checkpoint.offsets == offsets) co_return Result<void>{};
-  auto written = co_await write_file(std::move(path), checkpoint, offsets);
+  auto writing =
+      checkpoint.copy.has_value() ? write_copy(number, checkpoint, offsets) : write_file(number, checkpoint, offsets);
+  auto written = co_await std::move(writing);
   if (written.has_value()) checkpoint.offsets = std::move(offsets);
   co_return written;
 }
 
-io::Task<Result<void>> OffsetCheckpoints::write_file(std::string path, Checkpoint& checkpoint,
+io::Task<Result<void>> OffsetCheckpoints::write_file(std::size_t number, Checkpoint& checkpoint,
                                                      const OffsetsByName& offsets) {
   checkpoint.on_disk = OnDisk::unknown;  // stays so if the write fails or is cancelled
   CheckpointText text(offsets);
   while (text.add_lines(entries_per_slice)) co_await reactor_.sleep_until(reactor_.now());
-  if (checkpoint.is_protected) text.add_checksum();
+  const std::string path = join_path(roots_[number], checkpoint.name);
   Slice content = Slice::copy_of(as_bytes(text.text()));
   auto replaced = co_await reactor_.files().replace_file(path, std::move(content));
   if (!replaced.has_value()) co_return std::unexpected(checkpoint_failure(path, replaced.error()));
@@ -136,12 +147,23 @@ io::Task<Result<void>> OffsetCheckpoints::write_file(std::string path, Checkpoin
   co_return Result<void>{};
 }
 
-io::Task<Result<void>> OffsetCheckpoints::write_all(std::string_view name, Checkpoint Files::* which,
+io::Task<Result<void>> OffsetCheckpoints::write_copy(std::size_t number, Checkpoint& checkpoint,
+                                                     const OffsetsByName& offsets) {
+  const bool is_known = std::exchange(checkpoint.on_disk, OnDisk::unknown) == OnDisk::current;
+  const std::string lines =
+      is_known ? change_lines(*checkpoint.copy, checkpoint.offsets, offsets) : copy_lines(*checkpoint.copy, offsets);
+  const auto appended = co_await manifests_[number].append(lines);
+  if (!appended.has_value())
+    co_return std::unexpected(checkpoint_failure(join_path(roots_[number], replica_list_name), appended.error()));
+  checkpoint.on_disk = OnDisk::current;
+  co_return Result<void>{};
+}
+
+io::Task<Result<void>> OffsetCheckpoints::write_all(Checkpoint Files::* which,
                                                     std::vector<OffsetsByName> by_directory) {
   for (std::size_t i = 0; i < roots_.size(); ++i) {
     if (offline_[i]) continue;
-    std::string path = join_path(roots_[i], name);
-    auto written = co_await write_offsets(std::move(path), files_[i].*which, std::move(by_directory[i]));
+    auto written = co_await write_offsets(i, files_[i].*which, std::move(by_directory[i]));
     if (!written.has_value()) co_return written;
   }
   co_return Result<void>{};
@@ -158,17 +180,17 @@ io::Task<void> OffsetCheckpoints::write_forgotten() {
   while (!forgotten_.empty()) {
     const Lock held = co_await lock();
     std::vector<Forgotten> some = std::exchange(forgotten_, {});
-    auto done = co_await write_without(some, recovery_point_checkpoint_name, &Files::recovery_points);
-    if (done.has_value()) done = co_await write_without(some, high_watermark_checkpoint_name, &Files::high_watermarks);
-    if (done.has_value()) done = co_await write_without(some, protected_starts_name, &Files::protected_starts);
-    if (done.has_value()) done = co_await write_without(some, log_start_checkpoint_name, &Files::log_starts);
-    if (done.has_value()) done = co_await write_without(some, compacted_checkpoint_name, &Files::compacted);
+    auto done = co_await write_without(some, &Files::recovery_points);
+    if (done.has_value()) done = co_await write_without(some, &Files::high_watermarks);
+    if (done.has_value()) done = co_await write_without(some, &Files::protected_starts);
+    if (done.has_value()) done = co_await write_without(some, &Files::log_starts);
+    if (done.has_value()) done = co_await write_without(some, &Files::compacted);
     for (Forgotten& one : some) one.reply.complete(done);
   }
   forgetting_ = false;
 }
 
-io::Task<Result<void>> OffsetCheckpoints::write_without(const std::vector<Forgotten>& forgotten, std::string_view name,
+io::Task<Result<void>> OffsetCheckpoints::write_without(const std::vector<Forgotten>& forgotten,
                                                         Checkpoint Files::* which) {
   std::vector<std::optional<OffsetsByName>> left(roots_.size());
   for (const Forgotten& one : forgotten) {
@@ -182,8 +204,7 @@ io::Task<Result<void>> OffsetCheckpoints::write_without(const std::vector<Forgot
   }
   for (std::size_t i = 0; i < roots_.size(); ++i) {
     if (!left[i].has_value() || offline_[i]) continue;
-    std::string path = join_path(roots_[i], name);
-    auto written = co_await write_offsets(std::move(path), files_[i].*which, std::move(*left[i]));
+    auto written = co_await write_offsets(i, files_[i].*which, std::move(*left[i]));
     if (!written.has_value()) co_return written;
   }
   co_return Result<void>{};
@@ -199,21 +220,21 @@ io::Task<void> OffsetCheckpoints::write_raised() {
   while (!raised_.empty()) {
     const Lock held = co_await lock();
     std::vector<Raised> some = std::exchange(raised_, {});
-    auto done = co_await write_log_starts_of(some, protected_starts_name, &Files::protected_starts);
-    if (done.has_value()) done = co_await write_log_starts_of(some, log_start_checkpoint_name, &Files::log_starts);
+    auto done = co_await write_log_starts_of(some, &Files::protected_starts);
+    if (done.has_value()) done = co_await write_log_starts_of(some, &Files::log_starts);
     for (Raised& one : some) one.reply.complete(done);
   }
   raising_ = false;
 }
 
 // A request may be older than the last full checkpoint, so a start offset is never lowered.
-io::Task<Result<void>> OffsetCheckpoints::write_log_starts_of(const std::vector<Raised>& raised, std::string_view name,
+io::Task<Result<void>> OffsetCheckpoints::write_log_starts_of(const std::vector<Raised>& raised,
                                                               Checkpoint Files::* which) {
   std::vector<std::optional<OffsetsByName>> next(roots_.size());
   for (const Raised& one : raised) {
     for (const LogPosition& log : one.logs) {
       const Checkpoint& checkpoint = files_[log.directory].*which;
-      if (log.log_start <= (checkpoint.is_protected ? 0 : log.first_segment)) continue;
+      if (log.log_start <= (checkpoint.copy.has_value() ? 0 : log.first_segment)) continue;
       std::optional<OffsetsByName>& offsets = next[log.directory];
       if (!offsets.has_value()) offsets = checkpoint.offsets;
       Offset& start = (*offsets)[{log.topic, log.index}];
@@ -222,8 +243,7 @@ io::Task<Result<void>> OffsetCheckpoints::write_log_starts_of(const std::vector<
   }
   for (std::size_t i = 0; i < roots_.size(); ++i) {
     if (!next[i].has_value() || offline_[i]) continue;
-    std::string path = join_path(roots_[i], name);
-    auto written = co_await write_offsets(std::move(path), files_[i].*which, std::move(*next[i]));
+    auto written = co_await write_offsets(i, files_[i].*which, std::move(*next[i]));
     if (!written.has_value()) co_return written;
   }
   co_return Result<void>{};
@@ -239,18 +259,17 @@ io::Task<void> OffsetCheckpoints::write_lowered() {
   while (!lowered_.empty()) {
     const Lock held = co_await lock();
     std::vector<Lowered> some = std::exchange(lowered_, {});
-    auto done = co_await write_lower(some, recovery_point_checkpoint_name, &Files::recovery_points);
-    if (done.has_value()) done = co_await write_lower(some, high_watermark_checkpoint_name, &Files::high_watermarks);
-    if (done.has_value()) done = co_await write_lower(some, protected_starts_name, &Files::protected_starts);
-    if (done.has_value()) done = co_await write_lower(some, log_start_checkpoint_name, &Files::log_starts);
-    if (done.has_value()) done = co_await write_lower(some, compacted_checkpoint_name, &Files::compacted);
+    auto done = co_await write_lower(some, &Files::recovery_points);
+    if (done.has_value()) done = co_await write_lower(some, &Files::high_watermarks);
+    if (done.has_value()) done = co_await write_lower(some, &Files::protected_starts);
+    if (done.has_value()) done = co_await write_lower(some, &Files::log_starts);
+    if (done.has_value()) done = co_await write_lower(some, &Files::compacted);
     for (Lowered& one : some) one.reply.complete(done);
   }
   lowering_ = false;
 }
 
-io::Task<Result<void>> OffsetCheckpoints::write_lower(const std::vector<Lowered>& lowered, std::string_view name,
-                                                      Checkpoint Files::* which) {
+io::Task<Result<void>> OffsetCheckpoints::write_lower(const std::vector<Lowered>& lowered, Checkpoint Files::* which) {
   std::vector<std::optional<OffsetsByName>> next(roots_.size());
   const bool holds_starts = which == &Files::log_starts || which == &Files::protected_starts;
   for (const Lowered& one : lowered) {
@@ -264,17 +283,15 @@ io::Task<Result<void>> OffsetCheckpoints::write_lower(const std::vector<Lowered>
   }
   for (std::size_t i = 0; i < roots_.size(); ++i) {
     if (!next[i].has_value() || offline_[i]) continue;
-    std::string path = join_path(roots_[i], name);
-    auto written = co_await write_offsets(std::move(path), files_[i].*which, std::move(*next[i]));
+    auto written = co_await write_offsets(i, files_[i].*which, std::move(*next[i]));
     if (!written.has_value()) co_return written;
   }
   co_return Result<void>{};
 }
 
 // Changes the entries in place: with many logs, building the map again would cost far more.
-io::Task<Result<void>> OffsetCheckpoints::write_ends(std::string_view name, Checkpoint Files::* which,
-                                                     const std::vector<LogPosition>& logs, Offset LogPosition::* end,
-                                                     Others others) {
+io::Task<Result<void>> OffsetCheckpoints::write_ends(Checkpoint Files::* which, const std::vector<LogPosition>& logs,
+                                                     Offset LogPosition::* end, Others others) {
   std::vector<std::unordered_set<const Offset*>> named(roots_.size());
   std::vector<OffsetsByName::iterator> hints;  // the partitions of a topic come in their order
   hints.reserve(roots_.size());
@@ -308,25 +325,22 @@ io::Task<Result<void>> OffsetCheckpoints::write_ends(std::string_view name, Chec
   for (std::size_t i = 0; i < roots_.size(); ++i) {
     Checkpoint& checkpoint = files_[i].*which;
     if (offline_[i] || checkpoint.on_disk == OnDisk::current) continue;
-    auto written = co_await write_file(join_path(roots_[i], name), checkpoint, checkpoint.offsets);
+    auto written = co_await write_file(i, checkpoint, checkpoint.offsets);
     if (!written.has_value()) co_return written;
   }
   co_return Result<void>{};
 }
 
 io::Task<Result<void>> OffsetCheckpoints::write_recovery_points(const std::vector<LogPosition>& logs) {
-  return write_ends(recovery_point_checkpoint_name, &Files::recovery_points, logs, &LogPosition::recovery_point,
-                    Others::removed);
+  return write_ends(&Files::recovery_points, logs, &LogPosition::recovery_point, Others::removed);
 }
 
 io::Task<Result<void>> OffsetCheckpoints::write_high_watermarks(const std::vector<LogPosition>& logs) {
-  return write_ends(high_watermark_checkpoint_name, &Files::high_watermarks, logs, &LogPosition::high_watermark,
-                    Others::removed);
+  return write_ends(&Files::high_watermarks, logs, &LogPosition::high_watermark, Others::removed);
 }
 
 io::Task<Result<void>> OffsetCheckpoints::update_high_watermarks(const std::vector<LogPosition>& logs) {
-  return write_ends(high_watermark_checkpoint_name, &Files::high_watermarks, logs, &LogPosition::high_watermark,
-                    Others::kept);
+  return write_ends(&Files::high_watermarks, logs, &LogPosition::high_watermark, Others::kept);
 }
 
 io::Task<std::vector<OffsetsByName>> OffsetCheckpoints::starts_of(const std::vector<LogPosition>& logs,
@@ -338,7 +352,8 @@ io::Task<std::vector<OffsetsByName>> OffsetCheckpoints::starts_of(const std::vec
     const Checkpoint& known = files_[log.directory].*which;
     const auto raised = known.offsets.empty() ? known.offsets.end() : known.offsets.find({log.topic, log.index});
     const Offset start = raised == known.offsets.end() ? log.log_start : std::max(log.log_start, raised->second);
-    if (start > (known.is_protected ? 0 : log.first_segment)) offsets[log.directory][{log.topic, log.index}] = start;
+    if (start > (known.copy.has_value() ? 0 : log.first_segment))
+      offsets[log.directory][{log.topic, log.index}] = start;
     if (++visited % entries_per_slice == 0) co_await reactor_.sleep_until(reactor_.now());
   }
   co_return offsets;
@@ -346,10 +361,10 @@ io::Task<std::vector<OffsetsByName>> OffsetCheckpoints::starts_of(const std::vec
 
 io::Task<Result<void>> OffsetCheckpoints::write_log_starts(const std::vector<LogPosition>& logs) {
   std::vector<OffsetsByName> offsets = co_await starts_of(logs, &Files::protected_starts);
-  auto written = co_await write_all(protected_starts_name, &Files::protected_starts, std::move(offsets));
+  auto written = co_await write_all(&Files::protected_starts, std::move(offsets));
   if (!written.has_value()) co_return written;
   offsets = co_await starts_of(logs, &Files::log_starts);
-  written = co_await write_all(log_start_checkpoint_name, &Files::log_starts, std::move(offsets));
+  written = co_await write_all(&Files::log_starts, std::move(offsets));
   co_return written;
 }
 
@@ -361,8 +376,7 @@ io::Task<Result<void>> OffsetCheckpoints::write_compacted(const std::vector<LogP
   for (std::size_t i = 0; i < roots_.size(); ++i) {
     Checkpoint& checkpoint = files_[i].compacted;
     if (offline_[i] || (offsets[i].empty() && checkpoint.on_disk == OnDisk::absent)) continue;
-    std::string path = join_path(roots_[i], compacted_checkpoint_name);
-    auto written = co_await write_offsets(std::move(path), checkpoint, std::move(offsets[i]));
+    auto written = co_await write_offsets(i, checkpoint, std::move(offsets[i]));
     if (written.has_value()) written = co_await protect_compacted(i);
     if (!written.has_value()) co_return written;
   }
@@ -372,9 +386,7 @@ io::Task<Result<void>> OffsetCheckpoints::write_compacted(const std::vector<LogP
 // The lower of the two offsets counts, so this copy need not follow when entries are lowered or removed.
 io::Task<Result<void>> OffsetCheckpoints::protect_compacted(std::size_t number) {
   Files& checkpoints = files_[number];
-  std::string path = join_path(roots_[number], protected_compacted_name);
-  auto written =
-      co_await write_offsets(std::move(path), checkpoints.protected_compacted, checkpoints.compacted.offsets);
+  auto written = co_await write_offsets(number, checkpoints.protected_compacted, checkpoints.compacted.offsets);
   co_return written;
 }
 
@@ -390,8 +402,7 @@ io::Task<void> OffsetCheckpoints::write_compacted_of(LogEnd log, Reply<Result<vo
     Checkpoint& checkpoint = files_[number].compacted;
     OffsetsByName offsets = checkpoint.offsets;
     offsets[{log.name.topic, log.name.index}] = log.end;
-    std::string path = join_path(roots_[number], compacted_checkpoint_name);
-    done = co_await write_offsets(std::move(path), checkpoint, std::move(offsets));
+    done = co_await write_offsets(number, checkpoint, std::move(offsets));
     if (done.has_value()) done = co_await protect_compacted(number);
   }
   reply.complete(done);

@@ -3,12 +3,15 @@
 
 #include <compare>
 #include <cstdint>
+#include <deque>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "broker/engine/log/dirs/directory_manifest.h"
+#include "broker/engine/log/dirs/manifest_writer.h"
 #include "broker/engine/log/storage/checkpoint_text.h"
 #include "broker/engine/routing/cores.h"
 #include "common/foundation/base/ids.h"
@@ -31,12 +34,13 @@ struct LogPosition {
   std::optional<Offset> compacted_to;  // where the next pass of compaction begins
 };
 
-// One file, as last read or written.
+// One file, or its copy in the manifest, as last read or written.
 struct OffsetCheckpoint {
   enum class OnDisk : std::uint8_t { absent, current, unknown };
-  OffsetsByName offsets;
+  std::string_view name;                // of the file; of a copy, the one in which earlier releases and backups have it
+  std::optional<OffsetCopy> copy = {};  // it is protected by a checksum
+  OffsetsByName offsets = {};
   OnDisk on_disk = OnDisk::unknown;
-  bool is_protected = false;  // by a checksum
 
   std::uint32_t checksum() const;
 };
@@ -45,19 +49,22 @@ class OffsetCheckpoints {
  public:
   // Nothing is written to a directory that is `offline`.
   OffsetCheckpoints(io::Reactor& reactor, Logger logger, std::vector<std::string> roots,
-                    const std::vector<bool>& offline);
+                    std::deque<ManifestWriter>& manifests, const std::vector<bool>& offline);
 
   struct Files {
-    OffsetCheckpoint recovery_points;
-    OffsetCheckpoint high_watermarks;
-    OffsetCheckpoint log_starts;
+    OffsetCheckpoint recovery_points{recovery_point_checkpoint_name};
+    OffsetCheckpoint high_watermarks{high_watermark_checkpoint_name};
+    OffsetCheckpoint log_starts{log_start_checkpoint_name};
     // Also has the starts that the first segment shows. Written before log_starts.
-    OffsetCheckpoint protected_starts{.offsets = {}, .is_protected = true};
-    OffsetCheckpoint compacted;
-    OffsetCheckpoint protected_compacted{.offsets = {}, .is_protected = true};  // written with `compacted`
+    OffsetCheckpoint protected_starts{protected_starts_name, OffsetCopy::log_starts};
+    OffsetCheckpoint compacted{compacted_checkpoint_name};
+    OffsetCheckpoint protected_compacted{protected_compacted_name, OffsetCopy::compacted};  // written with `compacted`
   };
-  // Call once for each online directory, before anything is written. An error names the file.
-  io::Task<Result<void>> read(std::size_t number);
+  // Call once for each online directory, before anything is written. A copy that the manifest lacks is read from its
+  // own file. An error names the file.
+  io::Task<Result<void>> read(std::size_t number, OffsetCopies copies);
+  // For a new manifest. Requires the Lock.
+  OffsetCopies copies(std::size_t number) const;
   const Files& of(std::size_t number) const { return files_[number]; }
 
   // Exclusive right to write checkpoints. Hold it from collecting the log positions until they are written, so that
@@ -120,14 +127,14 @@ class OffsetCheckpoints {
     LogName name;
     Reply<Result<void>> reply;
   };
-  io::Task<Result<void>> read_offsets(std::string path, Checkpoint& checkpoint);
-  io::Task<Result<void>> write_offsets(std::string path, Checkpoint& checkpoint, OffsetsByName offsets);
-  io::Task<Result<void>> write_file(std::string path, Checkpoint& checkpoint, const OffsetsByName& offsets);
-  io::Task<Result<void>> write_all(std::string_view name, Checkpoint Files::* which,
-                                   std::vector<OffsetsByName> by_directory);
+  io::Task<Result<void>> read_offsets(std::size_t number, Checkpoint& checkpoint);
+  io::Task<Result<void>> write_offsets(std::size_t number, Checkpoint& checkpoint, OffsetsByName offsets);
+  io::Task<Result<void>> write_file(std::size_t number, Checkpoint& checkpoint, const OffsetsByName& offsets);
+  io::Task<Result<void>> write_copy(std::size_t number, Checkpoint& checkpoint, const OffsetsByName& offsets);
+  io::Task<Result<void>> write_all(Checkpoint Files::* which, std::vector<OffsetsByName> by_directory);
   enum class Others : std::uint8_t { kept, removed };  // the entries of logs that are not named
-  io::Task<Result<void>> write_ends(std::string_view name, Checkpoint Files::* which,
-                                    const std::vector<LogPosition>& logs, Offset LogPosition::* end, Others others);
+  io::Task<Result<void>> write_ends(Checkpoint Files::* which, const std::vector<LogPosition>& logs,
+                                    Offset LogPosition::* end, Others others);
   struct Raised {
     std::vector<LogPosition> logs;
     Reply<Result<void>> reply;
@@ -139,20 +146,18 @@ class OffsetCheckpoints {
   io::Task<void> write_compacted_of(LogEnd log, Reply<Result<void>> reply);
   io::Task<Result<void>> protect_compacted(std::size_t number);
   io::Task<void> write_lowered();
-  io::Task<Result<void>> write_lower(const std::vector<Lowered>& lowered, std::string_view name,
-                                     Checkpoint Files::* which);
+  io::Task<Result<void>> write_lower(const std::vector<Lowered>& lowered, Checkpoint Files::* which);
   io::Task<void> write_forgotten();
   io::Task<void> write_raised();
-  io::Task<Result<void>> write_log_starts_of(const std::vector<Raised>& raised, std::string_view name,
-                                             Checkpoint Files::* which);
+  io::Task<Result<void>> write_log_starts_of(const std::vector<Raised>& raised, Checkpoint Files::* which);
   io::Task<std::vector<OffsetsByName>> starts_of(const std::vector<LogPosition>& logs, Checkpoint Files::* which) const;
-  io::Task<Result<void>> write_without(const std::vector<Forgotten>& forgotten, std::string_view name,
-                                       Checkpoint Files::* which);
+  io::Task<Result<void>> write_without(const std::vector<Forgotten>& forgotten, Checkpoint Files::* which);
   void unlock();
 
   io::Reactor& reactor_;
   Logger logger_;
   std::vector<std::string> roots_;
+  std::deque<ManifestWriter>& manifests_;
   const std::vector<bool>& offline_;
   std::vector<Files> files_;  // by directory
   bool is_locked_ = false;

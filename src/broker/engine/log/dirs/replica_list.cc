@@ -6,6 +6,7 @@
 
 #include "broker/engine/log/storage/file_names.h"
 #include "common/foundation/base/whole_number.h"
+#include "common/foundation/crypto/crc32c.h"
 
 namespace highwater::engine {
 
@@ -63,7 +64,12 @@ std::string stop_line(const std::optional<FinalCheckpoints>& stop) {
   return fmt::format("{} {} {}\n", stop_key, stop->recovery_points, stop->high_watermarks);
 }
 
+std::string block_checksum_line(std::string_view lines) {
+  return fmt::format("{}{:08x}\n", block_checksum_prefix, crypto::crc32c(as_bytes(lines)));
+}
+
 io::Task<io::IoStatus> append_to_replica_list(io::FileSystem& files, std::string root, std::string lines) {
+  lines += block_checksum_line(lines);
   auto file = co_await files.open(join_path(root, replica_list_name), io::OpenMode::create);
   if (!file.has_value()) co_return std::unexpected(file.error());
   const auto size = co_await (*file)->size();
@@ -77,6 +83,8 @@ io::Task<io::IoStatus> append_to_replica_list(io::FileSystem& files, std::string
   std::vector<Slice> slices(1, Slice::copy_of(as_bytes(lines)));
   auto done = co_await (*file)->write(*size, std::move(slices));
   if (done.has_value()) done = co_await (*file)->sync(io::SyncKind::data);
+  // A part of a block would spoil the checksum of the next.
+  if (!done.has_value()) (void)co_await (*file)->truncate(*size);
   if (done.has_value() && *size == 0) done = co_await files.sync_directory(std::move(root));
   co_return done;
 }
@@ -107,17 +115,16 @@ ReplicaList parse_replica_list(std::string_view text) {
       list.stop = parse_stop(value);
       continue;
     }
-    const auto name = parse_partition_directory(value);
-    if (key == journaled_key && name.has_value()) {
-      if (const auto id = Uuid::from_text(name->topic)) list.journaled.insert({*id, name->index});
-      continue;
-    }
     const auto topic_id = Uuid::from_text(key);
-    if (!topic_id.has_value() || !name.has_value()) continue;
-    if (is_removal) {
+    if (!topic_id.has_value() && key != journaled_key) continue;
+    auto name = parse_partition_directory(value);
+    if (!name.has_value()) continue;
+    if (!topic_id.has_value()) {
+      if (const auto id = Uuid::from_text(name->topic)) list.journaled.insert({*id, name->index});
+    } else if (is_removal) {
       list.remove(name->topic, name->index, *topic_id);
     } else {
-      list.topic_ids[{name->topic, name->index}] = *topic_id;
+      list.topic_ids.insert_or_assign(list.topic_ids.end(), {std::move(name->topic), name->index}, *topic_id);
     }
   }
   return list;

@@ -1,6 +1,7 @@
 // The file `highwater-replicas` of one log directory: the replicas that were created there, with their topic ids. It
 // tells a folder that was lost from one that was never created, also before any checkpoint names the log. Rewritten at
-// each start and appended to afterwards, also when a replica is removed. Format: docs/formats/log-directory.md.
+// each start and appended to afterwards, also when a replica is removed. directory_manifest.h has its other lines.
+// Format: docs/formats/log-directory.md.
 #pragma once
 
 #include <cstddef>
@@ -55,9 +56,12 @@ std::string removed_replica_line(std::string_view topic, std::int32_t index, con
 std::string journaled_replica_line(const TopicPartition& partition);
 // Without a value, it voids the earlier line.
 std::string stop_line(const std::optional<FinalCheckpoints>& stop);
-// Durably. The file is created if it is missing.
+// Ends the lines of one write.
+inline constexpr std::string_view block_checksum_prefix = "checksum ";
+std::string block_checksum_line(std::string_view lines);
+// Durably, and with a checksum. The file is created if it is missing.
 io::Task<io::IoStatus> append_to_replica_list(io::FileSystem& files, std::string root, std::string lines);
-// Skips the lines that cannot be read.
+// Skips the lines that cannot be read, and ignores the checksums: what is left of the list is still evidence.
 ReplicaList parse_replica_list(std::string_view text);
 
 }  // namespace highwater::engine

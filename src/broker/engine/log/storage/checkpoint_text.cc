@@ -43,8 +43,6 @@ bool CheckpointText::add_lines(std::size_t count_max) {
   return next_ != end_;
 }
 
-void CheckpointText::add_checksum() { text_ += checksum_line(text_); }
-
 std::string offset_checkpoint_text(const OffsetsByName& offsets) {
   CheckpointText text(offsets);
   text.add_lines(offsets.size());

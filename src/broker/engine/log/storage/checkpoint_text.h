@@ -37,8 +37,6 @@ class CheckpointText {
   explicit CheckpointText(const OffsetsByName& offsets);
   // Returns whether entries are left.
   bool add_lines(std::size_t count_max);
-  // At the end, for a protected checkpoint.
-  void add_checksum();
   const std::string& text() const { return text_; }
 
  private:

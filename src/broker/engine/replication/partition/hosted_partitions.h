@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/engine/log/dirs/closed_log.h"
 #include "broker/engine/log/dirs/found_logs.h"
 #include "broker/engine/log/dirs/log_copy.h"
 #include "broker/engine/log/dirs/log_dirs.h"
@@ -29,11 +30,12 @@ class RemoteCopies;
 class RemoteReader;
 
 struct HostedPartition {
-  //   opening ─┬─ open ── moving ── opening     closed for a move, then reopened
-  //            ├─ no_space ── opening           retried
-  //            └─ failed                        until the process restarts
+  //   [deferred ──] opening ─┬─ open ── moving ── opening     closed for a move, then reopened
+  //                          ├─ no_space ── opening           retried
+  //                          └─ failed                        until the process restarts
   // Removal leads from any state to `removing`; from opening and moving it goes through `cancelled`.
   enum class State : std::uint8_t {
+    deferred,   // the log is opened at its first use; see DeferredLogs
     opening,    // the log is being created or opened
     open,       // it may have gone offline since
     moving,     // not served until the log is reopened, in the new directory or the old one
@@ -51,8 +53,9 @@ struct HostedPartition {
   bool is_reassigned = false;             // assigned again during removal: recreated afterwards
   std::optional<std::size_t> missing_in;  // a missing directory that may hold the log, so none is created
 
-  FoundReplica found;            // while opening, no_space or failed
-  recovery::ReplicaTrust trust;  // see SuspectMonitor
+  std::optional<ClosedLog> closed;  // of a deferred log, until its opening has ended
+  FoundReplica found;               // while deferred, opening, no_space or failed
+  recovery::ReplicaTrust trust;     // see SuspectMonitor
   // Set while the log is moving to another directory.
   std::optional<FutureLog> future;
 
@@ -61,7 +64,9 @@ struct HostedPartition {
 
   bool is_being_created() const { return state == State::opening && !found.log.has_value() && !missing_in.has_value(); }
   // If true, new assignments and settings are applied once the log is open.
-  bool is_opening() const { return state == State::opening || state == State::moving || state == State::cancelled; }
+  bool is_opening() const {
+    return state == State::deferred || state == State::opening || state == State::moving || state == State::cancelled;
+  }
   bool is_being_removed() const { return state == State::cancelled || state == State::removing; }
   bool has_open_log() const { return state == State::open || state == State::moving; }
   bool is_online() const { return state == State::open && partition->online(); }

@@ -4,6 +4,8 @@
 #include <iterator>
 #include <utility>
 
+#include "broker/engine/log/dirs/directory_manifest.h"
+
 namespace highwater::engine {
 
 namespace {
@@ -12,6 +14,15 @@ namespace {
 constexpr std::size_t closers_max = 32;
 constexpr std::size_t waiting_files_max = 16'384;
 constexpr std::size_t waiting_bytes_max = std::size_t{32} << 20;
+
+ClosedLog closed_log_of(const Partition& partition) {
+  const LogStore& store = partition.store();
+  const Offset last_segment = store.segment_base_of(store.end());
+  return {.last_segment = last_segment,
+          .last_segment_bytes = store.bytes_of_segment(last_segment),
+          .bytes = store.size_bytes(),
+          .stable_end = partition.last_stable_offset() == store.end() ? store.end() : no_offset};
+}
 
 }  // namespace
 
@@ -22,10 +33,21 @@ LogCloser::LogCloser(io::Reactor& reactor, Logger logger, HostedPartitions& part
       partitions_(partitions),
       health_(health),
       log_dirs_(log_dirs),
+      closed_lines_(health.count()),
       tasks_(reactor.ready()) {}
 
+void LogCloser::note(const HostedPartition& hosted, std::size_t directory, const ClosedLog& log) {
+  add_closed_line(closed_lines_[directory], hosted.assignment.topic, hosted.assignment.partition.index, log);
+}
+
 void LogCloser::close_all() {
-  for (const auto& [id, hosted] : partitions_.all()) to_close_.push_back(id);
+  for (const auto& [id, hosted] : partitions_.all()) {
+    if (hosted.state == HostedPartition::State::deferred) {
+      note(hosted, hosted.found.log->directory, *hosted.closed);
+    } else {
+      to_close_.push_back(id);
+    }
+  }
   closers_ = std::min(closers_max, to_close_.size());
   for (std::size_t left = closers_; left > 0; --left) {
     partitions_.operations().begin();
@@ -77,6 +99,9 @@ io::Task<void> LogCloser::close_one(TopicPartition id) {
     logger_.error("Closing {} failed: its files are left as after a crash", hosted.partition->identity().path);
     co_return;
   }
+  const bool is_ordinary =
+      !hosted.is_suspect() && hosted.partition->integrity.damaged.empty() && !hosted.partition->store().is_tiered();
+  if (is_ordinary) note(hosted, directory, closed_log_of(*hosted.partition));
   closed_.logs += 1;
   closed_.directories.insert(directory);
   for (const io::NewFile& file : last) closed_.bytes += file.content.size();

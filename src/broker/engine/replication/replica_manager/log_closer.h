@@ -3,6 +3,8 @@
 
 #include <cstddef>
 #include <set>
+#include <string>
+#include <string_view>
 #include <vector>
 
 #include "broker/engine/log/dirs/log_dir_health.h"
@@ -20,6 +22,8 @@ class LogCloser {
 
   // Call once, and wait for HostedPartitions::operations(). No log may be opened, moved or removed meanwhile.
   void close_all();
+  // For the manifest of a directory in which all logs were closed cleanly; it lets the next start defer them.
+  std::string_view closed_lines(std::size_t directory) const { return closed_lines_[directory]; }
 
  private:
   // Closed logs whose final files still have to be written, in one batch.
@@ -32,6 +36,7 @@ class LogCloser {
   io::Task<void> close_some();
   io::Task<void> close_one(TopicPartition id);
   io::Task<void> finish_closed();
+  void note(const HostedPartition& hosted, std::size_t directory, const ClosedLog& log);
 
   io::Reactor& reactor_;
   Logger logger_;
@@ -41,6 +46,7 @@ class LogCloser {
   std::vector<TopicPartition> to_close_;
   std::size_t closers_ = 0;
   Closed closed_;
+  std::vector<std::string> closed_lines_;  // by directory
   io::TaskGroup tasks_;
 };
 

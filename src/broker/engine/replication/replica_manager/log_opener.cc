@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "broker/engine/log/dirs/folder_checks.h"
 #include "broker/engine/log/dirs/folder_evidence.h"
 #include "broker/engine/replication/replica_manager/suspect_monitor.h"
 #include "common/foundation/base/check.h"
@@ -120,6 +121,15 @@ io::Task<State> LogOpener::open(HostedPartition& hosted) {
   if (!recovered.has_value()) {
     health_.note_offline(directory, recovered.error().text);
     co_return State::failed;
+  }
+  if (hosted.found.log.has_value() && hosted.found.log->closed.has_value()) {
+    const auto confirmed = co_await confirm_topic_id(partition_deps_.reactor.files(), *hosted.found.log);
+    if (!confirmed.has_value()) {
+      health_.note_failure("Reading", hosted.found.log->path, confirmed.error());
+      co_return confirmed.error() == io::IoError::too_many_files ? State::no_space : State::failed;
+    }
+    // It may be that of a newer topic with this name, which a removal of this replica must not take along.
+    hosted.has_folder = hosted.found.log->listed_id.has_value();
   }
   const State state = co_await create_or_open(hosted);
   if (state == State::open)

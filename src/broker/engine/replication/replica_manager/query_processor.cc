@@ -4,18 +4,20 @@
 #include <utility>
 
 #include "broker/engine/replication/partition/remote_reader.h"
+#include "broker/engine/replication/replica_manager/deferred_logs.h"
 #include "broker/engine/replication/replica_manager/recovery_query.h"
 #include "common/foundation/base/planted.h"
 
 namespace highwater::engine {
 
 QueryProcessor::QueryProcessor(io::Reactor& reactor, Logger logger, HostedPartitions& partitions,
-                               LogDirsProxy& log_dirs, LeaderLease& lease)
+                               LogDirsProxy& log_dirs, LeaderLease& lease, const DeferredLogs& deferred)
     : reactor_(reactor),
       logger_(std::move(logger)),
       partitions_(partitions),
       log_dirs_(log_dirs),
       lease_(lease),
+      deferred_(deferred),
       tasks_(reactor.ready()) {}
 
 void QueryProcessor::find_offsets(std::vector<OffsetQuery> queries, Isolation isolation,
@@ -32,6 +34,10 @@ io::Task<void> QueryProcessor::find_all(std::vector<OffsetQuery> queries, Isolat
   // These wait for the store side by side.
   std::vector<std::pair<std::size_t, io::Future<OffsetResult>>> tiered;
   for (std::size_t i = 0; i < queries.size(); ++i) {
+    if (const auto known = deferred_.find_offset(queries[i])) {
+      results[i] = *known;
+      continue;
+    }
     co_await partitions_.wait_until_created(reactor_, queries[i].partition);
     const auto serving = partitions_.serving(queries[i].partition);
     if (!serving.has_value()) {
@@ -172,6 +178,8 @@ io::Task<void> QueryProcessor::describe_all(std::vector<ProducersQuery> queries,
 std::vector<LogDescription> QueryProcessor::describe_logs() const {
   std::vector<LogDescription> logs;
   for (const auto& [id, hosted] : partitions_.all()) {
+    if (hosted.closed.has_value() && hosted.found.log.has_value() && !hosted.is_being_removed())
+      logs.push_back({hosted.found.log->directory, hosted.assignment.topic, id.index, hosted.closed->bytes});
     if (!hosted.has_open_log() || !hosted.partition->online()) continue;
     const Partition& partition = *hosted.partition;
     LogDescription log;

@@ -13,10 +13,12 @@
 
 namespace highwater::engine {
 
+class DeferredLogs;
+
 class QueryProcessor {
  public:
   QueryProcessor(io::Reactor& reactor, Logger logger, HostedPartitions& partitions, LogDirsProxy& log_dirs,
-                 LeaderLease& lease);
+                 LeaderLease& lease, const DeferredLogs& deferred);
 
   void find_offsets(std::vector<OffsetQuery> queries, Isolation isolation, Reply<std::vector<OffsetResult>> reply);
   void delete_records(std::vector<DeleteQuery> queries, Reply<std::vector<DeleteResult>> reply);
@@ -37,6 +39,7 @@ class QueryProcessor {
   HostedPartitions& partitions_;
   LogDirsProxy& log_dirs_;
   LeaderLease& lease_;
+  const DeferredLogs& deferred_;
   io::TaskGroup tasks_;
 };
 

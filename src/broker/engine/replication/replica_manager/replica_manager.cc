@@ -1,5 +1,6 @@
 #include "broker/engine/replication/replica_manager/replica_manager.h"
 
+#include <algorithm>
 #include <set>
 #include <string_view>
 #include <utility>
@@ -13,6 +14,7 @@
 #include "broker/engine/log/journal/journal_spares.h"
 #include "broker/engine/replication/partition/schema_validator.h"
 #include "broker/engine/replication/replica_manager/append_processor.h"
+#include "broker/engine/replication/replica_manager/deferred_logs.h"
 #include "broker/engine/replication/replica_manager/follower_monitor.h"
 #include "broker/engine/replication/replica_manager/log_closer.h"
 #include "broker/engine/replication/replica_manager/log_flusher.h"
@@ -131,7 +133,21 @@ struct ReplicaManager::Impl final : PartitionEvents, ReplicaRemover::Listener {
   std::vector<const FoundLog*> unclaimed() const;
   io::Task<void> collect_positions(Reply<std::vector<LogPosition>> reply) const;
   io::Task<void> close_idle_files();
+  bool has_many_logs() const { return partitions.all().size() > eager_logs_max; }
+  // Calls `serve(parts)` when no log that they name is deferred.
+  template <class Part, class Serve>
+  void when_opened(std::vector<Part> parts, Serve serve) {
+    std::vector<TopicPartition> awaited;
+    for (std::size_t i = 0; i < parts.size() && deferred.has_any(); ++i)
+      if (needs_log(parts[i]) && deferred.demand(parts[i].partition)) awaited.push_back(parts[i].partition);
+    if (awaited.empty()) return serve(std::move(parts));
+    deferred.when_opened(std::move(awaited),
+                         [parts = std::move(parts), serve = std::move(serve)]() mutable { serve(std::move(parts)); });
+  }
+  static bool needs_log(const auto& /*part*/) { return true; }
+  bool needs_log(const OffsetQuery& query) const { return !deferred.find_offset(query).has_value(); }
 
+  std::size_t eager_logs_max = SIZE_MAX;
   LeadershipListener* leadership = nullptr;
   IsrChangeSender* in_sync = nullptr;
   FollowingListener* following = nullptr;
@@ -159,7 +175,6 @@ struct ReplicaManager::Impl final : PartitionEvents, ReplicaRemover::Listener {
   FollowerMonitor followers{
       reactor, partitions, {.lag_max = options.lag_max, .silence_max = options.follower_silence_max}};
   ReadProcessor reads{reactor, logger, partitions, deadlines, followers, lease, file_reads};
-  QueryProcessor queries{reactor, logger, partitions, log_dirs, lease};
   SetAside set_aside{reactor, logger, partitions, set_aside_options(options, sweeps_directories)};
   LogStartUpdater log_starts{reactor, partitions, log_dirs};
 
@@ -172,6 +187,8 @@ struct ReplicaManager::Impl final : PartitionEvents, ReplicaRemover::Listener {
   LogOpener log_opener{partition_deps(), health, folders, move_recovery, opener_options(options)};
   ReplicaRemover remover{reactor, partitions, health, folders, reads, *this};
   ReplicaOpener opener{reactor, partitions, health, log_opener, reads, remover, options.open_files};
+  DeferredLogs deferred{reactor, logger, options.node_id, partitions, health, opener};
+  QueryProcessor queries{reactor, logger, partitions, log_dirs, lease, deferred};
   LogTruncator truncator{reactor, logger, partitions, folders, set_aside, opener.suspects()};
   ReplicaMover mover{reactor, logger, partitions, log_dirs, health, folders, appends, reads, opener, cleaner};
   LogCloser closer{reactor, logger, partitions, health, log_dirs};
@@ -222,11 +239,16 @@ void ReplicaManager::found(FoundLog log) { impl_->folders.found().add(std::move(
 
 void ReplicaManager::retire_strays() {
   impl_->health.end_start();
+  if (impl_->folders.found().empty()) return;
   LogFolders::HostedPaths paths;
   for (const auto& [id, hosted] : impl_->partitions.all())
     paths.emplace(std::pair(std::string_view(hosted.assignment.topic), id.index), path_of(hosted));
   impl_->folders.retire_strays(paths, impl_->partitions.operations());
 }
+
+void ReplicaManager::open_deferred() { impl_->deferred.open_in_background(); }
+
+void ReplicaManager::set_eager_logs_max(std::size_t count) { impl_->eager_logs_max = count; }
 
 void ReplicaManager::assign(Assignment assignment, configs::TopicSettings settings) {
   impl_->assign(std::move(assignment), settings);
@@ -239,7 +261,12 @@ void ReplicaManager::Impl::assign(Assignment assignment, configs::TopicSettings 
   HostedPartition& hosted = all.add(assignment.partition);
   hosted.assignment = std::move(assignment);
   all.configure(hosted, settings);
-  if (is_new) return opener.begin(hosted);
+  if (is_new) {
+    log_opener.claim_found(hosted);
+    if (!deferred.defer(hosted)) opener.begin(hosted);
+    return;
+  }
+  if (hosted.state == HostedPartition::State::deferred) return deferred.on_changed(hosted);
   hosted.is_reassigned = hosted.is_being_removed();
   opener.suspects().on_assigned(hosted);
   if (hosted.is_opening() || hosted.is_being_removed()) return;  // applied when that has finished
@@ -254,6 +281,7 @@ void ReplicaManager::configure(const Uuid& topic, const configs::TopicSettings& 
     HostedPartition& hosted = at->second;
     impl_->partitions.configure(hosted, settings);
     if (!hosted.is_opening() && !hosted.is_being_removed()) hosted.partition->configure(settings);
+    impl_->deferred.on_changed(hosted);
   }
 }
 
@@ -275,10 +303,12 @@ void ReplicaManager::when_settled(Reply<io::Done> reply) {
 }
 
 io::Task<void> ReplicaManager::stop() {
+  impl_->deferred.stop();
   co_await impl_->partitions.operations().wait(impl_->reactor);
   impl_->partitions.stop_serving();
   impl_->reads.end_all();
   for (auto& [path, journal] : impl_->store.journals) journal.begin_stop();
+  impl_->store.omits_empty_epochs = impl_->has_many_logs();
   impl_->closer.close_all();
   co_await impl_->partitions.operations().wait(impl_->reactor);
   for (auto& [path, journal] : impl_->store.journals) co_await journal.stop();
@@ -303,6 +333,10 @@ void ReplicaManager::collect_positions(Reply<std::vector<LogPosition>> reply) {
 }
 
 bool ReplicaManager::clean(std::size_t directory) const { return impl_->health.is_clean(directory); }
+
+std::string_view ReplicaManager::closed_lines(std::size_t directory) const {
+  return impl_->has_many_logs() ? impl_->closer.closed_lines(directory) : std::string_view();
+}
 
 void ReplicaManager::when_written(std::uint64_t bytes, Reply<io::Done> reply) {
   impl_->flusher.when_written(bytes, std::move(reply));
@@ -396,19 +430,39 @@ Partition* ReplicaManager::find(const TopicPartition& partition) {
 
 void ReplicaManager::append(std::vector<AppendPart> parts, AppendOptions options,
                             Reply<std::vector<AppendOutcome>> reply) {
-  impl_->appends.append(std::move(parts), options, std::move(reply));
+  DeferredLogs& deferred = impl_->deferred;
+  bool must_wait = false;
+  for (std::size_t i = 0; i < parts.size() && deferred.has_any(); ++i)
+    if (deferred.demand(parts[i].partition) || deferred.holds(parts[i].partition)) must_wait = true;
+  if (!must_wait) return impl_->appends.append(std::move(parts), options, std::move(reply));
+  std::vector<TopicPartition> ids(parts.size());
+  std::ranges::transform(parts, ids.begin(), &AppendPart::partition);
+  deferred.when_opened_in_order(std::move(ids),
+                                [this, parts = std::move(parts), options, reply = std::move(reply)]() mutable {
+                                  impl_->appends.append(std::move(parts), options, std::move(reply));
+                                });
 }
 
-bool ReplicaManager::append_here(AppendCall& call) { return impl_->appends.append_here(call); }
+bool ReplicaManager::append_here(AppendCall& call) {
+  const auto is_held = [this](const AppendCall::Part& part) { return impl_->deferred.holds(part.id); };
+  if (impl_->deferred.has_any() && std::ranges::any_of(call.parts, is_held)) return false;
+  return impl_->appends.append_here(call);
+}
 
 void ReplicaManager::begin_transactions(std::vector<TransactionQuery> queries,
                                         Reply<std::vector<TransactionResult>> reply) {
-  impl_->appends.begin_transactions(std::move(queries), std::move(reply));
+  impl_->when_opened(std::move(queries), [this, reply = std::move(reply)](auto opened) mutable {
+    impl_->appends.begin_transactions(std::move(opened), std::move(reply));
+  });
 }
 
 void ReplicaManager::read(std::vector<ReadPart> parts, ReadOptions options, std::uint64_t watch,
                           Reply<std::vector<ReadOutcome>> reply) {
-  impl_->reads.read(std::move(parts), options, watch, std::move(reply));
+  // A watch follows a read of the same partitions, and cancel_read() must find it.
+  if (watch != 0) return impl_->reads.read(std::move(parts), options, watch, std::move(reply));
+  impl_->when_opened(std::move(parts), [this, options, reply = std::move(reply)](auto opened) mutable {
+    impl_->reads.read(std::move(opened), options, 0, std::move(reply));
+  });
 }
 
 void ReplicaManager::cancel_read(std::uint64_t watch) { impl_->reads.cancel(watch); }
@@ -417,20 +471,28 @@ ReadSessions& ReplicaManager::read_sessions() { return impl_->reads.sessions(); 
 
 void ReplicaManager::find_offsets(std::vector<OffsetQuery> queries, Isolation isolation,
                                   Reply<std::vector<OffsetResult>> reply) {
-  impl_->queries.find_offsets(std::move(queries), isolation, std::move(reply));
+  impl_->when_opened(std::move(queries), [this, isolation, reply = std::move(reply)](auto opened) mutable {
+    impl_->queries.find_offsets(std::move(opened), isolation, std::move(reply));
+  });
 }
 
 void ReplicaManager::delete_records(std::vector<DeleteQuery> queries, Reply<std::vector<DeleteResult>> reply) {
-  impl_->queries.delete_records(std::move(queries), std::move(reply));
+  impl_->when_opened(std::move(queries), [this, reply = std::move(reply)](auto opened) mutable {
+    impl_->queries.delete_records(std::move(opened), std::move(reply));
+  });
 }
 
 void ReplicaManager::find_epoch_ends(std::vector<EpochQuery> queries, Reply<std::vector<EpochResult>> reply) {
-  impl_->queries.find_epoch_ends(std::move(queries), std::move(reply));
+  impl_->when_opened(std::move(queries), [this, reply = std::move(reply)](auto opened) mutable {
+    impl_->queries.find_epoch_ends(std::move(opened), std::move(reply));
+  });
 }
 
 void ReplicaManager::describe_producers(std::vector<ProducersQuery> queries,
                                         Reply<std::vector<ProducersResult>> reply) {
-  impl_->queries.describe_producers(std::move(queries), std::move(reply));
+  impl_->when_opened(std::move(queries), [this, reply = std::move(reply)](auto opened) mutable {
+    impl_->queries.describe_producers(std::move(opened), std::move(reply));
+  });
 }
 
 void ReplicaManager::truncate(const TopicPartition& partition, Offset end, Reply<ErrorCode> reply) {
@@ -455,10 +517,13 @@ std::vector<LogDescription> ReplicaManager::describe_logs() const { return impl_
 PreferredDirectories& ReplicaManager::preferred_directories() { return impl_->log_dirs.preferred(); }
 
 void ReplicaManager::move_logs(std::vector<MoveQuery> queries, Reply<std::vector<ErrorCode>> reply) {
-  std::vector<ErrorCode> results;
-  results.reserve(queries.size());
-  for (const MoveQuery& query : queries) results.push_back(impl_->mover.begin(query));
-  reply.complete(std::move(results));
+  impl_->when_opened(std::move(queries),
+                     [this, reply = std::move(reply)](const std::vector<MoveQuery>& opened) mutable {
+                       std::vector<ErrorCode> results;
+                       results.reserve(opened.size());
+                       for (const MoveQuery& query : opened) results.push_back(impl_->mover.begin(query));
+                       reply.complete(std::move(results));
+                     });
 }
 
 }  // namespace highwater::engine

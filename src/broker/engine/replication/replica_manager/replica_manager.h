@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "broker/engine/log/cleaner/compaction_settings.h"
@@ -122,6 +123,10 @@ class ReplicaManager {
   // Renames unclaimed logs to `-stray` and keeps them, as Kafka does. Call once, right after the assignments of the
   // first complete metadata image.
   void retire_strays();
+  // Begins to open the logs that the start has deferred; see DeferredLogs. Call once, when the broker serves.
+  void open_deferred();
+  // If it has more logs at the stop, the next start may defer them.
+  void set_eager_logs_max(std::size_t count);
 
   // For each partition these take effect in call order. assign() creates the log if there is none. If a log cannot be
   // opened, its partition returns KAFKA_STORAGE_ERROR and the node keeps running.
@@ -143,6 +148,8 @@ class ReplicaManager {
   // The same in slices (rule L1), so each is of a moment between the call and the reply.
   void collect_positions(Reply<std::vector<LogPosition>> reply);
   bool clean(std::size_t directory) const;
+  // After stop(), for LogDirs::mark_clean().
+  std::string_view closed_lines(std::size_t directory) const;
   // Replies once `bytes` more have been written since the last reply and most of them are synced.
   void when_written(std::uint64_t bytes, Reply<io::Done> reply);
   // Returns the logs that went offline since the last call.

@@ -45,7 +45,6 @@ ReplicaOpener::ReplicaOpener(io::Reactor& reactor, HostedPartitions& partitions,
       tasks_(reactor.ready()) {}
 
 void ReplicaOpener::begin(HostedPartition& hosted) {
-  log_opener_.claim_found(hosted);
   hosted.state = State::opening;
   partitions_.operations().begin();
   begin_now_or_later(hosted.assignment.partition);
@@ -118,6 +117,7 @@ void ReplicaOpener::notify_waiters(HostedPartition& hosted) {
 void ReplicaOpener::end(HostedPartition& hosted, State state) {
   const bool is_cancelled = hosted.state == State::cancelled;
   hosted.state = state;
+  hosted.closed.reset();
   partitions_.note_logs_changed();
   if (hosted.is_online()) {
     hosted.partition->configure(hosted.settings);

@@ -22,7 +22,8 @@ class ReplicaOpener {
   ReplicaOpener(io::Reactor& reactor, HostedPartitions& partitions, const LogDirHealth& health, LogOpener& log_opener,
                 ReadProcessor& reads, ReplicaRemover& remover, std::size_t open_files);
 
-  // Starts opening a newly assigned replica. A burst is spread over loop iterations in call order (rule L1).
+  // Starts opening a replica that has claimed its folders. A burst is spread over loop iterations in call order (rule
+  // L1).
   void begin(HostedPartition& hosted);
 
   // Does nothing unless the replica is in the `failed` state.

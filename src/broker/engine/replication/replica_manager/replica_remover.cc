@@ -24,7 +24,11 @@ void ReplicaRemover::remove(const TopicPartition& id) {
   hosted->is_reassigned = false;
   if (hosted->is_being_removed()) return;
   if (hosted->partition != nullptr) hosted->partition->resign();
-  if (hosted->is_opening()) {
+  if (hosted->state == HostedPartition::State::deferred) {
+    hosted->closed.reset();
+    hosted->has_folder = true;
+    begin(*hosted);
+  } else if (hosted->is_opening()) {
     hosted->state = HostedPartition::State::cancelled;
   } else {
     begin(*hosted);
@@ -41,12 +45,16 @@ void ReplicaRemover::begin(HostedPartition& hosted) {
 io::Task<void> ReplicaRemover::remove_log(TopicPartition id) {
   HostedPartition& hosted = partitions_.at(id);
   co_await hosted.users.wait(reactor_);
-  std::optional<RemovedLog> tiered = describe_if_tiered(*hosted.partition);
-  co_await hosted.partition->store().abandon();
-  const std::string path = hosted.partition->identity().path;
-  const std::unique_ptr<JournaledLog> journal = hosted.partition->store().take_journal();
-  reads_.release(*hosted.partition);
-  hosted.partition.reset();
+  const std::string path = hosted.partition != nullptr ? hosted.partition->identity().path : hosted.found.log->path;
+  std::optional<RemovedLog> tiered;
+  std::unique_ptr<JournaledLog> journal;
+  if (hosted.partition != nullptr) {  // a deferred log has none
+    tiered = describe_if_tiered(*hosted.partition);
+    co_await hosted.partition->store().abandon();
+    journal = hosted.partition->store().take_journal();
+    reads_.release(*hosted.partition);
+    hosted.partition.reset();
+  }
   const Duration delay = Duration::from_ms(hosted.settings.file_delete_delay_ms);
   if (hosted.has_folder && tiered.has_value()) {
     co_await hold(path, std::move(*tiered), delay);

@@ -1,0 +1,44 @@
+// The manifest of a log directory: its list of replicas, and in the same file the lines that count only with a valid
+// checksum. Earlier releases skip those. Pure. Format: docs/formats/log-directory.md#highwater-replicas.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <unordered_map>
+
+#include "broker/engine/log/dirs/closed_log.h"
+#include "broker/engine/log/dirs/replica_list.h"
+#include "broker/engine/log/storage/checkpoint_text.h"
+
+namespace highwater::engine {
+
+// Kafka's checkpoints have no checksum, so the manifest has a copy of those whose damage could delete records.
+enum class OffsetCopy : std::uint8_t { log_starts, compacted };
+
+struct OffsetCopies {
+  std::optional<OffsetsByName> log_starts = {};
+  std::optional<OffsetsByName> compacted = {};
+};
+
+using ClosedLogs = std::unordered_map<std::string, ClosedLog>;  // by the name of the folder
+
+struct DirectoryManifest {
+  ReplicaList replicas = {};
+  OffsetCopies copies = {};
+  ClosedLogs closed = {};
+};
+
+// If a checksum is wrong, only `replicas` is filled. A last block without a checksum is an interrupted write, and
+// likewise counts only for `replicas`.
+DirectoryManifest parse_manifest(std::string_view text);
+// One block with its checksum, as a running broker has it: without the lines of a clean stop.
+std::string manifest_text(const ReplicaList& replicas, const OffsetCopies& copies);
+
+// The lines that replace a copy, and those that turn `before` into `after`.
+std::string copy_lines(OffsetCopy copy, const OffsetsByName& offsets);
+std::string change_lines(OffsetCopy copy, const OffsetsByName& before, const OffsetsByName& after);
+void add_closed_line(std::string& lines, std::string_view topic, std::int32_t index, const ClosedLog& log);
+
+}  // namespace highwater::engine
