@@ -31,6 +31,9 @@ constexpr Rule under_replicated{Status::degraded, "under_replicated", "Partition
                                 "Start the brokers that are down, and wait until their replicas have caught up."};
 constexpr Rule replicas_damaged{Status::degraded, "replicas_damaged", "Followers whose log is damaged or incomplete",
                                 "They recover from the other replicas. If this lasts, read their brokers' logs."};
+constexpr Rule logs_unchecked{Status::degraded, "logs_unchecked",
+                              "Logs that their broker has not checked since its start",
+                              "Wait: it opens them in the background, and at once when a client needs one."};
 constexpr Rule tiering_faults{Status::degraded, "tiered_storage", "Replicas with a fault of tiered storage"};
 constexpr Rule dead_letters_stuck{
     Status::degraded, "dead_letters_stuck",
@@ -231,10 +234,13 @@ void check_directory(const admin::DescribedDirectory& directory, BrokerHealth& b
     report(health, log_dirs_offline, name);
     return;
   }
-  for (const admin::DescribedLog& described : directory.logs)
-    if (described.fault == api::ReplicaFault::dead_letters_stuck)
-      report(health, dead_letters_stuck,
-             fmt::format("{}-{} on broker {}", described.topic, described.partition, broker.node.id));
+  for (const admin::DescribedLog& described : directory.logs) {
+    const auto replica = [&] {
+      return fmt::format("{}-{} on broker {}", described.topic, described.partition, broker.node.id);
+    };
+    if (described.fault == api::ReplicaFault::dead_letters_stuck) report(health, dead_letters_stuck, replica());
+    if (described.fault == api::ReplicaFault::unchecked) report(health, logs_unchecked, replica());
+  }
   if (directory.fault == api::DirectoryFault::unknown) health.skipped.insert("damaged logs and stalled disks");
   if (directory.fault == api::DirectoryFault::stalled) report(health, log_dirs_stalled, name);
   if (directory.total_bytes <= 0 || directory.usable_bytes < 0 || directory.usable_bytes > directory.total_bytes) {

@@ -34,6 +34,10 @@ TEST_CASE("each fault is reported with its severity") {
   const std::unexpected timeout(admin::Error{.cause = ClientError::of(link::LinkError::timed_out)});
   REQUIRE(verdict() == "healthy");
 
+  SUBCASE("logs that a start has left closed") {
+    add_fault(1, api::ReplicaFault::unchecked);
+    CHECK(verdict() == "degraded logs_unchecked");
+  }
   SUBCASE("partitions") {
     partition.isr = {1, 2};
     CHECK(verdict() == "degraded under_replicated");

@@ -19,6 +19,8 @@ enum class ReplicaFault : std::int8_t {
   second_writer = 9,      // the store has complete segments that were never recorded
   // Share groups.
   dead_letters_stuck = 10,  // the leader keeps failing to write the dead letters of a group
+
+  unchecked = 11,  // the start has left its log closed, and the broker has not opened it yet
 };
 
 enum class DirectoryFault : std::int8_t {

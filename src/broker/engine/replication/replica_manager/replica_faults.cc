@@ -42,7 +42,13 @@ Faults faults_of_core(ReplicaManager& manager) {
   const RemoteCopies* const copies = manager.hosted().remote_copies();
   const RemoteGuard* const guard = copies != nullptr ? copies->guard() : nullptr;
   for (const auto& [id, hosted] : manager.hosted().all()) {
-    if (hosted.partition == nullptr || hosted.is_being_removed()) continue;
+    if (hosted.is_being_removed()) continue;
+    if (hosted.closed.has_value() && hosted.found.log.has_value()) {
+      faults.replicas.push_back(
+          {hosted.found.log->directory, hosted.assignment.topic, id.index, ReplicaFault::unchecked});
+      continue;
+    }
+    if (hosted.partition == nullptr) continue;
     ReplicaFault fault = replica_fault(hosted);
     if (fault == ReplicaFault::none && guard != nullptr) fault = guard->fault_of(id);
     if (fault != ReplicaFault::none)

@@ -1,0 +1,250 @@
+// Starts after a clean stop that has noted its logs in the manifest.
+#include <doctest/doctest.h>
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "broker/engine/log/storage/checkpoint_text.h"
+#include "broker/engine/replication/partition/hosted_partitions.h"
+#include "broker/engine/replication/replica_manager/replica_faults.h"
+#include "broker/engine/test_node/test_rig.h"
+
+namespace highwater::engine {
+namespace {
+
+using Values = std::vector<std::string>;
+
+constexpr std::int32_t closed_log_count = 4;
+constexpr BrokerEpoch stopped_epoch = 42;
+const std::string first_closed_segment = "/data/topic-0/00000000000000000000.log";
+
+io::Task<void> start_in_epoch(TestNode& node, BrokerEpoch previous, Epoch leader_epoch) {
+  node.previous = PreviousRegistration{previous, {test_directory_id, other_directory_id}, true};
+  node.broker_epoch = previous + 1;
+  node.host().set_eager_logs_max(0);
+  co_await node.start(closed_log_count, leader_epoch);
+  co_await node.directories().end_start(node.broker_epoch);
+}
+
+io::Task<void> write_and_stop(TestNode& node) {
+  node.host().set_eager_logs_max(0);
+  co_await node.start(closed_log_count, 0);
+  co_await node.directories().end_start(stopped_epoch);
+  for (std::int32_t index = 0; index < closed_log_count; ++index) {
+    const auto appended = co_await node.append(idempotent_batch("old", 0), Acks::all, index);
+    REQUIRE(appended.error == ErrorCode::none);
+  }
+  co_await node.stop();
+}
+
+void run_after_stop(std::initializer_list<Script> scripts) {
+  Rig rig;
+  rig.run(write_and_stop);
+  for (const Script script : scripts) rig.run(script);
+}
+
+const HostedPartition& replica_at(TestNode& node, std::int32_t index) {
+  return node.host().hosted().at(test_partition(index));
+}
+
+std::ptrdiff_t deferred_count(TestNode& node) {
+  return std::ranges::count(node.host().hosted().all(), HostedPartition::State::deferred,
+                            [](const auto& entry) { return entry.second.state; });
+}
+
+io::Task<void> use_one_by_one(TestNode& node) {
+  co_await start_in_epoch(node, stopped_epoch, 2);
+  const OffsetResult end = co_await node.find(latest_timestamp, 0);
+  CHECK(end.error == ErrorCode::none);
+  CHECK(end.offset == 1);
+  CHECK(end.leader_epoch == 2);
+  REQUIRE(node.host().describe_logs().size() == closed_log_count);
+  CHECK(node.host().describe_logs().front().size_bytes == disk_of(node).content(first_closed_segment)->size());
+  CHECK(deferred_count(node) == 4);
+
+  const auto read = co_await node.read(0, 0);
+  CHECK(values_in(read) == Values{"old"});
+  CHECK(deferred_count(node) == 3);
+  const auto repeated = co_await node.append(idempotent_batch("old", 0), Acks::all, 1);
+  CHECK(repeated.error == ErrorCode::none);
+  CHECK(replica_at(node, 1).partition->store().end() == 1);
+  const Faults faults = co_await node.router().find_faults();
+  REQUIRE(faults.replicas.size() == 2);
+  CHECK(faults.replicas.front().fault == api::ReplicaFault::unchecked);
+
+  node.host().open_deferred();
+  while (!replica_at(node, 2).is_online() || !replica_at(node, 3).is_online())
+    co_await pause(node, Duration::from_ms(1));
+  const Faults none = co_await node.router().find_faults();
+  CHECK(none.replicas.empty());
+}
+
+TEST_CASE("a deferred log is opened by its first use or in the background") { run_after_stop({use_one_by_one}); }
+
+io::Task<void> append_to_each(TestNode& node, std::string value, std::vector<std::int32_t> indexes) {
+  std::vector<AppendPart> parts;
+  parts.reserve(indexes.size());
+  for (const std::int32_t index : indexes) parts.push_back({test_partition(index), one_record(value)});
+  AppendOptions options;
+  options.deadline = node.reactor().now() + Duration::from_seconds(30);
+  const auto outcomes = co_await node.router().append(std::move(parts), options);
+  for (const AppendOutcome& outcome : outcomes) CHECK(outcome.error == ErrorCode::none);
+}
+
+io::Task<void> append_behind_waiting_request(TestNode& node) {
+  co_await start_in_epoch(node, stopped_epoch, 2);
+  (void)co_await node.read(0, 0);
+  node.tasks.spawn(append_to_each(node, "first", {0, 1}));
+  node.tasks.spawn(append_to_each(node, "second", {0}));
+  while (replica_at(node, 0).partition->high_watermark() < 3) co_await pause(node, Duration::from_ms(1));
+  const auto read = co_await node.read(0, 0);
+  CHECK(values_in(read) == Values{"old", "first", "second"});
+}
+
+TEST_CASE("an append does not overtake one that waits for another log") {
+  run_after_stop({append_behind_waiting_request});
+}
+
+io::Task<void> read_one_and_write_another(TestNode& node) {
+  co_await start_in_epoch(node, stopped_epoch, 2);
+  (void)co_await node.read(0, 0);
+  (void)co_await node.append(one_record("new"), Acks::all, 1);
+  const auto epochs = disk_of(node).content("/data/topic-0/leader-epoch-checkpoint");
+  // A replacement would fail, and the stop with it.
+  REQUIRE(disk_of(node).make_directories("/data/topic-0/00000000000000000001.snapshot.tmp").has_value());
+  co_await node.stop();
+  CHECK(node.host().clean(0));
+  CHECK(disk_of(node).content("/data/topic-0/leader-epoch-checkpoint") == epochs);
+  CHECK(disk_of(node).content("/data/topic-1/leader-epoch-checkpoint") == "0\n2\n0 0\n2 1\n");
+}
+
+io::Task<void> find_all_ends(TestNode& node) {
+  co_await start_in_epoch(node, stopped_epoch + 1, 4);
+  for (std::int32_t index = 0; index < closed_log_count; ++index) {
+    const OffsetResult end = co_await node.find(latest_timestamp, index);
+    CHECK(end.offset == (index == 1 ? 2 : 1));
+  }
+  CHECK(deferred_count(node) == 4);
+  CHECK(replica_at(node, 3).found.log->recovery_point == 1);
+}
+
+TEST_CASE("a stop writes only the logs that have changed, and notes all") {
+  run_after_stop({read_one_and_write_another, find_all_ends});
+}
+
+io::Task<void> start_without_snapshot(TestNode& node) {
+  const std::string snapshot = "/data/topic-0/00000000000000000001.snapshot";
+  const auto good = disk_of(node).content(snapshot);
+  REQUIRE(disk_of(node).put(snapshot, "junk"));
+  co_await start_in_epoch(node, stopped_epoch, 2);
+  (void)co_await node.read(0, 0);
+  co_await node.stop();
+  CHECK(disk_of(node).content(snapshot) == good);
+}
+
+TEST_CASE("a stop replaces the damaged snapshot of an unchanged log") { run_after_stop({start_without_snapshot}); }
+
+io::Task<void> start_with_lost_files(TestNode& node) {
+  REQUIRE(disk_of(node).put(first_closed_segment, ""));
+  REQUIRE(disk_of(node).remove("/data/topic-1/00000000000000000000.log").has_value());
+  const auto removed = co_await node.reactor().files().remove_tree("/data/topic-2");
+  REQUIRE(removed.has_value());
+  co_await start_in_epoch(node, stopped_epoch, 2);
+  for (const std::int32_t index : {0, 1, 2}) CHECK(replica_at(node, index).is_suspect());
+  CHECK(deferred_count(node) == 1);
+}
+
+TEST_CASE("an emptied or lost segment or folder is found by the start itself") {
+  run_after_stop({start_with_lost_files});
+}
+
+io::Task<void> start_with_damage_of_same_size(TestNode& node) {
+  io::sim::Disk& disk = disk_of(node);
+  REQUIRE(disk.put(first_closed_segment, std::string(disk.content(first_closed_segment)->size(), '\x7f')));
+  const std::string foreign = partition_metadata_text(Uuid::from_halves(0x7777, 0x9999));
+  REQUIRE(disk.put("/data/topic-1/partition.metadata", foreign));
+  REQUIRE(disk.put("/data/topic-2/highwater-suspect", "a reason"));
+  REQUIRE(disk.remove("/data/topic-3/partition.metadata").has_value());
+  co_await start_in_epoch(node, stopped_epoch, 2);
+  CHECK(deferred_count(node) == 4);
+  for (std::int32_t index = 0; index < closed_log_count; ++index) {
+    const auto appended = co_await node.append(one_record("new"), Acks::all, index);
+    CHECK(appended.error == (index == 3 ? ErrorCode::none : ErrorCode::kafka_storage_error));
+  }
+  const std::vector<MisplacedLog> reports = node.host().take_misplaced();
+  CHECK(std::ranges::count(reports, true, &MisplacedLog::is_lost) == 3);
+  node.host().remove(test_partition(1));
+  (void)co_await node.host().settled();
+  CHECK(disk.content("/data/topic-1/partition.metadata") == foreign);
+}
+
+TEST_CASE("other damage is found before the log takes a record") { run_after_stop({start_with_damage_of_same_size}); }
+
+io::Task<void> start_after_other_program(TestNode& node) {
+  REQUIRE(disk_of(node).put("/data/.kafka_cleanshutdown", clean_shutdown_text(stopped_epoch + 1)));
+  co_await start_in_epoch(node, stopped_epoch + 1, 2);
+  CHECK(deferred_count(node) == 0);
+}
+
+io::Task<void> start_with_other_checkpoint(TestNode& node) {
+  REQUIRE(disk_of(node).put("/data/replication-offset-checkpoint", "0\n0\n"));
+  co_await start_in_epoch(node, stopped_epoch, 2);
+  CHECK(deferred_count(node) == 0);
+}
+
+io::Task<void> start_and_crash(TestNode& node) { co_await start_in_epoch(node, stopped_epoch, 2); }
+
+io::Task<void> start_after_crash(TestNode& node) {
+  co_await start_in_epoch(node, stopped_epoch + 1, 4);
+  for (std::int32_t index = 0; index < closed_log_count; ++index) CHECK(replica_at(node, index).is_online());
+}
+
+TEST_CASE("nothing is deferred after another program, another checkpoint or a crash") {
+  run_after_stop({start_after_other_program});
+  run_after_stop({start_with_other_checkpoint});
+  run_after_stop({start_and_crash, start_after_crash});
+}
+
+io::Task<void> start_with_peers(TestNode& node) {
+  node.previous = PreviousRegistration{stopped_epoch, {test_directory_id, other_directory_id}, true};
+  co_await node.open_directories();
+  std::vector<Assignment> assignments;
+  for (std::int32_t index = 0; index < closed_log_count; ++index) {
+    Assignment& assignment = assignments.emplace_back(test_assignment(test_partition(index)));
+    assignment.replicas = {test_node_id, 2};
+    assignment.in_sync = {2};
+    assignment.leader = 2;
+    assignment.leader_epoch = 1;
+  }
+  assignments[1].in_sync = {test_node_id, 2};
+  assignments[2].eligible = {test_node_id};
+  assignments[3].leader = no_node;
+  for (const Assignment& assignment : assignments) node.host().assign(assignment, {});
+  (void)co_await node.host().settled();
+  CHECK(deferred_count(node) == 1);
+  CHECK(replica_at(node, 0).partition == nullptr);
+  assignments[0].leader = no_node;
+  node.host().assign(assignments[0], {});
+  (void)co_await node.host().settled();
+  CHECK(replica_at(node, 0).is_online());
+}
+
+TEST_CASE("a replica with peers is opened as soon as it could be elected") { run_after_stop({start_with_peers}); }
+
+io::Task<void> remove_unopened(TestNode& node) {
+  co_await start_in_epoch(node, stopped_epoch, 2);
+  node.host().remove(test_partition(0));
+  (void)co_await node.host().settled();
+  CHECK(!disk_of(node).content(first_closed_segment).has_value());
+  const OffsetResult end = co_await node.find(latest_timestamp, 0);
+  CHECK(end.error == ErrorCode::unknown_topic_or_partition);
+  node.host().open_deferred();
+  co_await node.stop();
+  CHECK(node.host().clean(0));
+}
+
+TEST_CASE("a deferred log is removed without being opened") { run_after_stop({remove_unopened}); }
+
+}  // namespace
+}  // namespace highwater::engine
