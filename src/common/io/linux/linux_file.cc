@@ -50,7 +50,7 @@ IoResult<std::optional<Slice>> LinuxFile::try_read(std::uint64_t offset, std::si
   if (!there) return std::unexpected(there.error());
   if (*there == 0) return Slice();
   if (!has_nowait_) return std::optional<Slice>();
-  Slice buffer = Slice::allocate(*there);
+  Slice buffer = read_buffer(offset, *there);
   std::size_t got = 0;
   while (got < *there) {
     const iovec vector{buffer.writable().data() + got, *there - got};
