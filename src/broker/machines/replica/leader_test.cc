@@ -357,8 +357,8 @@ TEST_CASE("the watermark does not wait for a follower that is still catching up,
   Led led(start);
   for (std::int64_t ms = 0; ms < 5'000; ms += 100) {
     led.grow(1'000 + ms, ms);
-    fetch_ahead(led, 3, ms, ms + 100, ms);
     led.fetch(2, 1'000 + ms, ms);
+    fetch_ahead(led, 3, ms, ms + 100, ms);
     CHECK(led.leader.high_watermark() == 1'000 + ms);
   }
 }

@@ -111,9 +111,9 @@ TEST_CASE("a leader that stops reading ahead counts nothing unsynced, and is the
   REQUIRE(rig.copy().store().end() > synced);
 
   rig.leader().listener.reads_ahead = false;
-  rig.run_ms(200);
+  rig.run_ms(100);
   const std::uint64_t fetches = rig.follower().fetcher.counters().fetches;
-  rig.run_ms(500);
+  rig.run_ms(200);  // not long enough to count as silent
   CHECK(rig.follower().fetcher.counters().fetches == fetches);
   CHECK(rig.led().high_watermark() == synced);
 
