@@ -10,7 +10,6 @@ import unittest
 from tests.harness.cases.node_case import NodeTest, run
 from tests.harness.faults.damage import content
 from tests.harness.waiting import PATIENCE, until
-from tests.harness.wire.kafka_wire import record_batch
 from tests.harness.wire.wide_topics import end_offsets
 
 PARTITIONS = 2200
@@ -38,10 +37,9 @@ class LazyOpening(NodeTest):
         node = self.start()
         self.assertEqual(self.client.create_topic("t", PARTITIONS), 0)
         until(PATIENCE, "the logs", lambda: end_offsets(self.client, "t", PARTITIONS))
-        batch = record_batch([b"old"])
         written = [0, 1, 2, 3, PARTITIONS - 1]
         for index in written:
-            self.assertEqual(self.client.produce_batch("t", index, batch)[:2], (0, 0))
+            self.assertEqual(self.client.produce("t", index, [b"old" * (30_000 if index == 1 else 1)]), (0, 0))
         self.assertEqual(node.stop(signal.SIGTERM), 0)
         older = shutil.copytree(os.path.join(self.data, "t-0"), os.path.join(self.folder, "older"))
 
@@ -49,9 +47,10 @@ class LazyOpening(NodeTest):
         ends = until(PATIENCE, "the ends", lambda: end_offsets(self.client, "t", PARTITIONS))
         self.assertEqual(ends, [int(index in written) for index in range(PARTITIONS)])
         for index in (PARTITIONS - 1, 0):
-            self.assertEqual(self.client.produce("t", index, [b"new"])[:2], (0, 1))
+            self.assertEqual(self.client.produce("t", index, [b"new"]), (0, 1))
         self.wait_until_checked(node, PARTITIONS)
         self.assertEqual(self.problems(node), set())
+        self.assertNotIn("making", node.output)  # no index or epochs anew
         untouched = os.path.join(self.data, "t-1")
         files = {entry.name: entry.inode() for entry in os.scandir(untouched)}
         self.assertEqual(node.stop(signal.SIGTERM), 0)
@@ -72,7 +71,7 @@ class LazyOpening(NodeTest):
             self.assertIn(f"t-{index} is suspect", before_serving)
         self.assertIn("t-2 is suspect", node.output)
         self.assertEqual(content(path), junk)
-        self.assertEqual(self.client.produce("t", 3, [b"new"])[:2], (0, 1))
+        self.assertEqual(self.client.produce("t", 3, [b"new"]), (0, 1))
         self.assertEqual(self.problems(node), {"offline_partitions"})
 
 

@@ -39,6 +39,7 @@ struct RunEvidence {
   std::optional<BrokerEpoch> marker = {};  // none if it is missing or damaged
   std::optional<BrokerEpoch> list = {};    // likewise
   bool lists_stop = false;                 // the list ends with the line of a clean stop
+  bool marker_has_checksums = false;       // that match both checkpoints
   Checkpoint recovery_points = Checkpoint::lost;
   Checkpoint high_watermarks = Checkpoint::lost;
 };

@@ -335,7 +335,8 @@ RunVerdict decide_run(const RunEvidence& evidence) {
     // Without the marker, the high watermark is no evidence with page-cache durability.
     const bool is_final = evidence.recovery_points == Checkpoint::final ||
                           (verdict.is_clean && evidence.high_watermarks == Checkpoint::final);
-    if (!lists_stop || !is_final) verdict.ends = Ends::in_folders;
+    const bool is_confirmed = verdict.is_clean && evidence.marker_has_checksums;
+    if (!(lists_stop && is_final) && !is_confirmed) verdict.ends = Ends::in_folders;
     return verdict;
   }
   // After a crash no file has the exact ends. One lost file is common enough, and the other two show what it would.

@@ -80,6 +80,14 @@ io::Task<void> reply_when_written(io::Future<io::IoStatus> written, Reply<io::Do
   reply.complete({});
 }
 
+FinalCheckpoints final_checkpoints(const OffsetCheckpoints::Files& files) {
+  return {files.recovery_points.checksum(), files.high_watermarks.checksum()};
+}
+
+std::string marker_note(const FinalCheckpoints& stop) {
+  return fmt::format("{} {}", stop.recovery_points, stop.high_watermarks);
+}
+
 std::vector<std::string> paths_of(const std::vector<LogDirs::Directory>& directories) {
   std::vector<std::string> paths;
   paths.reserve(directories.size());
@@ -181,6 +189,10 @@ io::Task<Result<std::optional<BrokerEpoch>>> LogDirs::examine_run(std::size_t nu
       .recovery_points = state_of(checkpoints_.of(number).recovery_points, &FinalCheckpoints::recovery_points),
       .high_watermarks = state_of(checkpoints_.of(number).high_watermarks, &FinalCheckpoints::high_watermarks)};
   if (marker.has_value()) run.marker = parse_clean_shutdown(as_text(marker->view()));
+  if (run.marker.has_value() && (run.recovery_points != State::final || listed_in != run.marker)) {
+    const std::string note = marker_note(final_checkpoints(checkpoints_.of(number)));
+    run.marker_has_checksums = as_text(marker->view()) == clean_shutdown_text(*run.marker, note);
+  }
   lost_logs_.note_run(number, run);
   const bool is_last_run =
       lost_logs_.previous.has_value() && run.marker == lost_logs_.previous->epoch && listed_in == run.marker;
@@ -408,13 +420,14 @@ io::Task<Result<void>> LogDirs::mark_clean(BrokerEpoch epoch, std::vector<Closed
     auto removed = co_await remove_journal(reactor_.files(), all_[i].path);
     if (!removed.has_value()) co_return removed;
     if (stays_unclean_[i]) continue;
-    const FinalCheckpoints stop{checkpoints_.of(i).recovery_points.checksum(),
-                                checkpoints_.of(i).high_watermarks.checksum()};
+    const FinalCheckpoints stop = final_checkpoints(checkpoints_.of(i));
     const auto listed = co_await manifests_[i].append(closed_lines + stop_line(stop));
     // If this line is not written either, the next start examines each folder instead.
     if (!listed.has_value() && !closed_lines.empty()) (void)co_await manifests_[i].append(stop_line(stop));
     const std::string path = join_path(all_[i].path, clean_shutdown_name);
-    Slice text = Slice::copy_of(as_bytes(clean_shutdown_text(epoch)));
+    // The folders of such a stop may not show that it was the last, so a second file must vouch for the checkpoints.
+    const std::string note = closed_lines.empty() ? "" : marker_note(stop);
+    Slice text = Slice::copy_of(as_bytes(clean_shutdown_text(epoch, note)));
     auto replaced = co_await reactor_.files().replace_file(path, std::move(text));
     if (!replaced.has_value()) co_return std::unexpected(broken(path, replaced.error()));
   }

@@ -111,7 +111,8 @@ Result<Uuid> parse_partition_metadata(std::string_view text) {
   return *id;
 }
 
-std::string clean_shutdown_text(BrokerEpoch epoch) {
+std::string clean_shutdown_text(BrokerEpoch epoch, std::string_view note) {
+  if (!note.empty()) return fmt::format(R"({{"version":0,"brokerEpoch":{},"highwater":"{}"}})", epoch, note);
   return fmt::format("{{\"version\":0,\"brokerEpoch\":{}}}", epoch);
 }
 

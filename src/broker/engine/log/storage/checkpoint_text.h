@@ -53,7 +53,8 @@ Result<OffsetsByName> parse_protected_checkpoint(std::string_view text);
 std::string partition_metadata_text(const Uuid& topic_id);
 Result<Uuid> parse_partition_metadata(std::string_view text);
 
-std::string clean_shutdown_text(BrokerEpoch epoch);
+// Apache Kafka ignores the `note`, which needs no escaping.
+std::string clean_shutdown_text(BrokerEpoch epoch, std::string_view note = {});
 // Nothing when the text is not what we or Kafka write: the stop was clean all the same, only the epoch is unknown.
 std::optional<BrokerEpoch> parse_clean_shutdown(std::string_view text);
 

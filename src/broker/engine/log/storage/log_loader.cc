@@ -223,6 +223,11 @@ bool LogLoader::is_listed(std::string_view name) const {
   return std::ranges::binary_search(folder_, name, {}, &io::DirectoryEntry::name);
 }
 
+bool LogLoader::uses_closing_files() const {
+  return plan().was_closed_cleanly &&
+         !(store_.loaded_.is_bare && store_.segments_.front()->written <= bare_log_bytes_max);
+}
+
 io::Task<Loaded<OpenReport>> LogLoader::load() {
   OpenFiles& files = store_.shared_.files;
   auto listed = co_await files.list(store_.directory_);
@@ -246,8 +251,10 @@ io::Task<Loaded<OpenReport>> LogLoader::load() {
   folder_ = std::move(*listed);
   if (!is_listed(extents_name)) store_.extents_.note_no_file();
   std::vector<Offset> bases;
+  store_.loaded_.is_bare = plan().finds_losses && !is_listed(epoch_checkpoint_name);
   for (const io::DirectoryEntry& entry : folder_) {
     const auto name = parse_offset_file_name(entry.name);
+    if (name.has_value() && (name->suffix != suffix::log || name->offset != 0)) store_.loaded_.is_bare = false;
     if (name.has_value() && name->suffix == suffix::log && !entry.is_directory) bases.push_back(name->offset);
     if (entry.name == suspect_marker_name) report_.has_suspect_marker = true;
     if (entry.name == local_start_name) store_.has_local_start_file_ = true;
@@ -270,8 +277,10 @@ io::Task<Loaded<OpenReport>> LogLoader::load() {
   const Offset log_start = store_.start();
 
   Loaded<Offset> end = plan().log_start;
-  if (plan().was_closed_cleanly) {
+  if (uses_closing_files()) {
     end = co_await load_cleanly();
+  } else if (plan().was_closed_cleanly) {
+    end = co_await load_bare();
   } else {
     end = co_await recover();
     if (end.has_value() && !must_reload()) end = co_await drop_empty_segments(*end);
@@ -283,7 +292,7 @@ io::Task<Loaded<OpenReport>> LogLoader::load() {
     if (!end.has_value()) co_return std::unexpected(end.error());
     co_return report_;
   }
-  if (plan().was_closed_cleanly) {
+  if (uses_closing_files()) {
     log::EpochCache known = store_.admission_.epochs();
     store_.admission_ = log::Admission(log_start, *end);
     store_.admission_.mutable_epochs() = std::move(known);
@@ -578,7 +587,7 @@ io::Task<Loaded<void>> LogLoader::load_epochs() {
   store_.epochs_dirty_ = true;
   // A log that was killed in its first segment never had one, and recovery reads all of it. Of an empty log there is
   // nothing to tell.
-  const bool is_young = is_missing && !plan().was_closed_cleanly && store_.segments_.size() == 1;
+  const bool is_young = is_missing && !uses_closing_files() && store_.segments_.size() == 1;
   if (is_young || store_.segments_.front()->size == 0) co_return Loaded<void>{};
   store_.logger_.warn("{} cannot be used: {}; making it anew from the log", path, epochs.error().text);
   epochs_are_new_ = true;

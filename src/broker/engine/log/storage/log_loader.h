@@ -61,6 +61,7 @@ class LogLoader {
 
   // log_recovery.cc
   io::Task<Loaded<Offset>> recover();
+  io::Task<Loaded<Offset>> load_bare();
   // Why a batch cannot be what stands at `end` of this log.
   static recovery::BatchFault fault_of(const records::RawBatch& batch, const Segment& segment, Offset end);
   // The same, but only for the batch itself, wherever it stands in the log.
@@ -101,6 +102,8 @@ class LogLoader {
   OpenFailure broken_in_any_segment(io::IoError error) const;
   const OpenPlan& plan() const { return evidence_.plan; }
   bool is_listed(std::string_view name) const;
+  // Whether its closing files say what the log holds. Otherwise the segments are read.
+  bool uses_closing_files() const;
   bool must_reload() const { return is_overlong() || cut_end_.has_value(); }
 
   LogStore& store_;

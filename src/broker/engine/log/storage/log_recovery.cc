@@ -98,6 +98,20 @@ io::Task<Loaded<Offset>> LogLoader::recover() {
   co_return store_.admission_.log_end();
 }
 
+// The clean stop has synced the segment, so nothing is written and nothing may be torn.
+io::Task<Loaded<Offset>> LogLoader::load_bare() {
+  Segment& segment = *store_.segments_.front();
+  store_.admission_ = log::Admission(segment.base, segment.base);
+  auto found = co_await scan_segment(segment);
+  if (!found.has_value()) co_return std::unexpected(found.error());
+  if (is_overlong()) co_return store_.end();
+  evidence_.segment = *found;
+  const recovery::Verdict verdict = recovery::decide(evidence_);
+  auto done = co_await carry_out(verdict, &segment);
+  if (!done.has_value()) co_return std::unexpected(done.error());
+  co_return store_.end();
+}
+
 io::Task<Loaded<recovery::SegmentEvidence>> LogLoader::scan_segment(Segment& segment) {
   const std::uint64_t file_size = segment.written;
   segment.reset();

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/open_log.h"
 #include "broker/engine/log/storage/tiered_log.h"
 #include "broker/engine/log/storage/time_index_note.h"
 #include "broker/machines/log/producer_snapshot.h"
@@ -222,6 +223,34 @@ bool LogStore::has_only_new_empty_epochs() const {
   return loaded_.epochs.has_value() && std::ranges::equal(with_records.entries(), loaded_.epochs->entries());
 }
 
+// Without an index, Apache Kafka derives all of these files from the segment, also after a clean stop.
+bool LogStore::may_stay_bare() const {
+  if (!loaded_.is_bare || cuts_ != 0 || epochs_on_disk_ || segments_.size() != 1 || is_tiered()) return false;
+  const Segment& only = *segments_.front();
+  return only.base == 0 && start() == 0 && only.size <= bare_log_bytes_max && !only.has_aborted_file();
+}
+
+io::Task<void> LogStore::add_closing_files(std::vector<io::NewFile>& last) {
+  Segment& active = *segments_.back();
+  active.finish_times();
+  active.add_indexes(last);
+  if (needs_time_index_note(active))
+    last.push_back(
+        {join_path(directory_, time_index_note_name), Slice::copy_of(as_bytes(time_index_note_text(active)))});
+  const bool is_unchanged = end() == closed_end_ && cuts_ == 0;
+  if (is_unchanged && shared_.closes_many && has_only_new_empty_epochs()) epochs_dirty_ = false;
+  // Kafka expects the file even when it says nothing.
+  if (epochs_dirty_ || !epochs_on_disk_) last.push_back(epochs_file());
+  if (is_tiered()) last.push_back(TieredLog(*this).file());
+  // Of a log that nothing was ever written to Kafka leaves none (ProducerStateManager.takeSnapshot).
+  // The one at a local start is there already, or must stay missing (tiered_log.h).
+  const bool has_snapshot = is_unchanged && loaded_.snapshot == end();
+  if (!has_snapshot && end() > 0 && (end() > local_start() || start() == local_start())) {
+    Slice producers = co_await encode_producers();
+    last.push_back({join_path(directory_, offset_file_name(end(), suffix::snapshot)), std::move(producers)});
+  }
+}
+
 io::Task<Result<void, StoreError>> LogStore::close() {
   std::vector<io::NewFile> last;
   auto closed = co_await close_but_for(last);
@@ -245,24 +274,7 @@ io::Task<Result<void, StoreError>> LogStore::close_but_for(std::vector<io::NewFi
   state_ = State::closed;
   auto left = co_await leave_journal();
   if (!left.has_value()) co_return std::unexpected(StoreError::fenced);
-  Segment& active = *segments_.back();
-  active.finish_times();
-  active.add_indexes(last);
-  if (needs_time_index_note(active))
-    last.push_back(
-        {join_path(directory_, time_index_note_name), Slice::copy_of(as_bytes(time_index_note_text(active)))});
-  const bool is_unchanged = end() == closed_end_ && cuts_ == 0;
-  if (is_unchanged && shared_.omits_empty_epochs && has_only_new_empty_epochs()) epochs_dirty_ = false;
-  // Kafka expects the file even when it says nothing.
-  if (epochs_dirty_ || !epochs_on_disk_) last.push_back(epochs_file());
-  if (is_tiered()) last.push_back(TieredLog(*this).file());
-  // Of a log that nothing was ever written to Kafka leaves none (ProducerStateManager.takeSnapshot).
-  // The one at a local start is there already, or must stay missing (tiered_log.h).
-  const bool has_snapshot = is_unchanged && loaded_.snapshot == end();
-  if (!has_snapshot && end() > 0 && (end() > local_start() || start() == local_start())) {
-    Slice producers = co_await encode_producers();
-    last.push_back({join_path(directory_, offset_file_name(end(), suffix::snapshot)), std::move(producers)});
-  }
+  if (!shared_.closes_many || !may_stay_bare()) co_await add_closing_files(last);
   // A gap in the active segment is not recorded yet. If this fails, a later start reports the gap as damage.
   if (!settings_.cleanup_compact) (void)co_await extents_.save();
   for (const auto& segment : segments_) segment->log.close();

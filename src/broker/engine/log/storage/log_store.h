@@ -72,7 +72,7 @@ struct StoreShared {
   compress::ContextShelf shelf;                      // for batches that are validated or rewritten
   std::int64_t producer_expiration_ms = 86'400'000;  // producer.id.expiration.ms
   std::uint64_t large_write_bytes = 0;               // highwater.large.write.bytes; 0: no write is large
-  bool omits_empty_epochs = false;  // closing a log does not rewrite its epochs only for those without records
+  bool closes_many = false;  // a stop then omits the files that a start can derive; see close_but_for()
 };
 
 struct StoreCounters {
@@ -287,6 +287,8 @@ class LogStore final : private io::TurnEndHook {
   io::Task<Result<void, StoreError>> close();
   // The same, but for the small files that end the log: they are added to `last`, and the log is closed cleanly when
   // whoever closes many logs has replaced all of them (FileSystem::replace_files). Only what the disk lacks is added.
+  // With StoreShared::closes_many, epochs without records are not, and a small log that has none of the files gets
+  // none.
   io::Task<Result<void, StoreError>> close_but_for(std::vector<io::NewFile>& last);
   // Stops using the files without writing to them; for a log whose directory goes away.
   io::Task<void> abandon();
@@ -453,6 +455,8 @@ class LogStore final : private io::TurnEndHook {
   io::Task<io::IoStatus> begin_behind_remote(Slice producers);
   // `folder` is the listing of the log's folder, if the caller has one.
   bool has_only_new_empty_epochs() const;
+  bool may_stay_bare() const;
+  io::Task<void> add_closing_files(std::vector<io::NewFile>& last);
   io::Task<io::IoStatus> rebuild_producers(const std::vector<io::DirectoryEntry>* folder = nullptr);
   io::Task<io::IoStatus> refresh_largest(Segment& segment);
   io::Task<io::IoResult<TimestampOffset>> largest_from(Segment& segment, Offset from);
@@ -545,6 +549,7 @@ class LogStore final : private io::TurnEndHook {
   bool epochs_on_disk_ = false;
   // What the folder had when the log was opened.
   struct LoadedFiles {
+    bool is_bare = false;  // no more than the segment at offset 0: no index, snapshot or epochs
     Offset snapshot = no_offset;
     std::optional<log::EpochCache> epochs;  // those with records; kept only if the log was closed
   } loaded_;

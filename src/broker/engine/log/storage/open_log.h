@@ -17,6 +17,10 @@ class LogStore;
 
 using OpenPlan = recovery::OpenPlan;
 
+// A clean stop may leave a log up to this size bare: without indexes, snapshot and epochs. Reading it whole costs less
+// than reading those.
+inline constexpr std::uint64_t bare_log_bytes_max = 64 << 10;
+
 struct OpenReport {
   std::uint64_t truncated_bytes = 0;  // above the recovery point
   std::uint32_t recovered_segments = 0;

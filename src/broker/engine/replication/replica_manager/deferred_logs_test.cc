@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "broker/engine/log/storage/checkpoint_text.h"
+#include "broker/engine/log/storage/open_log.h"
 #include "broker/engine/replication/partition/hosted_partitions.h"
 #include "broker/engine/replication/replica_manager/replica_faults.h"
 #include "broker/engine/test_node/test_rig.h"
@@ -27,12 +28,15 @@ io::Task<void> start_in_epoch(TestNode& node, BrokerEpoch previous, Epoch leader
   co_await node.directories().end_start(node.broker_epoch);
 }
 
+// The logs are too large to stay bare.
+const std::string old_value(bare_log_bytes_max, 'o');
+
 io::Task<void> write_and_stop(TestNode& node) {
   node.host().set_eager_logs_max(0);
   co_await node.start(closed_log_count, 0);
   co_await node.directories().end_start(stopped_epoch);
   for (std::int32_t index = 0; index < closed_log_count; ++index) {
-    const auto appended = co_await node.append(idempotent_batch("old", 0), Acks::all, index);
+    const auto appended = co_await node.append(idempotent_batch(old_value, 0), Acks::all, index);
     REQUIRE(appended.error == ErrorCode::none);
   }
   co_await node.stop();
@@ -64,9 +68,9 @@ io::Task<void> use_one_by_one(TestNode& node) {
   CHECK(deferred_count(node) == 4);
 
   const auto read = co_await node.read(0, 0);
-  CHECK(values_in(read) == Values{"old"});
+  CHECK(values_in(read) == Values{old_value});
   CHECK(deferred_count(node) == 3);
-  const auto repeated = co_await node.append(idempotent_batch("old", 0), Acks::all, 1);
+  const auto repeated = co_await node.append(idempotent_batch(old_value, 0), Acks::all, 1);
   CHECK(repeated.error == ErrorCode::none);
   CHECK(replica_at(node, 1).partition->store().end() == 1);
   const Faults faults = co_await node.router().find_faults();
@@ -99,7 +103,7 @@ io::Task<void> append_behind_waiting_request(TestNode& node) {
   node.tasks.spawn(append_to_each(node, "second", {0}));
   while (replica_at(node, 0).partition->high_watermark() < 3) co_await pause(node, Duration::from_ms(1));
   const auto read = co_await node.read(0, 0);
-  CHECK(values_in(read) == Values{"old", "first", "second"});
+  CHECK(values_in(read) == Values{old_value, "first", "second"});
 }
 
 TEST_CASE("an append does not overtake one that waits for another log") {
@@ -204,6 +208,63 @@ TEST_CASE("nothing is deferred after another program, another checkpoint or a cr
   run_after_stop({start_after_other_program});
   run_after_stop({start_with_other_checkpoint});
   run_after_stop({start_and_crash, start_after_crash});
+}
+
+io::Task<void> start_without_manifest(TestNode& node) {
+  REQUIRE(disk_of(node).remove("/data/highwater-replicas").has_value());
+  co_await start_in_epoch(node, stopped_epoch + 1, 4);
+  for (std::int32_t index = 0; index < closed_log_count; ++index) {
+    CHECK(replica_at(node, index).is_online());
+    CHECK(!replica_at(node, index).is_suspect());
+  }
+}
+
+TEST_CASE("the loss of the manifest alone makes no unchanged log suspect") {
+  run_after_stop({read_one_and_write_another, start_without_manifest});
+}
+
+io::Task<void> write_small_logs(TestNode& node) {
+  node.host().set_eager_logs_max(0);
+  co_await node.start(closed_log_count, 0);
+  co_await node.directories().end_start(stopped_epoch - 1);
+  for (const std::int32_t index : {0, 1, 2}) (void)co_await node.append(idempotent_batch("a", 0), Acks::all, index);
+  node.broker_epoch = stopped_epoch - 1;
+  co_await node.stop();
+}
+
+io::Task<void> extend_small_logs(TestNode& node) {
+  co_await start_in_epoch(node, stopped_epoch - 1, 2);
+  (void)co_await node.append(idempotent_batch("b", 1), Acks::all, 0);
+  (void)co_await node.append(one_record(old_value), Acks::all, 1);
+  co_await node.stop();
+  for (const char* bare : {"/data/topic-0", "/data/topic-2", "/data/topic-3"})
+    CHECK(disk_of(node).list(bare)->size() == 2);
+  CHECK(disk_of(node).content("/data/topic-1/leader-epoch-checkpoint") == "0\n2\n0 0\n2 1\n");
+}
+
+io::Task<void> use_small_logs(TestNode& node) {
+  const std::string path = "/data/topic-2/00000000000000000000.log";
+  std::string flipped = *disk_of(node).content(path);
+  flipped.back() ^= 1;
+  REQUIRE(disk_of(node).put(path, flipped));
+  co_await start_in_epoch(node, stopped_epoch, 4);
+  const auto repeated = co_await node.append(idempotent_batch("b", 1), Acks::all, 0);
+  CHECK(repeated.error == ErrorCode::none);
+  const auto read = co_await node.read(0, 0);
+  CHECK(values_in(read) == Values{"a", "b"});
+  CHECK(replica_at(node, 0).partition->store().admission().epochs().checkpoint_text() == "0\n3\n0 0\n2 1\n4 2\n");
+  const OffsetResult by_time = co_await node.find(1000, 0);
+  CHECK(by_time.offset == 0);
+  const auto refused = co_await node.read(0, 2);
+  CHECK(refused.error == ErrorCode::kafka_storage_error);
+  CHECK(disk_of(node).content(path) == flipped);
+  const auto first = co_await node.append(one_record("first"), Acks::all, 3);
+  CHECK(first.error == ErrorCode::none);
+}
+
+TEST_CASE("a small log stays bare, and is read whole for its epochs and producers") {
+  Rig rig;
+  for (const Script script : {write_small_logs, extend_small_logs, use_small_logs}) rig.run(script);
 }
 
 io::Task<void> start_with_peers(TestNode& node) {

@@ -308,7 +308,7 @@ io::Task<void> ReplicaManager::stop() {
   impl_->partitions.stop_serving();
   impl_->reads.end_all();
   for (auto& [path, journal] : impl_->store.journals) journal.begin_stop();
-  impl_->store.omits_empty_epochs = impl_->has_many_logs();
+  impl_->store.closes_many = impl_->has_many_logs();
   impl_->closer.close_all();
   co_await impl_->partitions.operations().wait(impl_->reactor);
   for (auto& [path, journal] : impl_->store.journals) co_await journal.stop();
