@@ -24,7 +24,7 @@ Result<void> RootFiles::read_checkpoint(std::string_view name) {
   // A backup has these copies in files of their own, which every release reads.
   if (has_checksum(name)) {
     HW_ASSIGN(const auto manifest, read_whole(engine::join_path(source_, engine::replica_list_name)));
-    engine::OffsetCopies copies = engine::parse_manifest(manifest.value_or("")).copies;
+    engine::OffsetCopies copies = engine::parse_directory_manifest(manifest.value_or("")).copies;
     if (auto& copy = name == engine::protected_starts_name ? copies.log_starts : copies.compacted; copy.has_value()) {
       checkpoints_[name] = std::move(*copy);
       return {};

@@ -61,7 +61,7 @@ void read_block(std::string_view block, DirectoryManifest& manifest) {
 
 }  // namespace
 
-DirectoryManifest parse_manifest(std::string_view text) {
+DirectoryManifest parse_directory_manifest(std::string_view text) {
   DirectoryManifest manifest{.replicas = parse_replica_list(text)};
   std::size_t block = 0;
   for (std::size_t at = 0, end = text.find('\n'); end != std::string_view::npos; end = text.find('\n', at)) {
@@ -76,7 +76,7 @@ DirectoryManifest parse_manifest(std::string_view text) {
   return manifest;
 }
 
-std::string manifest_text(const ReplicaList& replicas, const OffsetCopies& copies) {
+std::string directory_manifest_text(const ReplicaList& replicas, const OffsetCopies& copies) {
   std::string text = replica_list_text(replicas);
   for (const TopicPartition& partition : replicas.journaled) text += journaled_replica_line(partition);
   if (copies.log_starts.has_value()) text += copy_lines(OffsetCopy::log_starts, *copies.log_starts);

@@ -32,9 +32,9 @@ struct DirectoryManifest {
 
 // If a checksum is wrong, only `replicas` is filled. A last block without a checksum is an interrupted write, and
 // likewise counts only for `replicas`.
-DirectoryManifest parse_manifest(std::string_view text);
+DirectoryManifest parse_directory_manifest(std::string_view text);
 // One block with its checksum, as a running broker has it: without the lines of a clean stop.
-std::string manifest_text(const ReplicaList& replicas, const OffsetCopies& copies);
+std::string directory_manifest_text(const ReplicaList& replicas, const OffsetCopies& copies);
 
 // The lines that replace a copy, and those that turn `before` into `after`.
 std::string copy_lines(OffsetCopy copy, const OffsetsByName& offsets);

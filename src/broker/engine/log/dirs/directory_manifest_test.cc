@@ -19,12 +19,12 @@ std::string stopped_manifest() {
   const ReplicaList list{7, {{{"a-b", 3}, manifest_topic_id}}};
   std::string closed;
   add_closed_line(closed, "a-b", 3, {10, 20, 30, no_offset});
-  return manifest_text(list, {.log_starts = OffsetsByName{{{"a-b", 3}, 5}}}) +
+  return directory_manifest_text(list, {.log_starts = OffsetsByName{{{"a-b", 3}, 5}}}) +
          as_block(closed + stop_line(FinalCheckpoints{1, 2}));
 }
 
 TEST_CASE("a manifest is read as it was written") {
-  const DirectoryManifest manifest = parse_manifest(stopped_manifest());
+  const DirectoryManifest manifest = parse_directory_manifest(stopped_manifest());
   CHECK(manifest.replicas.broker_epoch == 7);
   CHECK(manifest.replicas.topic_ids.size() == 1);
   CHECK(manifest.replicas.stop.has_value());
@@ -35,11 +35,12 @@ TEST_CASE("a manifest is read as it was written") {
 
 TEST_CASE("a damaged or cut manifest names no closed log and no wrong start") {
   const std::string text = stopped_manifest();
-  const OffsetsByName starts = *parse_manifest(text).copies.log_starts;
+  const OffsetsByName starts = *parse_directory_manifest(text).copies.log_starts;
   for (std::size_t bit = 0; bit < text.size() * 8; ++bit) {
     std::string flipped = text;
     flipped[bit / 8] = static_cast<char>(flipped[bit / 8] ^ (1 << (bit % 8)));
-    for (const DirectoryManifest& manifest : {parse_manifest(flipped), parse_manifest(text.substr(0, bit / 8))}) {
+    for (const DirectoryManifest& manifest :
+         {parse_directory_manifest(flipped), parse_directory_manifest(text.substr(0, bit / 8))}) {
       REQUIRE(manifest.closed.empty());
       REQUIRE(manifest.copies.log_starts.value_or(starts) == starts);
     }
@@ -47,7 +48,7 @@ TEST_CASE("a damaged or cut manifest names no closed log and no wrong start") {
 }
 
 TEST_CASE("a list of replicas without checksums counts as before") {
-  const DirectoryManifest manifest = parse_manifest(replica_list_text({7, {{{"t", 0}, manifest_topic_id}}}));
+  const DirectoryManifest manifest = parse_directory_manifest(replica_list_text({7, {{{"t", 0}, manifest_topic_id}}}));
   CHECK(manifest.replicas.find("t", 0) == manifest_topic_id);
   CHECK(manifest.copies.log_starts == std::nullopt);
 }
@@ -61,7 +62,7 @@ TEST_CASE("the changes of a copy lead to its last state") {
     for (std::int32_t index = 0; index < 6; ++index)
       if (random.between(0, 2) != 0) after[{index % 2 == 0 ? "t" : "t-1", index}] = random.between(0, 1);
     text += as_block(change_lines(OffsetCopy::compacted, before, after));
-    REQUIRE(parse_manifest(text).copies.compacted == after);
+    REQUIRE(parse_directory_manifest(text).copies.compacted == after);
     before = after;
   }
 }
@@ -70,7 +71,7 @@ io::Task<void> append_many_starts(TestNode& node) {
   REQUIRE(disk_of(node).make_directories("/data").has_value());
   ManifestWriter writer(node.reactor(), "/data");
   OffsetsByName starts;
-  const std::string first = manifest_text({7, {{{"t", 0}, manifest_topic_id}}}, {.log_starts = starts});
+  const std::string first = directory_manifest_text({7, {{{"t", 0}, manifest_topic_id}}}, {.log_starts = starts});
   auto written = co_await writer.replace(first);
   for (Offset start = 1; start <= 15 && written.has_value(); ++start) {
     const OffsetsByName before = starts;
@@ -80,7 +81,7 @@ io::Task<void> append_many_starts(TestNode& node) {
   REQUIRE(written.has_value());
   const std::string text = *disk_of(node).content("/data/highwater-replicas");
   CHECK(text.size() < std::size_t{3} << 19);
-  const DirectoryManifest manifest = parse_manifest(text);
+  const DirectoryManifest manifest = parse_directory_manifest(text);
   CHECK(manifest.replicas.find("t", 0) == manifest_topic_id);
   CHECK(manifest.copies.log_starts == starts);
 }

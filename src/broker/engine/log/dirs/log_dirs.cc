@@ -158,7 +158,7 @@ io::Task<Result<std::optional<BrokerEpoch>>> LogDirs::examine_run(std::size_t nu
   const std::string& root = all_[number].path;
   DirectoryEvidence& evidence = lost_logs_.directories[number];
   const auto list = co_await files.read_file(join_path(root, replica_list_name), replica_list_bytes_max);
-  DirectoryManifest manifest = list.has_value() ? parse_manifest(as_text(list->view())) : DirectoryManifest{};
+  DirectoryManifest manifest = list.has_value() ? parse_directory_manifest(as_text(list->view())) : DirectoryManifest{};
   evidence.replicas = std::move(manifest.replicas);
   evidence.is_blank = !list.has_value() && list.error() == IoError::not_found;
   const std::string path = join_path(root, clean_shutdown_name);
@@ -384,7 +384,7 @@ io::Task<Result<void>> LogDirs::write_run_files(std::size_t number, const Direct
   // The sync that follows the list persists their names too.
   const auto restored = co_await checkpoints_.restore_ends(number);
   if (!restored.has_value()) co_return restored;
-  const auto replaced = co_await manifests_[number].replace(manifest_text(list, checkpoints_.copies(number)));
+  const auto replaced = co_await manifests_[number].replace(directory_manifest_text(list, checkpoints_.copies(number)));
   if (!replaced.has_value()) co_return std::unexpected(broken(join_path(root, replica_list_name), replaced.error()));
   for (const std::string_view name : {protected_starts_name, protected_compacted_name})
     (void)co_await reactor_.files().remove(join_path(root, name));

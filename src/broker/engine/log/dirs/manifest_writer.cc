@@ -20,9 +20,9 @@ struct ManifestRewrite {
   std::string text = {};  // empty if the file is to stay
 
   void run() {
-    const DirectoryManifest manifest = parse_manifest(as_text(old_text.view()));
+    const DirectoryManifest manifest = parse_directory_manifest(as_text(old_text.view()));
     if (manifest.replicas.broker_epoch.has_value() && !manifest.replicas.stop.has_value())
-      text = manifest_text(manifest.replicas, manifest.copies);
+      text = directory_manifest_text(manifest.replicas, manifest.copies);
   }
 };
 
