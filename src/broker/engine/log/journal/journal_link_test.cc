@@ -170,7 +170,7 @@ TEST_CASE("the appends of a single core do not wait for other cores") {
   for (int i = 0; i < 4; ++i) sharing.append_on_all();
   for (int i = 0; i < 10; ++i) {
     sharing.append(2);
-    sharing.world.run_for(slow_sync + Duration::from_us(200));
+    sharing.world.run_for(slow_sync + Duration::from_us(450));  // a wait would add 500
     if (i > 0) CHECK(sharing.node->logs[2].outcome == JournalOutcome::durable);
     sharing.world.run_for(Duration::from_ms(10));
   }

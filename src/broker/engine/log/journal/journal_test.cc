@@ -48,6 +48,7 @@ class Fixture {
  public:
   explicit Fixture(std::uint64_t bytes = 1 << 20, int logs = 3) {
     REQUIRE(disk.make_directories("/data").has_value());
+    REQUIRE(disk.sync_directory("/").has_value());
     process_ = &machine_.start(
         {}, [&](io::sim::Process& started) { return std::make_unique<Writer>(started.reactor(0), bytes, logs); });
     CHECK(append(0) == JournalOutcome::unavailable);  // creates the files
