@@ -4,7 +4,7 @@
 //
 // A partition that fails rests alone, outside of the session; pauses begin short, for after an election the metadata of
 // leader and follower are only moments apart. If the leader reads ahead, a fetch names both the log end and the
-// committed end (docs/decisions/0025). Otherwise the offset that is asked for is committed here, except far behind the
+// committed end (docs/decisions/0026). Otherwise the offset that is asked for is committed here, except far behind the
 // leader's watermark (log::may_ask_behind).
 // Owned by the Fetcher. Kafka: AbstractFetcherThread, ReplicaFetcherThread, RemoteLeaderEndPoint.
 #pragma once
