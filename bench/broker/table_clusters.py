@@ -119,10 +119,13 @@ class Topic:
         def window(length: float) -> Window:
             return observe(partial(client.steady, rate, length), self.cluster.broker_pids(), self.idle_pids)
 
+        client.steady(1000, 0.01)  # opens its consumer
         for _ in range(LEAD_INS_MAX):
-            if window(min(seconds, LEAD_IN_SECONDS))["jit"] <= JIT_SHARE_MAX:
+            found = window(min(seconds, LEAD_IN_SECONDS))
+            if found["jit"] <= JIT_SHARE_MAX or found["late_seconds"] > LEAD_IN_SECONDS:
                 break
-        found = window(seconds)
+        if found["late_seconds"] <= LEAD_IN_SECONDS:  # otherwise it carries less than half of the load, and a window would only take long
+            found = window(seconds)
         client.flood(0)  # closes its consumer
         write_back(self.disks)
         return found | {"cpu_us": found["cpu_seconds"] / found["records"] * 1e6}

@@ -86,9 +86,9 @@ class Run:
                     yield number, system
 
     def runs_sentence(self, systems: Sequence[System] = ()) -> str:
-        variants = [one.title for one in systems if one.is_variant and self.variant_rounds < self.rounds]
-        others = f", and {self.variant_rounds} for each variant" if variants else ""
-        return f"Runs last {self.window_seconds:g} s; there are {self.rounds} in alternating order{others}."
+        variants = sum(one.is_variant for one in systems) * (self.variant_rounds < self.rounds)
+        others = f" ({self.variant_rounds} for the last {variants} systems)" if variants else ""
+        return f"Runs of {self.window_seconds:g} s, in alternating order: {self.rounds} per figure{others}."
 
     def stored(self, systems: Iterable[System], key: Iterable[object], measure: Callable[[], Value]) -> Value:
         """Measures only what --results does not hold for the same programs. The value must survive JSON."""

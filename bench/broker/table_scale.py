@@ -89,6 +89,16 @@ class WideBroker:
     def wait_until_closed(self) -> None:
         until(PATIENCE, "that no idle log has a descriptor", lambda: self.open_segments() == 0)
 
+    def wait_until_opened(self) -> None:
+        """Each core logs when it begins and when it has finished to open logs in the background."""
+
+        def is_done() -> bool:
+            assert self.node.process is not None
+            log = self.node.process.output
+            return bool(log.count("cleanly closed logs at their first use") == log.count("cleanly closed logs in "))
+
+        until(PATIENCE, "that all logs are open", is_done)
+
     def mib(self, field: str) -> float:
         with open(f"/proc/{self.pid}/status", encoding="ascii") as status:
             return next(int(line.split()[1]) / 1024 for line in status if line.startswith(field))
@@ -116,7 +126,7 @@ def write_steadily(broker: WideBroker, seconds: float, latencies: list[float]) -
 def lines(run: Run) -> Iterator[str]:
     broker = WideBroker(run)
     busy, idle_seconds = broker.partitions, run.seconds(IDLE_SECONDS)
-    yield f"One Highwater node with its defaults and {len(broker.ends) * busy:,} partitions, each with one replica and at least one record. One run."
+    yield f"One Highwater node with its defaults and {len(broker.ends) * busy:,} partitions, each with one replica and a few records of 100 B. One run."
     yield "A start ends when every partition has answered with its right end offset."
     yield head("", "")
     broker.node.format()
@@ -137,7 +147,11 @@ def lines(run: Run) -> Iterator[str]:
         highest = max(highest, broker.mib("VmHWM"))
         yield row("a clean stop", f"{timed(broker.stop):.1f} s")
         broker.node.configure({"highwater.scrub.bytes.per.second": 0})  # its pass would cover both windows
+        began = time.monotonic()
         yield row("the next start", f"{timed(broker.start):.1f} s")
+        yield row(f"then a first write to {busy:,} of them", f"{timed(lambda: broker.write(list(broker.ends)[-1])):.2f} s")
+        broker.wait_until_opened()
+        yield row("from that start until all logs are checked", f"{time.monotonic() - began:.1f} s")
         broker.wait_until_closed()
         yield row(f"all idle for {idle_seconds:g} s, without a scrub", broker.usage_during(lambda: time.sleep(idle_seconds)))
         latencies: list[float] = []
@@ -147,7 +161,9 @@ def lines(run: Run) -> Iterator[str]:
         yield row(f"{busy:,} are busy, each with {REQUESTS_PER_SECOND} records of 100 B per second", usage)
         yield row("a request that writes to all busy ones, median", f"{statistics.median(latencies) * 1e3:.0f} ms")
         broker.wait_until_served()
-        yield row("highest resident memory", f"{max(highest, broker.mib('VmHWM')):,.0f} MiB")
+        highest = max(highest, broker.mib("VmHWM"))
+        yield row("a clean stop after that", f"{timed(broker.stop):.1f} s")
+        yield row("highest resident memory", f"{highest:,.0f} MiB")
     finally:
         broker.node.kill()
 
