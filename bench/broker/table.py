@@ -98,6 +98,7 @@ def main() -> int:
     parser.add_argument("--earlier", help="the folder of an earlier highwater, whose rates on the machine's own disk are a further column")
     parser.add_argument("--rounds", type=int, default=5, help="the runs of each system on each load")
     parser.add_argument("--variant-rounds", type=int, help="fewer runs for the variants: other settings, disks without a cache, Apache on cloud disks")
+    parser.add_argument("--skip", nargs="+", default=[], metavar="TITLE", help="variants that are not measured")
     parser.add_argument("--seconds", type=float, default=30, help="of a run")
     parser.add_argument("--records-per-second", type=int, default=1000, help="the fixed rate of the section replicas, which Apache must carry")
     parser.add_argument("--warm-seconds", type=float, default=600, help="no further load of a JVM's warm-up begins after this time")

@@ -58,7 +58,7 @@ class Run:
         self.options, self.root = options, root
         self.binaries, self.jars, self.smoke = os.path.abspath(options.bin), options.jars, options.smoke
         self.rounds = 1 if self.smoke else options.rounds
-        self.variant_rounds = min(self.rounds, self.rounds if options.variant_rounds is None else options.variant_rounds)
+        self.variant_rounds = min(self.rounds, options.variant_rounds or self.rounds)
         self.window_seconds = self.seconds(options.seconds)
         self.apache = servers.Apache(self.jars, ".") if self.jars else None  # for Java clients
         self.highwater = System("Highwater", self.binaries)
@@ -76,7 +76,7 @@ class Run:
         return min(full, SMOKE_SECONDS) if self.smoke else full
 
     def available(self, *systems: System) -> list[System]:
-        return [one for one in systems if (self.jars or not one.is_apache) and (self.variant_rounds or not one.is_variant)]
+        return [one for one in systems if (self.jars or not one.is_apache) and not (one.is_variant and one.title in self.options.skip)]
 
     def turns(self, systems: Sequence[System]) -> Iterator[tuple[int, System]]:
         """Each round reverses the order. Variants take part in the last rounds, when a JVM is warmest."""
