@@ -1,0 +1,74 @@
+"""What one request costs a broker with 1, 4 and 16 reactors, by counts, so a machine with fewer CPUs will do. A topic has 64 partitions,
+and requests go one at a time. Under load, requests share syncs and wake-ups, so these are upper bounds.
+
+to all          one Produce request for all 64 partitions
+to one          a request for one partition, another each time
+to a consumer   the same, with the fetch of a consumer that waits on all partitions
+to followers    the same with three replicas, with the fetches of both followers; the counts are the leader's
+
+messages        between cores (highwater_core_messages_total)
+syncs           of journals and segments
+system calls    of all threads; needs `perf` and the right to trace"""
+
+import argparse
+import os
+import shutil
+import signal
+import subprocess
+import tempfile
+from collections.abc import Callable
+from functools import partial
+
+from bench.broker.loaded_cluster import end_on_sigterm
+from tests.broker.support.reactor_counts import CountedLeader, counted_leader
+
+
+def system_calls(pid: int, work: Callable[[], None]) -> float | None:
+    """Does the work in any case."""
+    if shutil.which("perf") is None:
+        work()
+        return None
+    # perf starts its command when it counts.
+    command = ["perf", "stat", "-x,", "-e", "raw_syscalls:sys_enter", "-p", str(pid), "--", "sh", "-c", "echo; exec cat"]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as perf:
+        assert perf.stdout is not None
+        perf.stdout.readline()
+        work()
+        perf.send_signal(signal.SIGINT)
+        report = perf.communicate()[1]
+    counts = [line.split(",")[0] for line in report.splitlines() if ",raw_syscalls:sys_enter," in line]
+    return float(counts[0]) if counts and counts[0].isdigit() else None
+
+
+def measure(name: str, leader: CountedLeader, reactors: int, load: Callable[[int], None], requests: int) -> None:
+    assert leader.node.process is not None
+    load(requests // 2)
+    before = [leader.messages(), leader.syncs()]
+    calls = system_calls(leader.node.process.process.pid, partial(load, requests))
+    after = [leader.messages(), leader.syncs()]
+    counts = [None if first is None or last is None else last - first for first, last in zip(before, after, strict=True)]
+    print(f"{name:14}{reactors:9}" + "".join(f"{'NOT RUN':>14}" if count is None else f"{count / requests:14.1f}" for count in (*counts, calls)), flush=True)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--bin", required=True, help="the folder of highwater")
+    parser.add_argument("--folder", help="where the data lies; the system's folder for temporary files without it")
+    parser.add_argument("--reactors", type=int, nargs="+", default=[1, 4, 16])
+    parser.add_argument("--requests", type=int, default=256, help="for each row")
+    arguments = parser.parse_args()
+    end_on_sigterm()
+    binary = os.path.join(arguments.bin, "highwater")
+    print(f"{'request':14}{'reactors':>9}{'messages':>14}{'syncs':>14}{'system calls':>14}")
+    for reactors in arguments.reactors:
+        with tempfile.TemporaryDirectory(dir=arguments.folder) as folder, counted_leader(folder, binary, reactors, 1) as leader:
+            measure("to all", leader, reactors, leader.write_to_all, arguments.requests)
+            measure("to one", leader, reactors, leader.write_in_turn, arguments.requests)
+            with leader.consumer() as consumer:
+                measure("to a consumer", leader, reactors, partial(leader.write_to_consumer, consumer), arguments.requests)
+        with tempfile.TemporaryDirectory(dir=arguments.folder) as folder, counted_leader(folder, binary, reactors, 3) as leader:
+            measure("to followers", leader, reactors, leader.write_in_turn, arguments.requests)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,32 @@
+"""What a request costs does not grow with the reactors of a node. bench/broker/reactors.py prints such counts."""
+
+import unittest
+from functools import partial
+
+from tests.broker.support.reactor_counts import PARTITIONS, counted_leader
+from tests.harness.cases.node_case import NodeTest
+from tests.harness.paths import BINARY
+
+REACTORS = 16
+# A visit to every core takes 30 messages. Checkpoints and other periodic work cause a few too.
+MESSAGES_MAX = 12
+
+
+class ManyCores(NodeTest):
+    def messages_per_request(self, leader, load):
+        load(PARTITIONS)
+        before = leader.messages()
+        load(2 * PARTITIONS)
+        return (leader.messages() - before) / (2 * PARTITIONS)
+
+    def test_a_waiting_consumer_costs_messages_only_to_the_core_that_has_records(self):
+        with counted_leader(self.folder, BINARY, REACTORS, 1) as leader, leader.consumer() as consumer:
+            self.assertLessEqual(self.messages_per_request(leader, partial(leader.write_to_consumer, consumer)), MESSAGES_MAX)
+
+    def test_so_do_followers_whose_fetches_cover_all_cores(self):
+        with counted_leader(self.folder, BINARY, REACTORS, 3) as leader:
+            self.assertLessEqual(self.messages_per_request(leader, leader.write_in_turn), 3 * MESSAGES_MAX)
+
+
+if __name__ == "__main__":
+    unittest.main()
