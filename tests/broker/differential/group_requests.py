@@ -160,11 +160,18 @@ class GroupGenerator:
             request.value |= before
             if done:
                 request.mangled.append(done)
+                self.keep_in_sequence(request.value)
         elif draw < 0.07 and request.key not in (JOIN, BEAT):
             request.frame_seed = random.randrange(1 << 30)
         elif draw < 0.08:
             request.version = random.choice([message.versions.highest + 1, 99, -1])
             request.mangled.append(f"version {request.version}")
+
+    def keep_in_sequence(self, value):
+        """Other sequences draw the same odd group ids. A classic member that they left there would make assignments go by chance."""
+        name = value.get("GroupId")
+        if isinstance(name, (str, bytes)) and name.strip() and not str(name).startswith(self.prefix):
+            value["GroupId"] = name + (self.prefix if isinstance(name, str) else self.prefix.encode())
 
     def frame(self, request, correlation, environment, random_class):
         frame = self.apis[request.key].frame(request.version, request.value, correlation, request.client, environment)
