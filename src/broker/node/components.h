@@ -1,6 +1,7 @@
 // The parts of a started node that monitoring reads. Valid until Node::stop(); each may be used on its own core only.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -9,6 +10,7 @@ class Reactor;
 }
 namespace highwater::engine {
 class CoordinationHost;
+class Cores;
 class DiskMonitor;
 class Fetcher;
 class LogDirs;
@@ -31,9 +33,14 @@ namespace highwater::node {
 class DiskReserves;
 
 struct CoreComponents {
+  // From other cores. Only on a broker.
+  std::uint64_t messages_received() const;
+
   io::Reactor* reactor = nullptr;
   std::vector<const server::Server*> servers;
   // Null on a node that is no broker.
+  const engine::Cores* cores = nullptr;
+  std::uint32_t self = 0;
   const engine::ReplicaManager* replicas = nullptr;
   const engine::CoordinationHost* coordination = nullptr;
   const engine::Fetcher* fetcher = nullptr;

@@ -51,6 +51,8 @@ Logger remote_storage_logger(const CoreDeps& deps) {
 
 }  // namespace
 
+std::uint64_t CoreComponents::messages_received() const { return cores->messages_to(self); }
+
 CoreRooms::CoreRooms(CoreDeps deps)
     : deps_(std::move(deps)),
       reactor_(deps_.cores.reactor(deps_.self)),
@@ -86,7 +88,7 @@ void CoreRooms::open_doors(engine::Quorum& quorum, const Hosts& hosts, std::stri
   fetcher_.emplace(engine::Fetcher::Deps{deps_.cores, deps_.self, host_, publisher_.image(), deps_.log,
                                          &quorum.compaction_changes()},
                    std::move(fetching));
-  engine::RepairOptions repairing = repair_options(deps_.settings, deps_.cores.count());
+  engine::RepairOptions repairing = repair_options(deps_.settings, deps_.cores.owner_count());
   repairing.security = deps_.security.inter_broker();
   repairer_.emplace(
       engine::Repairer::Deps{reactor_, host_, *controller_, publisher_.image(),
@@ -100,7 +102,7 @@ void CoreRooms::open_doors(engine::Quorum& quorum, const Hosts& hosts, std::stri
   server::FetchSessionOptions sessions;
   sessions.core = deps_.self;
   sessions.cores = deps_.cores.count();
-  sessions.slots = static_cast<std::size_t>(deps_.settings.fetch.session_slots) / sessions.cores;
+  sessions.slots = (static_cast<std::size_t>(deps_.settings.fetch.session_slots) + sessions.cores - 1) / sessions.cores;
   fetch_sessions_.emplace(sessions, reactor_.random().split(deps_.self));
   topic_creation_.emplace(
       server::TopicCreation::Deps{reactor_, deps_.settings, *controller_, *partitions_,

@@ -110,6 +110,8 @@ class CoreRooms {
   CoreComponents components() const {
     return {&reactor_,
             {&*server_},
+            &deps_.cores,
+            deps_.self,
             &host_,
             &coordination_,
             &*fetcher_,

@@ -94,6 +94,7 @@ struct Snapshot {
   engine::QuorumMetrics quorum;
   PartitionChanges changes;
   std::vector<double> core_cpu_seconds;
+  std::uint64_t core_messages = 0;
 
   std::map<server::RequestKind, server::RequestTimes> requests;
   std::map<std::pair<std::int16_t, api::ErrorCode>, std::uint64_t> errors;
