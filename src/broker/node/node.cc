@@ -518,7 +518,9 @@ engine::CoreIndex Node::Body::owner(const engine::FoundLog& found) {
 
 io::Task<void> Node::Body::load_partitions(std::vector<engine::FoundLog> found) {
   std::vector<std::vector<engine::FoundLog>> by_core(cores.count());
-  for (engine::FoundLog& one : found) by_core[owner(one)].push_back(std::move(one));
+  for (engine::CoreIndex core = cores.first_owner(); core < cores.count(); ++core)
+    by_core[core].reserve(found.size() / cores.owner_count());
+  for (engine::FoundLog& one : std::exchange(found, {})) by_core[owner(one)].push_back(std::move(one));
   std::vector<io::Future<io::Done>> loading;
   for (engine::CoreIndex core = 0; core < cores.count(); ++core)
     loading.push_back(task_on_core(

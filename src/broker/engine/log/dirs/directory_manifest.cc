@@ -63,6 +63,7 @@ void read_block(std::string_view block, DirectoryManifest& manifest) {
 
 DirectoryManifest parse_directory_manifest(std::string_view text) {
   DirectoryManifest manifest{.replicas = parse_replica_list(text)};
+  if (manifest.replicas.stop.has_value()) manifest.closed.reserve(manifest.replicas.topic_ids.size());
   std::size_t block = 0;
   for (std::size_t at = 0, end = text.find('\n'); end != std::string_view::npos; end = text.find('\n', at)) {
     const std::string_view lines = text.substr(block, at - block);

@@ -80,6 +80,20 @@ io::Task<void> reply_when_written(io::Future<io::IoStatus> written, Reply<io::Do
   reply.complete({});
 }
 
+// Calls `visit(name, offset)` for the entries that `list` does not name. Both are sorted, so this needs no lookups.
+template <class Visit>
+void for_each_unlisted(const OffsetsByName& offsets, const ReplicaList& list, Visit visit) {
+  auto listed = list.topic_ids.begin();
+  for (const auto& [name, offset] : offsets) {
+    while (listed != list.topic_ids.end() && listed->first < name) ++listed;
+    if (listed != list.topic_ids.end() && listed->first == name) {
+      ++listed;
+    } else {
+      visit(name, offset);
+    }
+  }
+}
+
 FinalCheckpoints final_checkpoints(const OffsetCheckpoints::Files& files) {
   return {files.recovery_points.checksum(), files.high_watermarks.checksum()};
 }
@@ -238,7 +252,7 @@ io::Task<Result<std::optional<BrokerEpoch>>> LogDirs::open_one(std::size_t numbe
   const std::size_t found_before = found.size();
   found.reserve(found_before + entries.size());
   for (const io::DirectoryEntry& entry : entries) {
-    const std::string path = join_path(root, entry.name);
+    std::string path = join_path(root, entry.name);
     if (!entry.is_directory) {
       // Left by a crash. The end files of a journal have this prefix too.
       if (entry.name.starts_with(disk_check_prefix)) (void)co_await files.remove(path);
@@ -253,7 +267,7 @@ io::Task<Result<std::optional<BrokerEpoch>>> LogDirs::open_one(std::size_t numbe
     const auto name = parse_partition_directory(is_copy ? *set_aside_name(entry.name) : entry.name);
     if (!name.has_value() || name->topic == "__cluster_metadata") continue;
     FoundLog log;
-    log.path = path;
+    log.path = std::move(path);
     log.topic = name->topic;
     log.index = name->index;
     log.directory = number;
@@ -295,16 +309,20 @@ void LogDirs::add_checkpointed(FoundLog& log) const {
 void LogDirs::note_missing(std::size_t number, const std::vector<io::DirectoryEntry>& entries,
                            std::span<const FoundLog> found) {
   OffsetsByName& missing = lost_logs_.directories[number].missing;
-  for (const OffsetCheckpoint* checkpoint :
-       {&checkpoints_.of(number).recovery_points, &checkpoints_.of(number).high_watermarks})
-    for (const auto& [name, offset] : checkpoint->offsets)
-      if (offset > 0) missing[name] = std::max(missing[name], offset);
+  const auto note = [&missing](const OffsetsByName::key_type& name, Offset offset) {
+    if (offset > 0) missing[name] = std::max(missing[name], offset);
+  };
+  for_each_unlisted(checkpoints_.of(number).recovery_points.offsets, present_[number], note);
+  for_each_unlisted(checkpoints_.of(number).high_watermarks.offsets, present_[number], note);
+  for (const FoundLog& log : found)
+    if (!log.topic_id.has_value() && !log.is_copy)
+      note({log.topic, log.index}, std::max(log.recovery_point, log.high_watermark.value_or(0)));
   for (const io::DirectoryEntry& entry : entries) {
     const auto name = parse_partition_directory(set_aside_name(entry.name).value_or(""));
     if (name.has_value()) missing.erase({name->topic, name->index});
   }
   for (const FoundLog& log : found)
-    if (log.topic_id.has_value()) missing.erase({log.topic, log.index});
+    if (log.topic_id.has_value() && log.is_copy) missing.erase({log.topic, log.index});
 }
 
 // -- the lists of replicas
@@ -348,10 +366,11 @@ io::Task<void> LogDirs::end_start(BrokerEpoch epoch) {
     // These lines show whose the remaining checkpoint entries are.
     for (const auto& [name, end] : evidence.missing)
       if (const auto id = evidence.replicas.find(name.first, name.second)) lists[i].topic_ids.emplace(name, *id);
-    for (const OffsetCheckpoint* checkpoint :
-         {&checkpoints_.of(i).recovery_points, &checkpoints_.of(i).high_watermarks})
-      for (const auto& [name, end] : checkpoint->offsets)
-        if (evidence.replicas.topic_ids.contains(name)) lists[i].topic_ids.emplace(name, Uuid{});  // as removed
+    const auto keep_as_removed = [&evidence, &list = lists[i]](const OffsetsByName::key_type& name, Offset /*end*/) {
+      if (evidence.replicas.topic_ids.contains(name)) list.topic_ids.emplace(name, Uuid{});
+    };
+    for_each_unlisted(checkpoints_.of(i).recovery_points.offsets, lists[i], keep_as_removed);
+    for_each_unlisted(checkpoints_.of(i).high_watermarks.offsets, lists[i], keep_as_removed);
     lists[i].broker_epoch = epoch;
     // Their logs may be in a directory that is offline, so this start has not decided whether they are lost.
     if (has_offline) lists[i].journaled = evidence.replicas.journaled;

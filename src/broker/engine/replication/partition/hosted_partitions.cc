@@ -6,9 +6,9 @@
 namespace highwater::engine {
 
 HostedPartition& HostedPartitions::add(const TopicPartition& id) {
-  HostedPartition& hosted = all_[id];
-  by_id_[id] = &hosted;
-  return hosted;
+  HostedPartition*& hosted = by_id_[id];
+  if (hosted == nullptr) hosted = &all_[id];
+  return *hosted;
 }
 
 void HostedPartitions::configure(HostedPartition& hosted, const configs::TopicSettings& settings) {
