@@ -65,7 +65,7 @@ LogsByName StoppedNode::logs_in(const std::string& root) {
     if (engine::is_future_directory(entry.name) || engine::is_deleted_directory(entry.name))
       wrongs_.push_back(path + " is left behind");
     const auto name = engine::parse_partition_directory(entry.name);
-    if (!name.has_value() || name->topic == "__cluster_metadata") continue;
+    if (!entry.is_directory || !name.has_value() || name->topic == "__cluster_metadata") continue;
     const std::pair key{name->topic, name->index};
     const auto [known, is_first] = places_.try_emplace(key, path);
     if (!is_first) wrongs_.push_back(fmt::format("one log is in {} and in {}", known->second, path));

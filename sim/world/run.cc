@@ -11,6 +11,7 @@
 #include "checkers/leader_watch.h"
 #include "checkers/replicas.h"
 #include "checkers/stopped_node.h"
+#include "checkers/synced_replicas.h"
 #include "common/io/sim/fabric.h"
 #include "common/io/sim/object_store.h"
 #include "faults/fault_plan.h"
@@ -617,6 +618,8 @@ RunResult Run::execute() {
   }
   if (scenario_->checks(Checker::steady))
     for (auto& cluster : clusters_) cluster->leaders->expect_no_change(end);
+  if (scenario_->checks(Checker::synced))
+    for (auto& cluster : clusters_) expect_synced_replicas(world_, cluster->nodes, cluster->history, end);
   world_.run_until(end);
   settle();
   return result();

@@ -27,7 +27,7 @@ constexpr std::array<std::string_view, fault_kind_count> fault_names = {
 constexpr std::array<std::string_view, checker_count> checker_names = {
     "acked",  "dense",       "order",   "duplicates", "refused",   "metadata",     "answered",
     "files",  "groups",      "epochs",  "replicas",   "survivors", "transactions", "failover",
-    "steady", "leader_acks", "resumes", "sound",      "remote"};
+    "steady", "leader_acks", "resumes", "sound",      "remote",    "synced"};
 
 std::vector<std::string_view> words_of(std::string_view line) {
   std::vector<std::string_view> words;

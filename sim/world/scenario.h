@@ -91,8 +91,9 @@ enum class Checker : std::uint8_t {
   resumes,       // with one sick node, every partition commits again within ten seconds
   sound,         // no replica becomes suspect
   remote,        // the store holds exactly the readable segments, and brokers keep little
+  synced,        // in-sync replicas have synced everything below the high watermark
 };
-inline constexpr std::size_t checker_count = 19;
+inline constexpr std::size_t checker_count = 20;
 
 struct Scenario {
   std::string name;
