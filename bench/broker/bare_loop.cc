@@ -40,7 +40,6 @@ constexpr std::size_t index_entries = 4 << 20;  // reserved, touched as the log 
 constexpr std::size_t max_answers = 256;        // fetches under way on one connection
 constexpr std::size_t max_topics = 64;
 constexpr std::size_t batch_header = 61;
-constexpr int socket_bytes = 100 << 10;  // socket.send.buffer.bytes and socket.receive.buffer.bytes of both servers
 
 [[noreturn]] void fail(const char* what) {
   std::fprintf(stderr, "bare_loop: %s: %s\n", what, std::strerror(errno));
@@ -164,8 +163,6 @@ Loop::Loop(int port, std::string directory) : directory_(std::move(directory)) {
   listener_ = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
   const int on = 1;
   ::setsockopt(listener_, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-  ::setsockopt(listener_, SOL_SOCKET, SO_SNDBUF, &socket_bytes, sizeof socket_bytes);
-  ::setsockopt(listener_, SOL_SOCKET, SO_RCVBUF, &socket_bytes, sizeof socket_bytes);
   sockaddr_in address{};
   address.sin_family = AF_INET;
   address.sin_port = htons(static_cast<std::uint16_t>(port));

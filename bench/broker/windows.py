@@ -15,9 +15,11 @@ from bench.broker.brokers import JIT_SHARE_MAX, compiler_cpu_ns, process_cpu_ns
 #   cpu_seconds          of the measured servers, without their JIT compilers
 #   jit                  the compilers' share of the servers' whole CPU time
 #   busy, steal, others  shares of the machine's CPU time: not idle; taken by the hypervisor; used by processes that are not measured
+#   misses               if it must read from the page cache: the share of its bytes that came from the disk
 Window = dict[str, float]
 
-DISTURBANCES = {"steal": ("steal", 0.02), "JIT": ("jit", JIT_SHARE_MAX), "other processes": ("others", 0.05)}
+DISTURBANCES = {"steal": ("steal", 0.02), "JIT": ("jit", JIT_SHARE_MAX), "other processes": ("others", 0.05),
+                "cache misses": ("misses", 0.01)}
 BUSY_MAX, LATE_SECONDS_MAX = 0.7, 0.5
 TICKS_PER_SECOND = os.sysconf("SC_CLK_TCK")
 KERNEL_THREADS = 2  # their parent
@@ -68,7 +70,7 @@ def observe(load: Callable[[], Window], pids: Sequence[int], idle_pids: Sequence
 
 
 def disturbances(window: Window) -> list[str]:
-    return [name for name, (figure, limit) in DISTURBANCES.items() if window[figure] > limit]
+    return [name for name, (figure, limit) in DISTURBANCES.items() if window.get(figure, 0) > limit]
 
 
 def is_overloaded(window: Window) -> bool:
