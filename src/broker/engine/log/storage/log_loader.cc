@@ -224,8 +224,8 @@ bool LogLoader::is_listed(std::string_view name) const {
 }
 
 bool LogLoader::uses_closing_files() const {
-  return plan().was_closed_cleanly &&
-         !(store_.loaded_.is_bare && store_.segments_.front()->written <= bare_log_bytes_max);
+  const bool is_bare = store_.loaded_.is_bare && store_.segments_.front()->written <= bare_log_bytes_max;
+  return plan().was_closed_cleanly && !(is_bare && plan().finds_losses);
 }
 
 io::Task<Loaded<OpenReport>> LogLoader::load() {
@@ -251,7 +251,7 @@ io::Task<Loaded<OpenReport>> LogLoader::load() {
   folder_ = std::move(*listed);
   if (!is_listed(extents_name)) store_.extents_.note_no_file();
   std::vector<Offset> bases;
-  store_.loaded_.is_bare = plan().finds_losses && !is_listed(epoch_checkpoint_name);
+  store_.loaded_.is_bare = !is_listed(epoch_checkpoint_name);
   for (const io::DirectoryEntry& entry : folder_) {
     const auto name = parse_offset_file_name(entry.name);
     if (name.has_value() && (name->suffix != suffix::log || name->offset != 0)) store_.loaded_.is_bare = false;

@@ -331,11 +331,10 @@ io::Task<void> closed_after_no_append(StoreProgram& p) {
   std::vector<io::NewFile> last;
   auto closed = co_await p.store.close_but_for(last);
   CHECK(closed.has_value());
-  REQUIRE(last.size() == 1);
-  CHECK(last.front().path == "/log/00000000000000000020.snapshot");
+  CHECK(last.empty());
 }
 
-TEST_CASE("closing a log that was only read leaves its indexes and epochs alone") {
+TEST_CASE("closing a log that was only read leaves its indexes, snapshot and epochs alone") {
   Box box;
   run(box.machine, twenty_batches_closed);
   run(box.machine, closed_after_no_append);

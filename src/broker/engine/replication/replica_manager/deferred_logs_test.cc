@@ -20,6 +20,15 @@ constexpr std::int32_t closed_log_count = 4;
 constexpr BrokerEpoch stopped_epoch = 42;
 const std::string first_closed_segment = "/data/topic-0/00000000000000000000.log";
 
+// A start forgets the producers of old records.
+Slice recent_idempotent_batch(TestNode& node, const std::string& value, std::int32_t sequence) {
+  records::BatchOptions options;
+  options.producer_id = 77;
+  options.producer_epoch = 0;
+  options.base_sequence = sequence;
+  return test_batch({value}, node.reactor().wall_now().ms, options);
+}
+
 io::Task<void> start_in_epoch(TestNode& node, BrokerEpoch previous, Epoch leader_epoch) {
   node.previous = PreviousRegistration{previous, {test_directory_id, other_directory_id}, true};
   node.broker_epoch = previous + 1;
@@ -36,7 +45,7 @@ io::Task<void> write_and_stop(TestNode& node) {
   co_await node.start(closed_log_count, 0);
   co_await node.directories().end_start(stopped_epoch);
   for (std::int32_t index = 0; index < closed_log_count; ++index) {
-    const auto appended = co_await node.append(idempotent_batch(old_value, 0), Acks::all, index);
+    const auto appended = co_await node.append(recent_idempotent_batch(node, old_value, 0), Acks::all, index);
     REQUIRE(appended.error == ErrorCode::none);
   }
   co_await node.stop();
@@ -70,7 +79,7 @@ io::Task<void> use_one_by_one(TestNode& node) {
   const auto read = co_await node.read(0, 0);
   CHECK(values_in(read) == Values{old_value});
   CHECK(deferred_count(node) == 3);
-  const auto repeated = co_await node.append(idempotent_batch(old_value, 0), Acks::all, 1);
+  const auto repeated = co_await node.append(recent_idempotent_batch(node, old_value, 0), Acks::all, 1);
   CHECK(repeated.error == ErrorCode::none);
   CHECK(replica_at(node, 1).partition->store().end() == 1);
   const Faults faults = co_await node.router().find_faults();
@@ -227,14 +236,15 @@ io::Task<void> write_small_logs(TestNode& node) {
   node.host().set_eager_logs_max(0);
   co_await node.start(closed_log_count, 0);
   co_await node.directories().end_start(stopped_epoch - 1);
-  for (const std::int32_t index : {0, 1, 2}) (void)co_await node.append(idempotent_batch("a", 0), Acks::all, index);
+  for (const std::int32_t index : {0, 1, 2})
+    (void)co_await node.append(recent_idempotent_batch(node, "a", 0), Acks::all, index);
   node.broker_epoch = stopped_epoch - 1;
   co_await node.stop();
 }
 
 io::Task<void> extend_small_logs(TestNode& node) {
   co_await start_in_epoch(node, stopped_epoch - 1, 2);
-  (void)co_await node.append(idempotent_batch("b", 1), Acks::all, 0);
+  (void)co_await node.append(recent_idempotent_batch(node, "b", 1), Acks::all, 0);
   (void)co_await node.append(one_record(old_value), Acks::all, 1);
   co_await node.stop();
   for (const char* bare : {"/data/topic-0", "/data/topic-2", "/data/topic-3"})
@@ -248,7 +258,7 @@ io::Task<void> use_small_logs(TestNode& node) {
   flipped.back() ^= 1;
   REQUIRE(disk_of(node).put(path, flipped));
   co_await start_in_epoch(node, stopped_epoch, 4);
-  const auto repeated = co_await node.append(idempotent_batch("b", 1), Acks::all, 0);
+  const auto repeated = co_await node.append(recent_idempotent_batch(node, "b", 1), Acks::all, 0);
   CHECK(repeated.error == ErrorCode::none);
   const auto read = co_await node.read(0, 0);
   CHECK(values_in(read) == Values{"a", "b"});

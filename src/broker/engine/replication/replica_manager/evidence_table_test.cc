@@ -258,9 +258,11 @@ const Start& run_on(const Files& files, Script script, Start start = {}) {
   return table_start;
 }
 
-// Only the directory of the log. A journal grows by zeros ahead of its blocks.
+// Only the directory of the log. A journal grows by zeros ahead of its blocks, and its spare files say nothing.
 Files comparable(Files files) {
-  std::erase_if(files, [](const auto& file) { return !file.first.starts_with("/data/"); });
+  std::erase_if(files, [](const auto& file) {
+    return !file.first.starts_with("/data/") || file.first.contains("journal-spare");
+  });
   for (auto& [path, content] : files)
     if (belongs_to(path, Piece::journal)) content.erase(content.find_last_not_of('\0') + 1);
   return files;
