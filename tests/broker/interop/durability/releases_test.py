@@ -8,6 +8,7 @@ import tempfile
 import unittest
 from contextlib import closing
 
+from tests.broker.interop import log_files
 from tests.broker.interop.durability.disk_contents import EARLIER, apache_or_skip, cut_power, lacking, needs_disks, needs_earlier, replayed_copy
 from tests.broker.interop.durability.index_producer import BACKLOG, PACED, IndexProducer
 from tests.broker.interop.power_cuts import PACKAGES, SETTINGS, History, Removals, check_no_alarm
@@ -23,13 +24,14 @@ from tests.harness.wire.kafka_wire import Connection, record_batch
 
 APACHE = "apache"
 IDEMPOTENT = "idempotent"
-PARTITIONS = 30
+MANY_PARTITIONS = 2100  # a start opens fewer at once
+LAZY_START = "cleanly closed logs at their first use"
 QUICK_RESTART = {"broker.session.timeout.ms": "2000", "broker.heartbeat.interval.ms": "200"}
 
 
 @needs_disks
 class Releases(unittest.TestCase):
-    def prepare(self, first: str, apache: Apache | None = None) -> None:
+    def prepare(self, first: str, apache: Apache | None = None, partitions: int = 30) -> None:
         folder = self.enterContext(tempfile.TemporaryDirectory(prefix="highwater-releases-"))
         settings = SETTINGS | SINGLE_NODE | QUICK_RESTART | {"min.insync.replicas": "1", "highwater.cores": "2"}
         self.cluster = Cluster(folder, first, apache, {1: "highwater"}, settings, roles=BOTH)
@@ -40,7 +42,7 @@ class Releases(unittest.TestCase):
         self.producer = IndexProducer(self.cluster.nodes, self.history, {PACKAGES: 1})
         self.cluster.format(*LEVELS_OF_4_3)
         self.assertTrue(self.launch(first))
-        damage.create(self.cluster, PACKAGES, [[1]] * PARTITIONS, {"internal.segment.bytes": str(1 << 20)})
+        damage.create(self.cluster, PACKAGES, [[1]] * partitions, {"internal.segment.bytes": str(1 << 20)})
         self.cluster.create_topic(IDEMPOTENT, [[1]])
         self.removals = Removals(self.cluster, self.history)
         with Connection(self.node.port) as connection:
@@ -59,8 +61,12 @@ class Releases(unittest.TestCase):
         self.assertNotEqual(process.process.poll(), 0, process.output)
         return process.process.poll() is None
 
+    def output(self) -> str:
+        """Of the latest run."""
+        return damage.content(self.node.log).decode(errors="replace")
+
     def serve(self, server: str) -> None:
-        self.assertTrue(self.launch(server), damage.content(self.node.log).decode()[-3000:])
+        self.assertTrue(self.launch(server), self.output()[-3000:])
         self.check()
 
     def check(self) -> None:
@@ -158,13 +164,54 @@ class Releases(unittest.TestCase):
             self.write()
         self.cut_until_segments_lack_records()
         self.assertFalse(self.launch(APACHE))
-        self.assertIn(JOURNAL, damage.content(self.node.log).decode())
+        self.assertIn(JOURNAL, self.output())
         self.node.replay_journal()
         self.assertFalse(os.path.exists(os.path.join(self.node.data, ".kafka_cleanshutdown")), "Apache Kafka would skip its recovery")
         self.serve(APACHE)
         self.write()
         self.stop()
         self.serve(BINARY)
+
+    def check_leader_epochs(self) -> None:
+        """A server that has not noticed their absence would truncate wrongly after the next election."""
+        for topic, index in self.history.sent:
+            if topic in (PACKAGES, IDEMPOTENT):
+                folder = os.path.join(self.node.data, f"{topic}-{index}")
+                starts = {int.from_bytes(batch[12:16]): int.from_bytes(batch[:8]) for batch in reversed(log_files.batches(folder))}
+                stored = log_files.epoch_entries(os.path.join(folder, "leader-epoch-checkpoint"), log_files.log_end(folder))
+                self.assertEqual(stored, sorted(starts.items()), folder)
+
+    def hand_over_after_lazy_start(self, server: str) -> None:
+        """The logs that a start has not opened must be as complete for another server as those that it has closed."""
+        self.stop()
+        self.assertTrue(self.launch(BINARY))
+        self.stop()
+        self.assertIn(LAZY_START, self.output())
+        self.serve(server)
+        self.write()
+        self.stop()
+        self.check_leader_epochs()
+        self.serve(BINARY)
+        self.assertNotIn(LAZY_START, self.output())
+
+    def test_logs_that_are_opened_lazily_survive_a_power_cut(self) -> None:
+        self.prepare(BINARY, partitions=MANY_PARTITIONS)
+        self.stop()
+        self.assertTrue(self.launch(BINARY))
+        self.cut()
+        self.assertIn(LAZY_START, self.output())
+        self.serve(BINARY)
+        self.stop()
+        self.serve(BINARY)
+
+    def test_logs_that_are_opened_lazily_pass_to_apache_kafka(self) -> None:
+        self.prepare(BINARY, apache_or_skip(), MANY_PARTITIONS)
+        self.hand_over_after_lazy_start(APACHE)
+
+    @needs_earlier
+    def test_logs_that_are_opened_lazily_pass_to_an_earlier_release(self) -> None:
+        self.prepare(BINARY, partitions=MANY_PARTITIONS)
+        self.hand_over_after_lazy_start(EARLIER)
 
 
 if __name__ == "__main__":
