@@ -16,7 +16,10 @@ class CommitSlots {
  public:
   // `open_files` is this core's share of the descriptors.
   CommitSlots(io::Reactor& reactor, std::size_t open_files)
-      : reactor_(reactor), free_(std::max(open_files / files_per_commit, slots_min)) {}
+      : reactor_(reactor), total_(std::max(open_files / files_per_commit, slots_min)), free_(total_) {}
+
+  // Whether a slot may be kept for long.
+  bool is_half_free() const { return 2 * free_ >= total_; }
 
   bool try_take() {
     if (free_ == 0) return false;
@@ -46,6 +49,7 @@ class CommitSlots {
   static constexpr std::size_t slots_min = 16;
 
   io::Reactor& reactor_;
+  std::size_t total_;
   std::size_t free_;  // 0 while any log waits
   std::deque<io::Promise<io::Done>> waiters_;
 };

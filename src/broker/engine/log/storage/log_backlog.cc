@@ -23,8 +23,10 @@ std::uint64_t LogStore::uncommitted_bytes() const {
   return bytes;
 }
 
+// A round must not wait for a sync in the background, which may be slow.
 bool LogStore::needs_round() const {
-  return has_disk_backlog() && segments_.back()->on_disk && disk_queue()->schedules(uncommitted_bytes());
+  return has_disk_backlog() && !is_syncing_in_background_ && segments_.back()->on_disk &&
+         disk_queue()->schedules(uncommitted_bytes());
 }
 
 // Afterwards no write is under way. The result is that of the writes that ran meanwhile.

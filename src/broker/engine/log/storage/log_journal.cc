@@ -120,9 +120,10 @@ bool LogStore::may_sync_in_background() const {
 // Small writes go on through the journal meanwhile. It owns a commit slot.
 io::Task<void> LogStore::sync_in_background(Offset covered) {
   io::SyncKind kind = io::SyncKind::data;
-  // Under a backlog, a group that yields to the journal would let it overflow.
+  // A slow group would let the journal overflow under a backlog, and must not keep the slots that commits need.
+  const bool is_urgent = has_disk_backlog() || !shared_.commits.is_half_free();
   if (std::exchange(is_write_back_due_, false))
-    kind = has_disk_backlog() ? io::SyncKind::data_in_group : io::SyncKind::data_in_background;
+    kind = is_urgent ? io::SyncKind::data_in_group : io::SyncKind::data_in_background;
   const std::uint64_t dirty_bytes = std::min(unsynced_bytes(), write_back_bytes);
   io::IoStatus synced;
   {

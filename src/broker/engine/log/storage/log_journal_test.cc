@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -124,6 +125,25 @@ TEST_CASE("a write that syncs its own segment waits for the sync for the journal
     CHECK(p.store.durable_end() == 2);
     CHECK(p.store.synced_end() == 1);
     CHECK_FALSE(journal_of(p).failure().empty());
+  });
+}
+
+TEST_CASE("a write that waits for the sync for the journal holds up no round of the disk's scheduler") {
+  run_in_one_segment([](StoreProgram& p) -> io::Task<void> {
+    co_await hang_in_background_sync(p);
+    auto& queue = p.store.disk().queue;
+    queue = std::make_shared<DiskQueue>(p.reactor, std::make_shared<SharedScheduler>(0));
+    for (int i = 0; i < 3; ++i) {
+      queue->note_durable(1 << 20, Duration::from_seconds(1));
+      co_await pass_ms(p, 110);
+    }
+    REQUIRE(queue->has_backlog());
+    p.append(1, 0, journal_append_bytes_max);
+    co_await pass_ms(p, 50);
+    DiskQueue::Ticket other(*queue, 100'000);
+    const auto granted = other.wait();
+    co_await pass_ms(p, 50);
+    CHECK(granted.is_ready());
   });
 }
 
