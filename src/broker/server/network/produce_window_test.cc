@@ -22,7 +22,7 @@ struct WindowModel {
   std::int64_t pause_max_us = 60;
   std::int64_t turnaround_us = 200;  // from a response to the next request
   std::int64_t sync_us = 1400;
-  std::size_t request_bytes = 16 << 10;
+  std::size_t request_bytes = 16'000;
 
   std::size_t answered = 0;
   std::size_t syncs = 0;
@@ -32,10 +32,11 @@ struct WindowModel {
   void run(std::int64_t ms) {
     answered = syncs = delayed = 0;
     longest_hold_us = 0;
-    for (const std::int64_t end = now_us + (ms * 1000); now_us < end; now_us += 10) step();
+    for (const std::int64_t end = now_us + (ms * 1000); now_us < end;) step();
   }
 
   void step() {
+    now_us += 10;
     const Instant now = Instant{} + Duration::from_us(now_us);
     if (syncing != 0 && now_us >= sync_end_us) {
       if (waiting + in_flight >= window) next_send_us = std::max(next_send_us, now_us + turnaround_us);
@@ -112,7 +113,8 @@ TEST_CASE("a producer that sends at its own pace is hardly ever held") {
 TEST_CASE("a producer that slows down to one request at a time waits at most twice, and briefly") {
   WindowModel model;
   model.run(200);
-  while (model.waiting != 0 || model.in_flight != model.window) model.step();
+  for (int i = 0; i < 1000 && model.in_flight != model.window; ++i) model.step();
+  REQUIRE(model.in_flight == model.window);
   model.window = 1;
   model.run(200);
   CHECK(model.delayed <= 2);

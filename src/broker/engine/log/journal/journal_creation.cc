@@ -17,6 +17,8 @@ constexpr std::uint64_t volume_share = 16;  // the journals take at most this pa
 // A disk is fast if one of a few durable writes takes less than this. On any other disk, two messages between cores
 // cost little beside a sync, and the syncs per second are what is scarce.
 constexpr Duration fast_write_max = Duration::from_us(250);
+// With more cores than journals, most logs send those messages anyway.
+constexpr Duration fast_write_max_for_many = Duration::from_us(100);
 constexpr int timed_writes_max = 8;
 constexpr std::string_view notice_text =
     "This directory holds acknowledged records that the partitions' files may lack. Highwater removes it when it "
@@ -107,12 +109,14 @@ io::Task<io::IoResult<std::size_t>> Journal::count_journals() {
   if (number_ != 0) co_return options_.group->journals();
   Slice header = io::aligned_slice(journal_header_bytes);
   encode_journal_header(current().header, header.writable());
+  const std::size_t cores = options_.group->cores();
+  const Duration limit = cores > journals_max ? fast_write_max_for_many : fast_write_max;
   for (int i = 0; i < timed_writes_max; ++i) {
     std::vector<Slice> copy(1, header.part(0, journal_page_bytes));
     const Instant started = reactor_.precise_now();
     const io::IoStatus done = co_await current().handle->write_durably(0, std::move(copy));
     if (!done.has_value()) co_return std::unexpected(done.error());
-    if (reactor_.precise_now() - started < fast_write_max) co_return std::min(options_.group->cores(), journals_max);
+    if (reactor_.precise_now() - started < limit) co_return std::min(cores, journals_max);
   }
   co_return std::size_t{1};
 }

@@ -77,7 +77,7 @@ std::string journal_file_name(std::size_t journal, std::size_t number) {
 }
 
 std::string journal_spare_name(std::size_t journal, std::size_t number) {
-  return fmt::format("highwater-journal-spare-{}-{}", journal, number);
+  return fmt::format("highwater-journal-spare-{}-{}.bin", journal, number);
 }
 
 std::string journal_notice_name(std::size_t journal) { return fmt::format("do-not-remove-{}.txt", journal); }

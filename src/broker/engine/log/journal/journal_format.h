@@ -27,7 +27,7 @@ inline constexpr std::size_t journals_max = 4;
 
 // Each journal has two files, number 0 and number 1.
 std::string journal_file_name(std::size_t journal, std::size_t number);
-// The name of such a file in the log directory itself, while no journal uses it.
+// The name of such a file in the log directory itself, while no journal uses it. It cannot pass for a partition's.
 std::string journal_spare_name(std::size_t journal, std::size_t number);
 // Created behind them, so it shows that both are lost. Its text is a warning for the operator.
 std::string journal_notice_name(std::size_t journal);

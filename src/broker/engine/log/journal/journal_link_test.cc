@@ -141,7 +141,7 @@ class Sharing {
 };
 
 constexpr Duration slow_sync = Duration::from_ms(1);
-constexpr Duration fast_sync = Duration::from_us(30);
+constexpr Duration fast_sync = Duration::from_us(20);
 
 TEST_CASE("on a slow disk, a request to 16 cores costs one block of one journal") {
   Sharing sharing(16, slow_sync);
@@ -165,15 +165,23 @@ TEST_CASE("on a fast disk, each core has its own journal, up to a limit") {
   }
 }
 
-TEST_CASE("the appends of a single core do not wait for other cores") {
-  Sharing sharing(4, slow_sync);
-  for (int i = 0; i < 4; ++i) sharing.append_on_all();
-  for (int i = 0; i < 10; ++i) {
-    sharing.append(2);
-    sharing.world.run_for(slow_sync + Duration::from_us(450));  // a wait would add 500
-    if (i > 0) CHECK(sharing.node->logs[2].outcome == JournalOutcome::durable);
-    sharing.world.run_for(Duration::from_ms(10));
-  }
+TEST_CASE("a block waits for other cores only while requests keep reaching several, and at most half a sync") {
+  CoreBursts bursts(4);
+  bursts.note_block(slow_sync);
+  Instant now;
+  const auto wait_of_first = [&bursts, &now](std::size_t cores, std::size_t earlier = 0) {
+    now = now + Duration::from_ms(2);
+    bursts.note_append(now, 0, earlier);
+    const Duration wait = std::max(bursts.due(), now) - now;
+    for (std::size_t core = 1; core < cores; ++core) bursts.note_append(now, core, earlier + core);
+    return wait.us();
+  };
+  for (const std::size_t cores : {1U, 1U, 2U, 1U, 3U, 1U, 4U, 4U}) CHECK(wait_of_first(cores) == 0);
+  CHECK(wait_of_first(4) == 500);
+  CHECK(bursts.due() <= now);
+  CHECK(wait_of_first(4, 1) == 0);
+  CHECK(wait_of_first(1) == 500);
+  CHECK(wait_of_first(1) == 0);
 }
 
 TEST_CASE("a shared journal goes on until the last core has stopped") {

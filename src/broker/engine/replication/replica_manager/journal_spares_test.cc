@@ -12,7 +12,7 @@
 namespace highwater::engine {
 namespace {
 
-constexpr const char* spare_file = "/data/highwater-journal-spare-0-0";
+constexpr const char* spare_file = "/data/highwater-journal-spare-0-0.bin";
 constexpr const char* live_file = "/data/run-highwater-journal-replay/0-0.journal";
 constexpr int old_records = 12;
 
@@ -129,10 +129,10 @@ TEST_CASE("spare files: any content will do, and what exceeds the journal's size
     Rig rig;
     REQUIRE(rig.machine.disk().make_directories("/data").has_value());
     REQUIRE(rig.machine.disk().put(spare_file, std::string(bytes, 'x')));
-    REQUIRE(rig.machine.disk().put("/data/highwater-journal-spare-3-1", "of a run with four journals"));
+    REQUIRE(rig.machine.disk().put("/data/highwater-journal-spare-3-1.bin", "of a run with four journals"));
     rig.run(write_old_records);
     CHECK(rig.machine.disk().content(live_file).value_or("").size() <= 128 << 10);
-    CHECK_FALSE(rig.machine.disk().content("/data/highwater-journal-spare-3-1").has_value());
+    CHECK_FALSE(rig.machine.disk().content("/data/highwater-journal-spare-3-1.bin").has_value());
     rig.machine.power_cut();
     rig.machine.boot();
     rig.run([](TestNode& node) -> io::Task<void> {
