@@ -12,9 +12,10 @@ std::optional<Instant> ProduceWindow::hold_until(Instant now, const Load& load) 
     if (credit_ == credit_max) next_pause_ = pause_min;
   } else if (size_ != 0 && load.may_grow) {
     const Instant since = held_since_.value_or(now);
+    // If the producer needs as long as a sync for its window, two groups that take turns are as fast.
+    const Duration worthwhile = std::min(Duration{service_.nanoseconds / 4 * 3}, hold_max);
     const Instant until =
-        load.in_flight != 0 ? since + std::min(service_ * 2, merge_max)
-                            : std::max(since, last_response_) + std::min(Duration{service_.nanoseconds / 2}, hold_max);
+        load.in_flight != 0 ? since + std::min(service_ * 2, merge_max) : std::max(since, last_response_) + worthwhile;
     if (now < until) {
       held_since_ = since;
       return until;

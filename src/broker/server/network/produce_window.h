@@ -20,7 +20,7 @@ class ProduceWindow {
   // Below this, a sync costs less than the producer needs to send its window.
   static constexpr Duration service_min = Duration::from_us(800);
   // For the rest of a window. Requests that arrive behind unanswered ones first wait for those, up to merge_max.
-  static constexpr Duration hold_max = Duration::from_ms(1);
+  static constexpr Duration hold_max = Duration::from_ms(2);
   static constexpr Duration merge_max = Duration::from_ms(20);
 
   // Of the connection, whose requests in flight are all Produce requests.
