@@ -2,12 +2,18 @@
 
 #include <algorithm>
 
+#include "common/foundation/base/retry.h"
+
 namespace highwater::engine {
 
 namespace {
 
 // A log that a request needs shares the disk with at most so many.
 constexpr std::size_t background_openings = 128;
+// A request waits for its logs in growing steps, and well below the timeouts of clients.
+constexpr Duration opening_first_step = Duration::from_ms(1);
+constexpr Duration opening_longest_step = Duration::from_ms(20);
+constexpr Duration opening_wait_max = Duration::from_seconds(5);
 
 bool is_sole_replica(const Assignment& assignment) { return assignment.replicas.size() == 1; }
 
@@ -61,39 +67,38 @@ bool DeferredLogs::demand(const TopicPartition& id) {
   return hosted->closed.has_value();
 }
 
-io::Task<void> DeferredLogs::wait_until_opened(std::vector<TopicPartition> ids) {
-  for (const TopicPartition& id : ids) {
-    HostedPartition* const hosted = partitions_.find(id);
-    if (hosted == nullptr || !hosted->closed.has_value() || hosted->state == HostedPartition::State::deferred) continue;
-    auto [promise, future] = reactor_.make_future<io::Done>();
-    hosted->waiters.push_back(std::move(promise));
-    co_await std::move(future);
-  }
+bool DeferredLogs::is_being_opened(const TopicPartition& id) const {
+  const HostedPartition* const hosted = partitions_.find(id);
+  return hosted != nullptr && hosted->closed.has_value() && hosted->state != HostedPartition::State::deferred;
 }
 
 void DeferredLogs::when_opened(std::vector<TopicPartition> ids, Work work) {
-  tasks_.spawn(run_when_opened(std::move(ids), std::move(work)));
+  Held held{std::move(ids), reactor_.now() + opening_wait_max, std::move(work)};
+  held.pending->begin();
+  tasks_.spawn(run_held(std::move(held)));
 }
 
-io::Task<void> DeferredLogs::run_when_opened(std::vector<TopicPartition> ids, Work work) {
-  co_await wait_until_opened(std::move(ids));
-  work();
-}
-
-void DeferredLogs::when_opened_in_order(std::vector<TopicPartition> ids, Work work) {
-  for (const TopicPartition& id : ids) ++held_counts_[id];
-  held_.push_back({std::move(ids), std::move(work)});
-  if (held_.size() == 1) tasks_.spawn(run_held());
-}
-
-io::Task<void> DeferredLogs::run_held() {
-  while (!held_.empty()) {
-    co_await wait_until_opened(held_.front().ids);
-    held_.front().work();
-    for (const TopicPartition& id : held_.front().ids)
-      if (--held_counts_[id] == 0) held_counts_.erase(id);
-    held_.pop_front();
+void DeferredLogs::when_opened_in_order(std::vector<TopicPartition> ids, Instant deadline, Work work) {
+  Held held{std::move(ids), std::min(deadline, reactor_.now() + opening_wait_max), std::move(work)};
+  held.pending->begin();
+  for (const TopicPartition& id : held.ids) {
+    auto before = std::exchange(last_held_[id], held.pending);
+    if (before != nullptr && before != held.pending) held.earlier.push_back(std::move(before));
   }
+  tasks_.spawn(run_held(std::move(held)));
+}
+
+io::Task<void> DeferredLogs::run_held(Held held) {
+  Retry steps({opening_first_step, opening_longest_step});
+  for (const TopicPartition& id : held.ids)
+    while (is_being_opened(id) && reactor_.now() < held.deadline)
+      co_await reactor_.sleep_until(reactor_.now() + steps.next_delay());
+  for (const std::shared_ptr<io::WaitGroup>& earlier : held.earlier) co_await earlier->wait(reactor_);
+  held.work();
+  for (const TopicPartition& id : held.ids)
+    if (const auto last = last_held_.find(id); last != last_held_.end() && last->second == held.pending)
+      last_held_.erase(last);
+  held.pending->end();
 }
 
 void DeferredLogs::open_in_background() {
@@ -111,7 +116,12 @@ io::Task<void> DeferredLogs::open_all() {
     std::vector<TopicPartition> round;
     for (; !queue_.empty() && round.size() < background_openings; queue_.pop_front())
       if (demand(queue_.front())) round.push_back(queue_.front());
-    co_await wait_until_opened(std::move(round));
+    for (const TopicPartition& id : round) {
+      if (!is_being_opened(id)) continue;
+      auto [promise, future] = reactor_.make_future<io::Done>();
+      partitions_.at(id).waiters.push_back(std::move(promise));
+      co_await std::move(future);
+    }
   }
   has_any_ = false;
   logger_.info("Checked {} cleanly closed logs in {} ms", count, (reactor_.now() - began).ms());

@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <deque>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -18,6 +19,7 @@
 #include "broker/engine/replication/replica_manager/replica_opener.h"
 #include "common/foundation/base/log.h"
 #include "common/io/reactor.h"
+#include "common/io/wait_group.h"
 
 namespace highwater::engine {
 
@@ -38,15 +40,16 @@ class DeferredLogs {
   void stop() { is_stopped_ = true; }
 
   // False only if no request has to wait, now or later.
-  bool has_any() const { return has_any_ || !held_.empty(); }
+  bool has_any() const { return has_any_ || !last_held_.empty(); }
   // Begins to open the log. Returns whether a request has to wait for that.
   bool demand(const TopicPartition& id);
-  // Runs `work` when the opening of these logs has ended, with or without success.
+  // Runs `work` when the opening of these logs has ended, or after a few seconds. A log that is not open then gives
+  // NOT_LEADER_OR_FOLLOWER, so clients try again.
   void when_opened(std::vector<TopicPartition> ids, Work work);
-  // The same for appends, which keep their order: `work` also waits for the earlier work of this kind.
-  void when_opened_in_order(std::vector<TopicPartition> ids, Work work);
+  // The same for appends, which keep their order: `work` also waits for earlier work of this kind on one of the `ids`.
+  void when_opened_in_order(std::vector<TopicPartition> ids, Instant deadline, Work work);
   // Whether such work waits for the partition. A later append must then wait too.
-  bool holds(const TopicPartition& id) const { return held_counts_.contains(id); }
+  bool holds(const TopicPartition& id) const { return last_held_.contains(id); }
 
   // The result that the open log would give, if the manifest has it: the end offset of a sole replica that leads.
   std::optional<OffsetResult> find_offset(const OffsetQuery& query) const;
@@ -54,12 +57,14 @@ class DeferredLogs {
  private:
   struct Held {
     std::vector<TopicPartition> ids;
+    Instant deadline;
     Work work;
+    std::vector<std::shared_ptr<io::WaitGroup>> earlier = {};
+    std::shared_ptr<io::WaitGroup> pending = std::make_shared<io::WaitGroup>();  // until `work` has run
   };
   bool may_wait(const HostedPartition& hosted) const;
-  io::Task<void> wait_until_opened(std::vector<TopicPartition> ids);
-  io::Task<void> run_when_opened(std::vector<TopicPartition> ids, Work work);
-  io::Task<void> run_held();
+  bool is_being_opened(const TopicPartition& id) const;
+  io::Task<void> run_held(Held held);
   io::Task<void> open_all();
 
   io::Reactor& reactor_;
@@ -71,8 +76,8 @@ class DeferredLogs {
   std::deque<TopicPartition> queue_;  // for the background; some may be open or removed by now
   bool has_any_ = false;              // true while a replica has HostedPartition::closed
   bool is_stopped_ = false;
-  std::deque<Held> held_;  // run_held() runs while there are any
-  absl::flat_hash_map<TopicPartition, std::size_t, TopicPartitionHash> held_counts_;  // of the ids in held_
+  // Held::pending of the last append that waits, for each of its partitions.
+  absl::flat_hash_map<TopicPartition, std::shared_ptr<io::WaitGroup>, TopicPartitionHash> last_held_;
   io::TaskGroup tasks_;
 };
 

@@ -119,6 +119,23 @@ TEST_CASE("an append does not overtake one that waits for another log") {
   run_after_stop({append_behind_waiting_request});
 }
 
+io::Task<void> append_while_opening_hangs(TestNode& node) {
+  co_await start_in_epoch(node, stopped_epoch, 2);
+  (void)co_await node.read(0, 0);
+  // The opening has to write this file.
+  REQUIRE(disk_of(node).remove("/data/topic-1/partition.metadata").has_value());
+  disk_of(node).conditions().syncs_hang_under = "/data/topic-1";
+  const auto given_up = co_await node.append(one_record("late"), Acks::all, 1);
+  CHECK(given_up.error == ErrorCode::not_leader_or_follower);
+  const auto unread = co_await node.read(0, 1);
+  CHECK(unread.error == ErrorCode::not_leader_or_follower);
+  disk_of(node).conditions().syncs_hang_under.clear();
+  const auto appended = co_await node.append(one_record("new"), Acks::all, 1);
+  CHECK(appended.error == ErrorCode::none);
+}
+
+TEST_CASE("a request does not wait for a log whose opening hangs") { run_after_stop({append_while_opening_hangs}); }
+
 io::Task<void> read_one_and_write_another(TestNode& node) {
   co_await start_in_epoch(node, stopped_epoch, 2);
   (void)co_await node.read(0, 0);
@@ -305,9 +322,13 @@ TEST_CASE("a replica with peers is opened as soon as it could be elected") { run
 
 io::Task<void> remove_unopened(TestNode& node) {
   co_await start_in_epoch(node, stopped_epoch, 2);
+  const std::string foreign = partition_metadata_text(Uuid::from_halves(0x7777, 0x9999));
+  REQUIRE(disk_of(node).put("/data/topic-1/partition.metadata", foreign));
   node.host().remove(test_partition(0));
+  node.host().remove(test_partition(1));
   (void)co_await node.host().settled();
   CHECK(!disk_of(node).content(first_closed_segment).has_value());
+  CHECK(disk_of(node).content("/data/topic-1/partition.metadata") == foreign);
   const OffsetResult end = co_await node.find(latest_timestamp, 0);
   CHECK(end.error == ErrorCode::unknown_topic_or_partition);
   node.host().open_deferred();
@@ -315,7 +336,9 @@ io::Task<void> remove_unopened(TestNode& node) {
   CHECK(node.host().clean(0));
 }
 
-TEST_CASE("a deferred log is removed without being opened") { run_after_stop({remove_unopened}); }
+TEST_CASE("a deferred log is removed without being opened, unless its folder is that of another topic") {
+  run_after_stop({remove_unopened});
+}
 
 }  // namespace
 }  // namespace highwater::engine

@@ -437,7 +437,7 @@ void ReplicaManager::append(std::vector<AppendPart> parts, AppendOptions options
   if (!must_wait) return impl_->appends.append(std::move(parts), options, std::move(reply));
   std::vector<TopicPartition> ids(parts.size());
   std::ranges::transform(parts, ids.begin(), &AppendPart::partition);
-  deferred.when_opened_in_order(std::move(ids),
+  deferred.when_opened_in_order(std::move(ids), options.deadline,
                                 [this, parts = std::move(parts), options, reply = std::move(reply)]() mutable {
                                   impl_->appends.append(std::move(parts), options, std::move(reply));
                                 });

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/engine/log/dirs/folder_checks.h"
 #include "broker/engine/replication/partition/remote_copies.h"
 
 namespace highwater::engine {
@@ -26,7 +27,6 @@ void ReplicaRemover::remove(const TopicPartition& id) {
   if (hosted->partition != nullptr) hosted->partition->resign();
   if (hosted->state == HostedPartition::State::deferred) {
     hosted->closed.reset();
-    hosted->has_folder = true;
     begin(*hosted);
   } else if (hosted->is_opening()) {
     hosted->state = HostedPartition::State::cancelled;
@@ -48,7 +48,11 @@ io::Task<void> ReplicaRemover::remove_log(TopicPartition id) {
   const std::string path = hosted.partition != nullptr ? hosted.partition->identity().path : hosted.found.log->path;
   std::optional<RemovedLog> tiered;
   std::unique_ptr<JournaledLog> journal;
-  if (hosted.partition != nullptr) {  // a deferred log has none
+  if (hosted.partition == nullptr) {
+    // Of a deferred log, only the manifest has said whose the folder is. The next start sets a foreign one aside.
+    const auto confirmed = co_await confirm_topic_id(reactor_.files(), *hosted.found.log);
+    hosted.has_folder = confirmed.has_value() && hosted.found.log->topic_id == id.topic_id;
+  } else {
     tiered = describe_if_tiered(*hosted.partition);
     co_await hosted.partition->store().abandon();
     journal = hosted.partition->store().take_journal();
