@@ -18,8 +18,8 @@ namespace {
 constexpr std::size_t topic_file_bytes_max = 4096;
 // Waiting for the file thread costs more than a read.
 constexpr std::size_t topic_reads_at_once = 256;
-constexpr std::size_t sizes_per_call = 256;
-constexpr std::size_t size_calls_at_once = 32;
+constexpr std::size_t sizes_per_call = 64;
+constexpr std::size_t size_calls_at_once = 256;  // enough for several file threads to share them
 
 std::string unknown_topic_text(const std::string& path, std::string_view problem) {
   return fmt::format(

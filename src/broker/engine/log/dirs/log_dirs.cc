@@ -438,7 +438,13 @@ io::Task<Result<void>> LogDirs::mark_clean(BrokerEpoch epoch, std::vector<Closed
     if (offline_[i]) continue;
     auto removed = co_await remove_journal(reactor_.files(), all_[i].path);
     if (!removed.has_value()) co_return removed;
-    if (stays_unclean_[i]) continue;
+    if (stays_unclean_[i]) {
+      logger_.warn(
+          "{} is not marked as stopped cleanly, because a suspect log in it could not be opened. The next start "
+          "recovers all its logs",
+          all_[i].path);
+      continue;
+    }
     const FinalCheckpoints stop = final_checkpoints(checkpoints_.of(i));
     const auto listed = co_await manifests_[i].append(closed_lines + stop_line(stop));
     // If this line is not written either, the next start examines each folder instead.

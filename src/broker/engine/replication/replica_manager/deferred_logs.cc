@@ -10,6 +10,8 @@ namespace {
 
 // A log that a request needs shares the disk with at most so many.
 constexpr std::size_t background_openings = 128;
+// All clients return right after a start. Only followers are urgent enough to compete with that.
+constexpr Duration background_delay = Duration::from_seconds(1);
 // A request waits for its logs in growing steps, and well below the timeouts of clients.
 constexpr Duration opening_first_step = Duration::from_ms(1);
 constexpr Duration opening_longest_step = Duration::from_ms(20);
@@ -110,6 +112,8 @@ io::Task<void> DeferredLogs::open_all() {
   const Instant began = reactor_.now();
   const std::size_t count = queue_.size();
   logger_.info("Opening {} cleanly closed logs at their first use or in the background", count);
+  const HostedPartition* const first = partitions_.find(queue_.front());
+  if (first != nullptr && is_sole_replica(first->assignment)) co_await reactor_.sleep_until(began + background_delay);
   while (!queue_.empty()) {
     co_await reactor_.sleep_until(reactor_.now());
     if (is_stopped_) co_return;
