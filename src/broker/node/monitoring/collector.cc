@@ -82,6 +82,7 @@ void add_core_counters(const CoreComponents& core, Snapshot& out) {
   out.core_messages += core.messages_received();
   out.sync_latency += core.replicas->counters().store.sync_latency;
   out.journal += core.replicas->counters().journal;
+  out.group_syncs += core.replicas->counters().store.group_syncs;
   out.set_asides += core.replicas->counters().set_asides;
   out.set_aside_failures += core.replicas->counters().set_aside_failures;
   out.replication_bytes_in += core.fetcher->counters().copied_bytes;

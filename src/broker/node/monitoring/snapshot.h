@@ -117,6 +117,7 @@ struct Snapshot {
   std::uint64_t set_aside_failures = 0;
   metrics::Histogram sync_latency;
   engine::JournalCounters journal;
+  std::uint64_t group_syncs = 0;
   std::vector<engine::RepairCounters> repair;  // by core
   std::vector<std::string> online_directories;
   std::size_t offline_directories = 0;
