@@ -8,8 +8,8 @@ from tests.harness.cases.node_case import NodeTest
 from tests.harness.paths import BINARY
 
 REACTORS = 16
-# A visit to every core takes 30 messages. Checkpoints and other periodic work cause a few too.
-MESSAGES_MAX = 12
+# Of one visit to every other core. A fetch without a standing watch makes more than two. The exact counts are in session_watch_test.cc.
+MESSAGES_MAX = 2 * (REACTORS - 1)
 
 
 class ManyCores(NodeTest):
@@ -25,7 +25,7 @@ class ManyCores(NodeTest):
 
     def test_so_do_followers_whose_fetches_cover_all_cores(self):
         with counted_leader(self.folder, BINARY, REACTORS, 3) as leader:
-            self.assertLessEqual(self.messages_per_request(leader, leader.write_in_turn), 3 * MESSAGES_MAX)
+            self.assertLessEqual(self.messages_per_request(leader, leader.write_in_turn), 2 * MESSAGES_MAX)
 
 
 if __name__ == "__main__":
