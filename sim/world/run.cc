@@ -303,6 +303,11 @@ bool Run::add_node(ClusterRun& cluster, const NodePlace& place, const configs::C
                 .restart_cores = scenario_->restart_cores,
                 .open_store = cluster.bucket == nullptr ? nullptr : cluster.store_faults->store_of(place.host)};
   cluster.nodes.push_back(std::make_unique<NodeHost>(world_, std::move(spec), *logs_.back()));
+  if (scenario_->sync_max_us.high > 0) {
+    io::sim::DiskConditions& disk = cluster.nodes.back()->machine().disk().conditions();
+    disk.sync_max = Duration::from_us(scenario_->sync_max_us.draw(draws_));
+    disk.sync_min = Duration{disk.sync_max.nanoseconds / 20};
+  }
   if (cluster.store_faults != nullptr) cluster.store_faults->add_disk(cluster.disks().back());
   return true;
 }

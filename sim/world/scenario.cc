@@ -142,6 +142,7 @@ NamedRanges ranges_of(Scenario& scenario) {
            {"replication", &scenario.replication},
            {"cores", &scenario.cores},
            {"restart_cores", &scenario.restart_cores},
+           {"sync_max", &scenario.sync_max_us},
            {"clients", &scenario.clients},
            {"topics", &scenario.topics},
            {"partitions", &scenario.partitions},
