@@ -133,6 +133,8 @@ void write_logs(const Snapshot& node, Report& out) {
   }
   out.counter("highwater_disk_handovers_total", "Replicas that left an in-sync set because their disk was unwritable.")
       .add(node.disk_handovers);
+  out.counter("highwater_disk_group_syncs_total", "Segments synced in groups because their disk had a backlog.")
+      .add(node.group_syncs);
   out.counter("highwater_journal_syncs_total", "Blocks written to the journals, each with one sync.")
       .add(node.journal.blocks);
   out.counter("highwater_journal_entries_total", "Writes of partitions that the journals made durable.")
