@@ -15,8 +15,8 @@ constexpr double backlog_seconds_min = 0.005;
 constexpr Duration backlog_lasts = Duration::from_ms(500);
 
 // A part of the latency, so that collecting cannot keep up a backlog by itself.
-constexpr double collecting_share = 0.25;
-constexpr double collecting_seconds_max = 0.015;
+constexpr double collecting_share = 0.5;
+constexpr double collecting_seconds_max = 0.05;
 
 // The journal writes twice, so groups lose to it below half of the disk's best rate.
 constexpr double poor_share = 0.4;

@@ -6,11 +6,11 @@ namespace highwater::disk {
 
 namespace {
 
-constexpr std::size_t rounds_max = 2;
+constexpr std::size_t rounds_max = 3;
 // The rest of the backlog collects meanwhile, and clients can answer one round's acknowledgements before their turn.
-constexpr std::uint64_t rounds_per_backlog = 3;
+constexpr std::uint64_t rounds_per_backlog = 2;
 // A block of the journal may wait for a whole round.
-constexpr double round_seconds_max = 0.02;
+constexpr double round_seconds_max = 0.025;
 
 // Compaction must go on under a permanent backlog, or the disk fills up.
 constexpr double background_share = 0.125;
@@ -34,12 +34,15 @@ WriteId Scheduler::add(Instant now, std::size_t owner, std::uint64_t bytes) {
   advance(now);
   waiting_.emplace(next_id_, Waiting{owner, bytes, now_});
   waiting_bytes_ += bytes;
+  last_arrival_ = now_;
   return next_id_++;
 }
 
-void Scheduler::resize(WriteId id, std::uint64_t bytes) {
+void Scheduler::resize(Instant now, WriteId id, std::uint64_t bytes) {
+  advance(now);
   const auto found = waiting_.find(id);
   if (found == waiting_.end()) return;
+  if (bytes > found->second.bytes) last_arrival_ = now_;
   waiting_bytes_ = waiting_bytes_ - found->second.bytes + bytes;
   found->second.bytes = bytes;
 }
@@ -52,21 +55,24 @@ void Scheduler::remove(Instant now, WriteId id) {
   std::erase_if(rounds_, [](const auto& round) { return round.empty(); });
 }
 
-// A second round keeps the disk busy while the first one is synced. Small writes gain more by collecting.
+// Further rounds keep the disk busy while the first one is synced. Small writes gain more by collecting.
 bool Scheduler::may_begin_round() const {
   if (waiting_.empty() || rounds_.size() >= rounds_max) return false;
   return rounds_.empty() || waiting_bytes_ / waiting_.size() >= sizes_.large;
 }
 
+// When nothing arrives any more, the clients wait for their responses, and collecting is futile.
+Instant Scheduler::quiet_at() const { return last_arrival_ + Duration{load_.collecting_time().nanoseconds / 4}; }
+
 Instant Scheduler::next_round_due() const {
-  const Instant due = waiting_.begin()->second.since + load_.collecting_time();
+  const Instant due = std::min(waiting_.begin()->second.since + load_.collecting_time(), quiet_at());
   const auto is_collected = [this](const auto& entry) { return entry.second.bytes >= sizes_.collected(); };
   return due <= now_ || std::ranges::any_of(waiting_, is_collected) ? now_ : due;
 }
 
 std::uint64_t Scheduler::round_bytes() const {
-  const std::uint64_t least = 2 * sizes_.backlog();
-  const std::uint64_t most = std::max(2 * least, static_cast<std::uint64_t>(load_.rate() * round_seconds_max));
+  const std::uint64_t least = 4 * sizes_.backlog();
+  const std::uint64_t most = std::max(least, static_cast<std::uint64_t>(load_.rate() * round_seconds_max));
   return std::clamp((waiting_bytes_ + granted_bytes_) / rounds_per_backlog, least, most);
 }
 
@@ -82,7 +88,8 @@ Round Scheduler::next_round(Instant now) {
   std::uint64_t bytes = 0;
   for (auto at = waiting_.begin(); at != waiting_.end() && (granted.empty() || bytes < limit);) {
     const auto& [id, write] = *at;
-    if (write.bytes < sizes_.collected() && (now_ - write.since) * 2 < load_.collecting_time()) {
+    const bool is_young = (now_ - write.since) * 2 < load_.collecting_time();
+    if (is_young && write.bytes < sizes_.collected() && now_ < quiet_at()) {
       ++at;
       continue;
     }

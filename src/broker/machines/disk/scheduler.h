@@ -43,7 +43,7 @@ class Scheduler {
   // `owner` comes back in the grant.
   WriteId add(Instant now, std::size_t owner, std::uint64_t bytes);
   // Does nothing once the write is in a round.
-  void resize(WriteId id, std::uint64_t bytes);
+  void resize(Instant now, WriteId id, std::uint64_t bytes);
   // The write is durable, has failed or is withdrawn.
   void remove(Instant now, WriteId id);
   Round next_round(Instant now);
@@ -60,6 +60,7 @@ class Scheduler {
 
   void advance(Instant now);
   bool may_begin_round() const;
+  Instant quiet_at() const;
   Instant next_round_due() const;
   std::uint64_t round_bytes() const;
   void choose_routes(std::vector<Grant>& grants, std::uint64_t bytes);
@@ -70,6 +71,7 @@ class Scheduler {
   WriteId next_id_ = 1;
   std::map<WriteId, Waiting> waiting_;
   std::uint64_t waiting_bytes_ = 0;
+  Instant last_arrival_;
   std::vector<std::map<WriteId, std::uint64_t>> rounds_;  // under way, with the bytes of their unfinished writes
   std::uint64_t granted_bytes_ = 0;
   Instant background_free_at_;

@@ -26,7 +26,7 @@ void observe_steady(Scheduler& scheduler, std::int64_t until_ms, std::int64_t lo
   scheduler.observe(at_ms(until_ms), finished);
 }
 
-// It has a backlog at 100 ms, and collects for 5 ms.
+// It has a backlog at 100 ms, and collects for 10 ms.
 Scheduler behind() {
   Scheduler scheduler{Sizes{}};
   observe_steady(scheduler, 100, 100, 20 * kib, Duration::from_ms(20));
@@ -61,13 +61,18 @@ TEST_CASE("a write collects for a part of the latency, unless it is large enough
   const WriteId id = scheduler.add(at_ms(100), 0, 16 * kib);
   const Round early = scheduler.next_round(at_ms(101));
   CHECK(early.grants.empty());
-  CHECK(early.ask_again > at_ms(104));
-  CHECK(early.ask_again < at_ms(106));
-  SUBCASE("alone it then goes to the journal") {
+  CHECK(early.ask_again < at_ms(103));
+  SUBCASE("while it grows it waits on") {
+    for (std::int64_t ms = 102; ms <= 111; ++ms) {
+      scheduler.resize(at_ms(ms), id, (16 * kib) + static_cast<std::uint64_t>(ms));
+      if (ms != 110) CHECK(scheduler.next_round(at_ms(ms)).grants.empty() == (ms < 110));
+    }
+  }
+  SUBCASE("when nothing more arrives it leaves early, and alone it goes to the journal") {
     CHECK(count_route(scheduler.next_round(early.ask_again), Route::journal) == 1);
   }
   SUBCASE("it leaves as soon as it has grown") {
-    scheduler.resize(id, 200 * kib);
+    scheduler.resize(at_ms(101), id, 200 * kib);
     CHECK(count_route(scheduler.next_round(at_ms(101)), Route::segment) == 1);
   }
 }
@@ -107,7 +112,7 @@ TEST_CASE("whatever happens, each write is granted once, and none waits without 
       const std::uint64_t bytes = random.below(std::uint64_t{1} << random.below(22));
       const std::uint64_t what = step < 600 ? random.below(8) : 7;
       if (what < 3) waiting.insert(scheduler.add(now, random.below(4), bytes));
-      if (what == 3 && !waiting.empty()) scheduler.resize(pick(waiting), bytes);
+      if (what == 3 && !waiting.empty()) scheduler.resize(now, pick(waiting), bytes);
       if (what == 4 && !waiting.empty()) scheduler.remove(now, waiting.extract(pick(waiting)).value());
       if (what > 4 && !granted.empty()) scheduler.remove(now, granted.extract(pick(granted)).value());
       Finished finished;
@@ -116,7 +121,7 @@ TEST_CASE("whatever happens, each write is granted once, and none waits without 
       const Round round = scheduler.next_round(now);
       for (const Grant& grant : round.grants)
         is_right &= waiting.erase(grant.id) == 1 && granted.insert(grant.id).second;
-      if (!waiting.empty() && granted.empty()) is_right &= round.ask_again < now + Duration::from_ms(20);
+      if (!waiting.empty() && granted.empty()) is_right &= round.ask_again < now + Duration::from_ms(60);
     }
     CHECK(is_right);
     CHECK(waiting.empty());
@@ -174,7 +179,7 @@ class DiskModel {
     std::vector<Grant> grants;
     for (std::size_t i = 0; i < logs_.size(); ++i) {
       Log& log = logs_[i];
-      if (log.id != 0) scheduler_.resize(log.id, pending_bytes(log));
+      if (log.id != 0) scheduler_.resize(now_, log.id, pending_bytes(log));
       if (log.appended == log.durable || std::exchange(log.is_busy, true)) continue;
       log.began = now_;
       if (scheduler_.has_backlog()) {

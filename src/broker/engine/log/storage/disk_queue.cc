@@ -33,7 +33,7 @@ io::Future<disk::Route> DiskQueue::Ticket::wait() {
 void DiskQueue::Ticket::resize(std::uint64_t bytes) {
   queue_.reactor_.request_turn_end(queue_);
   const std::lock_guard lock(queue_.shared_->mutex_);
-  queue_.shared_->scheduler_.resize(id_, bytes);
+  queue_.shared_->scheduler_.resize(queue_.reactor_.now(), id_, bytes);
 }
 
 DiskQueue::DiskQueue(io::Reactor& reactor, std::shared_ptr<SharedScheduler> shared)
