@@ -1,5 +1,5 @@
 """Prints the broker's tables of docs/performance.md as Markdown, from a comparison with Apache Kafka. Progress goes to standard error.
-One system is under load at a time. With the defaults, this takes about five hours and up to 100 GB; --rounds 3 --variant-rounds 1 --seconds 3
+One system is under load at a time. With the defaults, this takes about five hours and up to 60 GB; --rounds 3 --variant-rounds 1 --seconds 3
 takes half an hour. A section that fails says so, the others still run, and the exit status is 1. For counts alone, see counts.py."""
 
 import argparse

@@ -3,16 +3,19 @@
 One Apache cluster serves all variants and both kinds of disk, because its warm-up takes minutes. Between its turns it has no topic, and its
 CPU time counts as that of other processes. It is not stopped, since it would wake up to expired sessions."""
 
+import math
 import os
 import time
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
-from functools import partial
+from functools import cached_property, partial
 
 from bench.broker.apache_settings import apply_settings, set_value
 from bench.broker.brokers import JIT_SHARE_MAX
+from bench.broker.large_writes import direct_rate
 from bench.broker.loaded_cluster import BROKERS, LoadedCluster
 from bench.broker.producers import CLIENT_NAMES, VALUE_BYTES, Client, check_growth, create_topic, high_watermarks, open_clients
 from bench.broker.table_run import APACHE, APACHE_FLUSHING, Run, System
@@ -20,7 +23,7 @@ from bench.broker.windows import Window, cpu_seconds, observe
 from tests.harness.faults.limited_disk import Counts, LimitedDisk, is_available, unlimited, write_back
 
 CLUSTERS = "clusters"
-DISK_BYTES = 16 << 30
+MEMORY_SHARE_MAX = 0.6  # for the content of the limited disks
 LEAD_IN_SECONDS, LEAD_INS_MAX = 1.0, 2
 SETTLE_SECONDS, SETTLE_SECONDS_MAX, SETTLED_CPUS = 0.1, 3, 0.1
 WARM_RECORDS_PER_SECOND, WARM_SECONDS = 3000, 2.0
@@ -44,8 +47,18 @@ class Clusters:
         self.run, self.folder, self.stack = run, folder, stack
         self.clients = stack.enter_context(open_clients(run.binaries, run.apache, client_names(run)))
         numbers = BROKERS if "disk" in run.options.sections and is_available() else ()
-        self.disks = [stack.enter_context(LimitedDisk(os.path.join(folder, f"disk-{number}"), DISK_BYTES)) for number in numbers]
+        size = (3 + math.ceil(run.window_seconds / 3)) << 30
+        is_in_memory = len(numbers) * size <= MEMORY_SHARE_MAX * os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
+        self.disks = [stack.enter_context(LimitedDisk(os.path.join(folder, f"disk-{number}"), size, is_in_memory=is_in_memory)) for number in numbers]
         self.started: dict[object, LoadedCluster] = {}
+
+    @cached_property
+    def disks_mb_per_s(self) -> float:
+        """What the slowest limited disk takes while all are written. The first use also prepares them."""
+        for disk in self.disks:
+            disk.populate()
+        with ThreadPoolExecutor() as pool:
+            return min(pool.map(direct_rate, [disk.path for disk in self.disks]))
 
     def start(self, system: System, is_limited: bool) -> LoadedCluster:
         name = f"cluster-{len(self.started)}"
@@ -82,10 +95,11 @@ class Clusters:
 
     def turn(self, system: System, case: Case) -> dict[str, Window]:
         """By "CLIENT steady" and "CLIENT flood"."""
+        of_disks = {"disks_mb_per_s": self.disks_mb_per_s} if case.is_limited else {}
         with ExitStack() as stack:
             for disk in [] if system.has_cache else self.disks:
                 stack.enter_context(disk.writing_through())
-            return self.windows(system, case, self.run.window_seconds)
+            return {name: window | of_disks for name, window in self.windows(system, case, self.run.window_seconds).items()}
 
     def windows(self, system: System, case: Case, seconds: float) -> dict[str, Window]:
         cluster, disks = self.prepare(system, case.is_limited), self.disks if case.is_limited else []

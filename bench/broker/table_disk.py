@@ -41,6 +41,7 @@ def measure(run: Run) -> Iterator[str]:
 
     yield "The same producer, but each broker has a disk of 3,000 operations and 125 MB/s (`tests/harness/faults/limited_disk.py`). A sync takes 1 ms."
     yield "With \"no cache\", each write takes 1 ms instead, and writes overlap, as on most network disks."
+    yield f"Written at once, each took {min(one['disks_mb_per_s'] for windows in found.values() for one in windows):.0f} MB/s."
     yield f"{run.runs_sentence(systems)} The highest rate, in MB/s, is at most what the disk sustains with the"
     yield "write-back after the run. At rates with ≥, the CPUs were the limit."
     yield head("client, partitions", *(one.title for one in systems), "Highwater's bytes written per byte", "its operations per MB")

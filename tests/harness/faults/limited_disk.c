@@ -15,6 +15,7 @@
 // At the end of the input it unmounts MOUNT_POINT and resets SETTING, in case its parent was killed.
 //
 // The image has two places for each block. The first write after a sync goes to the other one, so a cut copies nothing.
+// An image of only BYTES has one place, and a cut loses nothing.
 #define _GNU_SOURCE
 #include <errno.h>
 #include <fcntl.h>
@@ -52,7 +53,7 @@ static uint64_t device_bytes;
 static uint8_t* block_flags;
 static uint32_t* unsynced;
 static size_t unsynced_count;
-static bool has_power = true, has_cache = true;
+static bool has_power = true, has_cache = true, has_two_places;
 static char cache_setting[128];
 static long operations_per_second, bytes_per_second, sync_ns;
 static int64_t operations_used_until, bytes_used_until;
@@ -94,6 +95,7 @@ static int transfer(const struct request* request) {
 }
 
 static int store(const struct request* request) {
+  if (!has_two_places) return transfer(request);
   for (uint64_t block = request->offset / block_bytes; block < (request->offset + request->size) / block_bytes; ++block) {
     if (block_flags[block] & is_unsynced) continue;
     block_flags[block] ^= in_second_place | is_unsynced;
@@ -231,6 +233,7 @@ int main(int count, char** arguments) {
   fuse = atoi(arguments[1]);
   image = atoi(arguments[2]);
   device_bytes = strtoull(arguments[3], NULL, 10);
+  has_two_places = (uint64_t)lseek(image, 0, SEEK_END) > device_bytes;
   block_flags = calloc(device_bytes / block_bytes, sizeof *block_flags);
   unsynced = calloc(device_bytes / block_bytes, sizeof *unsynced);
   if (block_flags == NULL || unsynced == NULL) return 1;

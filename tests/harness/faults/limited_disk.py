@@ -27,6 +27,7 @@ from tests.harness.faults.power_cut import unmount
 
 SOURCE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "limited_disk.c")
 BLOCK_BYTES, OPERATION_BYTES_MAX, MIB = 4096, 256 << 10, 1 << 20
+MADV_POPULATE_WRITE = 23
 
 
 @dataclass(frozen=True)
@@ -76,10 +77,14 @@ def run(*command: str, descriptors: tuple[int, ...] = ()) -> str:
 
 class LimitedDisk:
     """A context manager that mounts an empty disk at `path`. Its content is in a sparse, unnamed file beside it. If this process is
-    killed, the device removes itself."""
+    killed, the device removes itself.
 
-    def __init__(self, path: str, size: int = 8 << 30, limits: Limits = CLOUD_DISK, has_cache: bool = True) -> None:
+    With `is_in_memory`, the content takes `size` bytes of memory instead, and there is no `cut`. That is for several disks at their
+    limits, which the machine's own disk may not carry."""
+
+    def __init__(self, path: str, size: int = 8 << 30, limits: Limits = CLOUD_DISK, has_cache: bool = True, is_in_memory: bool = False) -> None:
         self.path, self.size, self.limits, self.has_cache = os.path.abspath(path), size, limits, has_cache
+        self.is_in_memory = is_in_memory
 
     def __enter__(self) -> Self:
         os.makedirs(self.path, exist_ok=True)
@@ -101,13 +106,17 @@ class LimitedDisk:
     def attach(self, stack: ExitStack, folder: str) -> None:
         program, image, served = (os.path.join(folder, name) for name in ("limited_disk", "image", "served"))
         run("clang-19", "-O1", "-Wall", "-Werror", "-o", program, SOURCE)
+        if self.is_in_memory:
+            self.memory = os.memfd_create("limited-disk")
+            stack.callback(os.close, self.memory)
+            image = f"/proc/{os.getpid()}/fd/{self.memory}"
         with open(image, "wb") as file, open(served, "wb"):
-            file.truncate(2 * self.size)
+            file.truncate(self.size if self.is_in_memory else 2 * self.size)
         run("mkfs.ext4", "-q", "-m", "0", "-b", str(BLOCK_BYTES), "-E", "nodiscard,lazy_journal_init=1", image, str(self.size // BLOCK_BYTES))
         with ExitStack() as setup:
             fuse = os.open("/dev/fuse", os.O_RDWR | os.O_NONBLOCK)
             setup.callback(os.close, fuse)
-            content = open_direct(image)
+            content = os.dup(self.memory) if self.is_in_memory else open_direct(image)
             setup.callback(os.close, content)
             options = f"fd={fuse},rootmode=100600,user_id=0,group_id=0,max_read={OPERATION_BYTES_MAX}"
             run("mount", "-i", "-c", "-t", "fuse", "-o", options, "limited-disk", served, descriptors=(fuse,))
@@ -148,6 +157,12 @@ class LimitedDisk:
         self.server.stdin.flush()
         return Counts(*map(int, self.server.stdout.readline().split()))
 
+    def populate(self) -> None:
+        """Takes the memory now. On a virtual machine, the first use of a page can cost ten times as much as a write to it."""
+        for offset in range(0, self.size if self.is_in_memory else 0, 64 * MIB):
+            with mmap.mmap(self.memory, min(64 * MIB, self.size - offset), offset=offset) as part:
+                part.madvise(MADV_POPULATE_WRITE)
+
     def counts(self) -> Counts:
         return self.command("count")
 
@@ -163,6 +178,7 @@ class LimitedDisk:
 
     def cut(self, seed: int = 0) -> None:
         """Loses every write that is not durable, or with a seed a random half of those blocks. All I/O fails from now on."""
+        assert not self.is_in_memory, "a disk in memory keeps no earlier content"
         self.command("cut", seed)
 
     def restore(self) -> None:
