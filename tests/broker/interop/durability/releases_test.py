@@ -20,10 +20,12 @@ from tests.harness.node import BOTH, JOURNAL, LEVELS_OF_4_3, SINGLE_NODE, START_
 from tests.harness.paths import BINARY
 from tests.harness.servers import Apache
 from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire import txn_client
+from tests.harness.wire.group_client import Speaker
 from tests.harness.wire.kafka_wire import Connection, record_batch
 
 APACHE = "apache"
-IDEMPOTENT = "idempotent"
+IDEMPOTENT, UNDECIDED = "idempotent", "undecided"
 MANY_PARTITIONS = 2100  # a start opens fewer at once
 LAZY_START = "cleanly closed logs at their first use"
 QUICK_RESTART = {"broker.session.timeout.ms": "2000", "broker.heartbeat.interval.ms": "200"}
@@ -33,7 +35,7 @@ QUICK_RESTART = {"broker.session.timeout.ms": "2000", "broker.heartbeat.interval
 class Releases(unittest.TestCase):
     def prepare(self, first: str, apache: Apache | None = None, partitions: int = 30) -> None:
         folder = self.enterContext(tempfile.TemporaryDirectory(prefix="highwater-releases-"))
-        settings = SETTINGS | SINGLE_NODE | QUICK_RESTART | {"min.insync.replicas": "1", "highwater.cores": "2"}
+        settings = SETTINGS | SINGLE_NODE | QUICK_RESTART | {"min.insync.replicas": "1", "highwater.cores": "2", "transaction.state.log.num.partitions": "1"}
         self.cluster = Cluster(folder, first, apache, {1: "highwater"}, settings, roles=BOTH)
         self.node = self.cluster.nodes[1]
         self.disk = self.enterContext(LimitedDisk(self.node.data))
@@ -183,11 +185,22 @@ class Releases(unittest.TestCase):
 
     def hand_over_after_lazy_start(self, server: str) -> None:
         """The logs that a start has not opened must be as complete for another server as those that it has closed."""
+        self.cluster.create_topic(UNDECIDED, [[1]])
+        with closing(Speaker(self.node.port)) as speaker:
+            producer = txn_client.Producer(speaker, "undecided", joins=False)
+            self.assertEqual((producer.begin(timeout_ms=900_000), producer.put(UNDECIDED, 0, [b"value"])), (0, 0))
         self.stop()
         self.assertTrue(self.launch(BINARY))
         self.stop()
         self.assertIn(LAZY_START, self.output())
+        for topic in (IDEMPOTENT, UNDECIDED):  # bare, so the next server must derive their producers and epochs
+            self.assertEqual(sorted(os.listdir(os.path.join(self.node.data, f"{topic}-0"))), [f"{0:020}.log", "partition.metadata"])
         self.serve(server)
+        with closing(Speaker(self.node.port)) as producer.speaker:
+            seen = until(PATIENCE, "the open transaction", lambda: (read := txn_client.read(producer.speaker, UNDECIDED))["end"] == 1 and read)
+            self.assertEqual((seen["stable"], seen["values"]), (0, []))
+            self.assertEqual(producer.end(commits=True), 0)
+            until(PATIENCE, "the commit", lambda: txn_client.read(producer.speaker, UNDECIDED)["values"] == [b"value"])
         self.write()
         self.stop()
         self.check_leader_epochs()
