@@ -71,6 +71,24 @@ TEST_CASE("a disk on which every sync is slow costs no further fetches") {
   }
 }
 
+TEST_CASE("a disk with a long backlog costs a few fetches per sync") {
+  Paced pacer;
+  int fetches = 0;
+  for (std::int64_t round = 0; round < 30; ++round) {
+    const std::int64_t began = round * 200;
+    pacer.respond(began);
+    pacer.on_write(pacer.first, round + 1, 1 << 20);
+    fetches = 0;
+    for (std::int64_t ms = began; ms < began + 200; ++ms) {
+      if (pacer.next_fetch(after(ms)) > after(ms)) continue;
+      ++fetches;
+      pacer.respond(ms);
+    }
+    pacer.on_committed(pacer.first, round + 1, after(began + 200));
+  }
+  CHECK(fetches == 3);
+}
+
 TEST_CASE("unsynced bytes first stop their own partition, and then all") {
   Paced pacer;
   pacer.respond(0);
