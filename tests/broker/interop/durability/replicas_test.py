@@ -18,8 +18,10 @@ from tests.broker.interop.power_cuts import History, Partition, check_no_alarm
 from tests.harness.clusters import Cluster, placements_of
 from tests.harness.faults import damage
 from tests.harness.faults.limited_disk import LimitedDisk
+from tests.harness.monitoring import Scrape
 from tests.harness.node import BOTH, LEVELS_OF_4_3
 from tests.harness.paths import BINARY
+from tests.harness.servers import free_port
 from tests.harness.waiting import PATIENCE, until
 
 ALL = (1, 2, 3)
@@ -48,8 +50,10 @@ class Replicas(unittest.TestCase):
         self.disks = {number: self.enterContext(LimitedDisk(node.data, has_cache=number != UNCACHED))
                       for number, node in self.nodes.items() if number != apache_node}
         self.enterContext(closing(self.cluster))
-        for number in self.disks:
-            self.nodes[number].add_settings(NODE_SETTINGS[number])
+        self.http = {number: free_port() for number in self.disks}
+        for number, port in self.http.items():
+            self.nodes[number].add_settings(NODE_SETTINGS[number] | {"highwater.http.listeners": f"http://127.0.0.1:{port}"})
+        self.waits_for_groups = False
         self.history, self.random = History(), random.Random(self.id())
         self.producer = IndexProducer(self.nodes, self.history, MIN_IN_SYNC)
 
@@ -87,6 +91,8 @@ class Replicas(unittest.TestCase):
         with self.producer.running(load):
             try:
                 self.producer.advance(int(BYTES_BEFORE_CUT[load] * self.random.uniform(1, 1.5)))
+                if slow and load is BACKLOG and self.waits_for_groups:
+                    until(PATIENCE, "segments synced in groups", lambda: Scrape(self.http[slow]).sum("highwater_disk_group_syncs_total"))
                 if slow:
                     self.slow_down(disks[slow])
                 cut_power((self.nodes[number] for number in victims), disks.values(), self.random.choice((0, self.random.randrange(1, 1000))))
@@ -143,8 +149,9 @@ class Replicas(unittest.TestCase):
             self.assertEqual(lacking(node.data, self.history, MIN_IN_SYNC), set(), f"node {number}")
         check_no_alarm(self.nodes[number] for number in self.disks)
 
-    def survive_cuts(self, assignment: list[list[int]]) -> None:
+    def survive_cuts(self, assignment: list[list[int]], waits_for_groups: bool = False) -> None:
         self.prepare()
+        self.waits_for_groups = waits_for_groups
         self.start(assignment)
         self.survive_cut(BACKLOG, slow=1)
         self.survive_cut(PACED, slow=3)
@@ -158,7 +165,7 @@ class Replicas(unittest.TestCase):
         self.survive_cuts(ROTATED)
 
     def test_many_partitions_lose_nothing(self) -> None:
-        self.survive_cuts(ROTATED * 50)
+        self.survive_cuts(ROTATED * 50, waits_for_groups=True)
 
     @needs_earlier
     def test_nothing_is_lost_beside_apache_kafka_and_an_earlier_release(self) -> None:
