@@ -21,7 +21,7 @@ using Texts = std::vector<std::string>;
 
 // One partition. The next fetch returns `log` with `acquired`; acknowledgements are noted as "first-last:type".
 struct ShareScene final : ShareSink {
-  explicit ShareScene(ShareOptions options = {}) {
+  explicit ShareScene(ShareOptions options = {}, const Texts& topics = {"jobs"}) {
     broker.on<messages::FindCoordinatorRequest>([](const auto&) {
       messages::FindCoordinatorResponse response;
       response.coordinators.push_back({.node_id = 1, .host = "broker", .port = 9092});
@@ -37,7 +37,11 @@ struct ShareScene final : ShareSink {
     });
     options.group = "workers";
     consumer.emplace(broker.cluster(), options);
-    run([this] { consumer->subscribe({"jobs"}); });
+    if (!topics.empty()) subscribe(topics);
+  }
+
+  void subscribe(const Texts& topics) {
+    run([&] { consumer->subscribe({topics.begin(), topics.end()}); });
   }
 
   messages::ShareGroupHeartbeatResponse heartbeat(const messages::ShareGroupHeartbeatRequest& request) {
@@ -141,7 +145,7 @@ TEST_CASE("in explicit mode a poll needs every record acknowledged, and a renewe
 }
 
 TEST_CASE("with limited acquisition the brokers are asked in turns, and none while a record waits") {
-  ShareScene scene(explicitly);
+  ShareScene scene(explicitly, {});
   std::vector<std::string> asked;
   scene.broker.leaders = {1, 2};
   scene.broker.on<messages::MetadataRequest>([&scene](const auto& request) {
@@ -162,6 +166,7 @@ TEST_CASE("with limited acquisition the brokers are asked in turns, and none whi
     response.responses[0].partitions[0].partition_index = asked.back() == "broker" ? 0 : 1;
     return response;
   });
+  scene.subscribe({"jobs"});
   scene.append(0, 1);
   scene.consumer->limit_acquisition(1);
   REQUIRE(scene.poll().value() == Texts{"0#1"});
