@@ -205,6 +205,7 @@ io::Task<void> consume_from_one_core(TestNode& node) {
   co_await node.start(partition_count, 0);
   SessionClient client(node, no_node);
   co_await client.open();
+  std::optional<engine::CoreIndex> previous;  // the core of the last response's partition
   for (const std::int32_t index : {7, 8, 8, 7}) {
     const engine::CoreIndex owner = &node.host_of(index) == &node.host(0) ? 0 : 1;
     const std::uint64_t on_owner = reads(node, owner);
@@ -214,8 +215,10 @@ io::Task<void> consume_from_one_core(TestNode& node) {
     REQUIRE(told.size() == 1);
     CHECK(told.front().index == index);
     CHECK(told.front().batches == 1);
-    CHECK(reads(node, owner) - on_owner == 3);  // a read, a watch, and a read
-    CHECK(reads(node, 1 - owner) - on_other == 2);
+    // The fetch first reads the partition whose offset it has advanced. The session's watch covers the others.
+    CHECK(reads(node, owner) - on_owner == (previous == owner ? 2 : 1));
+    CHECK(reads(node, 1 - owner) - on_other == (previous && previous != owner ? 1 : 0));
+    previous = owner;
   }
 }
 
