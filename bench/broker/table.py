@@ -37,7 +37,7 @@ def introduction(run: Run) -> str:
     else:
         lines.append(f"The disk takes {run.stored([], ['direct writes'], partial(direct_rate, run.root)):,.0f} MB/s of direct, synced writes.")
     if run.jars:
-        lines += [f"Apache is warmed up on the same loads, for at most {run.options.warm_seconds:g} s. \"Fewer threads\" are one network and two I/O threads;",
+        lines += [f"Apache is warmed up on the same loads, for up to about {run.options.warm_seconds:g} s. \"Fewer threads\" are one network and two I/O threads;",
                   "\"flushing\" is `log.flush.interval.messages=1`, which matches Highwater's default."]
     return "\n".join([*lines, "", LEGEND])
 

@@ -26,7 +26,7 @@ def rate_cell(floods: list[Window]) -> str:
     def is_bound_by_cpus(flood: Window) -> bool:
         return flood["busy"] > SATURATED and flood["mb_per_s"] < SATURATED * flood["disk_mb_per_s"]
 
-    return "≥" * all(map(is_bound_by_cpus, undisturbed(floods))) + cell(floods, "mb_per_s")
+    return "≥" * (bool(floods) and all(map(is_bound_by_cpus, undisturbed(floods)))) + cell(floods, "mb_per_s")
 
 
 def measure(run: Run) -> Iterator[str]:

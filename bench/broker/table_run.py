@@ -87,7 +87,7 @@ class Run:
 
     def runs_sentence(self, systems: Sequence[System] = ()) -> str:
         variants = sum(one.is_variant for one in systems) * (self.variant_rounds < self.rounds)
-        others = f" ({self.variant_rounds} for the last {variants} systems)" if variants else ""
+        others = f" ({self.variant_rounds} for the last {f'{variants} systems' if variants > 1 else 'system'})" if variants else ""
         return f"Runs of {self.window_seconds:g} s, in alternating order: {self.rounds} per figure{others}."
 
     def stored(self, systems: Iterable[System], key: Iterable[object], measure: Callable[[], Value]) -> Value:

@@ -51,6 +51,7 @@ def single(run: Run, system: System) -> WithTls:
     @contextmanager
     def make(folder: str) -> Iterator[WithTls]:
         authority, rawgen = Authority(os.path.join(folder, "ca"), RSA), os.path.join(run.binaries, "rawgen")
+        os.sync()  # the start is timed, and its syncs must not wait for earlier writes
         broker: WithTls = (ApacheWithTls(authority, run.jars, folder, "page-cache", rawgen) if system.is_apache
                            else HighwaterWithTls(authority, system.binaries, folder, system.settings.get("log.durability", "fsync"), rawgen))
         try:
