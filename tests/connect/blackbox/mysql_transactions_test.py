@@ -42,11 +42,9 @@ class Transactions(CaptureTest):
 
     def test_xa_rows_come_with_their_commit_also_if_they_were_prepared_before_the_snapshot_or_a_restart(self):
         def prepare(number):
-            self.database.sql(f"XA START 'x{number}'; INSERT INTO xa VALUES ({number}); XA END 'x{number}'; XA PREPARE 'x{number}'")
+            self.database.prepare_xa(f"XA START 'x{number}'; INSERT INTO xa VALUES ({number}); XA END 'x{number}'; XA PREPARE 'x{number}'")
 
         def finish(verb, number):
-            # The session that prepared it must have ended.
-            self.lab.wait("the end of the session", lambda: self.database.value("SELECT count(*) FROM information_schema.processlist WHERE user = 'root'") == 1)
             self.database.sql(f"XA {verb} 'x{number}'")
 
         self.database.sql("CREATE TABLE xa (id int PRIMARY KEY)")

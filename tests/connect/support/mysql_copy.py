@@ -184,7 +184,8 @@ class MySqlOracle(Oracle):
     def kill(self, victim):
         """Meanwhile an XA transaction is prepared."""
         name, sql = self.prepare(self.tables[2].insert(2000 + self.prepared))
-        self.change(sql)
+        self.count(sql)
+        self.database.prepare_xa(sql)
         if victim == "sessions":
             self.database.kill_sessions()
         elif victim == "failover":

@@ -117,6 +117,12 @@ class MySql:
         with self.session(database) as session:
             return session.sql(statements)
 
+    def prepare_xa(self, statements):
+        """Runs statements that end with XA PREPARE. No other session can finish the transaction before theirs has ended."""
+        with self.session() as session:
+            session.sql(statements)
+        until(PATIENCE, "the end of the session", lambda: not self.sql(f"SELECT 1 FROM information_schema.processlist WHERE id = {session.id}"))
+
     def value(self, query, database=DATABASE):
         return self.sql(query, database)[0][0]
 
