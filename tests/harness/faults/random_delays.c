@@ -3,6 +3,7 @@
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <errno.h>
+#include <liburing.h>
 #include <pthread.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -12,7 +13,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { calls_per_delay = 12, shortest_us = 500, doublings = 10, allowance_us = 30000, lifetime_per_delay = 3 };
+enum { calls_per_delay = 40, shortest_us = 500, doublings = 10, allowance_us = 30000, lifetime_per_delay = 3 };
 
 static __thread uint64_t state;
 static __thread int64_t born_us, delayed_us;
@@ -61,6 +62,7 @@ DELAYED(ssize_t, send, (int fd, const void* data, size_t size, int flags), (fd, 
 DELAYED(ssize_t, sendmsg, (int fd, const struct msghdr* message, int flags), (fd, message, flags))
 DELAYED(ssize_t, recv, (int fd, void* data, size_t size, int flags), (fd, data, size, flags))
 DELAYED(int, epoll_wait, (int fd, struct epoll_event* events, int count, int timeout), (fd, events, count, timeout))
+DELAYED(int, io_uring_submit_and_wait, (struct io_uring * ring, unsigned count), (ring, count))
 DELAYED(int, fdatasync, (int fd), (fd))
 DELAYED(int, fsync, (int fd), (fd))
 DELAYED(int, rename, (const char* from, const char* to), (from, to))
