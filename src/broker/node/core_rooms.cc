@@ -184,10 +184,11 @@ void CoreRooms::connect_remote_storage(const Hosts& hosts) {
                                      remote_storage_logger(deps_), hosts.throttles.uploads},
       engine::RemoteLogManager::Options{settings.node_id, settings.text, settings.inter_broker_listener_name,
                                         deps_.security.inter_broker()});
+  engine::IndexCatchUp catch_up = [this](const TopicPartition& id) { return remote_log_manager_->catch_up(id); };
   remote_reads_.emplace(
       publisher_, settings,
       engine::RemoteReads::Deps{reactor_, remote_storage_logger(deps_), host_.hosted(), *remote_log_manager_,
-                                *remote_storage_, deps_.remote_fetch_quota, deps_.cores.count()},
+                                std::move(catch_up), *remote_storage_, deps_.remote_fetch_quota, deps_.cores.count()},
       *tiering);
   remote_segments_.emplace(reactor_, host_.hosted(), *remote_log_manager_, *remote_storage_, &*remote_log_manager_);
   remote_segments_->use_image(publisher_.image());

@@ -28,7 +28,8 @@ std::unexpected<RemoteFault> no_segment(const Partition& partition, const tierin
       Kind::unavailable,
       fmt::format("__remote_log_metadata lists no segment with offset {}, although the log starts at {} and its local "
                   "part at {}",
-                  offset, partition.store().start(), partition.store().local_start())});
+                  offset, partition.store().start(), partition.store().local_start()),
+      true});
 }
 
 // Drops the batches from `end` on.
@@ -52,8 +53,13 @@ ErrorCode RemoteFault::code() const {
 }
 
 RemoteLog::RemoteLog(io::Reactor& reactor, Logger logger, const HostedPartitions& partitions,
-                     const tiering::IndexSource& indexes, RemoteStorage& storage)
-    : reactor_(reactor), logger_(std::move(logger)), partitions_(partitions), indexes_(indexes), storage_(storage) {}
+                     const tiering::IndexSource& indexes, IndexCatchUp catch_up, RemoteStorage& storage)
+    : reactor_(reactor),
+      logger_(std::move(logger)),
+      partitions_(partitions),
+      indexes_(indexes),
+      catch_up_(std::move(catch_up)),
+      storage_(storage) {}
 
 Result<RemoteLog::Replica, RemoteFault> RemoteLog::find_replica(const RangeRequest& request) const {
   const auto serving = partitions_.serving(request.partition);
@@ -105,9 +111,14 @@ RemoteFault RemoteLog::damaged(const Source& source, SegmentObject object, std::
                                                                  storage_.object_name(source.key, object), cause)});
 }
 
-// The damage may have been in the transfer or in the cache.
+// A restore records segments that the index does not have yet. Damage may have been in the transfer or in the cache.
 io::Task<Result<RemoteRange, RemoteFault>> RemoteLog::read(RangeRequest request) {
   auto range = co_await read_once(request);
+  if (!range.has_value() && range.error().is_unlisted) {
+    const bool is_current = co_await catch_up_(request.partition);
+    if (!is_current) co_return std::unexpected(RemoteFault{Kind::not_ready});
+    range = co_await read_once(request);
+  }
   if (!range.has_value() && range.error().kind == Kind::damaged) range = co_await read_once(request);
   co_return range;
 }
@@ -210,6 +221,16 @@ io::Task<Result<bool, RemoteFault>> RemoteLog::collect(const Source& source, Bat
 
 io::Task<Result<RemoteLog::TimeSearch, RemoteFault>> RemoteLog::find_by_time(TopicPartition partition,
                                                                              std::int64_t timestamp, Offset from) {
+  auto searched = co_await find_by_time_once(partition, timestamp, from);
+  if (searched.has_value() || !searched.error().is_unlisted) co_return searched;
+  const bool is_current = co_await catch_up_(partition);
+  if (!is_current) co_return std::unexpected(RemoteFault{Kind::not_ready});
+  searched = co_await find_by_time_once(partition, timestamp, from);
+  co_return searched;
+}
+
+io::Task<Result<RemoteLog::TimeSearch, RemoteFault>> RemoteLog::find_by_time_once(TopicPartition partition,
+                                                                                  std::int64_t timestamp, Offset from) {
   const auto serving = partitions_.serving(partition);
   if (!serving.has_value()) co_return outdated_fault();
   RangeRequest request{partition, LogVersion::of(*(*serving)->partition), from};

@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -59,10 +60,14 @@ struct RemoteFault {
     damaged,
   };
   Kind kind = Kind::outdated;
-  std::string text = {};  // names the object; only of the last two
+  std::string text = {};     // names the object; only of the last two
+  bool is_unlisted = false;  // the index has no segment for an offset
 
   ErrorCode code() const;
 };
+
+// Completes with true once the partition's index has all records that were committed before the call.
+using IndexCatchUp = std::function<io::Future<bool>(const TopicPartition&)>;
 
 class RemoteLog {
  public:
@@ -70,7 +75,7 @@ class RemoteLog {
   static constexpr std::size_t hidden_bytes_max = std::size_t{2} << 20;
 
   RemoteLog(io::Reactor& reactor, Logger logger, const HostedPartitions& partitions,
-            const tiering::IndexSource& indexes, RemoteStorage& storage);
+            const tiering::IndexSource& indexes, IndexCatchUp catch_up, RemoteStorage& storage);
 
   io::Task<Result<RemoteRange, RemoteFault>> read(RangeRequest request);
 
@@ -115,6 +120,8 @@ class RemoteLog {
   RemoteFault fault_of(const Source& source, const io::ObjectError& error) const;
   RemoteFault damaged(const Source& source, SegmentObject object, std::string_view cause) const;
 
+  io::Task<Result<TimeSearch, RemoteFault>> find_by_time_once(TopicPartition partition, std::int64_t timestamp,
+                                                              Offset from);
   io::Task<Result<RemoteRange, RemoteFault>> read_once(const RangeRequest& request);
   io::Task<Result<RemoteRange, RemoteFault>> read_batches(const Source& source, const RangeRequest& request);
   io::Task<Result<bool, RemoteFault>> collect(const Source& source, BatchCollector& collector, std::uint64_t position,
@@ -137,6 +144,7 @@ class RemoteLog {
   Logger logger_;
   const HostedPartitions& partitions_;
   const tiering::IndexSource& indexes_;
+  IndexCatchUp catch_up_;
   RemoteStorage& storage_;
   std::map<Uuid, Offset> decided_ends_;  // results of decided_end(), by segment
   Uuid last_bad_index_;                  // of the segment that was last logged for it

@@ -19,6 +19,7 @@ class RemoteReads final : public RemoteReader {
     Logger logger;
     HostedPartitions& partitions;
     const tiering::IndexSource& indexes;
+    IndexCatchUp catch_up;
     RemoteStorage& storage;
     RemoteFetchQuota& quota;
     std::size_t cores = 1;

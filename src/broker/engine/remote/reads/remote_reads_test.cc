@@ -299,6 +299,38 @@ TEST_CASE("an unfinished segment is not read, and offsets that no other one has 
   Rig().run(meet_unfinished_segments);
 }
 
+io::Task<void> read_with_lagging_index(TestNode& node) {
+  TestTier tier(node);
+  TestLog log;
+  co_await fill(tier, log, 2);
+  co_await tier.lead(log);
+  auto other = tier.indexes.extract(test_partition());
+  tier.indexes.try_emplace(test_partition());
+  const auto exchange_indexes = [&] {
+    auto former = tier.indexes.extract(test_partition());
+    tier.indexes.insert(std::exchange(other, std::move(former)));
+  };
+  tier.on_catch_up = [] { return false; };
+  const OffsetResult unknown = co_await node.find(125);
+  CHECK(unknown.error == ErrorCode::replica_not_available);
+  const ReadOutcome waiting = co_await tier.fetch(15);
+  CHECK(waiting.error == ErrorCode::replica_not_available);
+  tier.on_catch_up = [&] {
+    exchange_indexes();
+    return true;
+  };
+  const OffsetResult found = co_await node.find(125);
+  CHECK(found.offset == 13);
+  exchange_indexes();
+  const Consumed consumed = co_await tier.consume(0);
+  CHECK(consumed.offsets == offsets_between(0, 20));
+  CHECK_FALSE(tier.logged.contains("no segment"));
+}
+
+TEST_CASE("a segment that is recorded is read although the index has not reached its record") {
+  Rig().run(read_with_lagging_index);
+}
+
 io::Task<void> survive_bad_indexes(TestNode& node) {
   TestTier tier(node);
   TestLog log;

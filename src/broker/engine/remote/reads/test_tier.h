@@ -1,6 +1,7 @@
 // For tests: logs whose remote segments the test writes batch by batch, on a TestNode with a simulated bucket.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -80,9 +81,10 @@ class TestTier final : private tiering::IndexSource, private LogSink {
       io::Reactor& reactor = node.cores().reactor(core);
       storages.push_back(
           std::make_unique<RemoteStorage>(reactor, RemoteStorageDeps{bucket.factory(), nullptr}, settings.format, 1));
+      IndexCatchUp catch_up = [this](const TopicPartition&) { return io::Future<bool>::ready(on_catch_up()); };
       reads.push_back(
           std::make_unique<RemoteReads>(RemoteReads::Deps{reactor, Logger(*this, "test"), node.host(core).hosted(),
-                                                          *this, *storages.back(), quota, cores},
+                                                          *this, std::move(catch_up), *storages.back(), quota, cores},
                                         settings));
     }
   }
@@ -228,6 +230,7 @@ class TestTier final : private tiering::IndexSource, private LogSink {
   io::sim::Bucket bucket;
   std::map<TopicPartition, tiering::SegmentIndex> indexes;
   bool is_loaded = true;
+  std::function<bool()> on_catch_up = [] { return true; };
   bool has_old_records = false;  // which do not say whether a transaction index exists
   std::string logged;
   RemoteFetchQuota quota;

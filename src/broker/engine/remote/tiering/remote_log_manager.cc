@@ -22,6 +22,33 @@ namespace {
 constexpr std::size_t polls_per_slice = 200;         // between yields (rule L1)
 constexpr std::size_t collected_at_once_max = 1000;  // partitions of deleted topics, each with its index
 
+// Keeps a partition tracked while its index is loaded, and answers also if the load is abandoned.
+class IndexLoad {
+ public:
+  IndexLoad(RemoteMetadataTopic& metadata, const TopicPartition& partition, io::Promise<bool> promise)
+      : metadata_(metadata), partition_(partition), promise_(std::move(promise)) {
+    metadata_.track(partition_);
+  }
+  IndexLoad(const IndexLoad&) = delete;
+  IndexLoad& operator=(const IndexLoad&) = delete;
+  ~IndexLoad() {
+    metadata_.untrack(partition_);
+    promise_.complete(is_loaded_);
+  }
+
+  static io::Task<void> run(std::unique_ptr<IndexLoad> load) {
+    const Result<void> loaded = co_await load->metadata_.load(load->partition_);
+    load->is_loaded_ = loaded.has_value();
+    load.reset();
+  }
+
+ private:
+  RemoteMetadataTopic& metadata_;
+  TopicPartition partition_;
+  io::Promise<bool> promise_;
+  bool is_loaded_ = false;
+};
+
 }  // namespace
 
 class RemoteLogManager::Driver final : private MetadataListener {
@@ -30,6 +57,11 @@ class RemoteLogManager::Driver final : private MetadataListener {
   ~Driver() override { deps_.publisher.unsubscribe(*this); }
 
   const RemoteMetadataTopic& metadata() const { return metadata_; }
+  io::Future<bool> catch_up(const TopicPartition& id) {
+    auto [promise, future] = reactor_.make_future<bool>();
+    tasks_.spawn(IndexLoad::run(std::make_unique<IndexLoad>(metadata_, id, std::move(promise))));
+    return std::move(future);
+  }
   StoreClaims& claims() { return claims_; }
   RemovedLogs& removed_logs() { return removed_logs_; }
   TieredPartition* find(const TopicPartition& id) {
@@ -284,6 +316,10 @@ void RemoteLogManager::stop() { driver_.reset(); }
 
 const tiering::SegmentIndex* RemoteLogManager::find_index(const TopicPartition& partition) const {
   return driver_ != nullptr ? driver_->metadata().find_index(partition) : nullptr;
+}
+
+io::Future<bool> RemoteLogManager::catch_up(const TopicPartition& partition) {
+  return driver_ != nullptr ? driver_->catch_up(partition) : io::Future<bool>::ready(false);
 }
 
 io::Future<Offset> RemoteLogManager::confirm_copies(const TopicPartition& partition, Offset end) {

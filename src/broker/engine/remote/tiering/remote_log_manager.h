@@ -60,6 +60,8 @@ class RemoteLogManager final : public tiering::IndexSource, public RemoteGuard {
   void stop();
 
   const tiering::SegmentIndex* find_index(const TopicPartition& partition) const override;
+  // Completes with true once the partition's index has all records that were committed before the call.
+  io::Future<bool> catch_up(const TopicPartition& partition);
   io::Future<Offset> confirm_copies(const TopicPartition& partition, Offset end) override;
   api::ReplicaFault fault_of(const TopicPartition& partition) const override;
   bool is_tiered(const Uuid& topic_id) const override;
