@@ -33,6 +33,7 @@ highwater_module(broker/machines/share NO_EXCEPTIONS
 highwater_module(broker/machines/tiering NO_EXCEPTIONS
   DEPS broker/machines/log common/foundation/wire common/protocol/messages common/protocol/records
   LIBRARIES PkgConfig::ABSL)
+highwater_module(broker/machines/restore COLD NO_EXCEPTIONS DEPS broker/machines/log broker/machines/tiering)
 highwater_module(broker/machines/txn NO_EXCEPTIONS
   DEPS broker/machines/coordination common/machines/configs common/protocol/api common/protocol/messages
   TEST_DEPS common/machines/metadata)
