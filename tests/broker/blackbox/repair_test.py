@@ -8,6 +8,7 @@ import random
 import shutil
 import struct
 import tempfile
+import time
 import unittest
 
 from tests.harness.cases.node_case import run
@@ -247,6 +248,22 @@ class RepairTest(unittest.TestCase):
         self.wait_restored(originals, (1, 2))
         self.assertEqual(*([os.path.basename(path) for path in damage.segments(node, "delete-gone-0")] for node in self.cluster.brokers()))
         self.assert_equal_replicas("aborts")
+
+    def test_a_segment_of_another_partition_is_never_served_and_is_repaired(self):
+        self.start(scrub=False, brokers=2)
+        now = int(time.time()) * 1000
+        for number, topic in enumerate(("own", "other")):
+            damage.create(self.cluster, topic, [[1, 2]])
+            stamped = [record_batch([value if topic == "own" else value[::-1]], timestamp_ms=now + 2 * offset + number)
+                       for offset, value in enumerate(values(40))]
+            damage.write(self.cluster, topic, 0, stamped)
+        originals = self.originals("own-0")
+        self.originals("other-0")
+        self.nodes[1].stop()
+        shutil.copy(*(damage.segments(self.nodes[1], partition)[1] for partition in ("other-0", "own-0")))
+        self.nodes[1].start()
+        self.assertEqual(damage.read_committed(self.nodes[1], "own", 40), values(40))
+        self.wait_restored(originals, (1, 2))
 
     def test_a_marker_or_tombstone_that_the_peers_have_compacted_away_takes_its_records_along(self):
         self.start(scrub=True, log_cleaner_backoff_ms="50")

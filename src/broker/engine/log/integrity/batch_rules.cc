@@ -42,6 +42,8 @@ std::string_view text_of(Fault fault) {
       return "read error";
     case Fault::changed:
       return "not the size that it was closed with";
+    case Fault::foreign:
+      return "not the records that were written there";
   }
   return "";
 }

@@ -45,7 +45,8 @@ enum class Fault : std::uint8_t {
   leader_epoch,
   missing,
   unreadable,
-  changed
+  changed,
+  foreign
 };
 std::string_view text_of(Fault fault);
 

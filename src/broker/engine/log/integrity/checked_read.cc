@@ -6,6 +6,7 @@
 #include "broker/engine/log/integrity/segment_access.h"
 #include "broker/engine/log/integrity/segment_scan.h"
 #include "broker/engine/log/storage/log_send.h"
+#include "broker/engine/replication/partition/log_use.h"
 
 namespace highwater::engine {
 
@@ -65,6 +66,15 @@ BatchRules batch_rules_of(const HostedPartition& hosted, const Segment& segment)
   rules.epochs = partition.store().admission().epochs();
   if (partition.leader_epoch() != no_epoch) rules.epoch_max = partition.leader_epoch();
   return rules;
+}
+
+io::Task<void> check_origin(HostedPartition& hosted, Offset base) {
+  const SegmentAccess access(hosted.partition->store());
+  Segment* const segment = access.find(base);
+  if (segment == nullptr || segment->origin != Segment::Origin::unchecked || !segment->sealed) co_return;
+  const LogUse use(hosted);
+  const Segment::Pin pin(*segment);
+  (void)co_await access.load_indexes(*segment);
 }
 
 // Records with a valid checksum are served if their epoch cannot be corrected.

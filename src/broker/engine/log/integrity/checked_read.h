@@ -18,6 +18,9 @@ namespace highwater::engine {
 // The rules for one segment of an open log.
 BatchRules batch_rules_of(const HostedPartition& hosted, const Segment& segment);
 
+// Afterwards Segment::origin tells whether the segment is the log's own. The replica may have gone by then.
+io::Task<void> check_origin(HostedPartition& hosted, Offset base);
+
 class CheckedRead {
  public:
   // The caller keeps the log open (HostedPartition::users).

@@ -165,6 +165,8 @@ class UploadPreparation {
 
   io::Task<Result<std::unique_ptr<Segment>>> replay(Offset base) {
     HostedPartition* hosted = find_unchanged(base);
+    if (hosted != nullptr) co_await check_origin(*hosted, base);
+    hosted = find_unchanged(base);
     if (hosted == nullptr) co_return changed();
     const SegmentAccess access(hosted->partition->store());
     const Segment& stored = *access.find(base);

@@ -92,6 +92,49 @@ TEST_CASE("a damaged offset or time index gives no wrong answer") {
       for_each_damage(box, join_path("/log", offset_file_name(base, kind)), 5, look_everything_up, dense_indexes());
 }
 
+io::Task<void> write_other_partition(StoreProgram& p) {
+  co_await open_checked(p);
+  const std::string value(300, '\1');
+  for (const std::int64_t timestamp : timestamps)
+    p.add(records::single_record_batch({.base_offset = p.store.end(), .leader_epoch = 2},
+                                       {.timestamp = timestamp + 1, .value = records::Nullable::of(as_bytes(value))}));
+  co_await close_log(p);
+}
+
+io::Task<void> refuse_first_segment(StoreProgram& p) {
+  co_await open_checked(p);
+  const ReadLimits limits{.from = 2, .upper = p.store.end(), .max_bytes = 1000};
+  const auto read = co_await p.store.read(limits);
+  CHECK_FALSE(read.has_value());
+  const auto found = co_await p.store.find_by_time(20, p.store.end());
+  CHECK_FALSE(found.has_value());
+  co_await check_all(p, 6, timestamps.size());
+  co_await close_log(p);
+}
+
+io::Task<void> refuse_log(StoreProgram& p) {
+  const auto opened = co_await open_log(p.store, clean());
+  REQUIRE_FALSE(opened.has_value());
+  CHECK(opened.error().cause == OpenFailure::Cause::damage);
+}
+
+TEST_CASE("the equally named segment of another partition is refused at every start, until the right one is back") {
+  Box other;
+  run(other.machine, write_other_partition, dense_indexes());
+  for (const Offset base : {0, 6}) {
+    CAPTURE(base);
+    Box box;
+    run(box.machine, write_timestamps, dense_indexes());
+    const std::string path = join_path("/log", offset_file_name(base, suffix::log));
+    const std::string own = box.machine.disk().content(path).value();
+    REQUIRE(box.machine.disk().put(path, other.machine.disk().content(path).value()));
+    for (int starts = 0; starts < 2; ++starts)
+      run(box.machine, base == 0 ? refuse_first_segment : refuse_log, dense_indexes());
+    REQUIRE(box.machine.disk().put(path, own));
+    run(box.machine, look_everything_up, dense_indexes());
+  }
+}
+
 io::Task<void> write_later_timestamps(StoreProgram& p) {
   co_await open_checked(p);
   const std::string value(300, '\0');

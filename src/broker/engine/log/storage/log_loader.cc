@@ -9,6 +9,7 @@
 
 #include "broker/engine/log/storage/checkpoint_text.h"
 #include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/foreign_segment.h"
 #include "broker/engine/log/storage/producer_rebuild.h"
 #include "broker/engine/log/storage/segment_scanner.h"
 #include "broker/engine/log/storage/time_index_note.h"
@@ -563,6 +564,7 @@ io::Task<Loaded<void>> LogLoader::open_segments(std::vector<Offset> bases) {
   for (std::size_t i = 0; i + 1 < store_.segments_.size(); ++i) {
     store_.segments_[i]->sealed = true;
     store_.segments_[i]->forget_indexes();
+    if (recovery::finds_losses(plan())) store_.segments_[i]->origin = Segment::Origin::unchecked;
   }
   co_return Loaded<void>{};
 }
@@ -689,6 +691,10 @@ io::Task<Loaded<Offset>> LogLoader::load_cleanly() {
     if (!*fits) loaded = co_await store_.rebuild_indexes(active);
   }
   if (!loaded.has_value()) co_return std::unexpected(broken(active, loaded.error()));
+  if (!active.are_indexes_saved() && recovery::finds_losses(plan())) {
+    auto own = co_await refuse_foreign(active);
+    if (!own.has_value()) co_return std::unexpected(own.error());
+  }
   active.largest = active.times.last();
   recovery::SegmentEvidence found{.base = active.base, .end = active.base};
   auto read = co_await read_to_end(active, found);
@@ -711,6 +717,21 @@ io::Task<Loaded<Offset>> LogLoader::load_cleanly() {
     pieces_ = std::move(*pieces);
   }
   co_return end;
+}
+
+// New records would follow those of the other partition, so the log stays closed.
+io::Task<Loaded<void>> LogLoader::refuse_foreign(Segment& active) {
+  OpenFiles& files = store_.shared_.files;
+  auto times = co_await files.read_file(active.path(suffix::time_index), epoch_file_bytes_max);
+  SegmentWitnesses witnesses{store_.directory_, {}, times.value_or(Slice()), evidence_.is_compacted};
+  const bool is_foreign = co_await is_foreign_segment(store_.reactor_, files, active, std::move(witnesses));
+  if (!is_foreign) co_return Loaded<void>{};
+  evidence_.segment =
+      recovery::SegmentEvidence{.base = active.base, .end = active.base, .fault = recovery::BatchFault::incomplete};
+  const recovery::Verdict verdict = recovery::decide(evidence_);
+  auto done = co_await carry_out(verdict, &active);
+  if (!done.has_value()) done.error().text = foreign_segment_text(active);
+  co_return done;
 }
 
 // Entries that rise say nothing of what is in the log: there must be a batch where the last one points, and one that

@@ -47,6 +47,7 @@ class LogLoader {
   io::Task<Loaded<void>> rebuild_aborted(std::size_t number);
   io::Task<Loaded<Offset>> load_cleanly();
   io::Task<Loaded<void>> remove(std::string path);
+  io::Task<Loaded<void>> refuse_foreign(Segment& active);
   io::Task<Loaded<bool>> indexes_fit(Segment& segment);
   io::Task<Loaded<std::optional<log::BatchFacts>>> first_batch(Segment& segment, std::uint64_t position, Offset offset);
   io::Task<Loaded<void>> read_to_end(Segment& segment, recovery::SegmentEvidence& found);

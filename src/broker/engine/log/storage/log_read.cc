@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/foreign_segment.h"
 #include "broker/engine/log/storage/log_send.h"
 #include "broker/engine/log/storage/log_store.h"
 #include "broker/engine/log/storage/segment_scanner.h"
@@ -103,9 +104,11 @@ io::Task<IoStatus> LogStore::load_indexes(Segment& segment) {
   Slice times;
   const bool have_offsets = co_await read_index_file(files, segment.path(suffix::index), limit, offsets);
   const bool have_times = co_await read_index_file(files, segment.path(suffix::time_index), limit, times);
+  if (segment.sealed && segment.origin == Segment::Origin::unchecked) co_await check_origin(segment, offsets, times);
   if (segment.indexes_loaded()) co_return IoStatus{};  // somebody else was quicker
-  const bool good = have_offsets && have_times && segment.offsets.decode(offsets.view(), segment.written) &&
-                    segment.times.decode(times.view());
+  if (segment.origin == Segment::Origin::foreign) offsets = {};
+  const bool good = (have_offsets || segment.origin == Segment::Origin::foreign) && have_times &&
+                    segment.offsets.decode(offsets.view(), segment.written) && segment.times.decode(times.view());
   if (!good) {
     auto renewed = co_await renew_indexes(segment);
     if (!renewed.has_value()) co_return renewed;
@@ -122,7 +125,19 @@ io::Task<IoStatus> LogStore::load_indexes(Segment& segment) {
   co_return IoStatus{};
 }
 
+io::Task<void> LogStore::check_origin(Segment& segment, Slice offset_index, Slice time_index) {
+  const std::uint64_t cuts = cuts_;
+  SegmentWitnesses witnesses{directory_, std::move(offset_index), std::move(time_index), settings_.cleanup_compact};
+  const bool is_foreign = co_await is_foreign_segment(reactor_, shared_.files, segment, std::move(witnesses));
+  if (cuts != cuts_ || segment.origin != Segment::Origin::unchecked) co_return;
+  segment.origin = is_foreign ? Segment::Origin::foreign : Segment::Origin::own;
+  if (!is_foreign) co_return;
+  segment.extent = Segment::Extent::changed;
+  logger_.error("{}", foreign_segment_text(segment));
+}
+
 io::Task<IoStatus> LogStore::renew_indexes(Segment& segment) {
+  if (segment.origin == Segment::Origin::foreign) co_return IoStatus{};
   auto rebuilt = co_await rebuild_indexes(segment);
   if (!rebuilt.has_value() || !segment.sealed) co_return rebuilt;
   // Also on the disk, for the next start and for other tools; loaded for good until that is done.
@@ -322,6 +337,7 @@ io::Task<io::IoResult<LogRead>> LogStore::read_segment(Segment& segment, ReadLim
   result.next_offset = limits.from;
   auto loaded = co_await load_indexes(segment);
   if (!loaded.has_value()) co_return std::unexpected(loaded.error());
+  if (segment.origin == Segment::Origin::foreign) co_return std::unexpected(IoError::other);
   if (limits.may_stay_in_file && !limits.must_copy) {
     auto pointed = co_await point_into_file(segment, limits);
     if (!pointed.has_value() || pointed->bytes > 0) co_return pointed;

@@ -429,6 +429,7 @@ class LogStore final : private io::TurnEndHook {
   // Number of the first segment behind `base`: segments in front may go while a loop over them waits.
   std::size_t number_after(Offset base) const;
   io::Task<io::IoStatus> load_indexes(Segment& segment);
+  io::Task<void> check_origin(Segment& segment, Slice offset_index, Slice time_index);
   io::Task<io::IoStatus> renew_indexes(Segment& segment);
   io::Task<io::IoStatus> rebuild_indexes(Segment& segment);
   struct BatchPlace {

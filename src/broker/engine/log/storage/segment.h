@@ -77,6 +77,9 @@ class Segment {
   // its size. unknown: it must reach the next segment. changed: its size is not the recorded one.
   enum class Extent : std::uint8_t { trusted, unknown, changed };
   Extent extent = Extent::trusted;
+  // foreign: it is also `changed`, and its index files are kept as evidence (foreign_segment.h).
+  enum class Origin : std::uint8_t { own, unchecked, foreign };
+  Origin origin = Origin::own;
   bool indexes_were_read = false;  // from files, which have no checksum
   // Set until `largest` and the end of the time index were compared with the batches from this offset on.
   std::optional<Offset> check_times_from;
@@ -113,6 +116,7 @@ class Segment {
   // The files of the indexes hold just what memory holds; forgotten with the first entry more or less.
   void indexes_are_saved() { saved_ = Saved{offsets.size(), times.size(), aborted.entries().size()}; }
   void indexes_have_changed() { saved_.reset(); }
+  bool are_indexes_saved() const { return saved_.has_value(); }
   // One that holds nothing any more is written too, else its old entries would come back.
   bool has_aborted_file() const { return aborted_on_disk || !aborted.entries().empty(); }
   // The files whose content is not on the disk yet.

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/engine/log/integrity/checked_read.h"
 #include "broker/engine/log/integrity/segment_access.h"
 
 namespace highwater::engine {
@@ -72,7 +73,11 @@ io::Task<void> Scrubber::scrub_log(TopicPartition id) {
     if (segment == nullptr || segment->base >= end) break;
     base = segment->base;
     const bool was_closed = segment->log.if_open() == nullptr;
-    const bool passed = co_await scrub_segment(targets_.of_open_log(*hosted, *segment));
+    co_await check_origin(*hosted, base);
+    hosted = targets_.find_online(id);
+    segment = hosted != nullptr ? SegmentAccess(hosted->partition->store()).find(base) : nullptr;
+    bool passed = false;
+    if (segment != nullptr) passed = co_await scrub_segment(targets_.of_open_log(*hosted, *segment));
     if (was_closed) close_again(targets_.find_online(id), base);
     is_sound = is_sound && passed;
   }

@@ -75,6 +75,7 @@ SegmentTarget SegmentTargets::of_open_log(HostedPartition& hosted, Segment& segm
   if (hosted.settings.remote_storage) target.remote_epochs = hosted.partition->store().admission().epochs();
   target.is_last = access.after(segment.base) == nullptr;
   target.is_changed = segment.extent == Segment::Extent::changed;
+  target.is_foreign = segment.origin == Segment::Origin::foreign;
   target.segment_bytes = static_cast<std::uint64_t>(hosted.partition->store().settings().segment_bytes);
   return target;
 }
@@ -140,6 +141,7 @@ io::Task<bool> SegmentTargets::close(SegmentTarget& target) {
 io::Task<io::IoResult<std::vector<DamagedRange>>> SegmentTargets::find_damage(const SegmentTarget& target,
                                                                               ScanObserver& observer) {
   const bool is_needed = target.is_open() && target.rules.limit > target.log_start;
+  if (is_needed && target.is_foreign) co_return std::vector{target.whole(Fault::foreign)};
   if (is_needed && target.is_changed) co_return std::vector{target.whole(Fault::changed)};
   PooledFile file(files_, target.path());
   const ScanExtent extent{.end = target.size};

@@ -22,6 +22,7 @@ struct SegmentTarget {
   BatchRules rules;
   bool is_last = false;
   bool is_changed = false;          // Segment::Extent::changed
+  bool is_foreign = false;          // Segment::Origin::foreign
   std::uint64_t segment_bytes = 0;  // segment.bytes
 
   // Of a tiered log, if they are known for this segment: they identify its copies in remote storage.
