@@ -2,6 +2,8 @@
 
 #include <fcntl.h>
 
+#include "common/io/write_back.h"
+
 namespace highwater::io {
 
 namespace {
@@ -77,6 +79,10 @@ bool FileEngine::sync(std::unique_ptr<SyncOperation> operation) {
 }
 
 void FileEngine::start_write_back(std::shared_ptr<OpenFile> file, std::uint64_t end) {
+  if (end == whole_file) {
+    groups_.hurry(file->fd());
+    end = 0;
+  }
   if (!write_back_thread_.full()) write_back_thread_.submit(std::make_unique<WriteBackJob>(std::move(file), end));
 }
 

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <cerrno>
 #include <span>
 #include <utility>
@@ -41,7 +42,7 @@ struct GroupSyncs::Lane {
   const Volume* volume;
   SyncKind kind;
   std::vector<std::unique_ptr<SyncOperation>> waiting;
-  bool is_running = false;
+  Group* running = nullptr;
   // Linux AIO runs any number of syncs at once, also where io_uring is forbidden. Only the running group uses it.
   aio_context_t context = 0;
   Background thread;
@@ -52,26 +53,41 @@ class GroupSyncs::Group final : public Job {
   Group(GroupSyncs& owner, Lane& lane) : owner_(owner), lane_(lane) {
     const bool is_background = lane.kind == SyncKind::data_in_background;
     const std::size_t count = std::min(lane.waiting.size(), is_background ? background_files_max : group_files_max);
-    for (std::size_t i = 0; i < count; ++i) members_.push_back({std::move(lane.waiting[i]), false});
+    for (std::size_t i = 0; i < count; ++i) members_.push_back({std::move(lane.waiting[i])});
     lane.waiting.erase(lane.waiting.begin(), lane.waiting.begin() + static_cast<std::ptrdiff_t>(count));
     depth_ = is_background ? background_depth + (lane.waiting.size() / background_files_max) : count;
   }
 
-  void run() override {
-    for (std::size_t i = 0; i < members_.size() + depth_; ++i) {
-      if (i >= depth_) sync_range(members_[i - depth_], SYNC_FILE_RANGE_WAIT_BEFORE);
-      if (i < members_.size()) sync_range(members_[i], SYNC_FILE_RANGE_WRITE);
+  // On the loop, while run() may be under way.
+  void hurry(int fd) {
+    for (Member& member : members_) {
+      if (member.operation->fd() != fd) continue;
+      member.is_awaited = true;
+      ends_early_.store(true, std::memory_order_relaxed);
     }
+  }
+
+  void run() override {
+    std::size_t written = 0;
+    for (; begun_ < members_.size() && !ends_early_.load(std::memory_order_relaxed); ++begun_) {
+      if (begun_ >= depth_) sync_range(members_[written++], SYNC_FILE_RANGE_WAIT_BEFORE);
+      sync_range(members_[begun_], SYNC_FILE_RANGE_WRITE);
+    }
+    for (; written < begun_; ++written) sync_range(members_[written], SYNC_FILE_RANGE_WAIT_BEFORE);
     if (lane_.context != 0 || ::syscall(SYS_io_setup, group_files_max, &lane_.context) == 0) sync_at_once();
   }
 
   void finish() override {
-    lane_.is_running = false;
-    for (Member& member : members_) {
+    lane_.running = nullptr;
+    auto place = lane_.waiting.begin();
+    for (std::size_t i = 0; i < members_.size(); ++i) {
+      Member& member = members_[i];
       if (member.is_done) {
         member.operation->finish();
-      } else {
+      } else if (i < begun_ || member.is_awaited || owner_.is_stopping_) {
         owner_.alone_(std::move(member.operation));
+      } else {
+        place = lane_.waiting.insert(place, std::move(member.operation)) + 1;
       }
     }
   }
@@ -80,6 +96,7 @@ class GroupSyncs::Group final : public Job {
   struct Member {
     std::unique_ptr<SyncOperation> operation;
     bool is_done = false;
+    bool is_awaited = false;  // only the loop uses it
   };
 
   // The kernel reports a failed write-back only once, so a failure here is the failure of the sync.
@@ -93,7 +110,7 @@ class GroupSyncs::Group final : public Job {
   void sync_at_once() {
     std::array<iocb, group_files_max> calls{};
     std::vector<iocb*> pointers;
-    for (std::size_t i = 0; i < members_.size(); ++i) {
+    for (std::size_t i = 0; i < begun_; ++i) {
       if (members_[i].is_done) continue;
       calls[i].aio_data = i;
       calls[i].aio_lio_opcode = IOCB_CMD_FDSYNC;
@@ -125,6 +142,8 @@ class GroupSyncs::Group final : public Job {
   Lane& lane_;
   std::vector<Member> members_;
   std::size_t depth_ = 0;
+  std::size_t begun_ = 0;  // the first members, whose write-back was started
+  std::atomic<bool> ends_early_ = false;
 };
 
 GroupSyncs::GroupSyncs(Inbox& inbox, SharedSyncs::Start alone) : inbox_(inbox), alone_(std::move(alone)) {}
@@ -139,11 +158,25 @@ void GroupSyncs::add(std::unique_ptr<SyncOperation> operation, SyncKind kind) {
   (*lane)->waiting.push_back(std::move(operation));
 }
 
+void GroupSyncs::hurry(int fd) {
+  if (is_stopping_) return;  // a group may have been destroyed without finish()
+  for (const std::unique_ptr<Lane>& lane : lanes_) {
+    if (lane->kind != SyncKind::data_in_background) continue;
+    if (lane->running != nullptr) lane->running->hurry(fd);
+    const auto found = std::ranges::find(lane->waiting, fd, &SyncOperation::fd);
+    if (found == lane->waiting.end()) continue;
+    std::unique_ptr<SyncOperation> operation = std::move(*found);
+    lane->waiting.erase(found);
+    alone_(std::move(operation));
+  }
+}
+
 void GroupSyncs::begin() {
   for (const std::unique_ptr<Lane>& lane : lanes_) {
-    if (lane->is_running || lane->waiting.empty()) continue;
-    lane->is_running = true;
-    lane->thread.submit(std::make_unique<Group>(*this, *lane));
+    if (lane->running != nullptr || lane->waiting.empty()) continue;
+    auto group = std::make_unique<Group>(*this, *lane);
+    lane->running = group.get();
+    lane->thread.submit(std::move(group));
   }
 }
 

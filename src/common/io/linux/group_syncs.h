@@ -20,6 +20,9 @@ class GroupSyncs {
 
   // `kind` is data_in_group or data_in_background. The descriptor limit bounds how many wait.
   void add(std::unique_ptr<SyncOperation> operation, SyncKind kind);
+  // Somebody waits for the background sync of this file, if there is one. It goes alone if its group has not begun to
+  // write it; that group ends after the files that it has begun.
+  void hurry(int fd);
   // To be called at the end of each turn.
   void begin();
   // Nothing waits afterwards; later syncs go alone.

@@ -24,6 +24,7 @@ struct GroupFixture {
     auto [promise, future] = make_future<IoStatus>(ready);
     futures.push_back(std::move(future));
     auto open = std::make_shared<OpenFile>(std::move(file), nullptr, closer);
+    descriptors.push_back(open->fd());
     groups.add(std::make_unique<SyncOperation>(std::move(open), kind, std::move(promise)), kind);
   }
   void add_written(SyncKind kind) {
@@ -54,6 +55,7 @@ struct GroupFixture {
                       operation->finish();
                     }};
   std::vector<Future<IoStatus>> futures;
+  std::vector<int> descriptors;
 };
 
 TEST_CASE("each file of a group gets its own result, also when more wait than one group takes") {
@@ -73,6 +75,23 @@ TEST_CASE("each file of a group gets its own result, also when more wait than on
     }
     CHECK(fixture.successes() == expected);
   }
+}
+
+TEST_CASE("a background sync that somebody waits for does not wait for other groups, and the others are still done") {
+  GroupFixture fixture;
+  for (int i = 0; i < 70; ++i) fixture.add_written(SyncKind::data_in_background);
+  fixture.groups.begin();
+  fixture.groups.hurry(fixture.descriptors[69]);
+  CHECK(fixture.futures[69].is_ready());
+
+  // The last of the running group, which may or may not have begun it.
+  fixture.groups.hurry(fixture.descriptors[31]);
+  while (!fixture.futures[31].is_ready()) {
+    if (fixture.inbox.prepare_sleep()) fixture.poller.wait(patience);
+    fixture.inbox.run();
+  }
+  CHECK_FALSE(fixture.futures[32].is_ready());
+  CHECK(fixture.successes() == std::vector(70, true));
 }
 
 TEST_CASE("syncs that wait for a group at the stop, or come after it, go alone") {

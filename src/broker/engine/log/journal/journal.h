@@ -37,6 +37,7 @@ struct JournalOptions {
   std::size_t core = 0;
   std::shared_ptr<JournalGroup> group = nullptr;  // null on a node with one core
   Duration age_max = Duration::from_seconds(60);  // of a file's first entry, when the files change roles
+  std::size_t syncing_max = SIZE_MAX;             // logs that are asked to sync at once; each holds a file descriptor
 };
 
 struct JournalCounters {
@@ -44,6 +45,7 @@ struct JournalCounters {
   std::uint64_t entries = 0;
   std::uint64_t bytes = 0;
   std::uint64_t overflows = 0;  // appends that found no room
+  std::uint64_t messages = 0;   // to other cores, with entries or their outcomes
 
   JournalCounters& operator+=(const JournalCounters& other);
 };

@@ -13,7 +13,6 @@ namespace {
 
 // Logs that are asked in one turn sync as a group, which costs a fraction of their single syncs.
 constexpr std::size_t batch_logs_max = 64;
-// Each holds a file descriptor.
 constexpr std::size_t urgent_syncing_max = 256;
 // The syncs are spread over this part of age_max, or until the current file is half full.
 constexpr std::int64_t spread_share = 4;
@@ -79,9 +78,9 @@ void Journal::request_syncs() {
   const double elapsed = static_cast<double>((reactor_.now() - switched_at_).nanoseconds) * spread_share /
                          static_cast<double>(options_.age_max.nanoseconds);
   const double may_remain = static_cast<double>(to_sync_) * (1 - std::max(elapsed, 2 * fill));
-  const bool is_due = is_urgent ? syncing_ <= urgent_syncing_max / 2
-                                : syncing_ == 0 && static_cast<double>(unsynced.size()) > may_remain;
-  const std::size_t limit = is_urgent ? urgent_syncing_max : batch_logs_max;
+  const std::size_t limit = std::min(is_urgent ? urgent_syncing_max : batch_logs_max, options_.syncing_max);
+  const bool is_due =
+      is_urgent ? syncing_ <= limit / 2 : syncing_ == 0 && static_cast<double>(unsynced.size()) > may_remain;
   while (is_due && !unsynced.empty() && syncing_ < limit) {
     JournaledLog& log = *unsynced.extract(unsynced.begin()).mapped();
     log.is_listed_[current_ ^ 1] = false;

@@ -1,6 +1,6 @@
 // Limits how many logs of a core write or sync their files at once. Each holds descriptors that cannot be closed for
 // others, so one request for more partitions than descriptors would otherwise fail. First come, first served; a log
-// waits at most once at a time.
+// waits at most once at a time. Syncs in the background are slow, so they take no slot and have their own share.
 #pragma once
 
 #include <algorithm>
@@ -16,10 +16,13 @@ class CommitSlots {
  public:
   // `open_files` is this core's share of the descriptors.
   CommitSlots(io::Reactor& reactor, std::size_t open_files)
-      : reactor_(reactor), total_(std::max(open_files / files_per_commit, slots_min)), free_(total_) {}
+      : reactor_(reactor),
+        free_(std::max((open_files - (open_files / background_share)) / files_per_commit, slots_min)) {}
 
-  // Whether a slot may be kept for long.
-  bool is_half_free() const { return 2 * free_ >= total_; }
+  // For the journal of each log directory.
+  static std::size_t background_syncs_max(std::size_t open_files, std::size_t directories) {
+    return std::max(open_files / background_share / directories, background_syncs_min);
+  }
 
   bool try_take() {
     if (free_ == 0) return false;
@@ -47,9 +50,10 @@ class CommitSlots {
  private:
   static constexpr std::size_t files_per_commit = 2;
   static constexpr std::size_t slots_min = 16;
+  static constexpr std::size_t background_share = 4;
+  static constexpr std::size_t background_syncs_min = 8;
 
   io::Reactor& reactor_;
-  std::size_t total_;
   std::size_t free_;  // 0 while any log waits
   std::deque<io::Promise<io::Done>> waiters_;
 };

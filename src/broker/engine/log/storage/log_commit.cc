@@ -112,9 +112,10 @@ io::Task<void> LogStore::commit_loop() {
       }
     }
     if (ticket_ == nullptr && may_sync_in_background()) {
+      slots.release();
       is_sync_requested_ = false;
       is_syncing_in_background_ = true;
-      tasks_.spawn(sync_in_background(durable_end_));  // it releases the slot
+      tasks_.spawn(sync_in_background(durable_end_));
       continue;
     }
     Offset end = admission_.log_end();

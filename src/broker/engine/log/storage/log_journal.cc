@@ -8,6 +8,7 @@
 
 #include "broker/engine/log/storage/log_store.h"
 #include "common/foundation/crypto/crc32c.h"
+#include "common/io/write_back.h"
 
 namespace highwater::engine {
 
@@ -117,20 +118,18 @@ bool LogStore::may_sync_in_background() const {
          settings_.durability == configs::Durability::fsync;
 }
 
-// Small writes go on through the journal meanwhile. It owns a commit slot.
+// Small writes go on through the journal meanwhile.
 io::Task<void> LogStore::sync_in_background(Offset covered) {
   io::SyncKind kind = io::SyncKind::data;
-  // A slow group would let the journal overflow under a backlog, and must not keep the slots that commits need.
-  const bool is_urgent = has_disk_backlog() || !shared_.commits.is_half_free();
+  // A slow group would let the journal overflow under a backlog.
   if (std::exchange(is_write_back_due_, false))
-    kind = is_urgent ? io::SyncKind::data_in_group : io::SyncKind::data_in_background;
+    kind = has_disk_backlog() ? io::SyncKind::data_in_group : io::SyncKind::data_in_background;
   const std::uint64_t dirty_bytes = std::min(unsynced_bytes(), write_back_bytes);
   io::IoStatus synced;
   {
     const DiskActivity::Operation operation(disk_, DiskActivity::Operation::Kind::sync);
     synced = co_await sync_segments(kind);
   }
-  shared_.commits.release();
   is_syncing_in_background_ = false;
   if (synced.has_value()) {
     journaled_from_ = durable_end_ > covered ? std::optional(covered) : std::nullopt;
@@ -144,6 +143,10 @@ io::Task<void> LogStore::sync_in_background(Offset covered) {
 }
 
 io::Task<void> LogStore::end_background_sync() {
+  for (std::size_t i = 0; i < segments_.size() && is_syncing_in_background_; ++i) {
+    io::File* const file = segments_[i]->log.if_open();
+    if (file != nullptr && segments_[i]->synced != segments_[i]->written) file->start_write_back(io::whole_file);
+  }
   while (is_syncing_in_background_) co_await next_idle_check();
 }
 

@@ -147,6 +147,53 @@ TEST_CASE("a write that waits for the sync for the journal holds up no round of 
   });
 }
 
+io::Task<void> commit_to_each(std::deque<LogStore>& logs) {
+  std::vector<io::Future<Result<void, StoreError>>> flushes;
+  for (LogStore& log : logs) {
+    records::BatchOptions options;
+    options.base_offset = log.end();
+    const auto batch = records::single_record_batch(options, records::NewRecord{});
+    records::BatchScanner scanner(batch);
+    log.append(batch, log::facts_of(*scanner.next()));
+    flushes.push_back(log.flush());
+  }
+  for (auto& flush : flushes) {
+    const auto flushed = co_await std::move(flush);
+    REQUIRE(flushed.has_value());
+  }
+}
+
+TEST_CASE("the syncs for the journal leave the commit slots and most descriptors to the writes") {
+  run_in_one_segment([](StoreProgram& p) -> io::Task<void> {
+    constexpr std::size_t open_files = 64;
+    StoreShared shared(p.reactor, open_files, 1 << 20, 1 << 20);
+    const Logger logger(p.errors, "test");
+    const JournalOptions options{.bytes = 16 << 20,
+                                 .age_max = Duration::from_seconds(2),
+                                 .syncing_max = CommitSlots::background_syncs_max(open_files, 1)};
+    shared.journals.try_emplace("/logs", p.reactor, logger, "", options);
+    std::deque<LogStore> logs;
+    for (std::int32_t index = 0; index < 48; ++index) {
+      LogStore& log = logs.emplace_back(LogStore::Deps{p.reactor, shared, p.counters, logger},
+                                        fmt::format("/logs/{}", index), configs::TopicSettings{}, p.listener);
+      log.use_journal({Uuid{}, index});
+      const auto opened = co_await open_log(log, unclean(0));
+      REQUIRE(opened.has_value());
+    }
+    co_await commit_to_each(logs);
+    co_await pass_ms(p, 500);
+    co_await commit_to_each(logs);
+    p.disk.conditions().syncs_hang_under = "/logs";
+    co_await pass_ms(p, 3000);
+    CHECK(logs.front().disk().pending_syncs == open_files / 4);
+
+    co_await commit_to_each(logs);
+    p.disk.conditions().syncs_hang_under.clear();
+    co_await pass_ms(p, 6000);
+    for (const LogStore& log : logs) CHECK(log.synced_end() == 3);
+  });
+}
+
 // The descriptor limit closes the segment before the journal asks for its sync.
 io::Task<void> close_unsynced(StoreProgram& p) {
   co_await open_with_journal(p, Duration::from_seconds(2));

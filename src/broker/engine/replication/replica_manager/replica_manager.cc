@@ -83,6 +83,7 @@ struct ReplicaManager::Impl final : PartitionEvents, ReplicaRemover::Listener {
       return;
     }
     JournalOptions journal{.bytes = options.journal_bytes, .core = deps.self, .age_max = options.journal_age_max};
+    journal.syncing_max = CommitSlots::background_syncs_max(options.open_files, options.directories.size());
     std::vector<io::Reactor*> reactors(deps.cores.count());
     for (CoreIndex core = 0; core < reactors.size(); ++core) reactors[core] = &deps.cores.reactor(core);
     if (reactors.size() > 1)
@@ -468,6 +469,8 @@ void ReplicaManager::read(std::vector<ReadPart> parts, ReadOptions options, std:
 void ReplicaManager::cancel_read(std::uint64_t watch) { impl_->reads.cancel(watch); }
 
 ReadSessions& ReplicaManager::read_sessions() { return impl_->reads.sessions(); }
+
+io::TaskGroup& ReplicaManager::tasks() { return impl_->tasks; }
 
 void ReplicaManager::find_offsets(std::vector<OffsetQuery> queries, Isolation isolation,
                                   Reply<std::vector<OffsetResult>> reply) {

@@ -208,6 +208,8 @@ class ReplicaManager {
             Reply<std::vector<ReadOutcome>> reply);
   void cancel_read(std::uint64_t watch);
   ReadSessions& read_sessions();
+  // For tasks that wait for a reply of this object.
+  io::TaskGroup& tasks();
   void find_offsets(std::vector<OffsetQuery> queries, Isolation isolation, Reply<std::vector<OffsetResult>> reply);
   void delete_records(std::vector<DeleteQuery> queries, Reply<std::vector<DeleteResult>> reply);
   void find_epoch_ends(std::vector<EpochQuery> queries, Reply<std::vector<EpochResult>> reply);
