@@ -2,11 +2,12 @@
 
 import glob
 import os
+import re
 import signal
 import struct
 import unittest
 
-from tests.harness.cases.node_case import NodeTest
+from tests.harness.cases.node_case import NodeTest, run
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.kafka_wire import UNKNOWN_TOPIC, delete_records, produce_when_led, record_batch, string
 
@@ -197,6 +198,9 @@ class LogDirectories(NodeTest):
             return {name: content for name, content in self.tree().items()
                     if os.sep + "spread-0" + os.sep in name and not name.endswith("highwater-refused.deleted")}
 
+        def recovered():
+            return set(re.findall(r"Recovering segment .*/(spread-\d)/", self.node.output))
+
         before = files()
         for start in range(2):
             self.node = self.server(self.properties)
@@ -214,6 +218,17 @@ class LogDirectories(NodeTest):
             self.node.stop(signal.SIGTERM)
             self.assertEqual(files(), before)
             self.assertFalse(os.path.isfile(marker))
+        self.assertEqual(recovered(), {"spread-0"})
+
+        done = run("accept-loss", "-c", self.properties, "spread-0")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.node = self.server(self.properties)
+        with self.node.connect() as client:
+            for partition in range(4):
+                self.assertEqual(produce_when_led(client, "spread", partition, [b"last"]), (NONE, 12 if partition else 10))
+        self.node.stop(signal.SIGTERM)
+        self.assertEqual(recovered(), {"spread-0"})
+        self.assertTrue(os.path.isfile(marker))
 
 
 class Recompression(NodeTest):

@@ -13,6 +13,7 @@ namespace highwater::engine {
 namespace {
 
 constexpr std::string_view closed_key = "closed";
+constexpr std::string_view unopened_key = "unopened";
 constexpr std::string_view every_folder = "*";
 
 std::string_view key_of(OffsetCopy copy) { return copy == OffsetCopy::log_starts ? "start" : "compacted"; }
@@ -54,6 +55,7 @@ void read_block(std::string_view block, DirectoryManifest& manifest) {
     block.remove_prefix(line.size() + 1);
     const std::string_view key = take_word(line);
     if (key == closed_key) read_closed_line(line, manifest.closed);
+    if (key == unopened_key) manifest.unopened.emplace(line);
     if (key == key_of(OffsetCopy::log_starts)) read_offset_line(line, manifest.copies.log_starts);
     if (key == key_of(OffsetCopy::compacted)) read_offset_line(line, manifest.copies.compacted);
   }
@@ -109,6 +111,10 @@ std::string change_lines(OffsetCopy copy, const OffsetsByName& before, const Off
 void add_closed_line(std::string& lines, std::string_view topic, std::int32_t index, const ClosedLog& log) {
   fmt::format_to(std::back_inserter(lines), "{} {}-{} {} {} {} {}\n", closed_key, topic, index, log.last_segment,
                  log.last_segment_bytes, log.bytes, log.stable_end);
+}
+
+std::string unopened_line(std::string_view topic, std::int32_t index) {
+  return fmt::format("{} {}-{}\n", unopened_key, topic, index);
 }
 
 }  // namespace highwater::engine

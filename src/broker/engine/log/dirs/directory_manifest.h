@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -28,6 +29,7 @@ struct DirectoryManifest {
   ReplicaList replicas = {};
   OffsetCopies copies = {};
   ClosedLogs closed = {};
+  std::set<std::string> unopened = {};  // the folders that a stop without a marker has not closed
 };
 
 // If a checksum is wrong, only `replicas` is filled. A last block without a checksum is an interrupted write, and
@@ -40,5 +42,6 @@ std::string directory_manifest_text(const ReplicaList& replicas, const OffsetCop
 std::string copy_lines(OffsetCopy copy, const OffsetsByName& offsets);
 std::string change_lines(OffsetCopy copy, const OffsetsByName& before, const OffsetsByName& after);
 void add_closed_line(std::string& lines, std::string_view topic, std::int32_t index, const ClosedLog& log);
+std::string unopened_line(std::string_view topic, std::int32_t index);
 
 }  // namespace highwater::engine

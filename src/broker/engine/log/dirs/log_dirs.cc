@@ -117,7 +117,7 @@ LogDirs::LogDirs(io::Reactor& reactor, Logger logger, std::vector<Directory> all
       all_(std::move(all)),
       offline_(all_.size()),
       checkpoints_(reactor, logger_, paths_of(all_), manifests_, offline_),
-      stays_unclean_(all_.size()),
+      unopened_lines_(all_.size()),
       tasks_(reactor.ready()) {
   for (const Directory& directory : all_) manifests_.emplace_back(reactor, directory.path);
 }
@@ -165,9 +165,9 @@ io::Task<Result<std::vector<FoundLog>>> LogDirs::open(std::optional<PreviousRegi
   co_return found;
 }
 
-// Reads the manifest, the marker and the checkpoints. Returns the marker's broker epoch. `closed` is filled only if all
-// of them are as the broker's last run has left them.
-io::Task<Result<std::optional<BrokerEpoch>>> LogDirs::examine_run(std::size_t number, ClosedLogs& closed) {
+// Reads the manifest, the marker and the checkpoints. Returns the marker's broker epoch. `last_stop` is filled only if
+// all of them are as the broker's last run has left them.
+io::Task<Result<std::optional<BrokerEpoch>>> LogDirs::examine_run(std::size_t number, LastStop& last_stop) {
   io::FileSystem& files = reactor_.files();
   const std::string& root = all_[number].path;
   DirectoryEvidence& evidence = lost_logs_.directories[number];
@@ -208,10 +208,11 @@ io::Task<Result<std::optional<BrokerEpoch>>> LogDirs::examine_run(std::size_t nu
     run.marker_has_checksums = as_text(marker->view()) == clean_shutdown_text(*run.marker, note);
   }
   lost_logs_.note_run(number, run);
-  const bool is_last_run =
-      lost_logs_.previous.has_value() && run.marker == lost_logs_.previous->epoch && listed_in == run.marker;
-  if (is_last_run && run.recovery_points == State::final && run.high_watermarks == State::final)
-    closed = std::move(manifest.closed);
+  // Every program registers before it touches a log.
+  const bool is_last_run = lost_logs_.previous.has_value() && listed_in == lost_logs_.previous->epoch;
+  const bool has_stopped = run.has_marker ? run.marker == listed_in : !manifest.unopened.empty();
+  if (is_last_run && has_stopped && run.recovery_points == State::final && run.high_watermarks == State::final)
+    last_stop = {std::move(manifest.closed), std::move(manifest.unopened)};
   co_return run.marker;
 }
 
@@ -245,8 +246,8 @@ io::Task<Result<std::optional<BrokerEpoch>>> LogDirs::open_one(std::size_t numbe
   io::FileSystem& files = reactor_.files();
   const std::string& root = all_[number].path;
   DirectoryEvidence& evidence = lost_logs_.directories[number];
-  ClosedLogs closed;
-  const auto epoch = co_await examine_run(number, closed);
+  LastStop last_stop;
+  const auto epoch = co_await examine_run(number, last_stop);
   if (!epoch.has_value()) co_return epoch;
 
   const std::size_t found_before = found.size();
@@ -272,7 +273,9 @@ io::Task<Result<std::optional<BrokerEpoch>>> LogDirs::open_one(std::size_t numbe
     log.index = name->index;
     log.directory = number;
     log.is_copy = is_copy;
-    if (!is_copy && evidence.run.is_clean) log.shutdown = Shutdown::clean;
+    const bool was_closed =
+        last_stop.unopened.empty() ? evidence.run.is_clean : !last_stop.unopened.contains(entry.name);
+    if (!is_copy && was_closed) log.shutdown = Shutdown::clean;
     if (!is_copy) log.listed_id = evidence.replicas.find(log.topic, log.index);
     log.is_unlisted = !is_copy && !log.listed_id.has_value();
     log.may_be_copied = log.is_unlisted && lost_logs_.may_hold_copies(number);
@@ -281,7 +284,7 @@ io::Task<Result<std::optional<BrokerEpoch>>> LogDirs::open_one(std::size_t numbe
     found.push_back(std::move(log));
   }
   const std::span<FoundLog> own = std::span(found).subspan(found_before);
-  co_await match_closed_logs(files, closed, own);
+  co_await match_closed_logs(files, last_stop.closed, own);
   auto identified = co_await read_topic_ids(files, own);
   if (!identified.has_value()) co_return std::unexpected(identified.error());
   for (const FoundLog& log : own) {
@@ -438,17 +441,18 @@ io::Task<Result<void>> LogDirs::mark_clean(BrokerEpoch epoch, std::vector<Closed
     if (offline_[i]) continue;
     auto removed = co_await remove_journal(reactor_.files(), all_[i].path);
     if (!removed.has_value()) co_return removed;
-    if (stays_unclean_[i]) {
+    const FinalCheckpoints stop = final_checkpoints(checkpoints_.of(i));
+    const std::string last_lines = unopened_lines_[i] + stop_line(stop);
+    const auto listed = co_await manifests_[i].append(closed_lines + last_lines);
+    // If these lines are not written either, the next start examines each folder instead.
+    if (!listed.has_value() && !closed_lines.empty()) (void)co_await manifests_[i].append(last_lines);
+    if (!unopened_lines_[i].empty()) {
       logger_.warn(
           "{} is not marked as stopped cleanly, because a suspect log in it could not be opened. The next start "
-          "recovers all its logs",
+          "recovers only such logs; Apache Kafka and Highwater 1.0.0 would recover all",
           all_[i].path);
       continue;
     }
-    const FinalCheckpoints stop = final_checkpoints(checkpoints_.of(i));
-    const auto listed = co_await manifests_[i].append(closed_lines + stop_line(stop));
-    // If this line is not written either, the next start examines each folder instead.
-    if (!listed.has_value() && !closed_lines.empty()) (void)co_await manifests_[i].append(stop_line(stop));
     const std::string path = join_path(all_[i].path, clean_shutdown_name);
     // The folders of such a stop may not show that it was the last, so a second file must vouch for the checkpoints.
     const std::string note = closed_lines.empty() ? "" : marker_note(stop);

@@ -7,6 +7,7 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -109,8 +110,9 @@ class LogDirs {
   void set_offline(std::size_t number);
   bool is_offline(std::size_t number) const { return offline_[number]; }
 
-  // The directory gets no clean-shutdown marker, because it holds a log that was not opened.
-  void keep_unclean(std::size_t number) { stays_unclean_[number] = true; }
+  // Its directory gets no clean-shutdown marker, with which other programs would skip this log's recovery. The manifest
+  // tells our next start that the other logs are closed.
+  void note_unopened(const LogName& name) { unopened_lines_[name.directory] += unopened_line(name.topic, name.index); }
   struct ClosedDirectory {
     std::size_t number = 0;
     std::string closed_lines = {};  // for its manifest; see add_closed_line()
@@ -121,9 +123,14 @@ class LogDirs {
   io::Task<Result<void>> mark_clean(BrokerEpoch epoch, std::vector<ClosedDirectory> closed);
 
  private:
+  struct LastStop {
+    ClosedLogs closed;
+    std::set<std::string> unopened;  // if there are any, all other logs were closed cleanly
+  };
+
   io::Task<Result<std::optional<BrokerEpoch>>> open_one(std::size_t number, std::vector<io::DirectoryEntry> entries,
                                                         std::vector<FoundLog>& found);
-  io::Task<Result<std::optional<BrokerEpoch>>> examine_run(std::size_t number, ClosedLogs& closed);
+  io::Task<Result<std::optional<BrokerEpoch>>> examine_run(std::size_t number, LastStop& last_stop);
   io::Task<Result<void>> begin_run(std::size_t number);
   io::Task<Result<void>> write_run_files(std::size_t number, const DirectoryEvidence& evidence, ReplicaList list);
   void add_checkpointed(FoundLog& log) const;
@@ -137,7 +144,7 @@ class LogDirs {
   std::vector<bool> offline_;             // by directory
   std::deque<ManifestWriter> manifests_;  // likewise
   OffsetCheckpoints checkpoints_;
-  std::vector<bool> stays_unclean_;
+  std::vector<std::string> unopened_lines_;  // by directory
   LostLogs lost_logs_;
   PreferredDirectories preferred_;
   std::vector<ReplicaList> present_;  // by directory, during the start: the logs that were found or created

@@ -51,9 +51,9 @@ class LogDirsProxy {
                                    target.note_moved(name, topic_id, std::move(reply));
                                  });
   }
-  io::Future<io::Done> keep_unclean(std::size_t directory) {
-    return cores_.call<io::Done>(self_, 0, [&target = directories_, directory](Reply<io::Done> reply) {
-      target.keep_unclean(directory);
+  io::Future<io::Done> note_unopened(LogDirs::LogName name) {
+    return cores_.call<io::Done>(self_, 0, [&target = directories_, name = std::move(name)](Reply<io::Done> reply) {
+      target.note_unopened(name);
       reply.complete({});
     });
   }

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/engine/log/dirs/partial_stop.h"
 #include "broker/engine/log/storage/checkpoint_text.h"
 #include "broker/engine/log/storage/open_log.h"
 #include "broker/engine/replication/partition/hosted_partitions.h"
@@ -247,6 +248,89 @@ io::Task<void> start_without_manifest(TestNode& node) {
 
 TEST_CASE("the loss of the manifest alone makes no unchanged log suspect") {
   run_after_stop({read_one_and_write_another, start_without_manifest});
+}
+
+io::Task<void> stop_with_refused_log(TestNode& node) {
+  REQUIRE(disk_of(node).put(first_closed_segment, ""));
+  co_await start_in_epoch(node, stopped_epoch, 2);
+  REQUIRE(replica_at(node, 0).state == HostedPartition::State::failed);
+  (void)co_await node.append(one_record("new"), Acks::all, 1);
+  co_await node.stop();
+  CHECK(!disk_of(node).content("/data/.kafka_cleanshutdown").has_value());
+}
+
+io::Task<Values> logs_to_recover(TestNode& node, BrokerEpoch previous) {
+  PreviousRegistration registration{previous, {test_directory_id, other_directory_id}, true};
+  const auto found = co_await node.directories().open(std::move(registration));
+  REQUIRE(found.has_value());
+  Values paths;
+  for (const FoundLog& log : *found) {
+    if (previous == stopped_epoch + 1) CHECK(log.ends == recovery::Ends::known);
+    if (log.shutdown == Shutdown::unclean) paths.push_back(log.path);
+  }
+  co_return paths;
+}
+
+io::Task<void> recover_refused_only(TestNode& node) {
+  const Values paths = co_await logs_to_recover(node, stopped_epoch + 1);
+  CHECK(paths == Values{"/data/topic-0"});
+}
+
+template <BrokerEpoch Previous>
+io::Task<void> recover_all(TestNode& node) {
+  const Values paths = co_await logs_to_recover(node, Previous);
+  CHECK(paths.size() == closed_log_count);
+}
+
+io::Task<void> serve_beside_refused_log(TestNode& node) {
+  co_await start_in_epoch(node, stopped_epoch + 1, 4);
+  CHECK(replica_at(node, 0).is_suspect());
+  CHECK(deferred_count(node) == 3);
+  const auto read = co_await node.read(1, 1);
+  CHECK(values_in(read) == Values{"new"});
+}
+
+io::Task<void> lower_refused_log(TestNode& node) {
+  io::FileSystem& files = node.reactor().files();
+  const bool is_refused = co_await was_left_unopened(files, "/data", "topic-0");
+  const bool is_other = co_await was_left_unopened(files, "/data", "topic-1");
+  CHECK(is_refused);
+  CHECK(!is_other);
+  const std::string path = "/data/replication-offset-checkpoint";
+  OffsetsByName offsets = *parse_offset_checkpoint(*disk_of(node).content(path));
+  offsets.at({"topic", 0}) = 0;
+  REQUIRE(disk_of(node).put(path, offset_checkpoint_text(offsets)));
+}
+
+io::Task<void> restate(TestNode& node) {
+  const auto restated = co_await restate_stop(node.reactor().files(), "/data");
+  CHECK(restated.has_value());
+}
+
+TEST_CASE("after a stop with a refused log only that one is recovered, also when its loss was accepted") {
+  run_after_stop({stop_with_refused_log, recover_refused_only, serve_beside_refused_log});
+  run_after_stop({stop_with_refused_log, lower_refused_log, restate, recover_refused_only});
+}
+
+// As accept-loss of 1.0.0 does.
+io::Task<void> void_stop(TestNode& node) {
+  const std::string path = "/data/highwater-replicas";
+  REQUIRE(disk_of(node).put(path, *disk_of(node).content(path) + "stopped void\n"));
+  co_return;
+}
+
+io::Task<void> damage_unopened_line(TestNode& node) {
+  std::string text = *disk_of(node).content("/data/highwater-replicas");
+  text.replace(text.find("unopened topic-0"), 16, "unopened topic-1");
+  REQUIRE(disk_of(node).put("/data/highwater-replicas", text));
+  co_return;
+}
+
+TEST_CASE("such a stop counts for nothing after another run, a change of the checkpoints or damage") {
+  run_after_stop({stop_with_refused_log, recover_all<stopped_epoch + 2>});
+  run_after_stop({stop_with_refused_log, serve_beside_refused_log, recover_all<stopped_epoch + 2>});
+  for (const Script change : {lower_refused_log, void_stop, damage_unopened_line})
+    run_after_stop({stop_with_refused_log, change, recover_all<stopped_epoch + 1>});
 }
 
 io::Task<void> write_small_logs(TestNode& node) {

@@ -84,7 +84,8 @@ io::Task<void> LogCloser::close_one(TopicPartition id) {
   if (!hosted.partition->online()) {
     // A refused log was never open, so the stop has not failed. The next start must still recover it.
     if (hosted.state == HostedPartition::State::failed && hosted.is_suspect()) {
-      co_await log_dirs_.keep_unclean(directory);
+      LogDirs::LogName name{directory, hosted.assignment.topic, id.index};
+      co_await log_dirs_.note_unopened(std::move(name));
     } else {
       health_.note_unclean(directory);
     }
