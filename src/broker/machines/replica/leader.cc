@@ -69,7 +69,10 @@ void Leader::on_follower_fetch(const FollowerFetch& fetch) {
 bool Leader::is_idle(NodeId node, Offset offset, Instant now) const {
   const Follower* const follower = find_follower(node);
   if (follower == nullptr || follower->is_silent() || !in_sync_.has(node) || !in_sync_.may_propose(now)) return false;
-  return follower->is_at(offset) && offset == ends_.readable && offset == high_watermark_;
+  if (!follower->is_at(offset) || offset != ends_.readable) return false;
+  // A follower outside the ISR holds the high watermark back for a time, whose end only a fetch would notice.
+  const auto is_in_sync = [this](const Follower& other) { return in_sync_.has(other.id()); };
+  return offset == high_watermark_ || std::ranges::all_of(followers_, is_in_sync);
 }
 
 void Leader::on_repeated_fetch(NodeId node, Offset offset, Instant at) {

@@ -334,6 +334,20 @@ TEST_CASE("records that a follower has fetched count for nothing until it has sy
   CHECK(led.wished() == std::vector<NodeId>{1, 2, 3});
 }
 
+TEST_CASE("a follower ahead of the high watermark is idle, unless one outside the ISR may hold that back") {
+  for (const bool has_outsider : {false, true}) {
+    Leader::Start start = of_three();
+    if (has_outsider) start.members.in_sync = {1, 2};
+    Led led(start);
+    led.grow(10);
+    led.fetch(2, 10);
+    led.leader.on_local_ends({20, 10}, at(0));
+    led.fetch(2, 20);
+    REQUIRE(led.leader.high_watermark() < 20);
+    CHECK(led.leader.is_idle(2, 20, at(0)) == !has_outsider);
+  }
+}
+
 TEST_CASE("a follower stays in sync while its disk is many fetches behind, and leaves when its disk stops") {
   Led led(of_three());
   std::int64_t ms = 0;

@@ -79,7 +79,7 @@ void add_core_counters(const CoreComponents& core, Snapshot& out) {
   out.core_cpu_seconds.push_back(metrics::cpu_seconds(RUSAGE_THREAD));
   for (const server::Server* each : core.servers) add_server_counters(*each->metrics(), out);
   if (core.replicas == nullptr) return;
-  out.core_messages += core.messages_received();
+  out.core_messages += core.messages_received() + core.replicas->counters().journal.messages;
   out.sync_latency += core.replicas->counters().store.sync_latency;
   out.journal += core.replicas->counters().journal;
   out.group_syncs += core.replicas->counters().store.group_syncs;

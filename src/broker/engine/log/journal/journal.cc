@@ -35,6 +35,7 @@ JournalCounters& JournalCounters::operator+=(const JournalCounters& other) {
   entries += other.entries;
   bytes += other.bytes;
   overflows += other.overflows;
+  messages += other.messages;
   return *this;
 }
 

@@ -64,6 +64,7 @@ void JournalLink::at_turn_end() {
   if (is_deferred_) return journal_.reactor_.request_turn_end(*this);
   if (!calls_.empty()) {
     const std::size_t writer = group_->writer_of(group_->number_of(core_) % group_->journals());
+    ++journal_.counters_.messages;
     group_->post(writer, [from = core_, calls = std::exchange(calls_, {})](JournalLink* link) mutable {
       if (link != nullptr) link->take_calls(from, std::move(calls));
     });
@@ -72,6 +73,7 @@ void JournalLink::at_turn_end() {
   for (auto& [core, other] : others_) {
     if (!tells_all && other.replies.outcomes.empty() && other.replies.sync_requests.empty()) continue;
     other.replies.failure = journal_.failure();
+    ++journal_.counters_.messages;
     group_->post(core, [replies = std::exchange(other.replies, {})](JournalLink* link) mutable {
       if (link != nullptr) link->take_replies(std::move(replies));
     });

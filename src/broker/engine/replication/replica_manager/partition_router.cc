@@ -56,14 +56,11 @@ io::Future<std::vector<AppendOutcome>> PartitionRouter::append(std::vector<Appen
 
 io::Task<void> PartitionRouter::gather_appends(std::vector<SubRequest> sub_requests, std::vector<AppendPart> parts,
                                                AppendOptions options, io::Promise<std::vector<AppendOutcome>> promise) {
-  std::vector<AppendOutcome> outcomes(parts.size());
-  std::vector<io::Future<std::vector<AppendOutcome>>> calls;
-  for (const SubRequest& sub_request : sub_requests)
-    calls.push_back(append_on(sub_request.core, pick(parts, sub_request.parts), options));
-  for (std::size_t i = 0; i < sub_requests.size(); ++i) {
-    auto done = co_await std::move(calls[i]);
-    put_back(outcomes, std::move(done), sub_requests[i].parts);
-  }
+  const auto serve = [options](ReplicaManager& manager, std::vector<AppendPart> share,
+                               Reply<std::vector<AppendOutcome>> reply) {
+    manager.append(std::move(share), options, std::move(reply));
+  };
+  auto outcomes = co_await gather<AppendOutcome>(std::move(sub_requests), std::move(parts), serve);
   promise.complete(std::move(outcomes));
 }
 
@@ -253,29 +250,35 @@ io::Task<void> end_round_after(WatchRound& round, io::Future<io::Done> timer) {
 io::Task<std::vector<ReadOutcome>> PartitionRouter::read_round(std::vector<SubRequest>& sub_requests,
                                                                std::vector<ReadPart>& parts, ReadOptions options,
                                                                LastRound last) {
-  using Call = io::Future<std::vector<ReadOutcome>>;
+  using Outcomes = std::vector<ReadOutcome>;
   // A core with records is read again, since apply_limits() may have dropped some.
   const auto is_empty = [&](std::size_t i) {
     return last.outcomes[i].readable == 0 && !last.outcomes[i].awaits_remote;
   };
-  std::vector<Call> calls;
+  Outcomes outcomes(options.session == 0 ? parts.size() : 0);
+  const auto add = [&](const SubRequest& sub_request, Outcomes share) {
+    if (options.session == 0) return put_back(outcomes, std::move(share), sub_request.parts);
+    outcomes.insert(outcomes.end(), std::move_iterator(share.begin()), std::move_iterator(share.end()));
+  };
+  std::vector<CoreWork<Outcomes>> reads;
+  std::vector<const SubRequest*> asked;
   std::vector<CoreIndex> cores;
   for (const SubRequest& sub_request : sub_requests) {
-    const bool is_known = std::ranges::find(last.unchanged, sub_request.core) != last.unchanged.end() &&
-                          std::ranges::all_of(sub_request.parts, is_empty);
-    calls.push_back(is_known ? Call::ready(pick(last.outcomes, sub_request.parts))
-                             : read_on(sub_request.core, copy(parts, sub_request.parts), options, 0));
     cores.push_back(sub_request.core);
-  }
-  std::vector<ReadOutcome> outcomes(options.session == 0 ? parts.size() : 0);
-  for (std::size_t i = 0; i < calls.size(); ++i) {
-    auto done = co_await std::move(calls[i]);
-    if (options.session == 0) {
-      put_back(outcomes, std::move(done), sub_requests[i].parts);
-    } else {
-      outcomes.insert(outcomes.end(), std::move_iterator(done.begin()), std::move_iterator(done.end()));
+    if (std::ranges::find(last.unchanged, sub_request.core) != last.unchanged.end() &&
+        std::ranges::all_of(sub_request.parts, is_empty)) {
+      add(sub_request, pick(last.outcomes, sub_request.parts));
+      continue;
     }
+    ReplicaManager* const manager = managers_[sub_request.core];
+    auto read = [manager, share = copy(parts, sub_request.parts), options](Reply<Outcomes> reply) mutable {
+      manager->read(std::move(share), options, 0, std::move(reply));
+    };
+    reads.push_back({sub_request.core, &manager->tasks(), std::move(read)});
+    asked.push_back(&sub_request);
   }
+  auto done = co_await call_jointly(cores_, self_, std::move(reads));
+  for (std::size_t i = 0; i < done.size(); ++i) add(*asked[i], std::move(done[i]));
   if (options.session == 0) co_return outcomes;
   std::ranges::sort(outcomes, {}, [](const ReadOutcome& outcome) { return outcome.part.rank; });
   parts.clear();
@@ -381,14 +384,11 @@ io::Future<std::vector<OffsetResult>> PartitionRouter::find_offsets(std::vector<
 
 io::Task<void> PartitionRouter::gather_offsets(std::vector<SubRequest> sub_requests, std::vector<OffsetQuery> queries,
                                                Isolation isolation, io::Promise<std::vector<OffsetResult>> promise) {
-  std::vector<OffsetResult> results(queries.size());
-  std::vector<io::Future<std::vector<OffsetResult>>> calls;
-  for (const SubRequest& sub_request : sub_requests)
-    calls.push_back(find_on(sub_request.core, copy(queries, sub_request.parts), isolation));
-  for (std::size_t i = 0; i < sub_requests.size(); ++i) {
-    auto done = co_await std::move(calls[i]);
-    put_back(results, std::move(done), sub_requests[i].parts);
-  }
+  const auto serve = [isolation](ReplicaManager& manager, std::vector<OffsetQuery> share,
+                                 Reply<std::vector<OffsetResult>> reply) {
+    manager.find_offsets(std::move(share), isolation, std::move(reply));
+  };
+  auto results = co_await gather<OffsetResult>(std::move(sub_requests), std::move(queries), serve);
   promise.complete(std::move(results));
 }
 

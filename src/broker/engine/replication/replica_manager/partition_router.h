@@ -115,6 +115,9 @@ class PartitionRouter {
                                                std::uint64_t watch);
   io::Future<std::vector<OffsetResult>> find_on(CoreIndex core, std::vector<OffsetQuery> queries, Isolation isolation);
 
+  // Calls `serve(manager, parts, reply)` on each core with its share of the parts.
+  template <class Outcome, class Part, class Serve>
+  io::Task<std::vector<Outcome>> gather(std::vector<SubRequest> sub_requests, std::vector<Part> parts, Serve serve);
   template <class Query, class Outcome>
   using QueryMethod = void (ReplicaManager::*)(std::vector<Query>, Reply<std::vector<Outcome>>);
   template <class Query, class Outcome>

@@ -14,20 +14,11 @@ namespace highwater::engine {
 template <class Query, class Outcome>
 io::Task<std::vector<Outcome>> PartitionRouter::scatter(std::vector<Query> queries,
                                                         QueryMethod<Query, Outcome> method) {
-  using Results = std::vector<Outcome>;
-  const std::vector<SubRequest> sub_requests = split(queries);
-  Results results(queries.size());
-  std::vector<io::Future<Results>> calls;
-  for (const SubRequest& sub_request : sub_requests)
-    calls.push_back(cores_.call<Results>(
-        self_, sub_request.core,
-        [manager = managers_[sub_request.core], method, part = pick(queries, sub_request.parts)](
-            Reply<Results> reply) mutable { (manager->*method)(std::move(part), std::move(reply)); }));
-  for (std::size_t i = 0; i < sub_requests.size(); ++i) {
-    auto done = co_await std::move(calls[i]);
-    put_back(results, std::move(done), sub_requests[i].parts);
-  }
-  co_return results;
+  const auto serve = [method](ReplicaManager& manager, std::vector<Query> share, Reply<std::vector<Outcome>> reply) {
+    (manager.*method)(std::move(share), std::move(reply));
+  };
+  std::vector<SubRequest> sub_requests = split(queries);
+  return gather<Outcome>(std::move(sub_requests), std::move(queries), serve);
 }
 
 io::Task<std::vector<TransactionResult>> PartitionRouter::begin_transactions(std::vector<TransactionQuery> queries) {

@@ -8,6 +8,8 @@
 
 #include "broker/engine/replication/replica_manager/partition_owner.h"
 #include "broker/engine/replication/replica_manager/partition_router.h"
+#include "broker/engine/replication/replica_manager/replica_manager.h"
+#include "broker/engine/routing/joint_call.h"
 
 namespace highwater::engine {
 
@@ -42,6 +44,25 @@ std::vector<Part> copy(const std::vector<Part>& from, const std::vector<std::siz
 template <class Outcome>
 void put_back(std::vector<Outcome>& into, std::vector<Outcome> outcomes, const std::vector<std::size_t>& which) {
   for (std::size_t i = 0; i < which.size(); ++i) into[which[i]] = std::move(outcomes[i]);
+}
+
+template <class Outcome, class Part, class Serve>
+io::Task<std::vector<Outcome>> PartitionRouter::gather(std::vector<SubRequest> sub_requests, std::vector<Part> parts,
+                                                       Serve serve) {
+  using Outcomes = std::vector<Outcome>;
+  std::vector<CoreWork<Outcomes>> shares;
+  shares.reserve(sub_requests.size());
+  for (const SubRequest& sub_request : sub_requests) {
+    ReplicaManager* const manager = managers_[sub_request.core];
+    auto work = [manager, serve, share = pick(parts, sub_request.parts)](Reply<Outcomes> reply) mutable {
+      serve(*manager, std::move(share), std::move(reply));
+    };
+    shares.push_back({sub_request.core, &manager->tasks(), std::move(work)});
+  }
+  auto done = co_await call_jointly(cores_, self_, std::move(shares));
+  Outcomes outcomes(parts.size());
+  for (std::size_t i = 0; i < done.size(); ++i) put_back(outcomes, std::move(done[i]), sub_requests[i].parts);
+  co_return outcomes;
 }
 
 }  // namespace highwater::engine

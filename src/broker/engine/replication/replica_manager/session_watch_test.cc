@@ -133,6 +133,36 @@ TEST_CASE("a fetch sends messages only to the cores whose partitions change") {
   run_on_1_4_and_16_cores(count_messages_of_fetches);
 }
 
+io::Task<void> count_messages_of_wide_requests(TestNode& node) {
+  co_await node.start(watched_partitions, 0);
+  SessionReader consumer(node);
+  co_await consumer.become_idle();
+  std::set<const ReplicaManager*> others;
+  std::vector<AppendPart> parts;
+  for (std::int32_t index = 0; index < watched_partitions; ++index) {
+    if (index % 3 == 0) (void)co_await node.append(one_record("earlier"), Acks::all, index);
+    parts.push_back({test_partition(index), one_record("value")});
+    others.insert(&node.host_of(index));
+  }
+  others.erase(&node.host());
+  const std::size_t expected = others.empty() ? 0 : others.size() + 1;
+  AppendOptions options;
+  options.deadline = node.reactor().now() + Duration::from_seconds(30);
+
+  const std::uint64_t before = messages_of(node);
+  const auto outcomes = co_await node.router().append(std::move(parts), options);
+  CHECK(messages_of(node) - before == expected);
+  REQUIRE(outcomes.size() == watched_partitions);
+  for (std::size_t i = 0; i < outcomes.size(); ++i) CHECK(outcomes[i].base_offset == (i % 3 == 0 ? 1 : 0));
+  const auto found = co_await consumer.fetch(no_wait);
+  CHECK(found.size() == watched_partitions);
+  CHECK(messages_of(node) - before == 2 * expected);
+}
+
+TEST_CASE("a request to all cores costs one message to each, and one answer") {
+  run_on_1_4_and_16_cores(count_messages_of_wide_requests);
+}
+
 io::Task<void> fetch_after_acknowledgements(TestNode& node) {
   co_await node.start(watched_partitions, 0);
   SessionReader consumer(node);
@@ -189,6 +219,31 @@ io::Task<void> let_one_follower_freeze(TestNode& node) {
 
 TEST_CASE("a follower's fetches keep it alive on the cores that they do not visit, and a frozen one is noticed there") {
   run_on_1_4_and_16_cores(let_one_follower_freeze);
+}
+
+io::Task<void> wait_for_slower_follower(TestNode& node) {
+  co_await start_with_two_followers(node);
+  SessionReader quick(node, 2);
+  SessionReader slow(node, 3);
+  co_await quick.become_idle();
+  co_await slow.become_idle();
+  for (std::int32_t index = 0; index < watched_partitions; ++index)
+    (void)co_await node.append(one_record("value"), Acks::leader, index);
+  co_await quick.become_idle();
+
+  const std::uint64_t before = messages_of(node);
+  const Instant began = node.reactor().now();
+  auto waiting = quick.send(long_poll);
+  co_await pause(node, Duration::from_ms(10));
+  CHECK(messages_of(node) == before);
+  co_await slow.become_idle();
+  const auto update = co_await std::move(waiting);
+  CHECK(node.reactor().now() - began < long_poll);
+  CHECK(std::ranges::count(update, 1, &ReadOutcome::high_watermark) == watched_partitions);
+}
+
+TEST_CASE("a follower that is ahead of the high watermark waits for it without a message") {
+  run_on_1_4_and_16_cores(wait_for_slower_follower);
 }
 
 io::Task<void> replicate_one_record(TestNode& node) {
