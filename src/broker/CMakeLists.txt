@@ -178,11 +178,12 @@ highwater_module(broker/node NO_EXCEPTIONS
   TEST_DEPS broker/node/config)
 highwater_module(broker/node/config COLD PARSER DEPS common/auth/providers common/machines/configs common/machines/sasl common/program)
 highwater_module(broker/node/format COLD
-  DEPS broker/engine/log/dirs broker/engine/log/integrity broker/engine/log/storage broker/engine/quorum/metadata_log broker/machines/raft
-    broker/node broker/node/config common/foundation/crypto common/io common/io/linux common/machines/configs common/machines/metadata)
+  DEPS broker/engine/log/dirs broker/engine/log/integrity broker/engine/log/storage broker/engine/quorum/metadata_log
+    broker/machines/log broker/machines/raft broker/machines/restore broker/node
+    broker/node/config common/foundation/crypto common/io common/io/linux common/machines/configs common/machines/metadata)
 highwater_module(broker/node/backup
-  DEPS broker/engine/log/dirs broker/engine/log/journal broker/engine/log/storage broker/engine/quorum/metadata_log broker/machines/txn
-    broker/node broker/node/config broker/node/format common/foundation/crypto common/io common/io/linux common/machines/configs
+  DEPS broker/engine/log/dirs broker/engine/log/journal broker/engine/log/storage broker/engine/quorum/metadata_log broker/machines/log
+    broker/machines/restore broker/machines/txn broker/node broker/node/config broker/node/format common/foundation/crypto common/io common/io/linux common/machines/configs
     common/protocol/api common/protocol/records)
 highwater_module(broker/node/init COLD
   DEPS broker/engine/log/journal broker/engine/quorum/metadata_log broker/node broker/node/config common/auth/providers common/io

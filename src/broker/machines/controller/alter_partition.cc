@@ -7,7 +7,9 @@
 #include "broker/machines/controller/controller.h"
 #include "common/foundation/base/check.h"
 #include "common/foundation/base/planted.h"
+#include "common/machines/configs/restore_keys.h"
 #include "common/machines/metadata/partition_merge.h"
+#include "common/machines/metadata/snapshot.h"
 #include "common/protocol/messages/alter_partition_request.h"
 #include "common/protocol/messages/alter_partition_response.h"
 
@@ -95,6 +97,17 @@ ErrorCode Controller::propose_isr(const Leadership& leadership, const Proposal& 
                                   metadata::Records& records) const {
   if (const ErrorCode error = check_epochs(leadership.leader, partition, proposal); error != ErrorCode::none) {
     return error;
+  }
+  // Restored metadata may be older than the leader epochs in remote storage, and the epochs of a log must rise.
+  if (proposal.raised_leader_epoch != no_epoch) {
+    if (proposal.raised_leader_epoch <= partition.leader_epoch ||
+        proposal.raised_leader_epoch > configs::restored_epoch_max)
+      return ErrorCode::invalid_request;
+    partition.leader_epoch = proposal.raised_leader_epoch;
+    ++partition.partition_epoch;
+    records.push_back(metadata::partition_record(leadership.topic.id, proposal.partition_index, partition,
+                                                 image_->metadata_version()));
+    return ErrorCode::none;
   }
   const std::vector<Proposed> proposed = isr_of(proposal);
   PartitionShift shift;

@@ -72,6 +72,22 @@ struct ThreeReplicas : World {
 
 }  // namespace
 
+TEST_CASE("only the present leader has its leader epoch raised, and nothing else changes") {
+  ThreeReplicas cluster;
+  metadata::PartitionImage expected = cluster.partition("t");
+  Proposal proposal = cluster.proposal({1});
+  for (const Epoch refused : {expected.leader_epoch, INT32_MAX}) {
+    proposal.raised_leader_epoch = refused;
+    CHECK(cluster.error_of(proposal) == api::wire_code(api::ErrorCode::invalid_request));
+  }
+  proposal.raised_leader_epoch = expected.leader_epoch = 1'000'007;
+  ++expected.partition_epoch;
+  CHECK(cluster.propose(proposal).leader_epoch == expected.leader_epoch);
+  CHECK(cluster.partition("t") == expected);
+  ++proposal.raised_leader_epoch;
+  CHECK(cluster.error_of(proposal) == api::wire_code(api::ErrorCode::fenced_leader_epoch));
+}
+
 TEST_CASE("a leader takes a follower out of the ISR and in again, and learns what the partition is now") {
   ThreeReplicas world;
   const Epoch epoch = world.partition("t").leader_epoch;

@@ -18,13 +18,13 @@ class StoredBackup {
   static Result<StoredBackup> open(std::string path);
 
   const Manifest& manifest() const { return manifest_; }
+  std::string path_of(const StoredFile& file) const;
   // Checks the file's content, and writes it to `copy` unless that is null.
   Result<void> read(const StoredFile& file, BlockingFile* copy, Progress& progress);
 
  private:
   StoredBackup(std::string path, Manifest manifest) : path_(std::move(path)), manifest_(std::move(manifest)) {}
 
-  std::string path_of(const StoredFile& file) const;
   std::unexpected<Failure> damaged(const StoredFile& file, const std::string& how) const;
   Result<void> check_batches(const StoredFile& file, const BlockingFile& source) const;
 

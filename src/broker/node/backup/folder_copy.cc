@@ -1,0 +1,131 @@
+#include "broker/node/backup/folder_copy.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+#include "broker/engine/log/storage/checkpoint_text.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/tiered_log.h"
+#include "broker/engine/quorum/metadata_log/meta_properties.h"
+#include "broker/node/backup/batch_reader.h"
+#include "broker/node/format/log_files.h"
+#include "common/foundation/base/try.h"
+
+namespace highwater::node::backup {
+
+namespace {
+
+// The folders in one directory of a backup.
+class StoredFolders {
+ public:
+  using Files = std::map<std::string_view, const StoredFile*>;  // by name
+
+  StoredFolders(const StoredBackup& stored, std::size_t directory) : stored_(stored) {
+    for (const StoredFile& file : stored.manifest().files) {
+      if (file.directory != directory) continue;
+      const std::string_view path = file.path;
+      const std::size_t slash = path.find('/');
+      folders_[path.substr(0, slash == std::string_view::npos ? 0 : slash)][path.substr(slash + 1)] = &file;
+    }
+  }
+
+  const std::map<std::string_view, Files>& all() const { return folders_; }
+
+  Result<void> read_root() {
+    HW_ASSIGN(const std::string properties, content(files_of(""), meta_properties_name));
+    if (const auto parsed = engine::parse_meta_properties(properties)) cluster_id_ = parsed->cluster_id.value_or("");
+    HW_ASSIGN(const std::string starts, content(files_of(""), engine::log_start_checkpoint_name));
+    starts_ = engine::parse_offset_checkpoint(starts).value_or(engine::OffsetsByName());
+    return {};
+  }
+
+  Result<FolderCopy> describe(std::string folder) const {
+    const Files files = files_of(folder);
+    FolderCopy found{std::move(folder), {}};
+    LogFiles log;
+    for (const auto& [name, file] : files) {
+      const auto parsed = engine::parse_offset_file_name(name);
+      if (!parsed.has_value() || parsed->suffix != engine::suffix::log) continue;
+      log.bases.push_back(parsed->offset);
+      found.segments.push_back(*file);
+      found.segment_paths.push_back(stored_.path_of(*file));
+    }
+    if (const auto name = engine::parse_partition_directory(found.folder))
+      if (const auto start = starts_.find({name->topic, name->index}); start != starts_.end())
+        log.checkpointed_start = start->second;
+    HW_ASSIGN(log.partition_metadata, content(files, engine::partition_metadata_name));
+    HW_ASSIGN(log.epochs, content(files, engine::epoch_checkpoint_name));
+    HW_ASSIGN(log.local_start, content(files, engine::local_start_name));
+    if (!log.bases.empty()) HW_TRY(read_last_segment(found.segments.back(), log));
+    found.copy = copy_of(log);
+    found.copy.name = "the backup";
+    found.copy.cluster_id = cluster_id_;
+    return found;
+  }
+
+ private:
+  Files files_of(std::string_view folder) const {
+    const auto found = folders_.find(folder);
+    return found != folders_.end() ? found->second : Files();
+  }
+
+  Result<std::string> content(const Files& files, std::string_view name) const {
+    const auto file = files.find(name);
+    if (file == files.end()) return std::string();
+    HW_ASSIGN(auto text, read_whole(stored_.path_of(*file->second)));
+    return std::move(text).value_or("");
+  }
+
+  // The checkpoint may lack the epochs that began in that segment.
+  Result<void> read_last_segment(const StoredFile& file, LogFiles& log) const {
+    const std::string path = stored_.path_of(file);
+    HW_ASSIGN(const auto source, BlockingFile::open_to_read(path));
+    if (!source.has_value()) return failure(path + " is missing");
+    log::EpochCache epochs = log::EpochCache::from_checkpoint_text(log.epochs).value_or(log::EpochCache());
+    log.end = log.bases.back();
+    for (BatchReader reader(*source, 0, file.size); reader.position() < file.size;) {
+      const std::uint64_t position = reader.position();
+      HW_ASSIGN(const auto batch, reader.next());
+      if (!batch.has_value() || batch->first_field() < log.end || batch->first_field() > INT64_MAX / 2)
+        return failure(fmt::format("The backup is damaged: {} has no valid batch at byte {}", path, position));
+      log.end = (batch->is_current() ? batch->view().last_offset() : batch->first_field()) + 1;
+      if (batch->is_current() && batch->view().leader_epoch() > epochs.latest().value_or(log::EpochEntry()).epoch)
+        epochs.assign(batch->view().leader_epoch(), batch->first_field());
+    }
+    log.epochs = epochs.checkpoint_text();
+    return {};
+  }
+
+  const StoredBackup& stored_;
+  std::map<std::string_view, Files> folders_;  // the root has no name
+  std::string cluster_id_;
+  engine::OffsetsByName starts_;
+};
+
+}  // namespace
+
+Result<FolderCopy> describe_folder(const StoredBackup& stored, std::size_t directory, std::string folder) {
+  StoredFolders folders(stored, directory);
+  HW_TRY(folders.read_root());
+  return folders.describe(std::move(folder));
+}
+
+Result<std::vector<FolderCopy>> describe_folders(const StoredBackup& stored) {
+  std::vector<FolderCopy> all;
+  for (std::size_t directory = 0; directory < stored.manifest().layout.log_dirs; ++directory) {
+    StoredFolders folders(stored, directory);
+    HW_TRY(folders.read_root());
+    for (const auto& [name, files] : folders.all()) {
+      if (name == metadata_folder_name || !engine::parse_partition_directory(name).has_value()) continue;
+      HW_ASSIGN(all.emplace_back(), folders.describe(std::string(name)));
+    }
+  }
+  return all;
+}
+
+}  // namespace highwater::node::backup

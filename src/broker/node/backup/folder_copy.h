@@ -1,0 +1,27 @@
+// The partitions of a backup, as copies for the recovery plan. Reads the last segment of each.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+#include "broker/machines/restore/history_plan.h"
+#include "broker/node/backup/stored_backup.h"
+#include "common/foundation/base/result.h"
+
+namespace highwater::node::backup {
+
+struct FolderCopy {
+  std::string folder;  // TOPIC-PARTITION
+  restore::Copy copy;  // named "the backup"; its known_end is the end of the log
+  // Both by extent. Bytes of a file behind the size in `segments` do not belong to the backup.
+  std::vector<std::string> segment_paths = {};
+  std::vector<StoredFile> segments = {};
+};
+
+// `directory` is the number in the manifest. Without such a folder, the copy has no extents.
+Result<FolderCopy> describe_folder(const StoredBackup& stored, std::size_t directory, std::string folder);
+// All but the metadata log, by directory and name.
+Result<std::vector<FolderCopy>> describe_folders(const StoredBackup& stored);
+
+}  // namespace highwater::node::backup
