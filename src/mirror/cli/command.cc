@@ -31,6 +31,8 @@ constexpr ArgumentRule shared_creation_rules[] = {
      "The registry for the source's schemas, as the worker reaches it (HIGHWATER_REGISTRY_URL, or localhost:8081)."},
     {"--set", "", Takes::text, Need::none, "KEY=VALUE of the connector; can be repeated."},
     {"--allow-empty", "", Takes::nothing, Need::none, "Create the mirror even if no topic matches yet."},
+    {"--set-aside", "", Takes::nothing, Need::none,
+     "Set aside the target's records that the source lacks, and continue from there."},
     {"--replace", "", Takes::nothing, Need::none, "Change the mirror if it exists."},
     timeout_rule};
 

@@ -24,6 +24,8 @@ std::optional<std::string> text_of(const Json& json) {
 Json mirror_json(const MirrorState& state) {
   Json json = Json::object({{"state", phase_name(state.phase)}});
   if (state.source_cluster_id) json.add("source_cluster_id", *state.source_cluster_id);
+  if (!state.restarted.empty()) json.add("restarted", state.restarted);
+  if (!state.set_aside.empty()) json.add("set_aside", state.set_aside);
   if (state.refusal.empty()) return json;
   json.add("refused_request", state.refused_request);
   json.add("refusal", state.refusal);
@@ -36,6 +38,7 @@ Json topic_json(const TopicState& topic) {
                             {"partitions", topic.partitions.size()},
                             {"initial_partitions", topic.initial_partitions}});
   if (topic.source_id) json.add("source_id", *topic.source_id);
+  if (topic.is_continued) json.add("continued", true);
   return json;
 }
 
@@ -47,20 +50,8 @@ TopicState read_topic(const Json& json) {
           .source_id = text_of(json["source_id"]),
           .target_id = json["target_id"].text(),
           .initial_partitions = static_cast<std::int32_t>(count("initial_partitions")),
-          .partitions = std::vector<mirror::Checkpoint>(static_cast<std::size_t>(count("partitions")))};
-}
-
-kafka::Acl read_acl(const std::string& key) {
-  using Acl = kafka::Acl;
-  const Json json = Json::parse(key).value_or(Json());
-  const auto number = [&](std::size_t index) { return json.at(index).as_int().value_or(0); };
-  return {static_cast<Acl::Resource>(number(0)),
-          json.at(1).text(),
-          static_cast<Acl::Pattern>(number(2)),
-          json.at(3).text(),
-          json.at(4).text(),
-          static_cast<Acl::Operation>(number(5)),
-          static_cast<Acl::Permission>(number(6))};
+          .partitions = std::vector<mirror::Checkpoint>(static_cast<std::size_t>(count("partitions"))),
+          .is_continued = json["continued"].as_bool().value_or(false)};
 }
 
 Json partition_key(const std::string& topic, std::size_t index) {
@@ -85,6 +76,19 @@ std::string acl_key(const kafka::Acl& acl) {
       .dump();
 }
 
+kafka::Acl read_acl(const std::string& key) {
+  using Acl = kafka::Acl;
+  const Json json = Json::parse(key).value_or(Json());
+  const auto number = [&](std::size_t index) { return json.at(index).as_int().value_or(0); };
+  return {static_cast<Acl::Resource>(number(0)),
+          json.at(1).text(),
+          static_cast<Acl::Pattern>(number(2)),
+          json.at(3).text(),
+          json.at(4).text(),
+          static_cast<Acl::Operation>(number(5)),
+          static_cast<Acl::Permission>(number(6))};
+}
+
 StateStore::StateStore(std::span<const SourceOffset> stored) {
   for (const auto& [key, value] : stored) {
     if (key.contains("mirror")) {
@@ -92,6 +96,8 @@ StateStore::StateStore(std::span<const SourceOffset> stored) {
       state_.phase = phase_of(value);
       state_.refused_request = value["refused_request"].text();
       state_.refusal = value["refusal"].text();
+      state_.restarted = value["restarted"].text();
+      state_.set_aside = value["set_aside"].text();
     } else if (key.contains("group")) {
       for (const auto& [topic, checksum] : value.members())
         state_.groups[key["group"].text()][topic] = checksum.as_int().value_or(-1);
@@ -123,6 +129,8 @@ std::vector<SourceOffset> StateStore::take_changes() {
     written_.phase = state_.phase;
     written_.refused_request = state_.refused_request;
     written_.refusal = state_.refusal;
+    written_.restarted = state_.restarted;
+    written_.set_aside = state_.set_aside;
   }
   taken_ = wanted_;
   std::erase_if(written_.topics, [&](const auto& entry) {
@@ -177,8 +185,9 @@ void StateStore::add_group_changes(std::vector<SourceOffset>& changes) {
 void StateStore::add_topic_changes(const std::string& name, const TopicState& topic,
                                    std::vector<SourceOffset>& changes) {
   TopicState& written = written_.topics[name];
-  const bool is_changed = written.phase != topic.phase || written.source_id != topic.source_id ||
-                          written.target_id != topic.target_id || written.partitions.size() != topic.partitions.size();
+  const bool is_changed =
+      written.phase != topic.phase || written.source_id != topic.source_id || written.target_id != topic.target_id ||
+      written.partitions.size() != topic.partitions.size() || written.is_continued != topic.is_continued;
   if (is_changed) changes.push_back({Json::object({{"topic", name}}), topic_json(topic)});
   written.partitions.resize(topic.partitions.size());
   for (std::size_t i = 0; i < topic.partitions.size(); ++i) {

@@ -28,6 +28,7 @@ struct TopicState {
   std::string target_id;
   std::int32_t initial_partitions = 0;  // that the topic had when the mirror was created
   std::vector<mirror::Checkpoint> partitions;
+  bool is_continued = false;  // the target had records of it before this mirror
 };
 
 // By topic: a checksum of the offsets that the mirror has given a group.
@@ -37,6 +38,7 @@ struct MirrorState {
   std::optional<std::string> source_cluster_id;  // nothing until the first checks have passed
   Phase phase = Phase::mirroring;                // of a request for all topics; then none are added
   std::string refused_request, refusal;          // of the last promotion that was refused
+  std::string restarted, set_aside;              // the values of mirror.restart and mirror.set.aside that were applied
   std::map<std::string, TopicState> topics;
   std::map<std::string, kafka::Acl> acls;  // that the mirror has created, by acl_key()
   std::map<std::string, GroupChecksums> groups;
@@ -44,6 +46,7 @@ struct MirrorState {
 };
 
 std::string acl_key(const kafka::Acl& acl);
+kafka::Acl read_acl(const std::string& key);
 
 class StateStore {
  public:
