@@ -145,7 +145,7 @@ void FetchBuffer::push(std::vector<FetchedBatches> fetched) {
       if (is_first && state.entries == 0) append({.partition = found, .end = state.position});
       continue;
     }
-    const FetchPosition end = position_after(records::BatchView(each.batches.back()), each.topic_id);
+    const FetchPosition end = position_after(FetchedBatch(each.batches.back()), each.topic_id);
     std::size_t bytes = 0;
     for (const ByteView batch : each.batches) bytes += batch.size();
     append({.partition = found, .fetched = std::move(each), .end = end, .bytes = bytes});

@@ -35,8 +35,8 @@ Result<std::optional<FetchedRecord>, records::RecordError> FetchedRecords::next(
     if (!reader_) {
       if (next_batch_ == fetched_->batches.size()) return std::nullopt;
       batch_.emplace(fetched_->batches[next_batch_++]);
-      if (!takes(*batch_)) continue;
-      reader_.emplace(*batch_, records::ReadLimits{}, shelf_);
+      if (!batch_->is_legacy() && !takes(batch_->current())) continue;
+      reader_.emplace(*batch_, shelf_);
     }
     const auto record = reader_->next();
     if (!record) {

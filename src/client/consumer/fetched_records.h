@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "client/consumer/fetched_batch.h"
 #include "common/foundation/base/ids.h"
 #include "common/foundation/base/slice.h"
 #include "common/foundation/base/uuid.h"
@@ -24,7 +25,7 @@ struct FetchPosition {
   bool operator==(const FetchPosition&) const = default;
 };
 
-inline FetchPosition position_after(records::BatchView batch, const Uuid& topic_id) {
+inline FetchPosition position_after(FetchedBatch batch, const Uuid& topic_id) {
   return {batch.last_offset() + 1, batch.leader_epoch(), topic_id};
 }
 
@@ -34,7 +35,7 @@ struct AbortedTransaction {
   Offset first_offset = no_offset;
 };
 
-// Whole batches of one partition in offset order. The first may begin before the position.
+// Whole batches of one partition in offset order, of any format. The first may begin before the position.
 struct FetchedBatches {
   std::string topic;
   std::int32_t partition = 0;
@@ -49,8 +50,8 @@ struct FetchedBatches {
 };
 
 struct FetchedRecord {
-  records::Record record;    // its views live until the following call
-  records::BatchView batch;  // that it came in
+  records::Record record;  // its views live until the following call
+  FetchedBatch batch;      // that it came in
 };
 
 class FetchedRecords {
@@ -71,8 +72,8 @@ class FetchedRecords {
   std::size_t next_batch_ = 0;
   std::size_t next_aborted_ = 0;
   std::set<ProducerId> aborting_;
-  std::optional<records::RecordReader> reader_;
-  std::optional<records::BatchView> batch_;
+  std::optional<FetchedBatchReader> reader_;
+  std::optional<FetchedBatch> batch_;
 };
 
 }  // namespace highwater::client

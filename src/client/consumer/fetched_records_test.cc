@@ -2,6 +2,7 @@
 
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -50,6 +51,24 @@ std::vector<std::string> values_of(const std::vector<Bytes>& batches, Offset pos
 TEST_CASE("records before the position are passed by") {
   const std::vector<Bytes> batches = {batch(0, no_producer_id, {"a", "b", "c"}), batch(3, no_producer_id, {"d"})};
   CHECK(values_of(batches, 1, {}) == std::vector<std::string>{"b", "c", "d"});
+}
+
+// Of magic 1, without a key. Its checksum is the fetcher's concern.
+Bytes legacy_entry(Offset offset, std::string_view value) {
+  Bytes bytes(34);
+  bytes[7] = static_cast<std::uint8_t>(offset);
+  bytes[11] = static_cast<std::uint8_t>(22 + value.size());
+  bytes[records::header::magic] = 1;
+  std::fill_n(bytes.begin() + 26, 4, 0xff);
+  bytes[33] = static_cast<std::uint8_t>(value.size());
+  bytes.insert(bytes.end(), value.begin(), value.end());
+  return bytes;
+}
+
+TEST_CASE("entries of an old format are read among current batches, and have no leader epoch") {
+  const std::vector<Bytes> batches = {legacy_entry(0, "a"), legacy_entry(1, "b"), batch(2, no_producer_id, {"c"})};
+  CHECK(values_of(batches, 1, {}) == std::vector<std::string>{"b", "c"});
+  CHECK(position_after(FetchedBatch(batches[1]), {}) == FetchPosition{2, no_epoch});
 }
 
 TEST_CASE("markers are never seen, and neither are the records of aborted transactions") {

@@ -30,7 +30,6 @@ struct FetchOptions {
   Duration backoff = Duration::from_ms(100);
   std::string rack;
   bool check_crcs = true;
-  bool accepts_legacy = false;     // entries of magic 0 and 1 are passed on, instead of being reported as corrupt
   bool names_leader_epoch = true;  // false imitates clients before Kafka 2.1, for the simulator
 };
 

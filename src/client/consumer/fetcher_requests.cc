@@ -7,7 +7,6 @@
 #include "common/protocol/messages/fetch_request.h"
 #include "common/protocol/messages/fetch_response.h"
 #include "common/protocol/records/batch_scan.h"
-#include "common/protocol/records/legacy.h"
 
 namespace highwater::client {
 namespace {
@@ -28,16 +27,12 @@ Topic& topic_entry(std::vector<Topic>& topics, const std::string& name, const Uu
 }
 
 // Nothing if the batch is damaged.
-std::optional<FetchPosition> position_behind(const records::RawBatch& batch, const FetchOptions& options,
+std::optional<FetchPosition> position_behind(const records::RawBatch& raw, const FetchOptions& options,
                                              const Uuid& topic_id) {
-  if (!batch.is_current() && options.accepts_legacy) {
-    const records::LegacyView entry(batch.bytes);
-    if (!entry.well_formed() || !entry.crc_ok() || entry.last_offset() == INT64_MAX) return std::nullopt;
-    return FetchPosition{entry.last_offset() + 1, no_epoch, topic_id};
-  }
-  if (!batch.has_header() || (options.check_crcs && !batch.view().crc_ok())) return std::nullopt;
-  if (batch.view().last_offset() == INT64_MAX) return std::nullopt;
-  return position_after(batch.view(), topic_id);
+  if (!FetchedBatch::is_well_formed(raw)) return std::nullopt;
+  const FetchedBatch batch(raw.bytes);
+  if ((options.check_crcs && !batch.crc_ok()) || batch.last_offset() == INT64_MAX) return std::nullopt;
+  return position_after(batch, topic_id);
 }
 
 }  // namespace

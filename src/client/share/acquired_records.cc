@@ -43,14 +43,14 @@ void AcquiredRecords::seek_record(Offset offset) {
     record_.reset();
     if (!reader_) {
       if (next_batch_ == source_->batches.size()) return;
-      if (records::BatchView(source_->batches[next_batch_++]).last_offset() >= offset) open_batch();
+      if (FetchedBatch(source_->batches[next_batch_++]).last_offset() >= offset) open_batch();
       continue;
     }
     const auto record = reader_->next();
     if (!record) {
       fail_batch();
     } else if (*record) {
-      record_ = FetchedRecord{**record, records::BatchView(source_->batches[next_batch_ - 1])};
+      record_ = FetchedRecord{**record, FetchedBatch(source_->batches[next_batch_ - 1])};
     } else {
       reader_.reset();
     }
@@ -58,17 +58,23 @@ void AcquiredRecords::seek_record(Offset offset) {
 }
 
 void AcquiredRecords::open_batch() {
-  const records::BatchView batch(source_->batches[next_batch_ - 1]);
+  const FetchedBatch batch(source_->batches[next_batch_ - 1]);
   if (checksums_ == Checksums::verify && !batch.crc_ok()) return fail_batch();
-  if (!batch.is_control()) reader_.emplace(batch, records::ReadLimits{}, shelf_);
+  if (!batch.is_control()) reader_.emplace(batch, shelf_);
 }
 
-// The batch's own last offset may be the damaged field, so the next batch limits it.
+// The batch's own last offset may be the damaged field, so the next batch limits it. An entry of magic 0 or 1 states
+// only its last offset, which the checksum does not cover.
 void AcquiredRecords::fail_batch() {
   reader_.reset();
-  const bool is_last = next_batch_ == source_->batches.size();
-  corrupt_until_ =
-      is_last ? INT64_MAX : std::max<Offset>(records::BatchView(source_->batches[next_batch_]).base_offset(), 0) - 1;
+  if (const FetchedBatch failed(source_->batches[next_batch_ - 1]); failed.is_legacy()) {
+    corrupt_until_ = failed.last_offset();
+  } else if (next_batch_ == source_->batches.size()) {
+    corrupt_until_ = INT64_MAX;
+  } else {
+    const FetchedBatch next(source_->batches[next_batch_]);
+    corrupt_until_ = std::max<Offset>(next.is_legacy() ? next.last_offset() : next.current().base_offset(), 0) - 1;
+  }
 }
 
 }  // namespace highwater::client

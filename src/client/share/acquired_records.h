@@ -60,7 +60,7 @@ class AcquiredRecords {
   Tail tail_;
   compress::ContextShelf* shelf_;
   std::size_t next_batch_ = 0;
-  std::optional<records::RecordReader> reader_;  // of the batch before next_batch_
+  std::optional<FetchedBatchReader> reader_;  // of the batch before next_batch_
   std::optional<FetchedRecord> record_;
   Offset corrupt_until_ = no_offset;
   std::optional<AcquiredItem> front_;

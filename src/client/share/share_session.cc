@@ -43,7 +43,7 @@ std::optional<Acquisition> read_acquisition(const SharePartition& partition, con
   FetchedBatches source{.topic = topic, .partition = partition.index, .frame = frame};
   records::BatchScanner scanner(data.records.view());
   std::optional<records::RawBatch> batch;
-  while ((batch = scanner.next()) && batch->has_header()) source.batches.push_back(batch->bytes);
+  while ((batch = scanner.next()) && FetchedBatch::is_well_formed(*batch)) source.batches.push_back(batch->bytes);
   if (batch || scanner.end() != records::ScanEnd::clean) acquisition.tail = AcquiredRecords::Tail::broken;
   acquisition.fetch.source = std::make_shared<const FetchedBatches>(std::move(source));
   return acquisition;

@@ -22,7 +22,7 @@ constexpr Duration longest_unwatched_time = Duration::from_seconds(5);
 client::FetchOptions for_mirror(client::FetchOptions options) {
   options.isolation = client::Isolation::read_committed;
   options.reset = client::FetchOptions::Reset::none;
-  options.check_crcs = options.accepts_legacy = true;
+  options.check_crcs = true;
   return options;
 }
 
