@@ -43,7 +43,7 @@ highwater_module(common/auth/settings COLD DEPS common/io/linux/identity common/
 highwater_module(common/link NO_EXCEPTIONS DEPS common/foundation/wire common/io common/io/tls common/protocol/api common/protocol/messages)
 highwater_module(common/auth/client COLD
   DEPS common/auth/settings common/foundation/crypto common/foundation/json common/io common/io/linux/identity common/io/tls common/link
-    common/machines/sasl)
+    common/machines/sasl common/object_store)
 highwater_module(common/http PARSER DEPS common/foundation/crypto common/foundation/json)
 highwater_module(common/http/client
   DEPS common/foundation/crypto common/http common/io/linux/identity common/io/tls

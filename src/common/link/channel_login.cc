@@ -110,7 +110,7 @@ io::Task<LinkResult<void>> Channel::log_in() {
       const bool is_outage = response->error_code == api::wire_code(api::ErrorCode::network_exception);
       if (is_outage || response->error_code == api::wire_code(api::ErrorCode::sasl_authentication_failed))
         steps->on_rejection(!is_outage, failure_text_);
-      if (!is_outage) co_return failed;
+      if (!is_outage && !steps->failure_is_retriable()) co_return failed;
       if (options_.security.log != nullptr) options_.security.log->report(address_, failure_text_, reactor_->now());
       co_return std::unexpected(LinkError::unreachable);
     }

@@ -20,7 +20,8 @@ class SaslExchange {
   virtual ~SaslExchange() = default;
   // `challenge` is the server's last message; empty in the first call.
   virtual io::Task<Step> respond(std::string challenge) = 0;
-  // True if respond() failed because the KDC or OAuth provider is unavailable, so that a later login may succeed.
+  // True if a later login may succeed: respond() failed because the KDC or a provider is unavailable, or the rejection
+  // was only for the rate of logins.
   virtual bool failure_is_retriable() const { return false; }
   // The server has refused the credentials, or could not check them. `message` is its own.
   virtual void on_rejection(bool /*is_refusal*/, std::string_view /*message*/) {}

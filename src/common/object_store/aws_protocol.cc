@@ -16,16 +16,32 @@ std::string hex(const std::string& bytes) { return absl::BytesToHexString(bytes)
 
 std::string sha256_hex(std::string_view bytes) { return hex(crypto::hash_of(crypto::Hash::sha_256, bytes)); }
 
+std::string signing_time(const SigningScope& signing) {
+  return absl::FormatTime("%Y%m%dT%H%M%SZ", absl::FromUnixMillis(signing.now_ms), absl::UTCTimeZone());
+}
+
+std::string credential_scope(const SigningScope& signing) {
+  return fmt::format("{}/{}/{}/aws4_request", signing_time(signing).substr(0, 8), signing.region, signing.service);
+}
+
+std::string signature_v4(std::string_view canonical, const Credentials& credentials, const SigningScope& signing) {
+  const std::string scope = credential_scope(signing);
+  std::string key = "AWS4" + credentials.secret;
+  for (const std::string_view part : http::split_list(scope, '/'))
+    key = crypto::hmac_of(crypto::Hash::sha_256, key, part);
+  return hex(crypto::hmac_of(
+      crypto::Hash::sha_256, key,
+      fmt::format("AWS4-HMAC-SHA256\n{}\n{}\n{}", signing_time(signing), scope, sha256_hex(canonical))));
+}
+
 }  // namespace
 
 http::Headers sign(const Request& request, std::string_view host, std::string_view path, const Credentials& credentials,
                    const SigningScope& signing) {
-  const std::string time =
-      absl::FormatTime("%Y%m%dT%H%M%SZ", absl::FromUnixMillis(signing.now_ms), absl::UTCTimeZone());
   const std::string body_hash = sha256_hex(request.body);
   auto fields = request.headers;
   fields["host"] = host;
-  fields["x-amz-date"] = time;
+  fields["x-amz-date"] = signing_time(signing);
   fields["x-amz-content-sha256"] = body_hash;
   if (!credentials.session_token.empty()) fields["x-amz-security-token"] = credentials.session_token;
 
@@ -39,15 +55,24 @@ http::Headers sign(const Request& request, std::string_view host, std::string_vi
   }
   const std::string canonical = fmt::format("{}\n{}\n{}\n{}\n{}\n{}", request.method, path,
                                             encode_parameters(request.query), lines, names, body_hash);
-  const std::string scope = fmt::format("{}/{}/{}/aws4_request", time.substr(0, 8), signing.region, signing.service);
-  std::string key = "AWS4" + credentials.secret;
-  for (const std::string_view part : http::split_list(scope, '/'))
-    key = crypto::hmac_of(crypto::Hash::sha_256, key, part);
-  const std::string signature = hex(crypto::hmac_of(
-      crypto::Hash::sha_256, key, fmt::format("AWS4-HMAC-SHA256\n{}\n{}\n{}", time, scope, sha256_hex(canonical))));
-  headers.push_back({"Authorization", fmt::format("AWS4-HMAC-SHA256 Credential={}/{},SignedHeaders={},Signature={}",
-                                                  credentials.key_id, scope, names, signature)});
+  headers.push_back({"Authorization",
+                     fmt::format("AWS4-HMAC-SHA256 Credential={}/{},SignedHeaders={},Signature={}", credentials.key_id,
+                                 credential_scope(signing), names, signature_v4(canonical, credentials, signing))});
   return headers;
+}
+
+Parameters presign(Parameters query, std::string_view host, const Credentials& credentials, const SigningScope& signing,
+                   std::int64_t lifetime_seconds) {
+  query["X-Amz-Algorithm"] = "AWS4-HMAC-SHA256";
+  query["X-Amz-Credential"] = fmt::format("{}/{}", credentials.key_id, credential_scope(signing));
+  query["X-Amz-Date"] = signing_time(signing);
+  query["X-Amz-Expires"] = std::to_string(lifetime_seconds);
+  query["X-Amz-SignedHeaders"] = "host";
+  if (!credentials.session_token.empty()) query["X-Amz-Security-Token"] = credentials.session_token;
+  const std::string canonical =
+      fmt::format("GET\n/\n{}\nhost:{}\n\nhost\n{}", encode_parameters(query), host, sha256_hex(""));
+  query["X-Amz-Signature"] = signature_v4(canonical, credentials, signing);
+  return query;
 }
 
 std::string aws_endpoint(std::string_view service, std::string_view region, EndpointVariant variant) {

@@ -28,6 +28,10 @@ struct SigningScope {
 http::Headers sign(const Request& request, std::string_view host, std::string_view path, const Credentials& credentials,
                    const SigningScope& signing);
 
+// The query of a GET of the path / on `host`, with the parameters that sign it for that time.
+Parameters presign(Parameters query, std::string_view host, const Credentials& credentials, const SigningScope& signing,
+                   std::int64_t lifetime_seconds);
+
 struct EndpointVariant {
   bool is_fips = false;
   bool is_dual_stack = false;

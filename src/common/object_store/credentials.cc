@@ -265,10 +265,14 @@ class Search {
 
 }  // namespace
 
-std::string default_region(const CredentialContext& context) {
+std::string configured_region(const CredentialContext& context) {
   const CredentialOptions options;
-  std::string region = context.variable("AWS_REGION");
-  if (region.empty()) region = Search(options, context).setting("AWS_DEFAULT_REGION", "region");
+  const std::string region = context.variable("AWS_REGION");
+  return region.empty() ? Search(options, context).setting("AWS_DEFAULT_REGION", "region") : region;
+}
+
+std::string default_region(const CredentialContext& context) {
+  const std::string region = configured_region(context);
   return region.empty() ? "us-east-1" : region;
 }
 

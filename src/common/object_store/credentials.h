@@ -34,7 +34,9 @@ struct CredentialOptions {
 // One search, without a cache.
 StoreResult<Credentials> find_credentials(const CredentialOptions& options, const CredentialContext& context);
 
-// AWS_REGION, AWS_DEFAULT_REGION, the profile's, or us-east-1.
+// AWS_REGION, AWS_DEFAULT_REGION, or the profile's. Empty if there is none.
+std::string configured_region(const CredentialContext& context);
+// That one, or else us-east-1.
 std::string default_region(const CredentialContext& context);
 // Of "s3" or "sts": AWS_ENDPOINT_URL_S3 or _STS, AWS_ENDPOINT_URL, or the profile's. Empty if there is none.
 std::string configured_endpoint(std::string_view service, const CredentialContext& context);

@@ -131,9 +131,6 @@ class SourceReader {
       if (settings_.contains(key)) settings_[key] = word_of(settings_, key);
     if (word_of(settings_, "bootstrap.servers").empty())
       return failure("bootstrap.servers is missing; add it, or use --source-server HOST:PORT");
-    if (word_of(settings_, "sasl.mechanism") == "AWS_MSK_IAM" ||
-        word_of(settings_, "sasl.login.callback.handler.class").contains(".msk.auth.iam."))
-      return failure("logging in with IAM is not supported; use the cluster's SCRAM or TLS client authentication");
     const std::string protocol = lower_case(word_of(settings_, "security.protocol"));
     std::vector<std::string_view> unused;
     std::size_t unknown = 0;

@@ -349,7 +349,7 @@ class SourceFiles(unittest.TestCase):
         for text, words in {
                 "security.protocol=SSL\n": "bootstrap.servers is missing",
                 servers + "sasl.jaas.config=x required username='{{ CLUSTER_API_KEY }}';": "sasl.jaas.config still has a placeholder",
-                servers + "security.protocol=SASL_SSL\nsasl.mechanism=AWS_MSK_IAM": "IAM is not supported",
+                servers + "security.protocol=SASL_SSL\nsasl.mechanism=AWS_MSK_IAM": "IAMLoginModule required",
                 servers + "sasl.username=a\nsasl.password=hunter2": "security.protocol is not",
                 servers + "security.protocol=TLS": "security.protocol must be one of",
                 servers + "security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nsasl.jaas.config=x required password=hunter2": "sasl.jaas.config",

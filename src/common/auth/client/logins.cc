@@ -10,7 +10,10 @@ namespace highwater::auth {
 
 LoginResult client_login(const Properties& values) {
   if (auto renewable = RenewableLogin::find(values)) return renewable;
-  return node_login(values, "", "sasl.mechanism");
+  if (!SaslSettings::selects_msk(values)) return node_login(values, "", "sasl.mechanism");
+  const auto settings = SaslSettings::read_for_msk(values);
+  if (!settings) return std::unexpected(settings.error());
+  return msk_login(*settings);
 }
 
 bool is_client_sasl_key(std::string_view key) {

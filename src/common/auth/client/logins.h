@@ -25,5 +25,6 @@ LoginResult node_login(const Properties& values, std::string_view listener, std:
 LoginResult password_login(const SaslSettings& settings);
 LoginResult oauth_login(const SaslSettings& settings);
 LoginResult kerberos_login(const SaslSettings& settings);
+LoginResult msk_login(const SaslSettings& settings);
 
 }  // namespace highwater::auth

@@ -6,6 +6,7 @@
 #include <iterator>
 
 #include "common/foundation/base/check.h"
+#include "common/foundation/base/try.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/io/linux/identity/local_sources.h"
 #include "common/machines/sasl/ldap_settings.h"
@@ -58,6 +59,15 @@ constexpr std::pair<std::string_view, std::string_view> class_keys[] = {
      "OAuthBearerValidatorCallbackHandler, OAuthBearerUnsecuredValidatorCallbackHandler"},
 };
 
+constexpr char msk_login_module[] = "software.amazon.msk.auth.iam.IAMLoginModule";
+constexpr std::string_view msk_handler = "software.amazon.msk.auth.iam.IAMClientCallbackHandler";
+constexpr std::string_view msk_bearer_handler = "software.amazon.msk.auth.iam.IAMOAuthBearerLoginCallbackHandler";
+
+std::string_view trimmed_setting(const Properties& values, std::string_view key) {
+  const auto found = values.find(key);
+  return found == values.end() ? std::string_view() : sasl::trimmed(found->second);
+}
+
 std::string login_module_class(sasl::Mechanism mechanism) {
   using enum sasl::Mechanism;
   if (mechanism == gssapi) return "com.sun.security.auth.module.Krb5LoginModule";
@@ -75,21 +85,40 @@ std::vector<std::string> split_list(std::string_view text) {
   return items;
 }
 
+SaslSettings::SaslSettings(const Properties& values, std::string_view listener, sasl::Mechanism mechanism)
+    : values_(&values),
+      listener_(sasl::lower_case(listener)),
+      mechanism_(mechanism),
+      system_properties_(sasl::parse_system_properties(io::java_options())) {
+  if (!listener.empty()) {
+    const std::string prefix = "listener.name." + listener_ + '.';
+    prefixes_ = {prefix + sasl::lower_case(sasl::mechanism_name(mechanism)) + '.', prefix};
+  }
+  prefixes_.emplace_back();
+}
+
 Result<SaslSettings> SaslSettings::read(const Properties& values, std::string_view listener,
                                         sasl::Mechanism mechanism) {
-  SaslSettings settings;
-  settings.values_ = &values;
-  settings.listener_ = sasl::lower_case(listener);
-  settings.mechanism_ = mechanism;
-  settings.system_properties_ = sasl::parse_system_properties(io::java_options());
-  if (!listener.empty()) {
-    const std::string prefix = "listener.name." + settings.listener_ + '.';
-    settings.prefixes_ = {prefix + sasl::lower_case(sasl::mechanism_name(mechanism)) + '.', prefix};
-  }
-  settings.prefixes_.emplace_back();
-  Result<void> valid = settings.check_values();
-  if (valid) valid = settings.find_login_module();
-  if (!valid) return std::unexpected(valid.error());
+  SaslSettings settings(values, listener, mechanism);
+  HW_TRY(settings.check_values());
+  HW_TRY(settings.find_login_module(sasl::mechanism_name(mechanism), login_module_class(mechanism)));
+  return settings;
+}
+
+bool SaslSettings::selects_msk(const Properties& values) {
+  const std::string_view mechanism = trimmed_setting(values, "sasl.mechanism");
+  return mechanism == msk_mechanism ||
+         (mechanism == sasl::mechanism_name(sasl::Mechanism::oauthbearer) &&
+          trimmed_setting(values, "sasl.login.callback.handler.class") == msk_bearer_handler);
+}
+
+Result<SaslSettings> SaslSettings::read_for_msk(const Properties& values) {
+  const std::string_view mechanism = trimmed_setting(values, "sasl.mechanism");
+  const bool is_bearer = mechanism != msk_mechanism;
+  SaslSettings settings(values, "", is_bearer ? sasl::Mechanism::oauthbearer : sasl::Mechanism::plain);
+  settings.is_for_msk_ = true;
+  HW_TRY(settings.check_values());
+  HW_TRY(settings.find_login_module(mechanism, is_bearer ? login_module_class(settings.mechanism_) : msk_login_module));
   return settings;
 }
 
@@ -132,7 +161,7 @@ Result<void> SaslSettings::check_values() const {
   }
   for (const auto& [key, known] : class_keys) {
     const std::string name = text(key);
-    if (name.empty()) continue;
+    if (name.empty() || (is_for_msk_ && (name == msk_handler || name == msk_bearer_handler))) continue;
     if (key == "sasl.server.callback.handler.class" && name == sasl::ldap_handler_class) {
       if (mechanism_ == sasl::Mechanism::plain) continue;
       return failure(
@@ -146,8 +175,7 @@ Result<void> SaslSettings::check_values() const {
   return {};
 }
 
-Result<void> SaslSettings::find_login_module() {
-  const std::string wanted = login_module_class(mechanism_);
+Result<void> SaslSettings::find_login_module(std::string_view mechanism, const std::string& wanted) {
   const std::string path = system_property("java.security.auth.login.config");
   jaas_origin_ = prefixes_[0] + "sasl.jaas.config";
   std::vector<sasl::LoginModule> modules;
@@ -163,7 +191,7 @@ Result<void> SaslSettings::find_login_module() {
     return failure(
         fmt::format("the SASL mechanism {} has no JAAS entry: set {}={} required ...; or name a file with "
                     "-Djava.security.auth.login.config in KAFKA_OPTS",
-                    sasl::mechanism_name(mechanism_), jaas_origin_, wanted));
+                    mechanism, jaas_origin_, wanted));
   }
   // Java's two password modules only hold the name and the password, so clients get away with either one.
   const auto holds_password = [](std::string_view name) {
@@ -178,8 +206,7 @@ Result<void> SaslSettings::find_login_module() {
     login_module_.options.merge(entry.options);  // the first module that has an option wins
   }
   if (!login_module_.class_name.empty()) return {};
-  return jaas_failure(
-      fmt::format("the SASL mechanism {} needs the login module {}", sasl::mechanism_name(mechanism_), wanted));
+  return jaas_failure(fmt::format("the SASL mechanism {} needs the login module {}", mechanism, wanted));
 }
 
 Result<std::vector<sasl::LoginModule>> SaslSettings::read_jaas_section(const std::string& path) {

@@ -14,6 +14,9 @@
 
 namespace highwater::auth {
 
+// Amazon MSK's own mechanism, which only clients have.
+inline constexpr std::string_view msk_mechanism = "AWS_MSK_IAM";
+
 // Splits at commas and drops blanks and empty items.
 std::vector<std::string> split_list(std::string_view text);
 
@@ -22,6 +25,11 @@ class SaslSettings {
   // `listener` is empty for a client. `values` outlives the settings. Fails for a missing or malformed JAAS entry, a
   // number out of range, and any Java class whose behaviour is not built in.
   static Result<SaslSettings> read(const Properties& values, std::string_view listener, sasl::Mechanism mechanism);
+
+  // Whether a client logs in with an IAM identity: by AWS_MSK_IAM, or by OAUTHBEARER with the handler of AWS's library.
+  static bool selects_msk(const Properties& values);
+  // For such a client, which may name the classes of that library. mechanism() tells only whether it is OAUTHBEARER.
+  static Result<SaslSettings> read_for_msk(const Properties& values);
 
   sasl::Mechanism mechanism() const { return mechanism_; }
   const sasl::LoginModule& login_module() const { return login_module_; }
@@ -41,14 +49,16 @@ class SaslSettings {
   std::unexpected<Failure> jaas_failure(std::string_view what) const;
 
  private:
+  SaslSettings(const Properties& values, std::string_view listener, sasl::Mechanism mechanism);
   Result<void> check_values() const;
-  Result<void> find_login_module();
+  Result<void> find_login_module(std::string_view mechanism, const std::string& wanted);
   Result<std::vector<sasl::LoginModule>> read_jaas_section(const std::string& path);
 
-  const Properties* values_ = nullptr;
+  const Properties* values_;
   std::string listener_;               // lower case
   std::vector<std::string> prefixes_;  // most specific first
-  sasl::Mechanism mechanism_ = sasl::Mechanism::plain;
+  sasl::Mechanism mechanism_;
+  bool is_for_msk_ = false;
   Properties system_properties_;
   sasl::LoginModule login_module_;
   std::string jaas_origin_;
