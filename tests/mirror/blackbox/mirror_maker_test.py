@@ -478,12 +478,12 @@ class CommandLine(unittest.TestCase):
         base = "clusters=A,B\nA.bootstrap.servers=127.0.0.1:1\nB.bootstrap.servers=127.0.0.1:2\nA->B.enabled=true\n"
         cases = [("topics=a", [], 2, '"clusters"'), (base, ["--clusters", "C"], 2, "No source->target replication flows"),
                  (base + "clusters=A,B,C", [], 2, "C.bootstrap.servers is missing"), (base + "A->B.enabled=yes", [], 2, "not true or false"),
-                 (base + "topics=(", [], 2, "not a regular expression"), (base + "topic.exclude=secret", [], 2, 'Did you mean "topics.exclude"'),
+                 (base + "topics=(", [], 2, "not a regular expression"),
                  (base + f"B->A.enabled=true\nreplication.policy.class={IDENTITY}", [], 2, "back and forth"),
                  (base + f"B->A.enabled=true\nreplication.policy.class={IDENTITY}\nA->B.topics=a, orders.*", [], 2, "back and forth"),
                  (base + f"B->A.enabled=true\nreplication.policy.class={IDENTITY}\nA->B.topics=a,b\nB->A.topics=b,c", [], 2, "topic b back and forth"),
                  (base + "replication.policy.class=com.example.Policy", [], 2, "Java classes cannot be loaded"),
-                 (base + "ssl.truststore.location=/none", [], 2, "would have no effect"),
+                 (base + "B->A.enabled=true\nreplication.policy.separator=\nsource.cluster.alias=", [], 2, "back and forth"),
                  (base + "A->B.exactly.once.support=required\nB.exactly.once.source.support=enabled", [], 2, "does not support it"),
                  (base + "listeners=http://127.0.0.1:TAKEN", [], 3, "listeners"), (base, ["--cluster", "B"], 255, "no option --cluster"),
                  (base, ["--clusters"], 255, "at least one"), (None, [], 255, "mm2.properties")]

@@ -6,6 +6,7 @@
 #include <map>
 #include <set>
 
+#include "client/internal/settings.h"
 #include "common/auth/bearer/bearer_login.h"
 #include "common/foundation/base/nearest_word.h"
 #include "common/http/message.h"
@@ -357,6 +358,10 @@ kafka::Config ConfigReader::read_overrides(const std::string& client, kafka::Con
   const std::string prefix = client + ".override.";
   const Properties given = take_prefix(rest_, prefix);
   for (const auto& [key, value] : given) {
+    if (worker_.overrides.ignores(key)) {
+      warn(prefix + key, "has no effect: " + highwater::client::unknown_setting(key).value_or(""));
+      continue;
+    }
     const auto allowed = out_.is_restricted ? worker_.overrides.check_restricted(key) : worker_.overrides.check(key);
     if (allowed) {
       base[key] = value;
@@ -365,6 +370,11 @@ kafka::Config ConfigReader::read_overrides(const std::string& client, kafka::Con
     }
   }
   if (given.empty()) return base;
+  const Properties merged(base.begin(), base.end());
+  for (const auto& entry : given)
+    if (!highwater::client::unknown_setting(entry.first))
+      if (const std::string_view why = highwater::client::why_no_effect(merged, entry.first); !why.empty())
+        warn(prefix + entry.first, fmt::format("has no effect: {}", why));
   const kafka::Runtime& runtime = worker_.runtime.value();
   const auto error_of = [](const auto& opened) { return opened ? std::string() : opened.error().text; };
   const std::string error = client == "producer"   ? error_of(kafka::Producer::open(base, runtime))

@@ -19,7 +19,9 @@ constexpr std::string_view default_allowlist =
     "enable.idempotence,fetch.max.bytes,fetch.max.wait.ms,fetch.min.bytes,group.id,group.protocol,"
     "heartbeat.interval.ms,isolation.level,linger.ms,max.in.flight.requests.per.connection,max.partition.fetch.bytes,"
     "max.poll.interval.ms,max.poll.records,max.request.size,metadata.max.age.ms,partition.assignment.strategy,"
-    "request.timeout.ms,retries,retry.backoff.ms,sasl.jaas.config,session.timeout.ms,transaction.timeout.ms";
+    "request.timeout.ms,retries,retry.backoff.ms,sasl.jaas.config,session.timeout.ms,transaction.timeout.ms,"
+    "compression.gzip.level,compression.lz4.level,compression.zstd.level,connections.max.idle.ms,"
+    "receive.buffer.bytes,reconnect.backoff.max.ms,reconnect.backoff.ms,retry.backoff.max.ms,send.buffer.bytes";
 
 }  // namespace
 
@@ -36,9 +38,15 @@ OverridePolicy::OverridePolicy(services::Settings& settings) {
   } else if (allows_all_ || is("Allowlist")) {
     const std::string list = settings.text("connector.client.config.override.allowlist", default_allowlist);
     for (const std::string_view name : http::split_list(list)) allowed_.emplace(name);
+    has_default_list_ = list == default_allowlist;
   } else if (!is("None")) {
     settings.reject(key, "expected Allowlist, None, Principal or All");
   }
+}
+
+bool OverridePolicy::ignores(std::string_view key) const {
+  if (auth::is_provider_key(key) || !client::unknown_setting(key)) return false;
+  return allows_all_ || (has_default_list_ && client::similar_setting(key).empty());
 }
 
 Result<void> OverridePolicy::check(std::string_view key) const {

@@ -6,12 +6,13 @@
 #include <utility>
 
 #include "common/auth/providers/config_providers.h"
+#include "common/foundation/base/nearest_word.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/regex/regex.h"
 #include "common/http/message.h"
 #include "connect/runtime/config/connector_classes.h"
 #include "connect/runtime/config/connector_keys.h"
-#include "connect/runtime/config/unknown_keys.h"
+#include "service/host/client_settings.h"
 
 namespace highwater::connect::mirror_maker {
 namespace {
@@ -58,6 +59,14 @@ bool is_known(std::string_view key, Match match) {
   return std::ranges::any_of(class_names, [&](std::string_view name) { return has_key(name, key, match); });
 }
 
+// The worker reads it, or knows why it has no effect.
+bool is_judged_by_worker(std::string_view key) {
+  const ConnectorClass& type = *find_connector_class(source_class);
+  const auto matches = [&](const ConfigKey& known) { return known.matches(key); };
+  return key.starts_with("topic.creation.") || key.contains(".override.") || std::ranges::any_of(type.keys, matches) ||
+         std::ranges::any_of(worker_keys(type), matches);
+}
+
 bool is_key_of_all_flows(std::string_view key) {
   return key != "name" && key != "connector.class" && key != "enabled" && !is_key_of_all_workers(key) &&
          (is_step_key(key) || is_known(key, Match::exact));
@@ -87,7 +96,12 @@ class Planner {
       for (const std::string& source : clusters_)
         if (source != target && (targets.empty() || std::ranges::count(targets, target) > 0))
           HW_TRY(add_flow({source, target}));
-    for (const auto& entry : file_.values) HW_TRY(check_key(entry.first));
+    for (const auto& entry : file_.values) check_key(entry.first);
+    for (const auto& [key, text] : bad_flags_) {
+      // Apache's would run, but copy nothing.
+      if (!has_enabled_flow_ && !key.ends_with("heartbeats.enabled")) return failure(text);
+      warn(text + ", and counts as false");
+    }
     if (plan_.flows.empty()) return failure("No source->target replication flows.");
     if (!has_enabled_flow_)
       warn(fmt::format("No flow is enabled, so only heartbeats are written. Set {}.enabled=true to copy topics",
@@ -103,7 +117,7 @@ class Planner {
     if (!file_.values.contains("clusters"))
       return failure(R"(Missing required configuration "clusters" which has no default value.)");
     for (const std::string_view alias : http::split_list(file_.values.at("clusters"))) {
-      if (std::ranges::count(clusters_, alias) > 0) return failure(fmt::format("clusters: {} appears twice", alias));
+      if (std::ranges::count(clusters_, alias) > 0) continue;
       if (alias.find_first_not_of("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-") != alias.npos)
         return failure(
             fmt::format("clusters: '{}' cannot be a part of a topic's name; separate aliases by commas", alias));
@@ -120,38 +134,54 @@ class Planner {
     return std::string(fallback);
   }
 
-  Result<bool> read_flag(const std::string& key, bool fallback) const {
+  // As in Apache's, whatever is not true is false.
+  bool read_flag(const std::string& key, bool fallback) {
     if (!file_.values.contains(key)) return fallback;
     const std::string value = http::to_lower(trimmed_value(file_.values, key));
-    if (value != "true" && value != "false") return failure(fmt::format("{}: '{}' is not true or false", key, value));
+    if (value != "true" && value != "false") bad_flags_[key] = fmt::format("{}: '{}' is not true or false", key, value);
     return value == "true";
+  }
+
+  bool has_heartbeats(const std::string& flow) {
+    return read_flag(flow + ".emit.heartbeats.enabled", read_flag("emit.heartbeats.enabled", true));
+  }
+
+  // In Apache's, the bare key reaches only the flows that exist for their heartbeats.
+  bool is_enabled(const std::string& flow) {
+    return read_flag(flow + ".enabled", read_flag("enabled", false) && has_heartbeats(flow));
+  }
+
+  // Whether a client of the cluster has a protocol that reads this key of a connection.
+  bool is_used_by(const std::string& alias, std::string_view key) const {
+    if (!starts_with_any(key, {"ssl.", "sasl."})) return true;
+    std::string protocols = flow_value(alias, "security.protocol", "");
+    for (const char* client : {"producer", "consumer", "admin"})
+      protocols += trimmed_value(file_.values, fmt::format("{}.{}.security.protocol", alias, client));
+    return http::to_lower(protocols).contains(key.substr(0, key.find('.')));
   }
 
   // The keys under the alias, and those of the whole file that its protocol uses.
   Properties cluster_keys(const Properties& file, const std::string& alias) const {
     Properties keys = keys_under(file, alias + ".");
-    const std::string protocol = http::to_lower(flow_value(alias, "security.protocol", "plaintext"));
-    for (const auto& [key, value] : file) {
-      const bool is_security_key = starts_with_any(key, {"ssl.", "sasl."});
-      if (is_connection_key(key) && (!is_security_key || protocol.contains(key.substr(0, key.find('.')))))
-        keys.emplace(key, value);
-    }
+    // With the alias "source", source.cluster.alias is still a key of all flows.
+    std::erase_if(keys,
+                  [&](const auto& entry) { return is_key_of_all_flows(fmt::format("{}.{}", alias, entry.first)); });
+    for (const auto& [key, value] : file)
+      if (is_connection_key(key) && is_used_by(alias, key)) keys.emplace(key, value);
     std::erase_if(keys, [](const auto& entry) { return auth::is_provider_key(entry.first); });
     return keys;
   }
 
   Result<void> add_flow(Flow flow) {
-    HW_ASSIGN(const bool is_enabled, read_flag(flow.name() + ".enabled", false));
-    HW_ASSIGN(bool has_heartbeats, read_flag("emit.heartbeats.enabled", true));
-    HW_ASSIGN(has_heartbeats, read_flag(flow.name() + ".emit.heartbeats.enabled", has_heartbeats));
-    if (!is_enabled && !has_heartbeats) return {};
-    has_enabled_flow_ |= is_enabled;
-    for (const std::string& alias : {flow.target, is_enabled ? flow.source : flow.target})
+    const bool copies = is_enabled(flow.name());
+    if (!has_heartbeats(flow.name()) && !copies) return {};
+    has_enabled_flow_ |= copies;
+    for (const std::string& alias : {flow.target, copies ? flow.source : flow.target})
       if (flow_value(alias, "bootstrap.servers", "").empty())
         return failure(fmt::format("{}.bootstrap.servers is missing: host:port of that cluster's brokers", alias));
-    if (is_enabled) HW_TRY(check_loop(flow));
+    if (copies) HW_TRY(check_loop(flow));
     plan_worker(flow);
-    for (const std::string_view name : class_names) flow.connectors.push_back(plan_connector(flow, name, is_enabled));
+    for (const std::string_view name : class_names) flow.connectors.push_back(plan_connector(flow, name, copies));
     plan_.flows.push_back(std::move(flow));
     return {};
   }
@@ -159,12 +189,16 @@ class Planner {
   // Without prefixes, a copy cannot be told from an original.
   Result<void> check_loop(const Flow& flow) {
     const std::string back = flow.target + "->" + flow.source;
-    const auto keeps_names = [this](const std::string& name) {
-      return flow_value(name, "replication.policy.class", "").ends_with("IdentityReplicationPolicy") &&
+    const auto has_no_prefix = [this](const std::string& name) {
+      return flow_value(name, "replication.policy.separator", ".").empty() &&
+             flow_value(name, "source.cluster.alias", name).empty();
+    };
+    const auto keeps_names = [&](const std::string& name) {
+      return (flow_value(name, "replication.policy.class", "").ends_with("IdentityReplicationPolicy") ||
+              has_no_prefix(name)) &&
              flow_value(name, "transforms", "").empty();
     };
-    if (!read_flag(back + ".enabled", false).value_or(false) || !keeps_names(flow.name()) || !keeps_names(back))
-      return {};
+    if (!is_enabled(back) || !keeps_names(flow.name()) || !keeps_names(back)) return {};
     const auto is_same = [&](const std::string& key, std::string_view fallback) {
       return flow_value(flow.name(), key, fallback) == flow_value(back, key, fallback);
     };
@@ -177,15 +211,18 @@ class Planner {
     if (is_same("topics", ".*") && is_same("topics.exclude", "") && is_same("topics.blacklist", "")) {
       if (!patterns.empty()) shared = "the same topics";
     } else {
-      // Two flows of all topics may be kept apart by their exclusions. Heartbeats always get a prefix.
+      // Two flows of all topics may be kept apart by their exclusions. Heartbeats get a prefix if there is one.
       for (const std::string_view pattern : http::split_list(patterns))
         if (const std::string topic = example_of(pattern);
             pattern != ".*" && !topic.ends_with("heartbeats") && copies(flow.name(), topic) && copies(back, topic))
           shared = "the topic " + topic;
     }
+    if (shared.empty() && has_no_prefix(flow.name()) && has_no_prefix(back) && copies(flow.name(), "heartbeats") &&
+        copies(back, "heartbeats"))
+      shared = "the topic heartbeats";
     if (shared.empty()) return {};
     return failure(fmt::format(
-        "{} and {} would copy {} back and forth without end. With IdentityReplicationPolicy, give each its own topics",
+        "{} and {} would copy {} back and forth without end. If copies keep their names, give each flow its own topics",
         flow.name(), back, shared));
   }
 
@@ -208,20 +245,29 @@ class Planner {
     }
   }
 
-  Properties plan_connector(const Flow& flow, std::string_view name, bool is_enabled) const {
+  Properties plan_connector(const Flow& flow, std::string_view name, bool copies) {
     Properties config{
         {"source.cluster.alias", flow.source}, {"target.cluster.alias", flow.target}, {"enabled", "false"}};
-    if (is_enabled || name == heartbeat_class) {
+    if (copies || name == heartbeat_class) {
       for (const auto& [key, value] : file_.stored)
         if (is_key_of_all_flows(key) && (is_step_key(key) || has_key(name, key, Match::exact))) config[key] = value;
       if (name != heartbeat_class) add_cluster(config, "source", flow.source);
       add_cluster(config, "target", flow.target);
-      // The source connector reports the keys that none has.
-      for (const auto& [key, value] : keys_under(file_.stored, flow.name() + "."))
-        if (is_step_key(key) || key.contains(".converter.") || has_key(name, key, Match::also_prefixes) ||
-            (name == source_class && !is_known(key, Match::also_prefixes)))
+      for (const auto& [key, value] : keys_under(file_.stored, flow.name() + ".")) {
+        if (is_step_key(key) || key.contains(".converter.") || has_key(name, key, Match::also_prefixes)) {
           config[key] = value;
+        } else if (name == source_class && !is_known(key, Match::also_prefixes)) {
+          if (is_judged_by_worker(key)) {
+            config[key] = value;
+          } else {
+            warn_about_unknown(flow.name() + ".", key);
+          }
+        }
+      }
     }
+    config["enabled"] = copies ? "true" : "false";
+    if (name == heartbeat_class && config.contains("emit.heartbeats.enabled"))
+      config["emit.heartbeats.enabled"] = has_heartbeats(flow.name()) ? "true" : "false";
     // Heartbeats and checkpoints are delivered at least once.
     if (name != source_class) config.erase("exactly.once.support");
     config["name"] = name;
@@ -237,52 +283,50 @@ class Planner {
     });
   }
 
-  Result<void> check_key(const std::string& key) {
+  void check_key(const std::string& key) {
     // As in Apache's, only the keys of the connection pass from a cluster to its consumers.
     for (const std::string& alias : clusters_)
       for (const char* name : {"isolation.level", "auto.offset.reset"})
         if (key == fmt::format("{}.{}", alias, name))
           warn(fmt::format("The setting {} has no effect on the copy; write {}.consumer.{}", key, alias, name));
     // Our nodes need no REST requests between them.
-    if (key == "clusters" || key == "dedicated.mode.enable.internal.rest" || auth::is_provider_key(key) ||
-        is_listener_key(key) || is_key_of_all_workers(key) || is_key_of_all_flows(key) || has_alias(key))
-      return {};
+    if (key == "clusters" || key == "enabled" || key == "dedicated.mode.enable.internal.rest" ||
+        auth::is_provider_key(key) || is_listener_key(key) || is_key_of_all_workers(key) || is_key_of_all_flows(key) ||
+        has_alias(key))
+      return;
     if (is_connection_key(key)) {
-      const std::string kind = key.substr(0, key.find('.'));
-      const bool is_used = (kind != "ssl" && kind != "sasl") || std::ranges::any_of(clusters_, [&](const auto& alias) {
-                             return http::to_lower(flow_value(alias, "security.protocol", "")).contains(kind);
-                           });
-      if (is_used || trimmed_value(file_.values, key).empty()) return {};
-      return failure(key + ": this security setting would have no effect; set security.protocol, or remove it");
-    }
-    if (key.contains("->")) {
+      const auto uses_key = [&](const std::string& alias) { return is_used_by(alias, key); };
+      if (std::ranges::none_of(clusters_, uses_key) && !trimmed_value(file_.values, key).empty())
+        warn(fmt::format("The setting {} has no effect: no cluster's security.protocol uses it", key));
+    } else if (key.contains("->")) {
       warn(fmt::format("The setting {} has no effect: it names no pair of the aliases in clusters", key));
     } else if (is_client_key(key) || starts_with_any(key, {"exactly.once.source", "offset.flush", "scheduled."})) {
       warn(fmt::format("The setting {0} has no effect without the alias of a cluster, as in {1}.{0}", key,
                        clusters_.empty() ? "A" : clusters_.back()));
     } else {
-      return check_unknown_key(key);
+      warn_about_unknown("", key);
     }
-    return {};
   }
 
-  Result<void> check_unknown_key(const std::string& key) {
-    KnownKeys known;
+  // A worker would refuse a misspelled filter. This file may have run with it for years.
+  void warn_about_unknown(const std::string& prefix, const std::string& key) {
+    NearestWord nearest(key);
     for (const std::string_view name : class_names) {
       const ConnectorClass& type = *find_connector_class(name);
       for (const auto& keys : {type.keys, worker_keys(type)})
         for (const ConfigKey& one : keys)
-          if (one.name != "name" && !one.name.ends_with(".alias")) known.add("", one);
+          if (one.acts() && one.name != "name" && !one.name.ends_with('.') && !one.name.ends_with(".alias"))
+            nearest.offer(one.name);
     }
-    KnownKeys::Finding finding = known.judge(key, file_.values);
-    if (finding.is_error) return failure(std::move(finding.message));
-    warn(std::move(finding.message));
-    return {};
+    warn(fmt::format("The setting {}{} is unknown and has no effect{}", prefix, key,
+                     nearest.found().empty() ? "" : fmt::format(". Did you mean {}?", nearest.found())));
   }
 
   void plan_listener() {
     Properties& listener = plan_.listener;
-    for (const auto& [key, value] : plan_.flows.front().worker)
+    services::Settings worker(plan_.flows.front().worker);
+    constexpr std::string_view no_prefix[] = {""};
+    for (const auto& [key, value] : services::read_kafka_config(worker, {}, no_prefix))
       if (is_connection_key(key)) listener[key] = value;
     bool has_login = http::to_lower(trimmed_value(listener, "security.protocol")).contains("sasl");
     for (const auto& [key, value] : file_.values) {
@@ -297,6 +341,7 @@ class Planner {
   const MirrorFile& file_;
   std::vector<std::string> clusters_;
   bool has_enabled_flow_ = false;
+  Properties bad_flags_;  // a sentence for each key
   FlowPlan plan_;
 };
 

@@ -51,8 +51,11 @@ Result<WorkerConfig> read_flow_worker(services::Context& context, const MirrorFi
   const kafka::Config client = read_client({}, "");
   WorkerConfig config = read_worker_config(
       WorkerHost{context, settings, client, [&](std::string_view prefix) { return read_client(client, prefix); }});
-  if (const auto errors = settings.errors(); !errors.empty())
-    return failure(fmt::format("Cluster {}: {}", flow.target, errors.front()));
+  // Apache's also runs with a security setting that has no effect.
+  for (const std::string& error : settings.errors()) {
+    if (settings.has_bad_values()) return failure(fmt::format("Cluster {}: {}", flow.target, error));
+    warnings.insert(fmt::format("Cluster {}: {}", flow.target, error));
+  }
   for (const std::string& warning : settings.warnings())
     warnings.insert(fmt::format("Cluster {}: {}", flow.target, warning));
   config.id = fmt::format("{}/{}/{}-{}", http::machine_name(), flow.name(), getpid(), wall_clock_ms());

@@ -14,12 +14,13 @@ constexpr std::string_view internal_separator_key = "replication.policy.internal
 }  // namespace
 
 void ReplicationPolicy::add_keys(std::vector<ConfigKey>& keys) {
-  keys.insert(keys.end(),
-              {{"source.cluster.alias", KeyType::string, required, "The name of the source."},
-               {"target.cluster.alias", KeyType::string, "target", "The name of the target."},
-               {class_key, KeyType::string, default_policy, "DefaultReplicationPolicy or IdentityReplicationPolicy."},
-               {separator_key, KeyType::string, ".", "What follows the source's alias in the name of a copy."},
-               {internal_separator_key, KeyType::boolean, "true", "Uses that separator in internal topics too."}});
+  keys.insert(
+      keys.end(),
+      {{"source.cluster.alias", KeyType::string, unset, "The name of the source. It is required, but may be empty."},
+       {"target.cluster.alias", KeyType::string, "target", "The name of the target."},
+       {class_key, KeyType::string, default_policy, "DefaultReplicationPolicy or IdentityReplicationPolicy."},
+       {separator_key, KeyType::string, ".", "What follows the source's alias in the name of a copy."},
+       {internal_separator_key, KeyType::boolean, "true", "Uses that separator in internal topics too."}});
 }
 
 void ReplicationPolicy::check(Config& config) {
@@ -29,8 +30,14 @@ void ReplicationPolicy::check(Config& config) {
                   fmt::format("Java classes cannot be loaded; use {} or {}", default_policy, identity_policy));
   constexpr std::string_view legal = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
   const std::string& separator = config.text(separator_key);
-  if (separator.empty() || separator.find_first_not_of(legal) != std::string::npos)
+  if (separator.find_first_not_of(legal) != std::string::npos)
     config.reject(separator_key, "it needs ASCII letters, digits, dots, underscores or hyphens");
+  if (!config.has("source.cluster.alias")) config.reject("source.cluster.alias", "it is required, but may be empty");
+  if (const ReplicationPolicy policy(config); separator.empty() && !policy.keeps_names() && !policy.target().empty())
+    config.warn(
+        separator_key,
+        fmt::format("is empty, so topics that begin with {} count as copies from the target, and are not copied",
+                    policy.target()));
   for (const char* key : {"source.cluster.alias", "target.cluster.alias"})
     if (config.text(key).size() > 200) config.reject(key, "it is longer than 200 bytes");
 }
@@ -40,7 +47,7 @@ ReplicationPolicy::ReplicationPolicy(const Config& config)
       target_(config.text("target.cluster.alias")),
       separator_(config.text(separator_key)),
       internal_separator_(config.flag(internal_separator_key) ? separator_ : "."),
-      keeps_names_(names_class(config.text(class_key), identity_policy)) {}
+      keeps_names_(names_class(config.text(class_key), identity_policy) || (source_.empty() && separator_.empty())) {}
 
 std::string ReplicationPolicy::copy_of(std::string_view topic) const {
   return has_prefixes(topic) ? fmt::format("{}{}{}", source_, separator_, topic) : std::string(topic);
@@ -48,7 +55,8 @@ std::string ReplicationPolicy::copy_of(std::string_view topic) const {
 
 std::optional<std::string_view> ReplicationPolicy::take_alias(std::string_view& topic) const {
   const std::size_t end = topic.find(separator_);
-  if (!has_prefixes(topic) || end == std::string_view::npos || end + separator_.size() == topic.size())
+  if (!has_prefixes(topic) || separator_.empty() || end == std::string_view::npos ||
+      end + separator_.size() == topic.size())
     return std::nullopt;
   const std::string_view alias = topic.substr(0, end);
   topic.remove_prefix(end + separator_.size());
@@ -58,7 +66,8 @@ std::optional<std::string_view> ReplicationPolicy::take_alias(std::string_view& 
 bool ReplicationPolicy::is_heartbeats(std::string_view topic) const {
   while (take_alias(topic)) {
   }
-  return topic == heartbeats_topic;
+  // Without a separator, Apache's does not recognize them either. A copy that keeps its name would return forever.
+  return topic == heartbeats_topic && !separator_.empty();
 }
 
 bool ReplicationPolicy::may_copy(std::string_view topic) const {
@@ -66,6 +75,7 @@ bool ReplicationPolicy::may_copy(std::string_view topic) const {
   if (topic.starts_with("__") || topic.starts_with('.') || (topic.starts_with("mm2") && topic.ends_with(suffix)) ||
       topic.ends_with(internal_separator_ + "checkpoints" + suffix))
     return false;
+  if (separator_.empty() && (keeps_names_ || target_.empty())) return true;
   // Unlike Apache's, this also finds an alias that contains the separator.
   const std::string from_target = target_ + separator_;
   do {

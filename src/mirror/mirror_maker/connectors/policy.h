@@ -22,6 +22,7 @@ class ReplicationPolicy {
 
   const std::string& source() const { return source_; }
   const std::string& target() const { return target_; }
+  // Also if the source's alias and the separator are empty, which was the way to keep names before Kafka 3.0.
   bool keeps_names() const { return keeps_names_; }
 
   std::string copy_of(std::string_view topic) const;
