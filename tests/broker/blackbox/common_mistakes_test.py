@@ -11,7 +11,7 @@ import unittest
 
 from tests.harness.cases.node_case import NodeTest
 from tests.harness.paths import BINARY
-from tests.harness.servers import free_port
+from tests.harness.servers import free_port, free_ports
 from tests.harness.waiting import PATIENCE
 
 SOON = 30  # seconds; it takes three to ten, and Apache's tools take 60 to 120
@@ -52,7 +52,7 @@ class CommonMistakes(NodeTest):
         self.refused(self.told("localhost", "topic"), 1, "'localhost' is not HOST:PORT")
 
     def test_an_advertised_address_that_does_not_resolve(self) -> None:
-        port = free_port()
+        port = free_ports(2)
         advertised = f"advertised.listeners=PLAINTEXT://{NOWHERE}"
         self.begin("dev", "--data", self.data, "--port", str(port), "--override", advertised).wait_ready()
         place = f"127.0.0.1:{port}"

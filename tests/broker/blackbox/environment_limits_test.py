@@ -8,7 +8,7 @@ import unittest
 
 from tests.harness.cases.node_case import NodeTest
 from tests.harness.paths import BINARY
-from tests.harness.servers import Server, free_port
+from tests.harness.servers import Server, free_ports
 from tests.harness.waiting import PATIENCE
 from tests.harness.wire.kafka_wire import leader_of, produce_when_led
 
@@ -46,7 +46,7 @@ class EnvironmentLimits(NodeTest):
         self.assertEqual(node.stop(), 0, node.output)
 
     def test_closed_descriptors_are_given_to_no_file(self) -> None:
-        port = free_port()
+        port = free_ports(2)
         command = f'exec "{BINARY}" dev --no-services --data "{self.data}" --port {port} <&- >&- 2>&-'
         node = Server(["bash", "-c", command], port, os.path.join(self.folder, "log"))
         self.addCleanup(node.kill)

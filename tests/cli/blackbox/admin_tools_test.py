@@ -10,7 +10,7 @@ import unittest
 from tests.harness.cases.node_case import NodeTest
 from tests.harness.clusters import Cluster, placements_of
 from tests.harness.paths import BINARY, built_program
-from tests.harness.servers import free_port
+from tests.harness.servers import free_port, free_ports
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire import group_client, txn_client
 from tests.harness.wire.kafka_wire import Connection, produce_when_led
@@ -162,7 +162,7 @@ class OneNode(ToolTest):
 
 class BrokerDown(ToolTest):
     def test_a_broker_that_advertises_a_closed_port_is_named(self):
-        self.port = free_port()
+        self.port = free_ports(2)
         self.begin("dev", "--data", self.data, "--port", str(self.port),
                    "--override", f"advertised.listeners=PLAINTEXT://127.0.0.1:{free_port()}").wait_ready()
         self.tool("topic", "create", "parcels")

@@ -11,7 +11,7 @@ from pathlib import Path
 from tests.harness.cases.page_runner import PageTest, commands_of
 from tests.harness.connect.connect_api import cluster_settings, create, path_of, produce, wait_for_states, wait_for_task
 from tests.harness.paths import BINARY
-from tests.harness.servers import free_port
+from tests.harness.servers import free_port, free_ports
 from tests.harness.services import Http, Platform
 from tests.harness.waiting import PATIENCE
 from tests.mirror.support.mirror_maker import Site, numbered, write_file
@@ -129,7 +129,7 @@ class OnAWorker(unittest.TestCase):
 class Page(PageTest):
     def test_the_commands_run(self):
         # `kill` would not reach the child of the runner's shell function.
-        script = commands_of("mirror-maker.md").replace("9192", str(free_port())).replace("highwater dev", "env highwater dev")
+        script = commands_of("mirror-maker.md").replace("9192", str(free_ports(2))).replace("highwater dev", "env highwater dev")
         self.assertRegex(self.run_with_services(f"trap 'kill $(jobs -p) 2> /dev/null || true; wait' EXIT\n{script}"), r"(?m)^two apples$")
 
 
