@@ -6,10 +6,8 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstddef>
-#include <filesystem>
 #include <string>
 #include <string_view>
-#include <system_error>
 #include <utility>
 #include <vector>
 
@@ -18,6 +16,7 @@
 #include "broker/node/backup/command.h"
 #include "broker/node/backup/node_directories.h"
 #include "broker/node/backup/restored_state.h"
+#include "broker/node/backup/restoring_user.h"
 #include "broker/node/backup/stored_backup.h"
 #include "broker/node/format/stopped_node.h"
 #include "common/foundation/base/try.h"
@@ -35,31 +34,6 @@ std::string layout_text(const Layout& layout) {
                                    : fmt::format("the metadata log in entry {}", layout.metadata_dir + 1);
   return fmt::format("{} in log.dirs and {}",
                      layout.log_dirs == 1 ? "1 entry" : fmt::format("{} entries", layout.log_dirs), metadata);
-}
-
-// The node must be able to write the files, so they need its user. The directory shows who that is. Without it, the
-// nearest one above does, or for root the backup.
-Result<void> check_restoring_user(const std::string& directory, const Manifest& manifest) {
-  std::string existing = directory;
-  HW_ASSIGN(auto facts, facts_at(existing));
-  while (!facts.has_value()) {
-    if (std::error_code error; std::filesystem::is_symlink(existing, error))
-      return failure(fmt::format("{} is a symbolic link whose target is missing. Create that directory", existing));
-    existing = parent_path(existing);
-    HW_ASSIGN(facts, facts_at(existing));
-  }
-  const uid_t user = ::geteuid();
-  if (facts->owner != user && (existing == directory || facts->owner != 0))
-    return failure(
-        fmt::format("{} belongs to user id {}, and this is user id {}. Run the restore as the node's user, "
-                    "who must own its log directories",
-                    existing, facts->owner, user));
-  if (existing != directory && user == 0 && manifest.owner != 0)
-    return failure(
-        fmt::format("The node ran as user id {}, and this is root. Create {} for the node's user, and run "
-                    "the restore as that user",
-                    manifest.owner, directory));
-  return {};
 }
 
 Result<void> check_empty(const std::string& directory) {
@@ -93,7 +67,7 @@ class Restore {
 
   Result<void> begin() {
     for (const std::string& directory : directories_) {
-      HW_TRY(check_restoring_user(directory, stored_.manifest()));
+      HW_TRY(check_restoring_user(directory, stored_.manifest().owner));
       HW_ASSIGN(const bool is_used, is_in_use(directory));
       if (is_used) return in_use(directory);
       HW_TRY(check_empty(directory));
