@@ -1,11 +1,14 @@
 """Three nodes on small file systems. tests/broker/interop/full_disks.py fills them with real records."""
 
+import itertools
+import os
 import unittest
 from contextlib import ExitStack
 
 from tests.harness.cases.node_case import NodeTest
+from tests.harness.clusters import placements_on
 from tests.harness.faults.power_cut import is_available
-from tests.harness.faults.small_disks import MIB, fill, free_bytes, start_cluster, wait_writable
+from tests.harness.faults.small_disks import MIB, fill, free_bytes, start_cluster, usable_bytes, wait_writable
 from tests.harness.leader_changes import create_led_by, in_sync, leader_on, wait_in_sync
 from tests.harness.paths import BINARY
 from tests.harness.waiting import PATIENCE, until
@@ -46,6 +49,26 @@ class FullCluster(NodeTest):
         self.nodes[1].process.wait_for("is no longer full")
         wait_in_sync(self.cluster, "big")
         self.assert_no_write_failed()
+
+    def test_new_partitions_avoid_a_full_broker(self):
+        self.start(dict.fromkeys((1, 2, 3), 32 * MIB))
+        create_led_by(self.cluster, "first", 1)
+        full = next(node for node in self.nodes.values() if node.number != self.cluster.leader())
+        with open(os.path.join(full.data, "other"), "wb") as file:
+            os.posix_fallocate(file.fileno(), 0, usable_bytes(full) + MIB // 4)
+        other = next(node for node in self.nodes.values() if node is not full)
+        names = (f"t{number}" for number in itertools.count())
+
+        def is_avoided():  # a new controller learns of it with the next report
+            with Connection(other.port) as client:
+                if client.create_topic(topic := next(names), 6) != 0:
+                    return False
+            placements = until(PATIENCE, "the topic", lambda: placements_on(other, topic))
+            return all(placement.leader not in (-1, full.number) for placement in placements)
+
+        line = f"New partitions avoid broker {full.number}"
+        until(PATIENCE, "the report", lambda: any(line in node.process.output for node in self.nodes.values()))
+        until(PATIENCE, "a topic on the other brokers", is_avoided)
 
 
 if __name__ == "__main__":

@@ -127,6 +127,8 @@ class Controller {
   metadata::Records set_unreachable(std::vector<NodeId> brokers, Instant now,
                                     const std::vector<Uuid>& kept_topics = {});
   bool is_unreachable(NodeId broker) const;
+  // Those without disk space for new partitions, which avoid them.
+  void set_full_brokers(const std::vector<NodeId>& brokers) { full_brokers_ = brokers; }
   // What is due by itself: fences one broker, or elects leaders. Call again while records come. They are divisible.
   metadata::Records tick(Instant now);
   bool tick_is_long(Instant now) const;  // for a turn of the loop (rule L1)
@@ -235,6 +237,7 @@ class Controller {
   Instant next_balance_ = Instant::never();
   Instant next_rescue_ = Instant::never();
   std::vector<NodeId> unreachable_;
+  std::vector<NodeId> full_brokers_;
   std::map<NodeId, Offset> registration_offsets_;  // of the RegisterBrokerRecord, which may follow the broker epoch
 };
 

@@ -97,7 +97,7 @@ std::optional<Refusal> Controller::add_partitions(const Wish& wish, Random& rand
     placed = assigned(*image_, *topic, wish);
     if (!placed.has_value()) return placed.error();
   } else {
-    auto striped = place_replicas(*image_, heartbeats_, {*additional, replicas}, random);
+    auto striped = place_replicas(*image_, heartbeats_, {*additional, replicas, full_brokers_}, random);
     if (!striped.has_value()) return Refusal{ErrorCode::invalid_replication_factor, std::move(striped.error().text)};
     placed = std::move(*striped);
   }

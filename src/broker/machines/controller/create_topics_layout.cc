@@ -101,7 +101,7 @@ bool Controller::lay_out(Wanted& wanted, Random& random) const {
     return wanted.refuse(ErrorCode::invalid_replication_factor,
                          fmt::format("Unable to replicate the partition {} time(s): {}", replicas, why));
   };
-  auto placed = place_replicas(*image_, heartbeats_, {partitions, replicas}, random);
+  auto placed = place_replicas(*image_, heartbeats_, {partitions, replicas, full_brokers_}, random);
   if (!placed.has_value()) return refuse(placed.error().text);
   for (auto& brokers : *placed) {
     if (!add_partition(wanted, std::move(brokers))) {

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -53,16 +54,41 @@ struct Rack {
   }
 };
 
+struct PlaceableBroker {
+  NodeId id;
+  std::optional<std::string> rack;
+  bool is_fenced;
+  bool is_full;
+};
+
+// Full brokers are left out if the others suffice for as many replicas in as many racks. Otherwise they count as
+// fenced, since space can be freed, but a partition stays in its racks. If all are full, none is avoided.
+void avoid_full(std::vector<PlaceableBroker>& brokers, std::size_t replicas) {
+  std::set<std::optional<std::string>> racks;
+  std::set<std::optional<std::string>> writable_racks;
+  std::size_t writable = 0;
+  for (const PlaceableBroker& broker : brokers) {
+    racks.insert(broker.rack);
+    if (broker.is_fenced || broker.is_full) continue;
+    writable_racks.insert(broker.rack);
+    ++writable;
+  }
+  if (writable >= replicas && writable_racks.size() >= std::min(replicas, racks.size())) {
+    std::erase_if(brokers, [](const PlaceableBroker& broker) { return broker.is_full; });
+  } else if (writable > 0) {
+    for (PlaceableBroker& broker : brokers) broker.is_fenced = broker.is_fenced || broker.is_full;
+  }
+}
+
 class RackRing {
  public:
-  RackRing(const metadata::MetadataImage& image, const BrokerHeartbeats& heartbeats, Random& random) : random_(random) {
+  RackRing(const std::vector<PlaceableBroker>& brokers, Random& random) : random_(random) {
     std::map<std::optional<std::string>, Rack> by_name;
-    for (const auto& [id, broker] : image.brokers()) {
-      if (heartbeats.is_leaving(id) || !has_uncordoned_directory(broker)) continue;
+    for (const PlaceableBroker& broker : brokers) {
       Rack& rack = by_name[broker.rack];
-      (broker.fenced ? rack.fenced : rack.unfenced).add(id);
+      (broker.is_fenced ? rack.fenced : rack.unfenced).add(broker.id);
       ++total_;
-      if (!broker.fenced) ++unfenced_;
+      if (!broker.is_fenced) ++unfenced_;
     }
     for (auto& [name, rack] : by_name) {
       rack.fenced.begin(random);
@@ -134,9 +160,14 @@ bool has_uncordoned_directory(const metadata::BrokerImage& broker) {
 }
 
 Result<std::vector<std::vector<NodeId>>> place_replicas(const metadata::MetadataImage& image,
-                                                        const BrokerHeartbeats& heartbeats, PlacementWish wish,
+                                                        const BrokerHeartbeats& heartbeats, const PlacementWish& wish,
                                                         Random& random) {
-  RackRing racks(image, heartbeats, random);
+  std::vector<PlaceableBroker> brokers;
+  for (const auto& [id, broker] : image.brokers())
+    if (!heartbeats.is_leaving(id) && has_uncordoned_directory(broker))
+      brokers.push_back({id, broker.rack, broker.fenced, std::ranges::count(wish.full_brokers, id) > 0});
+  avoid_full(brokers, static_cast<std::size_t>(wish.replicas));
+  RackRing racks(brokers, random);
   if (racks.unfenced() == 0) {
     return failure("All brokers are currently fenced, or have all their log directories cordoned.");
   }

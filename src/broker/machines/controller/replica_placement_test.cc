@@ -61,4 +61,28 @@ TEST_CASE("a fenced broker gets replicas only when the others do not suffice, an
   CHECK(world.create("four", 1, 4).error_code == code(ErrorCode::invalid_replication_factor));
 }
 
+TEST_CASE("a full broker gets replicas only when the others do not suffice, and leads only when all are full") {
+  Racks world;
+  for (const NodeId id : {1, 2, 3}) world.join_in(id, std::to_string(id));
+  world.controller.set_full_brokers({3});
+  REQUIRE(world.create("two", 20, 2).error_code == 0);
+  REQUIRE(world.create("three", 20, 3).error_code == 0);
+  for (const auto& [index, partition] : world.image->find_topic("two")->partitions)
+    CHECK(std::ranges::count(partition.replicas, 3) == 0);
+  for (const auto& [index, partition] : world.image->find_topic("three")->partitions) {
+    CHECK(partition.replicas.size() == 3);
+    CHECK(partition.leader != 3);
+  }
+  world.controller.set_full_brokers({1, 2, 3});
+  CHECK(world.create("all", 3, 3).error_code == 0);
+}
+
+TEST_CASE("a partition keeps its racks although a whole rack is full") {
+  Racks world;
+  for (const NodeId id : {1, 2, 3}) world.join_in(id, id == 3 ? "b" : "a");
+  world.controller.set_full_brokers({3});
+  REQUIRE(world.create("t", 20, 2).error_code == 0);
+  for (const auto& [index, partition] : world.image->find_topic("t")->partitions) CHECK(partition.replicas.back() == 3);
+}
+
 }  // namespace highwater::controller

@@ -202,6 +202,8 @@ TEST_CASE("a report is read as it was written, and no part of it is a report") {
   const std::vector<std::uint8_t> bytes = encoded(report);
   CHECK((decode_report(bytes) == report));
   for (std::size_t size = 0; size < bytes.size(); ++size) CHECK_FALSE(decode_report(ByteView(bytes).first(size)));
+  const Report full{{2, 7}, {{3, 8}}, true};
+  CHECK((decode_report(encoded(full)) == full));
   const Report large{{2, 7}, std::vector<BrokerId>(5'000)};
   CHECK(decode_report(encoded(large)).value_or(Report{}).silent.size() == reported_brokers_max);
 }

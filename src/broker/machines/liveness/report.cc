@@ -10,6 +10,7 @@ namespace highwater::liveness {
 namespace {
 
 constexpr std::uint32_t silent_brokers_tag = 0x4857;  // "HW"; Kafka numbers its tags from 0
+constexpr std::uint32_t full_disks_tag = 0x486C;
 constexpr std::size_t broker_bytes = sizeof(std::int32_t) + sizeof(std::int64_t);
 constexpr std::size_t unused_bytes = sizeof(std::int64_t) + 2;  // CurrentMetadataOffset, WantFence, WantShutDown
 
@@ -29,10 +30,13 @@ void encode_report(wire::Writer& writer, const Report& report) {
   write_broker(writer, report.sender);
   for (std::size_t i = 0; i < unused_bytes; ++i) writer.u8(0);
   const auto silent = std::span(report.silent).first(std::min(report.silent.size(), reported_brokers_max));
-  writer.uvarint(1);
+  writer.uvarint(report.is_full ? 2 : 1);
   writer.uvarint(silent_brokers_tag);
   writer.uvarint(static_cast<std::uint32_t>(silent.size() * broker_bytes));
   for (const BrokerId& broker : silent) write_broker(writer, broker);
+  if (!report.is_full) return;
+  writer.uvarint(full_disks_tag);
+  writer.uvarint(0);
 }
 
 std::optional<Report> decode_report(ByteView body) {
@@ -42,6 +46,7 @@ std::optional<Report> decode_report(ByteView body) {
   bool has_list = false;
   wire::TagCursor tags(reader);
   while (tags.next()) {
+    if (tags.tag() == full_disks_tag) report.is_full = true;
     if (tags.tag() != silent_brokers_tag) continue;
     wire::Reader& field = tags.field();
     if (field.remaining() % broker_bytes != 0 || field.remaining() > reported_brokers_max * broker_bytes)

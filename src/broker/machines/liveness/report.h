@@ -29,6 +29,7 @@ struct BrokerId {
 struct Report {
   BrokerId sender;  // with epoch -1 unless it is a registered broker
   std::vector<BrokerId> silent;
+  bool is_full = false;  // no log directory of the sender has space for a new partition
 
   bool operator==(const Report&) const = default;
 };

@@ -41,9 +41,11 @@ io::Task<void> LivenessMonitor::run() {
     follow_role();
     brokers_.tick(deps_.images.applied());
     if (renewer_.has_value() && broker_epoch_ >= 0) renew_lease();
-    controller_.set_report({{deps_.node.node, broker_epoch_}, brokers_.silent()});
+    liveness::Report report{
+        {deps_.node.node, broker_epoch_}, brokers_.silent(), options_.is_full && options_.is_full()};
+    controller_.set_report(report);
     if (fencer_.has_value()) {
-      fencer_->agreement().on_report({{deps_.node.node, broker_epoch_}, brokers_.silent()}, deps_.reactor.now());
+      on_report(std::move(report));
       fencer_->tick();
     } else {
       controller_.tick();
@@ -76,18 +78,25 @@ void LivenessMonitor::renew_lease() {
 }
 
 void LivenessMonitor::follow_role() {
-  if (!deps_.driver.leads()) return fencer_.reset();
+  if (!deps_.driver.leads()) {
+    full_brokers_.reset();
+    return fencer_.reset();
+  }
   const Epoch epoch = deps_.driver.raft().epoch();
   if (std::exchange(led_epoch_, epoch) == epoch) return;
   fencer_.emplace(SilenceFencer::Deps{deps_.reactor, deps_.events, fenced_count_, deps_.log, grants_, epoch},
                   deps_.node.node, options_.floor);
   fencer_->set_brokers(*deps_.images.image());
+  full_brokers_.emplace(deps_.reactor, deps_.events, deps_.log);
   if (const auto former = controller_.stop()) fencer_->agreement().presume_silent(*former, deps_.reactor.now());
 }
 
 void LivenessMonitor::on_report(liveness::Report report) {
   follow_role();
-  if (fencer_.has_value()) fencer_->agreement().on_report(std::move(report), deps_.reactor.now());
+  if (!fencer_.has_value()) return;
+  const metadata::BrokerImage* sender = deps_.images.image()->find_broker(report.sender.node);
+  if (sender != nullptr && sender->epoch == report.sender.epoch) full_brokers_->on_report(report);
+  fencer_->agreement().on_report(std::move(report), deps_.reactor.now());
 }
 
 liveness::LeaseResponse LivenessMonitor::on_lease_request(liveness::LeaseRequest request) {

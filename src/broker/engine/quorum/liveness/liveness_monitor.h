@@ -8,6 +8,7 @@
 #include "broker/engine/quorum/controller/broker_connections.h"
 #include "broker/engine/quorum/liveness/broker_watch.h"
 #include "broker/engine/quorum/liveness/controller_watch.h"
+#include "broker/engine/quorum/liveness/full_brokers.h"
 #include "broker/engine/quorum/liveness/lease_renewer.h"
 #include "broker/engine/quorum/liveness/silence_fencer.h"
 #include "broker/machines/liveness/lease_grants.h"
@@ -54,9 +55,10 @@ class LivenessMonitor final : public ReportListener {
   BrokerWatch brokers_;
   ControllerWatch controller_;
   liveness::LeaseGrants grants_;
-  std::optional<LeaseRenewer> renewer_;  // on a broker
-  std::optional<SilenceFencer> fencer_;  // while this node leads the quorum
-  io::TaskGroup task_;                   // last, so that the coroutine is destroyed before the members it uses
+  std::optional<LeaseRenewer> renewer_;      // on a broker
+  std::optional<SilenceFencer> fencer_;      // while this node leads the quorum
+  std::optional<FullBrokers> full_brokers_;  // likewise
+  io::TaskGroup task_;                       // last, so that the coroutine is destroyed before the members it uses
 };
 
 }  // namespace highwater::engine

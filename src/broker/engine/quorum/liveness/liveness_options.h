@@ -26,6 +26,7 @@ struct LivenessOptions {
   std::function<void(const replica::ProbeResults&)> on_probe_results = {};
   std::function<void(const replica::PeerDisks&)> on_peer_disks = {};  // likewise
   liveness::Lease* lease = nullptr;                                   // to be renewed; null on a node that is no broker
+  std::function<bool()> is_full = {};                                 // for liveness::Report::is_full; called on core 0
 };
 
 struct LivenessMetrics {
