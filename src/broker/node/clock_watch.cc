@@ -4,9 +4,9 @@
 
 namespace highwater::node {
 
-io::Task<void> watch_clock(io::Reactor& reactor, Logger log) {
+io::Task<void> watch_clock(io::Reactor& reactor, Logger log, std::int64_t doubted_at_start_ms) {
   constexpr Duration look_interval = Duration::from_seconds(1);
-  std::int64_t told_ms = 0;
+  std::int64_t told_ms = doubted_at_start_ms;
   for (;;) {
     co_await reactor.sleep_until(reactor.now() + look_interval);
     const std::int64_t doubted_ms = reactor.wall_now().ms - reactor.expiry_now().ms;

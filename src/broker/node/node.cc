@@ -259,6 +259,7 @@ struct Node::Body {
   io::Task<Result<void>> make_rooms();
   void make_quorum();
   void publish_probe_results(const replica::ProbeResults& results);
+  bool is_full();
   Result<void> serve_controllers();
   io::Task<Result<void>> listen();
   io::Task<Result<void>> start_broker();
@@ -433,12 +434,26 @@ void Node::Body::make_quorum() {
   options.liveness.on_probe_results = [this](const replica::ProbeResults& results) { publish_probe_results(results); };
   options.liveness.on_peer_disks = [this](const replica::PeerDisks& disks) { health.set_peer_disks(disks); };
   if (settings.is_broker) options.liveness.lease = &health.lease();
+  if (settings.is_broker && reserves) options.liveness.is_full = [this] { return is_full(); };
   std::vector<engine::MetadataPublisher*> publishers;
   for (const auto& core_rooms : rooms) publishers.push_back(&core_rooms->publisher());
   if (rooms.empty()) publishers.push_back(&controller_publisher);
   quorum.emplace(
       cores, std::move(publishers), std::move(options),
       log.named("org.apache.kafka.raft.KafkaRaftClient", fmt::format("[RaftManager id={}] ", settings.node_id)));
+}
+
+// Whether producers are refused in every log directory that could get a new partition.
+bool Node::Body::is_full() {
+  const auto refuses = [this](const engine::LogDirs::Directory& directory) {
+    const engine::DiskBudget* const budget = reserves->budget_of(directory.path);
+    return budget != nullptr && budget->refuses_producers();
+  };
+  if (std::ranges::none_of(log_directories, refuses)) return false;
+  const std::vector<bool> cordoned = cordoned_directories(settings, *publisher().image(), log_directories);
+  for (std::size_t i = 0; i < log_directories.size(); ++i)
+    if (!cordoned[i] && !directories->is_offline(i) && !refuses(log_directories[i])) return false;
+  return true;
 }
 
 void Node::Body::publish_probe_results(const replica::ProbeResults& results) {
@@ -666,6 +681,7 @@ Node::~Node() = default;
 io::Task<Result<void>> Node::start() {
   Body& body = *body_;
   body.log.info("Transition from SHUTDOWN to STARTING");
+  const std::int64_t doubted_ms = body.reactor().wall_now().ms - body.reactor().expiry_now().ms;
   auto done = body.prepare_security();
   if (done) done = co_await body.take_directories();
   if (done && body.reserves) co_await body.start_reserves();
@@ -692,7 +708,7 @@ io::Task<Result<void>> Node::start() {
   if (done && body.settings.is_broker) done = co_await body.listen();
   if (done && body.settings.is_broker) done = co_await body.start_broker();
   if (!done) co_return done;
-  body.tasks->spawn(watch_clock(body.reactor(), body.log));
+  body.tasks->spawn(watch_clock(body.reactor(), body.log, doubted_ms));
   if (body.settings.is_controller)
     body.tasks->spawn(engine::run_auto_balance(
         {body.reactor(), body.quorum->controller_events(), body.quorum->images(),

@@ -14,6 +14,7 @@
 
 #include "broker/node/config/load.h"
 #include "broker/node/node.h"
+#include "broker/node/process/clock_file.h"
 #include "broker/node/process/core_count.h"
 #include "broker/node/process/dev_cluster.h"
 #include "broker/node/process/dev_services.h"
@@ -65,8 +66,9 @@ class NodeProcess final : public program::SignalListener {
   NodeProcess(const LoadedConfig& config, io::Cores& cores, program::LogWriter& log,
               const program::Supervisor& supervisor, std::size_t descriptors,
               std::shared_ptr<const NodeSecurity> security, Instant (*metrics_clock)(),
-              engine::RemoteStorageDeps remote_storage)
+              engine::RemoteStorageDeps remote_storage, ClockFile& clock)
       : config_(config),
+        clock_(clock),
         cores_(cores),
         reactor_(cores.reactor(0)),
         writer_(log),
@@ -155,6 +157,10 @@ class NodeProcess final : public program::SignalListener {
     if (manner.formats_empty == FormatsEmpty::whole_cluster && is_whole_cluster(config_.settings))
       outcome = co_await format_on_first_start(reactor_, config_.settings, supervisor_.state_directory(), log);
     if (outcome) outcome = co_await node_.start();
+    if (outcome) {
+      co_await clock_.save(reactor_);
+      clock_task_.emplace(reactor_.ready()).spawn(clock_.keep(reactor_));
+    }
     started_.emplace(std::move(outcome));
   }
 
@@ -184,6 +190,7 @@ class NodeProcess final : public program::SignalListener {
 
   bool stop() {
     supervisor_.tell_stopping();
+    clock_task_.reset();
     if (monitoring_ != nullptr) monitoring_->on_stopping();
     tasks_.spawn(shut_down());
     while (!stopped_) reactor_.run_until([this] { return stopped_.has_value(); }, forever);
@@ -223,6 +230,7 @@ class NodeProcess final : public program::SignalListener {
   }
 
   const LoadedConfig& config_;
+  ClockFile& clock_;
   io::Cores& cores_;
   io::LinuxReactor& reactor_;
   program::LogWriter& writer_;
@@ -236,6 +244,7 @@ class NodeProcess final : public program::SignalListener {
   std::string failure_;
   bool stop_asked_ = false;
   int stop_signal_ = 0;
+  std::optional<io::TaskGroup> clock_task_;
   io::TaskGroup tasks_;  // last: its frames go first
 };
 
@@ -260,7 +269,9 @@ ExitStatus run(LoadedConfig& config, const program::LogOptions& log_options, con
     fmt::print(stderr, "highwater: {}\n", printable(remote_storage.error().text));
     return ExitStatus::bad_configuration;
   }
-  auto cores = io::Cores::start(reactors, {});
+  ClockFile clock(config.settings.metadata_log_dir);
+  clock.warn_if_doubted(logger);
+  auto cores = io::Cores::start(reactors, {.spin = {}, .doubted_ms = clock.doubted_ms()});
   if (!cores) {
     fmt::print(stderr, "highwater: {}\n", cores.error().text);
     return ExitStatus::error;
@@ -277,7 +288,7 @@ ExitStatus run(LoadedConfig& config, const program::LogOptions& log_options, con
   const auto by_default = manner.formats_empty == FormatsEmpty::any ? MonitoringDefault::on : MonitoringDefault::off;
   const bool measures = !http_settings->listeners.empty() || uses_default_endpoint(by_default, config.settings);
   NodeProcess process(config, **cores, log, supervisor, descriptors, *security, measures ? precise_now : nullptr,
-                      std::move(*remote_storage));
+                      std::move(*remote_storage), clock);
   const program::SignalWatch signals(process);
   // After the threads that a node cannot do without.
   const auto endpoint = start_monitoring(*http_settings, by_default, config.settings, *security, log);

@@ -9,7 +9,7 @@
 //   back                               follows at once: that removes nothing too early
 //   ahead by up to a minute            follows at once: time servers correct clocks by that much
 //
-// Pure: the reactor passes in both clocks in every turn. The first wall time is believed: there is nothing to compare.
+// Pure: the reactor passes in both clocks in every turn.
 #pragma once
 
 #include <cstdint>
@@ -23,7 +23,9 @@ class ExpiryClock {
   static constexpr Duration trial = Duration::from_seconds(3600);
   static constexpr std::int64_t jump_min_ms = 60'000;
 
-  ExpiryClock(Instant now, WallTime wall) : believed_ms_(ahead_ms(now, wall)), lowest_ms_(believed_ms_), since_(now) {}
+  // Begins as if the wall clock had just jumped ahead by `doubted_ms`.
+  ExpiryClock(Instant now, WallTime wall, std::int64_t doubted_ms = 0)
+      : believed_ms_(ahead_ms(now, wall) - doubted_ms), lowest_ms_(ahead_ms(now, wall)), since_(now) {}
 
   // At most `wall`. Moments come in their order.
   WallTime at(Instant now, WallTime wall);

@@ -47,8 +47,8 @@ class Body final : public LinuxReactor {
   explicit Body(const LinuxOptions& options)
       : options_(options),
         now_(read_monotonic()),
-        expiry_now_(read_wall()),
-        expiry_clock_(now_, expiry_now_),
+        expiry_now_{read_wall().ms - options.doubted_ms},
+        expiry_clock_(now_, read_wall(), options.doubted_ms),
         random_(options.seed != 0 ? options.seed : kernel_seed()),
         worker_(inbox_, "hw-worker", options.worker_queue_limit),
         engine_(poller_, inbox_, ready(), worker_, options),

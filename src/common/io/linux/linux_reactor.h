@@ -35,6 +35,7 @@ struct LinuxOptions {
   std::size_t resume_limit = 1'024;       // resumptions of a turn before sockets and timers are looked at again
   Duration spin;                          // polls this long before it sleeps; 0 is right unless a core is to spare
   std::uint64_t seed = 0;                 // of random(); 0 takes one from the kernel
+  std::int64_t doubted_ms = 0;            // expiry_now() begins this far behind the wall clock, as after a jump
 };
 
 struct LinuxCounters {
