@@ -95,7 +95,8 @@ groups:
         annotations:
           summary: "A disk of {{ $labels.instance }} has only its reserve left."
           description: >-
-            Producers are refused there. Delete a topic, enlarge the volume, or lower a retention or delete records, which frees
+            Producers are refused there. To lose nothing, enlarge the volume, move partitions, or repair failing uploads.
+            Otherwise delete a topic, or lower a retention or delete records, which frees
             whole segments only. Writes then resume without a restart. Do not delete segment files by hand.
       - alert: HighwaterSlowFsync
         expr: histogram_quantile(0.99, rate(highwater_log_fsync_duration_seconds_bucket[5m])) > 0.5

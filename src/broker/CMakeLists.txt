@@ -76,7 +76,8 @@ highwater_module(broker/engine/replication/partition NO_EXCEPTIONS
   LIBRARIES PkgConfig::ABSL
   TEST_DEPS broker/engine/test_node)
 highwater_module(broker/engine/log/cleaner NO_EXCEPTIONS
-  DEPS broker/engine/log/dirs broker/engine/log/storage broker/engine/replication/partition broker/engine/routing common/io
+  DEPS broker/engine/log/dirs broker/engine/log/storage broker/engine/replication/partition broker/engine/routing
+    broker/machines/replica common/io
   TEST_DEPS broker/engine/test_node common/protocol/records)
 highwater_module(broker/engine/log/integrity NO_EXCEPTIONS
   DEPS broker/engine/log/storage broker/engine/replication/partition broker/machines/log common/io common/protocol/records)
@@ -196,7 +197,7 @@ highwater_module(broker/node/monitoring
     common/protocol/api common/protocol/messages
   LIBRARIES PkgConfig::CRYPTO)
 highwater_module(broker/node/process COLD
-  DEPS broker/engine/quorum/metadata_log broker/engine/remote/storage broker/machines/raft broker/node broker/node/config
+  DEPS broker/engine/quorum/metadata_log broker/engine/remote/storage broker/machines/raft broker/machines/recovery broker/node broker/node/config
     broker/node/format broker/node/monitoring broker/server/network common/foundation/crypto common/io common/io/linux
     common/io/linux/identity common/io/tls common/machines/configs common/object_store common/program common/program/daemon
     common/program/launcher

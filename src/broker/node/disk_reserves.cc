@@ -17,7 +17,8 @@ namespace {
 constexpr Duration space_interval = Duration::from_seconds(1);
 constexpr Duration low_space_interval = Duration::from_ms(250);
 constexpr std::string_view full_disk_remedy =
-    "Delete a topic, add space, or lower a retention or delete records. Those two free whole segments only";
+    "To lose nothing, add space, move partitions, or make the uploads of tiered topics work. Otherwise delete a topic, "
+    "or lower a retention or delete records, which frees whole segments only";
 
 struct DeviceLookup {
   VolumeCalls calls;
@@ -122,6 +123,7 @@ io::Task<void> DiskReserves::measure(Directory& directory) {
   if (!directory.is_measured) {
     directory.budget.set_floors({});
     directory.budget.stop_reclaiming();
+    directory.budget.set_shortage(0);
     co_return;
   }
   const replica::DiskReserve::Sample sample{
@@ -134,6 +136,7 @@ io::Task<void> DiskReserves::measure(Directory& directory) {
   const replica::DiskReserve::Report what = directory.reserve.update(sample);
   directory.budget.set_floors(directory.reserve.floors());
   directory.budget.correct_free_bytes(sample.free_bytes, estimate);
+  directory.budget.set_shortage(directory.reserve.shortage_bytes());
   if (directory.reserve.is_reclaiming()) {
     directory.budget.start_reclaiming();
   } else {

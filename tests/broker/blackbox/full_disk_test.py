@@ -14,7 +14,7 @@ from tests.harness.monitoring import Scrape, wait_ready
 from tests.harness.node import Node
 from tests.harness.paths import BINARY
 from tests.harness.servers import free_port
-from tests.harness.storage.tiering import EARLIEST, TIERED_TOPIC, Partition
+from tests.harness.storage.tiering import EARLIEST, LAST_UPLOADED, LOCAL_START, TIERED_TOPIC, Partition
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire import txn_client
 from tests.harness.wire.group_client import Speaker, commit
@@ -195,6 +195,45 @@ class FullDisk(NodeTest):
         os.rename(f"{store}.away", store)
         wait_writable(self.nodes, "history", [0], LARGE)
         self.assertEqual(len(Partition(self.node.port, "history").values()), len(written) + 2)
+        self.assert_no_write_failed()
+
+    def start_tiered(self, settings=None):
+        """With the default delays of retention and of deletions."""
+        self.store = f"{self.folder}/store"
+        os.mkdir(self.store)
+        self.start({"highwater.remote.storage.url": f"file://{self.store}", "remote.log.manager.task.interval.ms": "100",
+                    "remote.log.manager.task.retry.backoff.max.ms": "500", "rlmm.config.remote.log.metadata.topic.num.partitions": "1",
+                    "log.retention.check.interval.ms": None, "log.segment.delete.delay.ms": None, **(settings or {})}, 48 * MIB)
+
+    def test_expired_records_go_without_an_upload_while_the_store_fails(self):
+        self.start_tiered()
+        self.create("history", 1, {"remote.storage.enable": "true", "segment.bytes": MIB})
+        log = Partition(self.node.port, "history")
+        wait_writable(self.nodes, "history", [0] * 12, LARGE)
+        until(PATIENCE, "an upload", lambda: log.offset(LAST_UPLOADED) > 0)
+        os.rename(self.store, f"{self.store}.away")
+        end = fill(self.nodes, "history", 1, [LARGE])[-1][1] + 1
+        log.configure({"retention.ms": 1})
+        until(PATIENCE, "expired records", lambda: log.offset(EARLIEST) >= end)
+        wait_writable(self.nodes, "history", [0], LARGE)
+        self.assert_no_write_failed()
+
+    def test_the_oldest_uploaded_segments_make_room_before_producers_are_refused(self):
+        self.start_tiered({"highwater.cores": "1"})
+        logs = [Partition(self.node.port, topic) for topic in ("old", "new")]
+        for age, log in zip((60_000, 0), logs, strict=True):
+            batch = record_batch([bytes(200_000)], int(time.time() * 1000) - age)
+            self.create(log.topic, 1, {"remote.storage.enable": "true", "segment.bytes": MIB}, batch)
+            wait_writable(self.nodes, log.topic, [0] * 30, batch)
+            until(PATIENCE, "the uploads", lambda log=log: log.offset(LAST_UPLOADED) == 29)
+        old, new = logs
+        self.assertEqual([log.offset(LOCAL_START) for log in logs], [0, 0])
+        with open(os.path.join(self.data, "other"), "wb") as file:
+            os.posix_fallocate(file.fileno(), 0, usable_bytes(self.node) - 11 * MIB)
+        until(PATIENCE, "the oldest segments to go", lambda: old.offset(LOCAL_START) > (25 if new.offset(LOCAL_START) > 0 else 0))
+        self.assertNotIn("Producers are refused", self.node.process.output)
+        wait_writable(self.nodes, "new", [0] * 150, LARGE)  # more than is left
+        self.assertEqual([len(log.values()) for log in logs], [31, 181])
         self.assert_no_write_failed()
 
     def test_the_mount_point_of_a_lost_disk_gets_no_reserve_file(self):

@@ -44,6 +44,7 @@ enum class Fate : std::uint8_t {
   below_start,  // nobody may read anything in it
   too_large,    // without it the log still has its size
   too_old,
+  needs_space,    // not due, but uploaded, and the disk is short of space; never a result of Retention
   ask_newest,     // judge it again with its newest timestamp
   awaits_upload,  // it is due, but stays; the active segment must be rolled for that
 };

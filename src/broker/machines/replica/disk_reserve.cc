@@ -12,6 +12,7 @@ constexpr std::int64_t automatic_bytes_min = 2 * mebibyte;
 constexpr std::int64_t automatic_bytes_max = 512 * mebibyte;
 constexpr std::int64_t configured_bytes_max = INT64_MAX / 4;  // so that sums cannot overflow
 constexpr std::int64_t low_bytes_max = 2048 * mebibyte;
+constexpr std::int64_t margin_bytes_max = 8192 * mebibyte;
 // Two can be released while the node runs. The last one is kept for the next start.
 constexpr std::int64_t file_steps = 3;
 constexpr Duration warning_interval = Duration::from_seconds(600);
@@ -60,9 +61,20 @@ std::int64_t DiskReserve::wanted_file_bytes() const {
   return std::min(whole_file_bytes(), last_.file_bytes + std::max<std::int64_t>(last_.free_bytes - (2 * step), 0));
 }
 
-bool DiskReserve::is_low() const { return usable_bytes() < std::min(last_.total_bytes / 4, low_bytes_max); }
+std::int64_t DiskReserve::low_bytes() const { return std::min(last_.total_bytes / 4, low_bytes_max); }
 
-bool DiskReserve::is_reclaiming() const { return last_full_.has_value() && last_.time < *last_full_ + reclaim_time; }
+bool DiskReserve::is_low() const { return usable_bytes() < low_bytes(); }
+
+// The margin lies above the warning, and gives a fast disk some seconds to check remote copies.
+std::int64_t DiskReserve::shortage_bytes() const {
+  const std::int64_t margin =
+      std::max(low_bytes() + (low_bytes() / 4), std::min(last_.total_bytes / 20, margin_bytes_max));
+  return std::max<std::int64_t>(std::max(margin, is_full_ ? 2 * step_bytes() : 0) - headroom(), 0);
+}
+
+bool DiskReserve::is_reclaiming() const {
+  return shortage_bytes() > 0 || (last_full_.has_value() && last_.time < *last_full_ + reclaim_time);
+}
 
 std::optional<Duration> DiskReserve::time_until_full() const { return is_full_ ? Duration{} : estimate_.time_left; }
 

@@ -49,8 +49,10 @@ class DiskReserve {
   std::int64_t usable_bytes() const { return is_full_ ? 0 : headroom(); }
   bool is_full() const { return is_full_; }
   bool is_low() const;
-  // While the disk is full and for five minutes after, so that a deletion frees all its space and not only enough for
-  // producers to resume.
+  // What to free of data that is expired or safe elsewhere, so that the space does not get low.
+  std::int64_t shortage_bytes() const;
+  // During a shortage, and for five minutes after the disk was full, so that a deletion frees all its space and not
+  // only enough for producers to resume.
   bool is_reclaiming() const;
   // Nothing while the free space is not falling.
   std::optional<Duration> time_until_full() const;
@@ -60,6 +62,7 @@ class DiskReserve {
   std::int64_t step_bytes() const;
   std::int64_t whole_file_bytes() const;
   std::int64_t missing_bytes() const;
+  std::int64_t low_bytes() const;
   std::int64_t headroom() const { return last_.free_bytes - reserve_bytes() - missing_bytes(); }
 
   std::int64_t configured_;

@@ -123,6 +123,22 @@ TEST_CASE("deletions are hurried until five minutes after the disk was full") {
   CHECK(seconds == 300);
 }
 
+TEST_CASE("a shortage begins before the space is low, and freeing it makes a full disk writable") {
+  for (const std::int64_t total : {26 * mib, gib, 100 * gib, 100'000 * gib}) {
+    CAPTURE(total);
+    ModelDisk disk(total);
+    CHECK(disk.reserve.shortage_bytes() == 0);
+    while (disk.reserve.shortage_bytes() == 0) disk.step_with_free(disk.sample.free_bytes / 20 * 19);
+    CHECK(disk.reserve.is_reclaiming());
+    CHECK(!disk.reserve.is_low());
+    CHECK(disk.reserve.usable_bytes() <= 8 * gib);
+    disk.step_with_free(disk.reserve.floors().producers);
+    REQUIRE(disk.reserve.is_full());
+    CHECK(disk.step_with_free(disk.sample.free_bytes + disk.reserve.shortage_bytes()) == Report::writable);
+    CHECK(disk.reserve.shortage_bytes() == 0);
+  }
+}
+
 TEST_CASE("a disk that fills steadily is reported hours ahead, every ten minutes") {
   ModelDisk disk(100 * gib);
   std::vector<std::int64_t> seconds_ahead;

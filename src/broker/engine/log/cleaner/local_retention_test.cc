@@ -15,12 +15,12 @@ namespace {
 constexpr Duration initial_delay = Duration::from_seconds(31);
 constexpr Duration one_check = Duration::from_seconds(6);
 
-// Ten segments of four records. Without tiering, retention would leave those from offset 24 on.
+// For ten segments of four records.
 configs::TopicSettings tiered() {
   configs::TopicSettings settings;
   settings.segment_bytes = 5000;
   settings.retention_ms = -1;
-  settings.retention_bytes = 15'000;
+  settings.retention_bytes = 100'000;
   settings.local_retention_bytes = 5000;
   settings.file_delete_delay_ms = 1000;
   settings.remote_storage = true;
@@ -126,12 +126,42 @@ TEST_CASE("an expired active segment is rolled, and stays until it is uploaded")
   Rig(1, settings).run(expire_active_segment);
 }
 
+io::Task<void> expire_without_uploads(TestNode& node) {
+  co_await fill_ten_segments(node);
+  configs::TopicSettings settings = tiered();
+  settings.retention_bytes = 15'000;
+  reconfigure(node, settings);
+  co_await pause(node, initial_delay);
+  CHECK(starts_of(node) == std::pair<Offset, Offset>(24, 24));
+  settings.retention_ms = 1000;
+  reconfigure(node, settings);
+  co_await pause(node, one_check);
+  CHECK(starts_of(node) == std::pair<Offset, Offset>(40, 40));
+  CHECK(tiered_log(node).size_bytes() == 0);
+}
+
+// KAFKA-19952
+TEST_CASE("records beyond the total retention go without an upload") { Rig(1, tiered()).run(expire_without_uploads); }
+
 io::Task<void> delete_before(TestNode& node, Offset offset) {
   std::vector<DeleteQuery> queries{{test_partition(), offset}};
   const auto results = co_await node.router().delete_records(std::move(queries));
   CHECK(results.front().log_start == offset);
   co_await pause(node, one_check);
 }
+
+io::Task<void> expire_behind_remote_records(TestNode& node) {
+  co_await drop_five_segments(node);
+  configs::TopicSettings settings = tiered();
+  settings.retention_ms = 1000;
+  reconfigure(node, settings);
+  co_await pause(node, one_check);
+  CHECK(starts_of(node) == std::pair<Offset, Offset>(0, 20));
+  co_await delete_before(node, 22);  // as the retention of remote segments does
+  CHECK(starts_of(node) == std::pair<Offset, Offset>(40, 40));
+}
+
+TEST_CASE("local records expire only after the remote ones") { Rig(1, tiered()).run(expire_behind_remote_records); }
 
 io::Task<void> delete_in_both_tiers(TestNode& node) {
   co_await drop_five_segments(node);
@@ -181,6 +211,7 @@ io::Task<void> enable_later(TestNode& node) {
   co_await fill_ten_segments(node);
   configs::TopicSettings plain = tiered();
   plain.remote_storage = false;
+  plain.retention_bytes = 15'000;
   reconfigure(node, plain);
   co_await pause(node, initial_delay);
   CHECK(starts_of(node) == std::pair<Offset, Offset>(24, 24));

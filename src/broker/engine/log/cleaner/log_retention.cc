@@ -1,6 +1,7 @@
 #include "broker/engine/log/cleaner/log_retention.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "broker/engine/log/storage/disk_budget.h"
@@ -15,12 +16,15 @@ namespace {
 constexpr std::size_t segments_per_slice = 200;  // between yields (rule L1)
 constexpr std::size_t logs_per_checkpoint = 64;
 constexpr Duration full_disk_interval = Duration::from_seconds(3);
+constexpr Duration reclaim_pause_min = Duration::from_ms(2500);  // so that a late wake-up skips no interval
+constexpr Duration reclaim_pause_max = Duration::from_seconds(30);
+constexpr Duration eviction_interval = Duration::from_seconds(1);
 
 // The end of the last segment that goes because it has a remote copy, or no_offset.
 Offset relied_end(const std::vector<LogStore::Leaving>& segments) {
   Offset end = no_offset;
   for (const LogStore::Leaving& segment : segments)
-    if (segment.keeps_start && (segment.why == log::Fate::too_large || segment.why == log::Fate::too_old))
+    if (segment.keeps_start && segment.why != log::Fate::below_start && segment.why != log::Fate::awaits_upload)
       end = segment.end;
   return end;
 }
@@ -36,6 +40,7 @@ LogRetention::LogRetention(io::Reactor& reactor, Logger logger, HostedPartitions
       cleaner_(cleaner),
       disks_(disks),
       options_(options),
+      eviction_(reactor, partitions),
       tasks_(reactor.ready()) {
   tasks_.spawn(run());
 }
@@ -43,16 +48,35 @@ LogRetention::LogRetention(io::Reactor& reactor, Logger logger, HostedPartitions
 io::Task<void> LogRetention::run() {
   const auto has_reserve = [](const auto& disk) { return disk.second.budget != nullptr; };
   const auto needs_space = [](const auto& disk) { return is_reclaiming(disk.second); };
+  const auto is_short = [](const auto& disk) {
+    return disk.second.budget != nullptr && disk.second.budget->shortage() > 0;
+  };
   Instant next = reactor_.now() + options_.initial_delay;
+  Instant next_reclaim = next;
+  const Instant first = std::min(next, reactor_.now() + eviction_interval);  // by then the disks have their budgets
+  co_await reactor_.sleep_until(first);
   for (;;) {
-    co_await reactor_.sleep_until(next);
-    co_await check(Logs::all);
-    next = reactor_.now() + options_.check_interval;
-    while (std::ranges::any_of(disks_, has_reserve) && reactor_.now() + full_disk_interval < next) {
-      co_await reactor_.sleep_until(reactor_.now() + full_disk_interval);
-      if (std::ranges::any_of(disks_, needs_space)) co_await check(Logs::on_full_disks);
+    const Instant began = reactor_.now();
+    const bool is_due = began >= next;
+    if (is_due || (began >= next_reclaim && std::ranges::any_of(disks_, needs_space))) {
+      const Logs logs = is_due ? Logs::all : Logs::on_full_disks;
+      co_await check(logs);
+      if (is_due) next = reactor_.now() + options_.check_interval;
+      // A shortage may last, so these checks take at most a fifth of the time.
+      next_reclaim = began + std::clamp((reactor_.now() - began) * 5, reclaim_pause_min, reclaim_pause_max);
     }
+    if (guard() != nullptr && std::ranges::any_of(disks_, is_short)) co_await evict();
+    const Duration pause = guard() != nullptr ? eviction_interval : full_disk_interval;
+    const bool wakes_early = std::ranges::any_of(disks_, has_reserve) && reactor_.now() + pause < next;
+    auto woken = wakes_early ? reactor_.next_tick(pause) : reactor_.sleep_until(next);
+    co_await std::move(woken);
   }
+}
+
+io::Task<void> LogRetention::evict() {
+  const std::map<TopicPartition, Offset> ends = co_await eviction_.choose();
+  for (const auto& [id, end] : ends)
+    if (confirming_.insert(id).second) tasks_.spawn(delete_confirmed(id, end, end));
 }
 
 // The table may change across a suspension, so iteration resumes by key.
@@ -86,13 +110,19 @@ io::Task<void> LogRetention::check(Logs logs) {
   if (!due.empty()) co_await delete_segments(std::move(due));
 }
 
-io::Task<LogRetention::Due> LogRetention::find_due(TopicPartition id) {
+io::Task<LogRetention::Due> LogRetention::find_due(TopicPartition id, Offset evicted_end) {
   Due due{id, {}};
   HostedPartition* hosted = partitions_.serving(id).value_or(nullptr);
   if (hosted == nullptr || !hosted->is_online() || cleaner_.is_compacting(id)) co_return due;
   hosted->users.begin();
   Partition& partition = *hosted->partition;
-  due.segments = co_await partition.store().find_leaving(partition.high_watermark());
+  if (evicted_end != no_offset) {
+    due.segments = evictable_segments(partition, evicted_end);
+  } else {
+    // The leader decides where a tiered log starts.
+    if (partition.leads()) due.segments = co_await partition.store().find_expired_uploads(partition.high_watermark());
+    if (due.segments.empty()) due.segments = co_await partition.store().find_leaving(partition.high_watermark());
+  }
   hosted->users.end();
   co_return due;
 }
@@ -102,16 +132,19 @@ RemoteGuard* LogRetention::guard() const {
 }
 
 // The guard looks at a limited number of segments, so it is asked again as long as it gets further.
-io::Task<void> LogRetention::delete_confirmed(TopicPartition id, Offset end) {
+io::Task<void> LogRetention::delete_confirmed(TopicPartition id, Offset end, Offset evicted_end) {
   for (Offset before = no_offset; guard() != nullptr;) {
     const Offset confirmed = co_await guard()->confirm_copies(id, end);
-    Due one = co_await find_due(id);
+    Due one = co_await find_due(id, evicted_end);
     end = relied_end(one.segments);
     if (end > confirmed)
       std::erase_if(one.segments, [confirmed](const LogStore::Leaving& segment) {
         return segment.why != log::Fate::below_start && segment.end > confirmed;
       });
-    if (one.segments.empty()) break;
+    if (one.segments.empty()) {
+      if (evicted_end != no_offset && end != no_offset) eviction_.pass_over(id);
+      break;
+    }
     std::vector<Due> due;
     due.push_back(std::move(one));
     co_await delete_segments(std::move(due));

@@ -1,6 +1,6 @@
 // Deletes the old segments of one core's logs by age, size or log start offset (machines/log/retention.h), every
-// log.retention.check.interval.ms, and more often on a full disk. Kafka: LogManager.cleanupLogs,
-// UnifiedLog.deleteOldSegments.
+// log.retention.check.interval.ms, and more often on a disk that is short of space, where uploaded segments go
+// too (segment_eviction.h). Kafka: LogManager.cleanupLogs, UnifiedLog.deleteOldSegments.
 //
 // A new log start offset is first made durable, then shown to readers, and only then are files deleted (rule W7), so
 // deleted records never reappear after a crash. A tiered log loses its local segments only right after the RemoteGuard
@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "broker/engine/log/cleaner/log_cleaner.h"
+#include "broker/engine/log/cleaner/segment_eviction.h"
 #include "broker/engine/log/dirs/log_dirs_proxy.h"
 #include "broker/engine/replication/partition/hosted_partitions.h"
 #include "common/foundation/base/log.h"
@@ -38,9 +39,11 @@ class LogRetention {
   io::Task<void> run();
   enum class Logs : bool { all, on_full_disks };
   io::Task<void> check(Logs logs);
-  io::Task<Due> find_due(TopicPartition id);
+  io::Task<void> evict();
+  // With `evicted_end`, the uploaded segments below it instead of those that are due.
+  io::Task<Due> find_due(TopicPartition id, Offset evicted_end = no_offset);
   RemoteGuard* guard() const;
-  io::Task<void> delete_confirmed(TopicPartition id, Offset end);
+  io::Task<void> delete_confirmed(TopicPartition id, Offset end, Offset evicted_end = no_offset);
   io::Task<void> delete_segments(std::vector<Due> due);
   io::Task<void> roll_active_segments(std::vector<Due>& due);
   io::Task<Result<void>> checkpoint_starts(const std::vector<Due>& due);
@@ -52,6 +55,7 @@ class LogRetention {
   const LogCleaner& cleaner_;
   const DiskActivities& disks_;
   Options options_;
+  SegmentEviction eviction_;
   std::set<TopicPartition> confirming_;  // left to delete_confirmed()
   io::TaskGroup tasks_;
 };

@@ -24,6 +24,22 @@ std::int64_t DiskBudget::usable_bytes(std::int64_t measured) const {
   return std::max<std::int64_t>(measured - std::max<std::int64_t>(producers_.load(relaxed), 0), 0);
 }
 
+std::size_t DiskBudget::join_eviction() {
+  const std::scoped_lock lock(eviction_mutex_);
+  return eviction_.join();
+}
+
+void DiskBudget::offer_for_eviction(std::size_t member, std::vector<replica::EvictionOrder::Segment> segments,
+                                    Instant now) {
+  const std::scoped_lock lock(eviction_mutex_);
+  eviction_.offer(member, std::move(segments), now);
+}
+
+std::size_t DiskBudget::share_of_eviction(std::size_t member, Instant now) {
+  const std::scoped_lock lock(eviction_mutex_);
+  return eviction_.share_of(member, shortage(), now);
+}
+
 bool DiskBudget::refuses_from_reserve(Write write, std::string_view topic) const {
   // Local segments are removed only when their uploads are recorded there.
   if (topic == tiering::metadata_topic) return false;

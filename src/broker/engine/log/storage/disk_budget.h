@@ -7,11 +7,14 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <mutex>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "broker/engine/log/storage/disk_activity.h"
 #include "broker/machines/replica/disk_reserve.h"
+#include "broker/machines/replica/eviction_order.h"
 #include "common/io/reactor.h"
 #include "common/io/task.h"
 
@@ -30,6 +33,7 @@ class DiskBudget {
   void set_floors(const replica::SpaceFloors& floors);
   void start_reclaiming() { is_reclaiming_.store(true, relaxed); }
   void stop_reclaiming() { is_reclaiming_.store(false, relaxed); }
+  void set_shortage(std::int64_t bytes) { shortage_.store(bytes, relaxed); }
 
   std::int64_t free_bytes() const { return free_.load(relaxed); }
   // A write is judged by the space before it, so one that crosses a floor is the last.
@@ -52,6 +56,12 @@ class DiskBudget {
   // The part of `measured` free bytes that producers may use; 0 while they are refused.
   std::int64_t usable_bytes(std::int64_t measured) const;
 
+  // What uploaded segments should free. The other three are those of EvictionOrder, behind a mutex.
+  std::int64_t shortage() const { return shortage_.load(relaxed); }
+  std::size_t join_eviction();
+  void offer_for_eviction(std::size_t member, std::vector<replica::EvictionOrder::Segment> segments, Instant now);
+  std::size_t share_of_eviction(std::size_t member, Instant now);
+
  private:
   static constexpr std::memory_order relaxed = std::memory_order_relaxed;
   static constexpr std::int64_t near_bytes = std::int64_t{16} << 30;
@@ -65,9 +75,13 @@ class DiskBudget {
   std::atomic<std::int64_t> coordinators_ = INT64_MIN;
   std::atomic<bool> is_reclaiming_ = false;
   DiskBudget* next_on_disk_ = this;  // a circular list
+  std::atomic<std::int64_t> shortage_ = 0;
+  std::mutex eviction_mutex_;
+  replica::EvictionOrder eviction_;
 };
 
-// Whether the disk is full, or was a short while ago. Deletions then free their space without the usual delays.
+// Whether the disk is short of space, or was full a moment ago. Deletions then free their space without the usual
+// delays.
 inline bool is_reclaiming(const DiskActivity& disk) { return disk.budget != nullptr && disk.budget->is_reclaiming(); }
 
 // Waits for `delay` (file.delete.delay.ms), or until is_reclaiming(disk).

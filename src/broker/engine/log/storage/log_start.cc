@@ -16,20 +16,37 @@ namespace highwater::engine {
 
 using io::IoError;
 
+log::RetentionLimits LogStore::total_retention() const {
+  if (!settings_.cleanup_delete) return {};
+  return {settings_.retention_ms, settings_.retention_bytes};
+}
+
 // Local retention also applies to a topic without any cleanup.policy, since it loses nothing.
 log::RetentionLimits LogStore::retention_limits() const {
   constexpr std::int64_t as_total = -2;
   const log::RetentionLimits total{settings_.retention_ms, settings_.retention_bytes};
-  if (!has_local_retention()) return settings_.cleanup_delete ? total : log::RetentionLimits{};
+  if (!has_local_retention()) return total_retention();
   return {settings_.local_retention_ms == as_total ? total.age_ms : settings_.local_retention_ms,
           settings_.local_retention_bytes == as_total ? total.size_bytes : settings_.local_retention_bytes};
 }
 
 io::Task<std::vector<LogStore::Leaving>> LogStore::find_leaving(Offset high_watermark) {
-  const bool is_local = has_local_retention();
+  return judge_segments(high_watermark, has_local_retention() ? Retain::locally : Retain::at_all);
+}
+
+io::Task<std::vector<LogStore::Leaving>> LogStore::find_expired_uploads(Offset high_watermark) {
+  std::vector<Leaving> leaving;
+  if (has_local_retention() && std::max(local_start(), uploaded_end_.value_or(0)) <= start())
+    leaving = co_await judge_segments(high_watermark, Retain::at_all);
+  if (!leaving.empty() && leaving.back().why == log::Fate::below_start) leaving.clear();
+  co_return leaving;
+}
+
+io::Task<std::vector<LogStore::Leaving>> LogStore::judge_segments(Offset high_watermark, Retain scope) {
+  const bool is_local = scope == Retain::locally;
   log::LogExtent extent{local_start(), high_watermark, size_bytes()};
   if (is_local) extent.uploaded_end = uploaded_end_.value_or(0);
-  log::Retention retention(extent, retention_limits(), reactor_.expiry_now());
+  log::Retention retention(extent, is_local ? retention_limits() : total_retention(), reactor_.expiry_now());
   std::vector<Leaving> leaving;
   if (state_ != State::ready) co_return leaving;  // it is cut just now: the next look finds the same
   if (is_tiered()) {
@@ -61,7 +78,9 @@ io::Task<std::vector<LogStore::Leaving>> LogStore::find_leaving(Offset high_wate
       if (!newest.has_value()) break;  // what cannot be told of is no reason to delete it
       old.newest_ms = *newest;
       fate = retention.judge(old);
-      if (fate == log::Fate::stays && *newest > reactor_.wall_now().ms) {
+      // A disk that is short of space is checked too often for this warning.
+      if (fate == log::Fate::stays && *newest > reactor_.wall_now().ms && is_local == has_local_retention() &&
+          !is_reclaiming(disk_)) {
         const std::string name = co_await describe(*segment);
         logger_.warn("{}: {} contains future timestamp(s), making it ineligible to be deleted", directory_, name);
         break;
@@ -157,7 +176,6 @@ io::Task<std::string> LogStore::describe(Segment& segment) {
 io::Task<void> LogStore::tell_of(std::vector<Leaving> leaving, Logger to) {
   std::string below;
   std::uint64_t left = size_bytes();
-  const log::RetentionLimits limits = retention_limits();
   for (const Leaving& one : leaving) {
     Segment* segment = segment_at(one.base);
     if (segment->base != one.base) continue;
@@ -165,6 +183,7 @@ io::Task<void> LogStore::tell_of(std::vector<Leaving> leaving, Logger to) {
     const bool is_timed = segment->largest.timestamp >= 0;
     const std::string name = co_await describe(*segment);
     const std::string_view scope = one.keeps_start ? "local " : "";
+    const log::RetentionLimits limits = one.keeps_start ? retention_limits() : total_retention();
     switch (one.why) {
       case log::Fate::below_start:
         below += (below.empty() ? "" : ",") + name;
@@ -177,6 +196,9 @@ io::Task<void> LogStore::tell_of(std::vector<Leaving> leaving, Logger to) {
         to.info("Deleting segment {} due to {}log retention time {}ms breach based on the {}", name, scope,
                 limits.age_ms,
                 is_timed ? "largest record timestamp in the segment" : "last modified time of the segment");
+        break;
+      case log::Fate::needs_space:
+        to.info("Deleting segment {} because the disk is short of space; remote storage has its records", name);
         break;
       case log::Fate::stays:
       case log::Fate::ask_newest:

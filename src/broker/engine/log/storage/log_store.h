@@ -251,6 +251,9 @@ class LogStore final : private io::TurnEndHook {
   // Changes nothing. The last segment found may be the one that the log writes to: then call roll_at() first. It is
   // the only one that can have Fate::awaits_upload.
   io::Task<std::vector<Leaving>> find_leaving(Offset high_watermark);
+  // The same for the leader of a tiered log that has no uploaded record left: the segments beyond the total retention,
+  // which go without an upload (KAFKA-19952). Otherwise nothing, since remote records expire first.
+  io::Task<std::vector<Leaving>> find_expired_uploads(Offset high_watermark);
   // A line for each, in the words of Apache Kafka.
   io::Task<void> tell_of(std::vector<Leaving> leaving, Logger to);
   // A new segment begins there. False when the log does not end there any more, or could not do it.
@@ -492,6 +495,9 @@ class LogStore final : private io::TurnEndHook {
   io::Task<void> record_start();
   io::Task<void> record_local_start();
   log::RetentionLimits retention_limits() const;
+  log::RetentionLimits total_retention() const;
+  enum class Retain : bool { locally, at_all };
+  io::Task<std::vector<Leaving>> judge_segments(Offset high_watermark, Retain scope);
 
   SegmentRules segment_rules() const;
   std::int64_t segment_ms() const;

@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "broker/engine/log/storage/disk_budget.h"
 #include "broker/engine/log/storage/tiered_log.h"
 #include "broker/engine/remote/tiering/tiered_partition.h"
 #include "broker/engine/replication/partition/hosted_partitions.h"
@@ -64,7 +65,9 @@ std::optional<tiering::CopyTime> TieredPartition::copy_time(const Leading& leade
   const std::optional<LogStore::SegmentSpan> span = store.closed_segment_at(upload_position(leader.index, leader.log));
   if (!span.has_value() || span->end > leader.partition.last_stable_offset()) return std::nullopt;
   const tiering::CopyLag lag = copy_lag_of(store);
-  if (!lag.delays() || shared_.settings.upload_interval.has_value()) return tiering::CopyTime::now;
+  // Only uploaded segments can make room on a disk.
+  if (!lag.delays() || shared_.settings.upload_interval.has_value() || is_reclaiming(store.disk()))
+    return tiering::CopyTime::now;
   const LogStore::Backlog newer = store.backlog_from(span->end);
   tiering::WaitingSegment segment{.newer_bytes = newer.closed_bytes + newer.active_bytes};
   if (waiting_.segment_end == span->end) segment.newest_ms = waiting_.ms;
