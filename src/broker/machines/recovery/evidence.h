@@ -25,6 +25,7 @@ struct OpenPlan {
   Offset protected_start = no_offset;  // `log_start` as a file with a checksum has it
   bool is_only_replica = false;
   bool has_other_leader = false;
+  bool sets_aside = false;  // the sound batches that a cut removes
 };
 
 // The files in the root of one log directory that describe the broker's last run.

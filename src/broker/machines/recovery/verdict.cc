@@ -204,9 +204,17 @@ class Decision {
     if (torn != Cause::none) {
       find(Kind::torn, torn);
       verdict_.offset = segment.end;
-      add(Action::cut);
+      cut(segment);
     }
     add(Action::persist);
+  }
+
+  // A power cut may keep later writes and lose an earlier one, none of them acknowledged. A zeroed block among
+  // acknowledged writes looks the same, so what follows is kept, but the log is not suspect.
+  void cut(const SegmentEvidence& segment) {
+    if (plan_.sets_aside && (segment.fault != BatchFault::none || segment.has_records_after))
+      add(Action::set_aside_rest);
+    add(Action::cut);
   }
 
   void examine_closed_log(const SegmentEvidence& segment) {
@@ -272,7 +280,7 @@ class Decision {
     mark(Cause::unconfirmed_offset);
     verdict_.offset = expected;
     add(Action::set_aside);
-    add(Action::cut);
+    cut(segment);
     add(Action::reload);
   }
 
@@ -293,6 +301,7 @@ void check_invariants(const Verdict& verdict) {
   HW_CHECK(place_of(Action::write_marker) == none || place_of(Action::write_marker) < place_of(Action::cut));
   HW_CHECK(place_of(Action::write_marker) == none || place_of(Action::write_marker) < place_of(Action::list_folder));
   HW_CHECK(place_of(Action::cut) == none || verdict.kind == Kind::torn || verdict.kind == Kind::suspect);
+  HW_CHECK(place_of(Action::set_aside_rest) == none || place_of(Action::set_aside_rest) < place_of(Action::cut));
   HW_CHECK(place_of(Action::persist) == none || verdict.kind != Kind::refused);
   HW_CHECK(verdict.checkpointed_start <= verdict.log_start && verdict.log_start <= verdict.local_start);
 }

@@ -55,10 +55,11 @@ enum class Action : std::uint8_t {
   remove_uploaded,       // the segments below the local start
   remove_orphans,
   // On the segment.
-  set_aside,  // a copy of the valid batches from Verdict::position on
-  cut,        // at Verdict::position, with all later segments
-  persist,    // sync it and write its indexes
-  reload,     // the log now ends at Verdict::offset, and what was read no longer holds
+  set_aside,       // a copy of the valid batches from Verdict::position on
+  set_aside_rest,  // a copy of any sound batches behind the valid ones, also of later segments
+  cut,             // at Verdict::position, with all later segments
+  persist,         // sync it and write its indexes
+  reload,          // the log now ends at Verdict::offset, and what was read no longer holds
   note_refusal,
 };
 

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "broker/engine/log/storage/checkpoint_text.h"
+#include "broker/engine/log/storage/damage_note.h"
 #include "broker/engine/log/storage/file_names.h"
 #include "broker/engine/log/storage/foreign_segment.h"
 #include "broker/engine/log/storage/producer_rebuild.h"
@@ -258,6 +259,7 @@ io::Task<Loaded<OpenReport>> LogLoader::load() {
     if (name.has_value() && (name->suffix != suffix::log || name->offset != 0)) store_.loaded_.is_bare = false;
     if (name.has_value() && name->suffix == suffix::log && !entry.is_directory) bases.push_back(name->offset);
     if (entry.name == suspect_marker_name) report_.has_suspect_marker = true;
+    if (entry.name == damage_note_name) report_.has_damage_note = true;
     if (entry.name == local_start_name) store_.has_local_start_file_ = true;
   }
   if (store_.has_local_start_file_) {
@@ -288,6 +290,10 @@ io::Task<Loaded<OpenReport>> LogLoader::load() {
   }
   if (!end.has_value()) co_return std::unexpected(end.error());
   if (must_reload()) co_return report_;
+  if (store_.segments_.back()->log.is_write_protected()) {
+    auto copied = co_await make_writable(*store_.segments_.back());
+    if (!copied.has_value()) co_return std::unexpected(copied.error());
+  }
   if (*end < std::max(log_start, store_.local_floor_)) {
     end = co_await restart_above_end(log_start, *end);
     if (!end.has_value()) co_return std::unexpected(end.error());

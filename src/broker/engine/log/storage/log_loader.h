@@ -59,6 +59,8 @@ class LogLoader {
                                  std::string reason);
 
   io::Task<Loaded<void>> set_aside(Segment& segment, const recovery::Verdict& verdict);
+  io::Task<Loaded<void>> set_aside_rest(Segment& segment);
+  std::string set_aside_path(Offset from) const;
 
   // log_recovery.cc
   io::Task<Loaded<Offset>> recover();
@@ -73,6 +75,7 @@ class LogLoader {
   io::Task<Loaded<bool>> may_be_torn(Segment& segment, recovery::SegmentEvidence found);
   io::Task<Loaded<void>> persist(Segment& segment);
   io::Task<Loaded<void>> write_again(Segment& segment);
+  io::Task<Loaded<void>> make_writable(Segment& segment);
   io::Task<Loaded<void>> cut_at(Segment& segment, std::uint64_t position);
   io::Task<Loaded<Offset>> drop_empty_segments(Offset end);
 

@@ -205,6 +205,10 @@ io::Task<Loaded<void>> LogLoader::persist(Segment& segment) {
 // here proves nothing, and no later sync would write it. So what the recovery point does not cover is written anew.
 io::Task<Loaded<void>> LogLoader::write_again(Segment& segment) {
   if (store_.end() <= plan().recovery_point) co_return Loaded<void>{};
+  if (segment.log.is_write_protected()) {
+    auto copied = co_await make_writable(segment);
+    co_return copied;
+  }
   std::uint64_t position = 0;
   if (segment.base < plan().recovery_point) position = segment.offsets.lookup(plan().recovery_point).position;
   while (position < segment.written) {
@@ -219,6 +223,15 @@ io::Task<Loaded<void>> LogLoader::write_again(Segment& segment) {
     if (!wrote.has_value()) co_return std::unexpected(broken(segment, wrote.error()));
     position += bytes->size();
   }
+  co_return Loaded<void>{};
+}
+
+// Replaces the file by a copy, so that a backup with a link to it stays as it is.
+io::Task<Loaded<void>> LogLoader::make_writable(Segment& segment) {
+  auto file = co_await segment.log.use();
+  if (!file.has_value()) co_return std::unexpected(broken(segment, file.error()));
+  const auto copied = co_await truncate_segment(store_.reactor_, segment.log, *file, segment.written);
+  if (!copied.has_value()) co_return std::unexpected(broken(segment, copied.error()));
   co_return Loaded<void>{};
 }
 

@@ -1,10 +1,14 @@
 // Carries out a verdict of machines/recovery on the files of a log that is being loaded.
+#include <algorithm>
 #include <cstddef>
 #include <string>
 #include <utility>
+#include <vector>
 
+#include "broker/engine/log/storage/disk_budget.h"
 #include "broker/engine/log/storage/file_names.h"
 #include "broker/engine/log/storage/log_loader.h"
+#include "broker/engine/log/storage/sound_batches.h"
 #include "common/foundation/base/check.h"
 
 namespace highwater::engine {
@@ -31,7 +35,8 @@ io::Task<Loaded<void>> LogLoader::carry_out(const recovery::Verdict& verdict, Se
 io::Task<Loaded<void>> LogLoader::perform(recovery::Action action, const recovery::Verdict& verdict, Segment* segment,
                                           std::string reason) {
   using recovery::Action;
-  HW_CHECK(segment != nullptr || (action != Action::set_aside && action != Action::cut && action != Action::persist));
+  HW_CHECK(segment != nullptr || (action != Action::set_aside && action != Action::set_aside_rest &&
+                                  action != Action::cut && action != Action::persist));
   Loaded<void> done;
   switch (action) {
     case Action::raise_recovery_point:
@@ -65,6 +70,9 @@ io::Task<Loaded<void>> LogLoader::perform(recovery::Action action, const recover
     case Action::set_aside:
       done = co_await set_aside(*segment, verdict);
       break;
+    case Action::set_aside_rest:
+      done = co_await set_aside_rest(*segment);
+      break;
     case Action::cut:
       done = co_await cut_at(*segment, verdict.position);
       break;
@@ -78,11 +86,16 @@ io::Task<Loaded<void>> LogLoader::perform(recovery::Action action, const recover
   co_return done;
 }
 
-io::Task<Loaded<void>> LogLoader::set_aside(Segment& segment, const recovery::Verdict& verdict) {
+std::string LogLoader::set_aside_path(Offset from) const {
   const std::string& folder = store_.directory_;
   const std::size_t slash = folder.rfind('/');
   const std::string last = folder.substr(slash + 1);
   const PartitionDirectoryName name = parse_partition_directory(last).value_or(PartitionDirectoryName{last, 0});
+  return join_path(folder.substr(0, slash),
+                   set_aside_file_name(name.topic, name.index, from, store_.reactor_.wall_now().ms));
+}
+
+io::Task<Loaded<void>> LogLoader::set_aside(Segment& segment, const recovery::Verdict& verdict) {
   io::IoResult<Slice> batches;
   {
     auto file = co_await segment.log.use();
@@ -90,12 +103,38 @@ io::Task<Loaded<void>> LogLoader::set_aside(Segment& segment, const recovery::Ve
     batches = co_await (*file)->read(verdict.position, segment.size - verdict.position);
   }
   if (!batches.has_value()) co_return std::unexpected(broken(segment, batches.error()));
-  const std::string path =
-      join_path(folder.substr(0, slash),
-                set_aside_file_name(name.topic, name.index, verdict.offset, store_.reactor_.wall_now().ms));
+  const std::string path = set_aside_path(verdict.offset);
   const auto written = co_await store_.shared_.files.replace_file(path, std::move(*batches));
   if (!written.has_value()) co_return std::unexpected(broken(path, written.error()));
   store_.logger_.info("The batch is set aside in {}", path);
+  co_return Loaded<void>{};
+}
+
+// The cut frees more than the copy takes, so it may use the reserve as compaction does. Without room the log stays
+// closed, unless it does not sync its writes: then a crash may lose acknowledged records anyway.
+io::Task<Loaded<void>> LogLoader::set_aside_rest(Segment& segment) {
+  std::vector<CutPart> parts{{&segment.log, segment.size, segment.written, std::max(segment.base, store_.end())}};
+  for (const auto& later : store_.segments_)
+    if (later->base > segment.base) parts.push_back({&later->log, 0, later->written, later->base});
+  const auto found = co_await find_sound_batches(store_.reactor_, parts);
+  if (!found.has_value()) co_return std::unexpected(broken_in_any_segment(found.error()));
+  if (found->count == 0) co_return Loaded<void>{};
+  const std::string path = set_aside_path(found->first_offset);
+  const auto space = co_await store_.reactor_.files().space(store_.directory_);
+  const auto floor =
+      static_cast<std::uint64_t>(store_.disk_.budget != nullptr ? store_.disk_.budget->rewrite_floor() : 0);
+  io::IoStatus copied = std::unexpected(io::IoError::no_space);
+  if (!space.has_value() || space->usable_bytes >= found->bytes + floor)
+    copied = co_await copy_sound_batches(store_.reactor_, store_.shared_.files, std::move(parts), path);
+  if (!copied.has_value() && (evidence_.syncs_each_write || copied.error() != io::IoError::no_space))
+    co_return std::unexpected(broken(path, copied.error()));
+  store_.logger_.warn(
+      "{} intact batch(es) of {} follow, with offsets {} to {}, and are {}. {}", found->count, store_.directory_,
+      found->first_offset, found->last_offset,
+      copied.has_value() ? "set aside in " + path : "dropped for lack of space",
+      evidence_.syncs_each_write
+          ? "After a power cut that is normal, and they were not acknowledged. After any other crash, check the disk"
+          : "With log.durability=page-cache they may have been acknowledged");
   co_return Loaded<void>{};
 }
 

@@ -152,10 +152,14 @@ PooledFile::Use PooledFile::adopt(std::unique_ptr<io::File> file) {
 io::Task<io::IoResult<PooledFile::Use>> PooledFile::use(io::OpenMode mode) {
   if (file_ == nullptr) {
     auto opened = co_await pool_.open(path_, mode);
+    const bool is_protected =
+        mode == io::OpenMode::read_write && !opened.has_value() && opened.error() == io::IoError::permission;
+    if (is_protected) opened = co_await pool_.open(path_, io::OpenMode::read);
     if (!opened.has_value()) co_return std::unexpected(opened.error());
     // Somebody else may have opened it meanwhile; one descriptor is enough.
     if (file_ == nullptr) {
       file_ = std::move(*opened);
+      is_write_protected_ = is_protected;
       pool_.opened(*this);
     }
   } else {

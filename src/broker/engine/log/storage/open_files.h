@@ -109,6 +109,7 @@ class PooledFile {
 
   // Opens it when it is not open; `mode` counts only then. Without a descriptor for it an idle file is closed and it is
   // tried again: IoError::too_many_files comes only when every file is in use, and says nothing about this one.
+  // A file that may not be written is opened for reading: a closed segment shares its mode with its links in a backup.
   io::Task<io::IoResult<Use>> use(io::OpenMode mode = io::OpenMode::read_write);
 
   // Opens a second descriptor, for direct writes, if the file system offers them and a descriptor is free. It is closed
@@ -117,6 +118,8 @@ class PooledFile {
 
   const std::string& path() const { return path_; }
   bool in_use() const { return uses_ != 0; }
+  // As of the last opening. truncate_segment() replaces such a file by one that can be written.
+  bool is_write_protected() const { return is_write_protected_; }
   // Null if it is closed. Not to be kept across a wait.
   io::File* if_open() const { return file_.get(); }
   // Some read may have gone to the disk, so a cached page need not be one that this process wrote.
@@ -142,6 +145,7 @@ class PooledFile {
   std::unique_ptr<io::File> file_;
   std::unique_ptr<io::File> direct_;
   bool lacks_direct_ = false;
+  bool is_write_protected_ = false;
   bool had_disk_read_ = false;
   bool was_closed_unsynced_ = false;
   std::uint32_t used_in_sweep_ = 0;  // never falls from the oldest file to the newest

@@ -17,13 +17,6 @@ constexpr std::size_t candidates_max = 64;
 
 bool is_zero(std::uint8_t byte) { return byte == 0; }
 
-bool looks_like_header(ByteView bytes, Offset next_offset) {
-  if (bytes.size() < records::batch_header_size || bytes[header::magic] != records::current_magic) return false;
-  const records::BatchView batch(bytes);
-  return batch.base_offset() >= next_offset && batch.base_offset() - next_offset <= INT32_MAX &&
-         batch.declared_length() >= static_cast<std::int32_t>(records::batch_header_size - records::log_overhead);
-}
-
 // Of the sectors that hold the first `size` bytes.
 bool has_zeroed_sector(const InvalidRest& rest, std::size_t size) {
   for (std::size_t begin = 0; begin < size;) {
@@ -61,6 +54,13 @@ bool was_whole(const InvalidRest& rest, bool has_header) {
 }
 
 }  // namespace
+
+bool looks_like_header(ByteView bytes, Offset next_offset) {
+  if (bytes.size() < records::batch_header_size || bytes[header::magic] != records::current_magic) return false;
+  const records::BatchView batch(bytes);
+  return batch.base_offset() >= next_offset && batch.base_offset() - next_offset <= INT32_MAX &&
+         batch.declared_length() >= static_cast<std::int32_t>(records::batch_header_size - records::log_overhead);
+}
 
 bool may_be_torn_write(const InvalidRest& rest) {
   if (rest.bytes.size() < records::batch_header_size) return true;

@@ -21,6 +21,9 @@ struct InvalidRest {
   Offset next_offset = 0;      // after the last valid batch
 };
 
+// Whether the bytes begin like a batch at or above `next_offset`.
+bool looks_like_header(ByteView bytes, Offset next_offset);
+
 // False if the bytes show that the batch was once whole. Junk with no valid batch in it counts as torn.
 bool may_be_torn_write(const InvalidRest& rest);
 

@@ -37,7 +37,8 @@ io::Task<io::IoStatus> copy_first_bytes(io::FileSystem& files, io::File& from, s
 
 io::Task<io::IoStatus> truncate_segment(io::Reactor& reactor, PooledFile& file, PooledFile::Use& use,
                                         std::uint64_t size, io::IoError without_room) {
-  io::IoStatus done = co_await use->truncate(size);
+  io::IoStatus done = std::unexpected(io::IoError::locked);
+  if (!file.is_write_protected()) done = co_await use->truncate(size);
   if (done.has_value() || done.error() != io::IoError::locked) co_return done;
   io::FileSystem& files = reactor.files();
   const std::string path = file.path();

@@ -5,8 +5,11 @@
 #include <optional>
 #include <set>
 #include <utility>
+#include <vector>
 
+#include "broker/engine/log/storage/damage_note.h"
 #include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/replication/partition/log_use.h"
 #include "broker/engine/replication/repair/compacted_repair.h"
 #include "broker/engine/replication/repair/handover.h"
 #include "broker/engine/replication/repair/scrubber.h"
@@ -112,6 +115,7 @@ class Repairer::Impl final : public DamageListener {
       if (next == Next::done) {
         const bool was_false_alarm = !job.is_confirmed;
         forget(key);
+        co_await update_note(key.first);
         if (was_false_alarm) co_await reactor_.sleep_until(reactor_.now() + false_alarm_pause);
         continue;
       }
@@ -141,6 +145,19 @@ class Repairer::Impl final : public DamageListener {
       hosted->partition->integrity.damaged.erase(key.second);
   }
 
+  // After a failure, the next attempt at a repair writes it again.
+  io::Task<void> update_note(TopicPartition id) {
+    HostedPartition* const hosted = targets_.find_online(id);
+    if (hosted == nullptr) co_return;
+    Partition& partition = *hosted->partition;
+    std::vector<Offset> damaged;
+    for (const auto& [base, state] : partition.integrity.damaged) damaged.push_back(base);
+    if (damaged == partition.integrity.noted) co_return;
+    const LogUse use(*hosted);
+    const auto written = co_await write_damage_note(reactor_.files(), partition.identity().path, damaged);
+    if (written.has_value()) partition.integrity.noted = std::move(damaged);
+  }
+
   io::Task<Next> attempt(Key key, Job& job) {
     const auto [id, base] = key;
     HostedPartition* hosted = base == no_offset ? targets_.find_refused(id) : targets_.find_online(id);
@@ -168,6 +185,8 @@ class Repairer::Impl final : public DamageListener {
     if (damage->empty()) co_return Next::done;
     confirm(*hosted, target, *damage, job);
     const bool has_other_copies = hosted->assignment.replicas.size() > 1 || hosted->settings.remote_storage;
+    co_await update_note(target.id);
+    if (targets_.find_unchanged(target) == nullptr) co_return Next::again_later;
 
     SegmentRepair repair(reactor_, targets_, peers_, target);
     const DamagedRange last = damage->back();

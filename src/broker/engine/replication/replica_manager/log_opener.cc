@@ -10,6 +10,7 @@
 
 #include "broker/engine/log/dirs/folder_checks.h"
 #include "broker/engine/log/dirs/folder_evidence.h"
+#include "broker/engine/log/storage/damage_note.h"
 #include "broker/engine/replication/replica_manager/suspect_monitor.h"
 #include "common/foundation/base/check.h"
 #include "common/machines/metadata/image.h"
@@ -266,6 +267,7 @@ io::Task<bool> LogOpener::carry_out(HostedPartition& hosted, const recovery::Ver
         break;
       case Action::raise_recovery_point:
       case Action::set_aside:
+      case Action::set_aside_rest:
       case Action::create_first_segment:
       case Action::remove_uploaded:
       case Action::remove_orphans:
@@ -329,6 +331,11 @@ io::Task<void> LogOpener::finish(HostedPartition& hosted, OpenReport report) {
     if (report.marked_for == recovery::Cause::unconfirmed_offset) (void)hosted.trust.take_change();
   }
   partition.is_suspect = hosted.is_suspect();
+  // These count as damaged until they have been checked again.
+  if (report.has_damage_note)
+    partition.integrity.noted = co_await read_damage_note(partition_deps_.reactor.files(), partition.identity().path);
+  for (const Offset base : partition.integrity.noted)
+    partition.integrity.damaged.emplace(base, Integrity::Damage::under_repair);
   if (!hosted.found.log.has_value()) co_return;
   FoundLog& log = *hosted.found.log;
   // Offsets lost in recovery will be reused by records that are not compacted.
@@ -387,7 +394,9 @@ io::Task<State> LogOpener::create_or_open(HostedPartition& hosted) {
     log->ends = recovery::Ends::known;
   }
   const std::optional<Offset> high_watermark = log.has_value() ? log->high_watermark : std::nullopt;
-  auto opened = co_await hosted.partition->open(plan_of(hosted), high_watermark);
+  OpenPlan plan = plan_of(hosted);
+  plan.sets_aside = options_.sets_aside;
+  auto opened = co_await hosted.partition->open(plan, high_watermark);
   if (health_.has_failed(directory)) co_return State::failed;
   if (opened.has_value()) {
     co_await finish(hosted, *opened);

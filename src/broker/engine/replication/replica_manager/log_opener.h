@@ -20,6 +20,7 @@ class LogOpener {
   struct Options {
     NodeId node_id = no_node;
     std::uint64_t max_decompressed_batch_bytes = 0;
+    bool sets_aside = true;  // unless highwater.set.aside.retention.ms is 0
   };
   LogOpener(Partition::Deps partition_deps, LogDirHealth& health, LogFolders& folders, MoveRecovery& move_recovery,
             Options options);

@@ -129,6 +129,8 @@ void ReplicaOpener::end(HostedPartition& hosted, State state) {
       partitions_.report_suspect(hosted.assignment.partition, store.segment_base_of(latest->start_offset));
     for (const Offset base : store.contradicted_segments())
       partitions_.report_suspect(hosted.assignment.partition, base);
+    for (const Offset base : hosted.partition->integrity.noted)
+      partitions_.report_suspect(hosted.assignment.partition, base);
     // It may stand for a first segment that was missing.
     if (store.segment_count() > 1 && store.bytes_of_segment(store.first_segment_base()) == 0 &&
         !hosted.settings.cleanup_compact)
