@@ -59,6 +59,11 @@ highwater_module(cli/tiered COLD NO_EXCEPTIONS
   DEPS broker/engine/log/storage broker/engine/remote/storage broker/machines/controller broker/machines/log broker/machines/tiering
     broker/node/config broker/node/process cli/commands cli/comparison cli/framework cli/queries client/admin common/foundation/crypto
     common/machines/configs common/protocol/api common/protocol/records)
+highwater_module(cli/restore COLD NO_EXCEPTIONS
+  DEPS broker/engine/log/storage broker/engine/quorum/metadata_log broker/machines/coordination broker/machines/log broker/machines/restore
+    broker/node/backup broker/node/config broker/node/process cli/commands cli/framework cli/queries cli/tiered client/admin
+    common/foundation/crypto common/machines/configs common/machines/metadata common/protocol/api common/protocol/messages
+    common/protocol/records)
 highwater_module(cli/verify NO_EXCEPTIONS
   DEPS broker/machines/log cli/commands cli/framework cli/kafka/topics cli/queries common/link common/protocol/messages
     common/protocol/records)
@@ -69,7 +74,7 @@ highwater_module(cli/dispatch/all COLD NO_EXCEPTIONS
     cli/kafka/features cli/kafka/get_offsets cli/kafka/groups cli/kafka/leader_election cli/kafka/log_dirs cli/kafka/metadata_quorum
     cli/kafka/metadata_shell cli/kafka/producer_perf_test cli/kafka/reassign_partitions cli/kafka/share_groups
     cli/kafka/streams_application_reset cli/kafka/streams_groups cli/kafka/topics cli/kafka/transactions cli/kafka/verifiable_consumer
-    cli/kafka/verifiable_producer cli/kafka/verifiable_share_consumer cli/status cli/tiered cli/verify common/program/launcher)
+    cli/kafka/verifiable_producer cli/kafka/verifiable_share_consumer cli/restore cli/status cli/tiered cli/verify common/program/launcher)
 highwater_module(cli/dispatch/none COLD NO_EXCEPTIONS DEPS cli/dispatch)
 highwater_module(cli/main COLD
   DEPS broker/node broker/node/backup broker/node/format broker/node/init broker/node/process broker/node/scripts cli/dispatch

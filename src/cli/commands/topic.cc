@@ -58,8 +58,10 @@ constexpr std::array subcommands = {
     CommandRule{"describe", "The same as show.", one_rules},
     CommandRule{"create", "Create a topic.", create_rules},
     CommandRule{"delete", "Delete a topic and its records.", delete_rules},
+    CommandRule{"restore", "Copy a topic from backups or the remote store.", {}},  // cli/dispatch runs it
 };
-constexpr ProgramRule program_rule{"highwater topic", "Lists, shows, creates and deletes topics.", {}, subcommands};
+constexpr ProgramRule program_rule{
+    "highwater topic", "Lists, shows, creates, deletes and restores topics.", {}, subcommands};
 
 Outcome<std::set<std::string>> known_topics(Session& session) {
   const Outcome<Catalog> catalog = ask_catalog(session);

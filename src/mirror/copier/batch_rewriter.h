@@ -1,44 +1,18 @@
-// Turns the batches of a read_committed fetch into those that a mirror appends at the same offsets; see
-// docs/formats/mirror.md. Only a batch that begins before the position, or has magic 0 or 1, is decompressed. Pure.
+// The client's rewriter of batches, under the names that the mirror uses.
 #pragma once
 
-#include <cstdint>
-
+#include "client/internal/batch_rewriter.h"
 #include "client/internal/fetch.h"
 #include "common/foundation/base/result.h"
 
 namespace highwater::mirror {
 
-// Invariant: end <= position, and the source has no committed record between them.
-struct CopyPoint {
-  Offset end = 0;          // of the copy's log
-  Offset position = 0;     // the next offset to fetch
-  Epoch epoch = no_epoch;  // the source's leader epoch of the offset before the position
-
-  bool operator==(const CopyPoint&) const = default;
-};
-
-struct Rewritten {
-  // Contiguous from the former end. Offsets without records are covered by an empty batch, but only before a record.
-  Slice batches;
-  CopyPoint next;
-  Offset first_offset = no_offset;  // of the first batch with records
-  std::int64_t records = 0;
-  std::int64_t max_timestamp = records::no_timestamp;
-  bool has_removed_records = false;  // by compaction; markers and aborted records do not count
-};
-
-inline constexpr Offset offset_max = Offset{1} << 50;
-inline constexpr Offset gap_max = Offset{1} << 39;  // of one append; brokers accept twice that
-
-// `fetched` begins at from.position, and its checksums were verified. Batches that end above `limit` are left out.
-// The error is the offset from which the source's batches make no sense.
-Result<Rewritten, Offset> rewrite(const client::FetchedBatches& fetched, CopyPoint from, Offset limit = INT64_MAX);
-
-// Empty batches that cover [from, to), or gap_max of it: one, unless the gap is too wide for a batch header.
-Slice gap_batches(Offset from, Offset to);
-// The same for the end of a log, where the last offset gets a commit marker of no producer. On an empty batch at the
-// end, kafka-go would read the partition again and again.
-Slice last_gap_batches(Offset from, Offset to);
+using client::admin::CopyPoint;
+using client::admin::gap_batches;
+using client::admin::gap_max;
+using client::admin::last_gap_batches;
+using client::admin::offset_max;
+using client::admin::rewrite;
+using client::admin::Rewritten;
 
 }  // namespace highwater::mirror

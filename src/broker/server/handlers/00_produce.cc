@@ -24,6 +24,7 @@
 #include "common/protocol/api/error_code.h"
 #include "common/protocol/api/internal_topics.h"
 #include "common/protocol/api/mirror.h"
+#include "common/protocol/api/restore_lock.h"
 #include "common/protocol/api/versions.h"
 #include "common/protocol/messages/produce_request.h"
 #include "common/protocol/messages/produce_response.h"
@@ -71,6 +72,8 @@ std::string read_only_text(const metadata::MetadataImage& image, const Uuid& top
   const metadata::ConfigValues& values = image.configs(metadata::ResourceType::topic, topic->name);
   const auto mirror = values.find(api::mirror_topic_key);
   if (mirror == values.end()) return {};
+  if (mirror->second.starts_with(api::restore_lock_prefix))
+    return fmt::format("Topic {} is read-only until `highwater topic restore` has finished.", topic->name);
   return fmt::format(
       "Topic {} is a read-only mirror ({}={}). Write to its source, or end the mirror with `highwater mirror promote`.",
       topic->name, api::mirror_topic_key, mirror->second);

@@ -37,6 +37,7 @@
 #include "cli/kafka/verifiable_consumer/verifiable_consumer.h"
 #include "cli/kafka/verifiable_producer/verifiable_producer.h"
 #include "cli/kafka/verifiable_share_consumer/verifiable_share_consumer.h"
+#include "cli/restore/topic_restore.h"
 #include "cli/status/status.h"
 #include "cli/tiered/tiered.h"
 #include "cli/verify/verify.h"
@@ -101,8 +102,14 @@ constexpr std::array of_kafka = {
     Tool{"verifiable-share-consumer", "Consume records in a share group and report events as JSON lines",
          run_verifiable_share_consumer},
 };
+
+// A restore reads the broker's files, which the module of the short commands does not know.
+int run_any_topic_command(std::span<const std::string> words) {
+  return !words.empty() && words.front() == "restore" ? run_topic_restore(words.subspan(1)) : run_topic(words);
+}
+
 constexpr std::array cli_verbs = {
-    Tool{"topic", "List, show, create and delete topics", run_topic},
+    Tool{"topic", "List, show, create, delete and restore topics", run_any_topic_command},
     Tool{"produce", "Write each line of standard input as a record", run_produce},
     Tool{"consume", "Print the records of a topic", run_consume},
     Tool{"group", "List, show and delete consumer groups", run_group},

@@ -1,4 +1,4 @@
-#include "mirror/copier/batch_rewriter.h"
+#include "client/admin/batch_rewriter.h"
 
 #include <algorithm>
 #include <cstring>
@@ -12,7 +12,7 @@
 #include "common/protocol/records/control_records.h"
 #include "common/protocol/records/legacy.h"
 
-namespace highwater::mirror {
+namespace highwater::client::admin {
 namespace {
 
 using records::BatchView;
@@ -44,9 +44,9 @@ void remove_producer(MutableBytes batch) {
 
 class Rewriter {
  public:
-  Rewriter(const client::FetchedBatches& fetched, CopyPoint from) : fetched_(fetched), result_{.next = from} {}
+  Rewriter(const FetchedBatches& fetched, CopyPoint from) : fetched_(fetched), result_{.next = from} {}
 
-  Result<Rewritten, Offset> run(Offset limit) {
+  std::expected<Rewritten, Offset> run(Offset limit) {
     for (const ByteView bytes : fetched_.batches) {
       const bool is_current = bytes[records::header::magic] == records::current_magic;
       const Offset last = is_current ? BatchView(bytes).last_offset() : records::LegacyView(bytes).last_offset();
@@ -166,7 +166,7 @@ class Rewriter {
     }
   }
 
-  const client::FetchedBatches& fetched_;
+  const FetchedBatches& fetched_;
   Rewritten result_;
   std::size_t next_aborted_ = 0;
   std::set<ProducerId> aborting_;
@@ -178,7 +178,7 @@ class Rewriter {
 
 }  // namespace
 
-Result<Rewritten, Offset> rewrite(const client::FetchedBatches& fetched, CopyPoint from, Offset limit) {
+std::expected<Rewritten, Offset> rewrite(const FetchedBatches& fetched, CopyPoint from, Offset limit) {
   return Rewriter(fetched, from).run(limit);
 }
 
@@ -199,4 +199,4 @@ Slice last_gap_batches(Offset from, Offset to) {
   return Slice::copy_of(batches);
 }
 
-}  // namespace highwater::mirror
+}  // namespace highwater::client::admin

@@ -1,0 +1,127 @@
+#include "cli/restore/group_offsets.h"
+
+#include <fmt/format.h>
+
+#include <optional>
+#include <utility>
+
+#include "broker/machines/coordination/state_records.h"
+#include "broker/machines/log/batch_facts.h"
+#include "cli/restore/batch_records.h"
+#include "common/foundation/base/try.h"
+#include "common/protocol/api/internal_topics.h"
+#include "common/protocol/messages/legacy_offset_commit_key.h"
+#include "common/protocol/messages/legacy_offset_commit_value.h"
+#include "common/protocol/messages/offset_commit_key.h"
+#include "common/protocol/messages/offset_commit_value.h"
+
+namespace highwater::tools::topic_restore {
+namespace {
+
+using SavedEntry = tiered::SavedGroupOffsets::Entry;
+
+// Replays one partition of `__consumer_offsets`, for one topic.
+class OffsetsReplay {
+ public:
+  explicit OffsetsReplay(const OriginalTopic& original) : original_(original) {}
+
+  void add(const records::RawBatch& batch) {
+    const log::BatchFacts facts = log::facts_of(batch);
+    if (facts.marker.has_value()) return end_transaction(facts.producer_id, facts.marker->outcome);
+    if (facts.kind != log::BatchKind::data) return;
+    Commits& commits = facts.scope == log::BatchScope::transactional ? pending_[facts.producer_id] : committed_;
+    for_each_record(batch, [&](const records::Record& record) { add_record(record, commits); });
+  }
+  void forget_transactions() { pending_.clear(); }
+
+  void add_to(FoundOffsets& found) const {
+    for (const auto& [place, commit] : committed_)
+      if (commit.entry.has_value()) found[place.first][place.second] = *commit.entry;
+  }
+
+ private:
+  struct Commit {
+    Offset written_at = 0;
+    std::optional<SavedEntry> entry;  // nothing: deleted, or of another topic with that name
+  };
+  using Commits = std::map<std::pair<std::string, std::int32_t>, Commit>;
+
+  void add_record(const records::Record& record, Commits& commits) const {
+    const std::int16_t type = coordination::record_type(record.key.bytes);
+    const bool is_legacy = type == messages::LegacyOffsetCommitKey::message_key;
+    messages::OffsetCommitKey key;  // the legacy one has the same fields
+    if (!is_legacy && type != messages::OffsetCommitKey::message_key) return;
+    if (!coordination::decode_key(record.key.bytes, key) || key.topic.view() != original_.name) return;
+    std::optional<SavedEntry> entry;
+    if (messages::LegacyOffsetCommitValue old; is_legacy && coordination::decode_value(record.value.bytes, old))
+      entry = SavedEntry{old.offset, old.metadata.str(), old.commit_timestamp};
+    if (messages::OffsetCommitValue value; !is_legacy && coordination::decode_value(record.value.bytes, value) &&
+                                           (value.topic_id.is_zero() || value.topic_id == original_.id))
+      entry = SavedEntry{value.offset, value.metadata.str(), value.commit_timestamp};
+    commits[{key.group.str(), key.partition}] = {record.offset, std::move(entry)};
+  }
+
+  // A plain commit may have come later: the order of the records counts, not the marker.
+  void end_transaction(ProducerId producer, log::TxnOutcome outcome) {
+    auto ended = pending_.extract(producer);
+    if (ended.empty() || outcome == log::TxnOutcome::abort) return;
+    for (auto& [place, commit] : ended.mapped())
+      if (Commit& known = committed_[place]; known.written_at <= commit.written_at) known = std::move(commit);
+  }
+
+  const OriginalTopic& original_;
+  Commits committed_;
+  std::map<ProducerId, Commits> pending_;
+};
+
+// False if the backups lack all or a part of the partition.
+Result<bool> replay_offsets(const OriginalTopic& original, const tiering::NamedPartition& partition,
+                            FoundOffsets& found) {
+  PartitionHistory history(Compaction::possible);
+  Findings findings;
+  if (add_backup_copies(original.backups, partition, history, findings).empty()) return false;
+  HW_TRY(history.make_plan());
+  for (;;) {
+    OffsetsReplay replay(original);
+    const auto add = [&replay](const records::RawBatch& batch) -> Result<bool> {
+      replay.add(batch);
+      return true;
+    };
+    HW_ASSIGN(const bool is_whole, history.read(0, add, [&replay] { replay.forget_transactions(); }));
+    if (!is_whole) continue;
+    replay.add_to(found);
+    return findings.losses.empty() && !history.plan().has_loss();
+  }
+}
+
+}  // namespace
+
+Result<FoundOffsets> find_group_offsets(const Sources& sources, const OriginalTopic& original, Findings& findings) {
+  FoundOffsets found;
+  const metadata::TopicImage* offsets =
+      original.backups.empty() ? nullptr : original.backups.front()->image->find_topic(api::group_offsets_topic);
+  if (offsets != nullptr) {
+    std::size_t lacking = 0;
+    for (const auto& [index, partition] : offsets->partitions) {
+      HW_ASSIGN(const bool is_complete, replay_offsets(original, {offsets->name, {offsets->id, index}}, found));
+      if (!is_complete) ++lacking;
+    }
+    if (lacking > 0)
+      findings.notes.push_back(fmt::format(
+          "offsets of groups may be missing or outdated: the backups lack records of {} of the {} partitions of {}",
+          lacking, offsets->partitions.size(), offsets->name));
+  }
+  if (original.in_bucket.has_value()) {
+    HW_ASSIGN(tiered::SavedGroupOffsets saved, tiered::find_saved_offsets(*sources.bucket, sources.prefix));
+    for (const auto& [object, damage] : saved.objects)
+      if (damage.has_value()) findings.notes.push_back("offsets of groups may be missing or outdated: " + *damage);
+    for (const auto& [group, entries] : saved.by_topic[original.id])
+      for (const auto& [index, entry] : entries)
+        if (SavedEntry& known = found[group][index]; known.saved_ms <= entry.saved_ms) known = entry;
+  }
+  if (found.empty())
+    findings.notes.emplace_back("no copy has offsets of groups, so consumers start as their auto.offset.reset says");
+  return found;
+}
+
+}  // namespace highwater::tools::topic_restore

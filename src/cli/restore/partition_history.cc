@@ -1,0 +1,208 @@
+#include "cli/restore/partition_history.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "broker/engine/log/storage/segment_scanner.h"
+#include "broker/machines/log/batch_facts.h"
+#include "common/foundation/base/try.h"
+
+namespace highwater::tools::topic_restore {
+namespace {
+
+constexpr std::size_t segment_read_bytes = std::size_t{4} << 20;
+constexpr std::size_t damage_notes_max = 10;
+
+// Memory is one read, or the largest batch.
+class SegmentBatches {
+ public:
+  explicit SegmentBatches(const StoredSegment& segment) : segment_(segment) {}
+
+  // Valid until the next call. Nothing at the end, and where no whole batch can be read.
+  Result<std::optional<records::RawBatch>> next() {
+    HW_TRY(load(records::log_overhead));
+    if (rest().size() < records::log_overhead) return std::nullopt;
+    HW_TRY(load(records::log_overhead + records::load_be<std::uint32_t>(rest().data() + records::header::length)));
+    auto batch = records::BatchScanner(rest()).next();
+    if (!batch.has_value()) return std::nullopt;
+    batch->position = std::exchange(position_, position_ + batch->bytes.size());
+    used_ += batch->bytes.size();
+    return batch;
+  }
+  bool is_at_end() const { return position_ == segment_.bytes; }
+
+ private:
+  ByteView rest() const { return ByteView(buffer_).subspan(used_); }
+
+  Result<void> load(std::uint64_t bytes) {
+    if (rest().size() >= bytes || bytes > segment_.bytes - position_) return {};
+    buffer_.erase(buffer_.begin(), buffer_.begin() + static_cast<std::ptrdiff_t>(std::exchange(used_, 0)));
+    while (buffer_.size() < bytes) {
+      const std::uint64_t from = position_ + buffer_.size();
+      const std::size_t size = std::min<std::uint64_t>(segment_read_bytes, segment_.bytes - from);
+      HW_ASSIGN(const bool is_read, segment_.content->read(from, size, buffer_));
+      if (!is_read) break;
+    }
+    return {};
+  }
+
+  const StoredSegment& segment_;
+  std::vector<std::uint8_t> buffer_;
+  std::size_t used_ = 0;        // of buffer_
+  std::uint64_t position_ = 0;  // of rest() in the segment
+};
+
+// `accept-loss` writes such a batch for the offsets that it gives up.
+bool is_given_up(const records::RawBatch& batch) {
+  return batch.is_current() && batch.view().record_count() == 0 && batch.view().leader_epoch() == no_epoch;
+}
+
+}  // namespace
+
+// One call of read(). After the first hole it passes no more batches, and only looks for further holes.
+class PartitionHistory::PieceReading {
+ public:
+  PieceReading(PartitionHistory& history, Offset from, const Reader& reader)
+      : history_(history), reader_(reader), passed_end_(from) {}
+
+  // False if the reader wants no more.
+  Result<bool> read(const restore::Piece& piece) {
+    piece_ = piece;
+    source_ = &history_.sources_[history_.source_of_[piece.copy][piece.extent]];
+    next_ = source_->segment.base;
+    unconfirmed_.reset();
+    is_behind_damage_ = has_gaps_ = false;
+    SegmentBatches batches(source_->segment);
+    while (next_ < piece.end) {
+      HW_ASSIGN(const auto batch, batches.next());
+      if (!batch.has_value()) break;
+      if (!admit(*batch)) continue;
+      HW_ASSIGN(const bool wants_more, pass(*batch));
+      if (!wants_more) return false;
+    }
+    // A segment with gaps was compacted once, whatever the topic's policy is now.
+    const bool may_end_early = history_.is_compacted_ || has_gaps_;
+    if (is_behind_damage_ || !batches.is_at_end() || !may_end_early) add_hole(next_, piece.end);
+    return true;
+  }
+
+  std::vector<Hole> holes;
+
+ private:
+  // The checksum leaves out the base offset. One that has moved up shows when the next batch overlaps it.
+  struct Unconfirmed {
+    std::uint64_t position = 0;
+    Offset next_before = 0;
+  };
+
+  bool admit(const records::RawBatch& batch) {
+    const StoredSegment& segment = source_->segment;
+    const Offset lowest = unconfirmed_.has_value() ? unconfirmed_->next_before : next_;
+    if (source_->misplaced.contains(batch.position) || !engine::is_sound_within(batch, lowest, segment.end)) {
+      is_behind_damage_ = true;
+      return false;
+    }
+    const log::BatchFacts facts = log::facts_of(batch);
+    if (facts.base_offset < next_) {
+      source_->misplaced.insert(unconfirmed_->position);
+      next_ = lowest;
+      is_behind_damage_ = true;
+    }
+    if (std::exchange(is_behind_damage_, false)) {
+      add_hole(next_, facts.base_offset);
+    } else if (facts.base_offset > next_) {
+      has_gaps_ = true;
+    }
+    unconfirmed_.reset();
+    if (facts.base_offset > next_) unconfirmed_ = Unconfirmed{batch.position, next_};
+    next_ = facts.last_offset + 1;
+    if (is_given_up(batch) && history_.is_held_elsewhere(piece_.copy, facts.base_offset, next_))
+      add_hole(facts.base_offset, next_, false);
+    return true;
+  }
+
+  Result<bool> pass(const records::RawBatch& batch) {
+    const bool begins_later = batch.is_current() && batch.view().base_offset() >= piece_.end;
+    if (!holes.empty() || begins_later || next_ <= std::max(piece_.begin, passed_end_)) return true;
+    passed_end_ = next_;
+    return reader_.on_batch(batch);
+  }
+
+  void add_hole(Offset begin, Offset end, bool is_damage = true) {
+    const restore::Piece offsets{std::max(begin, piece_.begin), std::min(end, piece_.end), piece_.copy, piece_.extent};
+    if (offsets.begin < offsets.end) holes.push_back({offsets, is_damage});
+  }
+
+  PartitionHistory& history_;
+  const Reader& reader_;
+  Offset passed_end_;
+  restore::Piece piece_;
+  Source* source_ = nullptr;
+  Offset next_ = 0;  // behind the last sound batch
+  std::optional<Unconfirmed> unconfirmed_;
+  bool is_behind_damage_ = false;
+  bool has_gaps_ = false;
+};
+
+void PartitionHistory::add(restore::Copy copy, std::vector<StoredSegment> segments) {
+  std::vector<std::size_t>& numbers = source_of_.emplace_back();
+  for (StoredSegment& segment : segments) {
+    numbers.push_back(sources_.size());
+    sources_.push_back({std::move(segment)});
+  }
+  copies_.push_back(std::move(copy));
+}
+
+Result<void> PartitionHistory::make_plan() {
+  HW_ASSIGN(plan_, restore::plan_history(copies_));
+  return {};
+}
+
+Result<bool> PartitionHistory::read_with(Offset from, const Reader& reader) {
+  PieceReading reading(*this, from, reader);
+  const restore::Piece* before = nullptr;
+  for (const restore::Piece& piece : plan_.pieces) {
+    // Each copy is compacted for itself, so one may have removed a marker whose records the other still has.
+    if (before != nullptr && (before->end < piece.begin || (is_compacted_ && before->copy != piece.copy)))
+      reader.on_gap();
+    before = &piece;
+    if (piece.end <= from) continue;
+    HW_ASSIGN(const bool wants_more, reading.read(piece));
+    if (!wants_more) break;
+  }
+  if (reading.holes.empty()) return true;
+  // From the end, so that an extent keeps its number for the holes before.
+  for (auto hole = reading.holes.rbegin(); hole != reading.holes.rend(); ++hole) remove(*hole);
+  HW_TRY(make_plan());
+  return false;
+}
+
+bool PartitionHistory::is_held_elsewhere(std::size_t copy, Offset begin, Offset end) const {
+  for (std::size_t other = 0; other < copies_.size(); ++other)
+    for (const restore::Extent& extent : copies_[other].extents)
+      if (other != copy && std::max({begin, extent.begin, copies_[other].log_start}) < std::min(end, extent.end))
+        return true;
+  return false;
+}
+
+void PartitionHistory::remove(const Hole& hole) {
+  const restore::Piece& offsets = hole.offsets;
+  restore::Copy& copy = copies_[offsets.copy];
+  const std::size_t source = source_of_[offsets.copy][offsets.extent];
+  restore::Extent rest = copy.extents[offsets.extent];
+  rest.begin = offsets.end;
+  copy.extents[offsets.extent].end = std::min(offsets.begin, rest.end);
+  copy.known_end = std::max(copy.known_end, offsets.end);
+  if (rest.begin < rest.end) {
+    copy.extents.push_back(std::move(rest));
+    source_of_[offsets.copy].push_back(source);
+  }
+  if (hole.is_damage && damage_.size() < damage_notes_max)
+    damage_.push_back(fmt::format("offsets {} to {} cannot be read from {}", offsets.begin, offsets.end - 1,
+                                  sources_[source].segment.name));
+}
+
+}  // namespace highwater::tools::topic_restore

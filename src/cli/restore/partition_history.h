@@ -1,0 +1,92 @@
+// Reads one partition's history from its copies, as restore::plan_history() assigns the offsets to them. What turns out
+// to be damaged is taken out of its copy, so that the next plan takes it from another one.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "broker/machines/restore/history_plan.h"
+#include "common/foundation/base/result.h"
+#include "common/protocol/records/batch_scan.h"
+
+namespace highwater::tools::topic_restore {
+
+class SegmentContent {
+ public:
+  virtual ~SegmentContent() = default;
+  // Appends `size` bytes from `position` on. False if they are missing or damaged.
+  virtual Result<bool> read(std::uint64_t position, std::size_t size, std::vector<std::uint8_t>& into) const = 0;
+};
+
+enum class Compaction : std::uint8_t { none, possible };
+
+struct StoredSegment {
+  std::string name;  // of its file or object
+  Offset base = 0;
+  Offset end = 0;
+  std::uint64_t bytes = 0;
+  std::unique_ptr<SegmentContent> content;
+};
+
+class PartitionHistory {
+ public:
+  explicit PartitionHistory(Compaction compaction) : is_compacted_(compaction == Compaction::possible) {}
+
+  // Segment i holds extent i. Earlier copies are preferred.
+  void add(restore::Copy copy, std::vector<StoredSegment> segments);
+  // Once the copies are added.
+  Result<void> make_plan();
+
+  // Passes the sound batches that end at or above `from`, in order. False if there was damage: then only a part was
+  // passed, and the plan has changed.
+  // on_batch(const records::RawBatch&) returns Result<bool>, and false ends the reading. on_gap() is called where
+  // transaction markers may be missing.
+  template <class OnBatch, class OnGap>
+  Result<bool> read(Offset from, const OnBatch& on_batch, const OnGap& on_gap) {
+    struct Calls final : Reader {
+      Calls(const OnBatch& first, const OnGap& second) : batch(first), gap(second) {}
+      Result<bool> on_batch(const records::RawBatch& next) const override { return batch(next); }
+      void on_gap() const override { gap(); }
+      const OnBatch& batch;
+      const OnGap& gap;
+    };
+    return read_with(from, Calls(on_batch, on_gap));
+  }
+
+  const restore::HistoryPlan& plan() const { return plan_; }
+  const std::vector<restore::Copy>& copies() const { return copies_; }
+  const std::vector<std::string>& damage() const { return damage_; }  // the first few
+
+ private:
+  struct Reader {
+    virtual ~Reader() = default;
+    virtual Result<bool> on_batch(const records::RawBatch& batch) const = 0;
+    virtual void on_gap() const = 0;
+  };
+  struct Source {
+    StoredSegment segment;
+    std::set<std::uint64_t> misplaced = {};  // positions of batches with a wrong base offset
+  };
+  struct Hole {
+    restore::Piece offsets;
+    bool is_damage = true;  // otherwise `accept-loss` has given them up
+  };
+  class PieceReading;
+
+  Result<bool> read_with(Offset from, const Reader& reader);
+  bool is_held_elsewhere(std::size_t copy, Offset begin, Offset end) const;
+  void remove(const Hole& hole);
+
+  bool is_compacted_;
+  std::vector<restore::Copy> copies_;
+  std::vector<Source> sources_;
+  std::vector<std::vector<std::size_t>> source_of_;  // by copy and extent
+  restore::HistoryPlan plan_;
+  std::vector<std::string> damage_;
+};
+
+}  // namespace highwater::tools::topic_restore

@@ -1,0 +1,66 @@
+// Decides which records of a partition's history are restored: those that a read_committed consumer could read at a
+// given time. It sees every batch once, before anything is written. Pure.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "broker/machines/log/batch_facts.h"
+#include "common/protocol/records/batch_scan.h"
+
+namespace highwater::tools::topic_restore {
+
+// With KIP-890 each transaction has an epoch of its own, so this names it in all partitions.
+using TransactionId = std::pair<ProducerId, std::int16_t>;
+
+class RecordSelection {
+ public:
+  struct Transaction {
+    TransactionId id;
+    Offset first = 0;
+    Offset last = 0;
+    std::int64_t records = 0;
+  };
+
+  // The selection ends before the first record or marker whose timestamp is not below `until_ms`.
+  explicit RecordSelection(std::int64_t until_ms = INT64_MAX) : until_ms_(until_ms) {}
+
+  // The next sound batch. False if the selection has ended.
+  bool add(const records::RawBatch& batch);
+  // Markers may be missing here, so a later one says nothing about the transactions that are open.
+  void add_gap();
+  // After the last batch. Returns the transactions that the time has cut short.
+  std::set<TransactionId> finish();
+  // After finish(), with its results for all partitions. Leaves those transactions out here too.
+  void settle(const std::set<TransactionId>& cut_short);
+
+  // The rest is valid after settle().
+  // The bytes to restore for this batch: none, all, or a new batch of its first records, which `scratch` holds.
+  ByteView select(const records::RawBatch& batch, std::vector<std::uint8_t>& scratch) const;
+  Offset end() const { return end_; }  // INT64_MAX unless the time was reached
+  Offset records_end() const { return records_end_; }
+  std::int64_t records() const { return records_; }
+  std::int64_t first_timestamp() const { return first_timestamp_; }  // -1 without one
+  // Left out, although they may have been committed.
+  const std::vector<Transaction>& undecided() const { return undecided_; }
+
+ private:
+  void add_marker(const log::BatchFacts& marker);
+  void keep(Offset last, std::int64_t records);
+  void leave_out(const Transaction& transaction);
+
+  std::int64_t until_ms_;
+  Offset end_ = INT64_MAX;
+  Offset records_end_ = 0;
+  std::int64_t records_ = 0;
+  std::int64_t first_timestamp_ = -1;
+  std::map<ProducerId, Transaction> open_;
+  std::map<ProducerId, Transaction> last_commits_;            // that have an epoch of their own; not counted yet
+  std::map<std::pair<ProducerId, Offset>, Offset> left_out_;  // the first offset, by producer and last offset
+  std::vector<Transaction> undecided_;
+};
+
+}  // namespace highwater::tools::topic_restore

@@ -1,0 +1,114 @@
+#include "cli/restore/target_topic.h"
+
+#include <fmt/format.h>
+
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "cli/tiered/commands.h"
+#include "client/admin/configs.h"
+#include "client/admin/groups.h"
+#include "client/admin/validation.h"
+#include "common/foundation/base/try.h"
+#include "common/machines/configs/values.h"
+#include "common/protocol/api/mirror.h"
+#include "common/protocol/api/restore_lock.h"
+
+namespace highwater::tools::topic_restore {
+namespace {
+
+// Nothing while the broker that answers does not know the topic.
+Result<std::optional<ExistingTopic>> describe_existing(Session& session, const std::string& name) {
+  HW_ASSIGN(const admin::Metadata metadata,
+            tiered::as_result(
+                session.call("describeTopics", admin::fetch_metadata(session.admin(), admin::TopicNames{name}))));
+  const auto& topic = metadata.topics.at(name);
+  const admin::ConfigResource resource{admin::ConfigKind::topic, name};
+  const auto entries =
+      session.wait(admin::describe_config(session.admin(), resource, {{std::string(api::mirror_topic_key)}}));
+  if (const admin::Error* error = !topic ? &topic.error() : !entries ? &entries.error() : nullptr) {
+    if (error->is(api::ErrorCode::unknown_topic_or_partition)) return std::nullopt;
+    return std::unexpected(tiered::failure_of(session.refusal(*error, "describeTopics")));
+  }
+  ExistingTopic existing{topic->id, static_cast<std::int32_t>(topic->partitions.size()), ""};
+  for (const admin::ConfigEntry& entry : *entries)
+    if (entry.name == api::mirror_topic_key) existing.mirror = entry.value.value_or("");
+  return existing;
+}
+
+}  // namespace
+
+std::string lock_text(const Uuid& original, std::uint32_t checksum) {
+  return fmt::format("{}{} {}", api::restore_lock_prefix, original.to_text(), checksum);
+}
+
+std::optional<Uuid> original_in_lock(std::string_view value) {
+  if (!value.starts_with(api::restore_lock_prefix)) return std::nullopt;
+  value.remove_prefix(api::restore_lock_prefix.size());
+  return Uuid::from_text(value.substr(0, value.find(' ')));
+}
+
+Result<std::optional<ExistingTopic>> find_existing(Session& session, const std::string& name) {
+  const admin::NewTopic probe{name, 1, 1};
+  for (Attempts attempts = session.attempts();;) {
+    const auto valid = session.call("createTopics", admin::validate_new_topic(session.admin(), probe));
+    // A policy may refuse the probe. The creation itself says what is wrong.
+    if (valid || valid.error().code == api::ErrorCode::policy_violation) return std::nullopt;
+    if (valid.error().code != api::ErrorCode::topic_already_exists)
+      return std::unexpected(tiered::failure_of(valid.error()));
+    HW_ASSIGN(auto existing, describe_existing(session, name));
+    if (existing.has_value()) return existing;
+    if (!attempts.again()) return failure(fmt::format("Topic '{}' exists, but the brokers do not know it", name));
+  }
+}
+
+Result<Uuid> create_target(Session& session, const admin::NewTopic& topic, Creation creation) {
+  const auto id =
+      session.call("createTopics", creation == Creation::dry_run ? admin::validate_new_topic(session.admin(), topic)
+                                                                 : admin::create_topic(session.admin(), topic));
+  if (id) return *id;
+  std::string_view advice;
+  if (id.error().code == api::ErrorCode::invalid_replication_factor)
+    advice = " Start more brokers, or give --replication-factor";
+  if (id.error().code == api::ErrorCode::invalid_config) advice = " Change the setting with --set";
+  return failure(fmt::format("{}{}", tiered::failure_of(id.error()).text, advice));
+}
+
+Result<void> set_lock(Session& session, const std::string& name, std::optional<std::string> lock) {
+  const admin::ConfigResource resource{admin::ConfigKind::topic, name};
+  const std::vector<admin::ConfigChange> changes{{std::string(api::mirror_topic_key), std::move(lock)}};
+  return tiered::as_result(
+      session.call("incrementalAlterConfigs", admin::alter_config(session.admin(), resource, changes)));
+}
+
+std::int64_t default_retention_ms(Session& session) {
+  const auto metadata = session.wait(admin::fetch_metadata(session.admin(), admin::TopicNames()));
+  if (!metadata || metadata->brokers.empty()) return -1;
+  const admin::ConfigResource broker{admin::ConfigKind::broker, std::to_string(metadata->brokers.front().id)};
+  const std::map<std::string, std::int64_t> units{
+      {"log.retention.hours", 3'600'000}, {"log.retention.minutes", 60'000}, {"log.retention.ms", 1}};
+  admin::ConfigQuery query;
+  for (const auto& unit : units) query.keys.push_back(unit.first);
+  std::int64_t retention_ms = -1;
+  // They are sorted by name, which puts the key that overrides the others last.
+  for (const admin::ConfigEntry& entry :
+       session.wait(admin::describe_config(session.admin(), broker, query)).value_or(admin::ConfigEntries()))
+    if (const auto value = configs::parse_integer(entry.value.value_or("")); value && units.contains(entry.name))
+      retention_ms = *value * units.at(entry.name);
+  return retention_ms;
+}
+
+Result<std::set<std::string>> find_active_groups(Session& session, std::set<std::string> groups) {
+  std::set<std::string> active;
+  if (groups.empty()) return active;
+  for (const auto& [group, description] : session.wait(admin::describe_groups(session.admin(), std::move(groups)))) {
+    if (description && !description->members.empty()) active.insert(group);
+    if (!description && !description.error().is(api::ErrorCode::group_id_not_found))
+      return failure(fmt::format("Group {} cannot be described: {}", group,
+                                 tiered::failure_of(session.refusal(description.error(), "describeGroups")).text));
+  }
+  return active;
+}
+
+}  // namespace highwater::tools::topic_restore

@@ -1,0 +1,39 @@
+// The topic of the running cluster that a restore writes, and the lock that keeps producers away from it meanwhile.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "cli/framework/session.h"
+#include "client/admin/topics.h"
+#include "common/foundation/base/result.h"
+
+namespace highwater::tools::topic_restore {
+
+// The value of `highwater.mirror` during a restore (docs/formats/backup.md#restoring-a-topic).
+std::string lock_text(const Uuid& original, std::uint32_t checksum);
+// Nothing for any other value.
+std::optional<Uuid> original_in_lock(std::string_view value);
+
+struct ExistingTopic {
+  Uuid id;
+  std::int32_t partitions = 0;
+  std::string mirror;  // its `highwater.mirror`, or empty
+};
+// Asks the controller whether it exists, because a broker may not know yet that it was deleted or created.
+Result<std::optional<ExistingTopic>> find_existing(Session& session, const std::string& name);
+
+enum class Creation : std::uint8_t { real, dry_run };
+Result<Uuid> create_target(Session& session, const admin::NewTopic& topic, Creation creation);
+// Nothing removes the lock.
+Result<void> set_lock(Session& session, const std::string& name, std::optional<std::string> lock);
+
+// The retention of topics that set none, as far as a broker tells it; otherwise -1.
+std::int64_t default_retention_ms(Session& session);
+// Those of the groups that have members.
+Result<std::set<std::string>> find_active_groups(Session& session, std::set<std::string> groups);
+
+}  // namespace highwater::tools::topic_restore

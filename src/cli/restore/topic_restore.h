@@ -1,0 +1,12 @@
+// `highwater topic restore` (docs/recovery.md).
+#pragma once
+
+#include <span>
+#include <string>
+
+namespace highwater::tools {
+
+// `words` follow `restore`.
+int run_topic_restore(std::span<const std::string> words);
+
+}  // namespace highwater::tools
