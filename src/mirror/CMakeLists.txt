@@ -1,14 +1,16 @@
 highwater_component(mirror USES common client serde cli service connect)
 
-highwater_module(mirror/clusters DEPS client/internal common/auth/providers common/foundation/regex common/protocol/api connect/api)
+highwater_module(mirror/clusters DEPS client/internal common/auth/providers common/foundation/regex common/http
+  common/io/linux common/protocol/api connect/api)
+highwater_module(mirror/inventory COLD DEPS common/foundation/crypto common/foundation/json mirror/clusters)
 highwater_module(mirror/cli COLD
-  DEPS cli/commands cli/comparison cli/framework cli/queries cli/service_client cli/verify client/internal common/http common/io/linux
-    common/io/tls common/link common/machines/sasl common/program common/protocol/messages common/protocol/records connect/api
-    mirror/clusters serde/datetime)
+  DEPS cli/commands cli/comparison cli/framework cli/queries cli/service_client cli/verify client/internal common/auth/bearer common/http common/io/linux
+    common/io/tls common/link common/machines/sasl common/program common/protocol/api common/protocol/messages common/protocol/records connect/api
+    mirror/clusters mirror/inventory serde/datetime)
 highwater_module(mirror/copier DEPS client/internal common/foundation/json common/link common/protocol/messages common/protocol/records)
 highwater_module(mirror/connector CONNECTORS offset_mirror
-  DEPS client/internal common/auth/bearer common/foundation/crypto common/http common/io/linux common/protocol/api common/protocol/messages
-    connect/api connect/connectors/web/client mirror/clusters mirror/copier)
+  DEPS client/internal common/auth/bearer common/http common/io/linux common/protocol/api common/protocol/messages
+    connect/api connect/connectors/web/client mirror/clusters mirror/copier mirror/inventory)
 highwater_module(mirror/mirror_maker/command COLD
   DEPS common/auth/providers common/foundation/regex common/http connect/api connect/runtime/cluster connect/runtime/config service/host
     service/main)

@@ -9,7 +9,9 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -36,6 +38,13 @@ inline std::string_view file_of_client_key(std::string_view key, std::string_vie
 
 class TaskReport;
 
+// What the worker's cluster knows under a connector's name. It need not exist.
+struct OtherConnector {
+  bool is_running = false;       // a task has read its offsets, and may commit new ones
+  std::set<std::string> topics;  // that it has used
+  std::vector<SourceOffset> offsets;
+};
+
 // Every SourceContext of a worker is one.
 class KafkaSourceContext : public SourceContext {
  public:
@@ -46,6 +55,11 @@ class KafkaSourceContext : public SourceContext {
   virtual const kafka::Config& worker_client(ClientKind kind) const = 0;
   // All that were committed when the task started.
   virtual std::vector<SourceOffset> stored_offsets() const = 0;
+  // For a mirror, which moves the offsets of source connectors. They block, and use the worker's own offset store.
+  virtual Result<OtherConnector> other_connector(const std::string& name) = 0;
+  virtual Result<void> write_offsets_of(const std::string& connector, std::span<const SourceOffset> offsets) = 0;
+  // Empty if the worker is standalone.
+  virtual std::string offsets_topic() const = 0;
   // Whether transforms may drop records or send them to other topics.
   virtual bool has_transforms() const = 0;
   // Whether neither transforms nor converters change a CopiedRecord.

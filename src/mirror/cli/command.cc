@@ -16,6 +16,8 @@ using tools::Takes;
 constexpr ArgumentRule name_rule{"name", "", Takes::text, Need::required, "The name of the mirror."};
 constexpr ArgumentRule source_rule{"--source", "", Takes::text, Need::required,
                                    "A Kafka client's properties file for the cluster to copy from."};
+constexpr ArgumentRule source_login_rule{"--source", "", Takes::text, Need::none,
+                                         "A client's properties file for the source (the mirror's login)."};
 constexpr ArgumentRule source_server_rule{"--source-server", "", Takes::text, Need::none,
                                           "HOST:PORT of the source, instead of the file's bootstrap.servers."};
 constexpr ArgumentRule timeout_rule{"--timeout", "", Takes::integer, Need::none,
@@ -62,21 +64,24 @@ std::vector<MirrorCommand> mirror_commands() {
                        {"--topics", "", Takes::text, Need::required,
                         "A regular expression for whole topic names; can be repeated."}})},
       {"status",
-       "Show each partition's lag and errors.",
+       "Show each partition's lag, and what is not copied.",
        mirror_cli::show_status,
        {name_rule,
-        {"--wait", "", Takes::nothing, Need::none, "First wait until the lag is 0; exit with 1 after --timeout."},
+        {"--wait", "", Takes::nothing, Need::none,
+         "First wait until all that the source has now is copied; exit with 1 after --timeout."},
         timeout_rule}},
       {"verify",
-       "Compare the records of both clusters.",
+       "Compare the records, settings, groups, schemas and ACLs of both clusters.",
        mirror_cli::verify_mirror,
        {name_rule,
         topic_rule,
         {"--content", "", Takes::nothing, Need::none, "The default: a mirror is always compared by content."},
         {"--rate", "", Takes::long_integer, Need::none, "Bytes per second to read from both clusters (33554432)."},
-        {"--source", "", Takes::text, Need::none, "A client's properties file for the source (the mirror's login)."},
+        source_login_rule,
         source_server_rule,
-        {"--bootstrap-server", "-b", Takes::text, Need::none, "A server of the target (the worker's)."}}},
+        {"--bootstrap-server", "-b", Takes::text, Need::none, "A server of the target (the worker's)."},
+        {"--target-registry", "", Takes::text, Need::none,
+         "The target's registry, as this machine reaches it (the mirror's)."}}},
       {"pause", "Stop copying for now.", mirror_cli::pause_mirror, {name_rule, timeout_rule}},
       {"resume",
        "Go on after a pause or a failure.",
@@ -88,7 +93,13 @@ std::vector<MirrorCommand> mirror_commands() {
       {"promote",
        "Copy the rest from a source that no longer grows, and make the topics writable.",
        mirror_cli::promote_mirror,
-       {name_rule, topic_rule, timeout_rule}},
+       {name_rule,
+        topic_rule,
+        {"--dry-run", "", Takes::nothing, Need::none,
+         "Only tell whether that is safe now, and who still uses the source."},
+        source_login_rule,
+        source_server_rule,
+        timeout_rule}},
       {"failover",
        "Make the topics writable without the source, and report what is missing.",
        mirror_cli::fail_over,
@@ -108,7 +119,7 @@ std::vector<MirrorCommand> mirror_commands() {
 Result<int> run_mirror_command(const MirrorCommand& command, const tools::Arguments& arguments) {
   HW_TRY(check_output_format(arguments));
   if (arguments.text("name") == "" || arguments.text("--name") == "") return failure("The mirror's name is empty.");
-  for (const char* option : {"--source", "--source-server", "--bootstrap-server", "--topic"})
+  for (const char* option : {"--source", "--source-server", "--bootstrap-server", "--topic", "--target-registry"})
     if (arguments.text(option) == "") return failure(std::string(option) + " is empty.");
   if (arguments.integer("--timeout").value_or(1) < 1) return failure("--timeout must be at least 1.");
   HW_ASSIGN(const Endpoint worker, Endpoint::open(arguments, "HIGHWATER_CONNECT_URL", "http://localhost:8083"));

@@ -9,6 +9,8 @@
 #include "cli/service_client/confirmation.h"
 #include "cli/service_client/output_format.h"
 #include "common/foundation/base/try.h"
+#include "mirror/cli/dry_run.h"
+#include "mirror/cli/listing.h"
 #include "mirror/cli/mirror.h"
 #include "mirror/cli/output.h"
 #include "mirror/cli/partition_comparison.h"
@@ -61,6 +63,7 @@ class Selection {
 
   bool is_all() const { return names_.empty(); }
   bool contains(const Json& topic) const { return is_all() || tools::holds(names_, topic["topic"].text()); }
+  mirroring::TopicNames names() const { return {names_.begin(), names_.end()}; }
   Json pattern() const { return is_all() ? Json() : Json(topics_pattern(names_)); }
 
   Result<void> check(const Mirror& mirror) const {
@@ -131,7 +134,7 @@ void add_source_ends(const Json& earlier, Json& report) {
   }
 }
 
-// Returns 1 if a topic was never copied.
+// Returns 1 if something that matches was never copied, or is in conflict.
 int print_ends(const Invocation& call, const Selection& selection, const Json& report) {
   Json rows = Json::array();
   Json notes = Json::array();
@@ -159,10 +162,11 @@ int print_ends(const Invocation& call, const Selection& selection, const Json& r
                                partition["fault_offset"].text(), partition["fault"].text()));
     }
   }
-  for (const std::string_view kind : {"groups", "schemas"})
-    if (!report[kind]["error"].is_null()) notes.push(fmt::format("{}: {}", kind, report[kind]["error"].text()));
-  for (const auto& [group, why] : report["groups"]["skipped"].members())
-    notes.push(fmt::format("groups: {} is not copied: {}", group, why.text()));
+  using enum mirroring::ItemState;
+  is_complete = is_complete && inventory_lines(report, {pending, conflict}, selection.names()).empty();
+  for (const std::string& line : copy_errors(report)) notes.push(line);
+  for (const std::string& line : inventory_lines(report, {copied, pending, left_out, conflict}, selection.names()))
+    notes.push(line);
   if (has_failed_over)
     notes.push(
         fmt::format("The source may have taken more records after it was last seen. When it is back, highwater "
@@ -172,6 +176,7 @@ int print_ends(const Invocation& call, const Selection& selection, const Json& r
     print_json(Json::object({{"name", call.name},
                              {"state", has_failed_over ? "failed_over" : "promoted"},
                              {"partitions", rows},
+                             {"inventory", report["inventory"]},
                              {"notes", notes}}));
   } else {
     print_table(rows);
@@ -195,6 +200,10 @@ Result<int> switch_over(const Invocation& call, std::string_view state) {
   const Selection selection(call.arguments);
   HW_TRY(selection.check(mirror));
   HW_ASSIGN(const MirrorView view, mirror.view());
+  if (call.arguments.has("--dry-run")) {
+    HW_TRY(refuse_ended(call, view));
+    return rehearse_promotion(call, mirror, selection.names());
+  }
   if (selection.has_ended_in(view.report)) return print_ends(call, selection, view.report);
   if (state == "failover") HW_TRY(services::confirm(call.arguments, failover_consequence(view)));
   HW_ASSIGN(const MirrorView latest, mirror.view());
@@ -231,7 +240,12 @@ Result<int> resume_mirror(const Invocation& call) {
   return tell_done(call, "Resumed");
 }
 
-Result<int> promote_mirror(const Invocation& call) { return switch_over(call, "promote"); }
+Result<int> promote_mirror(const Invocation& call) {
+  for (const char* option : {"--source", "--source-server"})
+    if (call.arguments.has(option) && !call.arguments.has("--dry-run"))
+      return failure(fmt::format("{} applies only to --dry-run.", option));
+  return switch_over(call, "promote");
+}
 
 Result<int> fail_over(const Invocation& call) { return switch_over(call, "failover"); }
 

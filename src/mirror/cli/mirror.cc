@@ -172,8 +172,12 @@ Result<void> Mirror::configure(std::string_view method, Json keys) {
 
 Result<std::optional<MirrorView>> Mirror::wait(const tools::Arguments& arguments,
                                                const std::function<bool(const Json&)>& is_done) const {
-  const int timeout = arguments.integer("--timeout").value_or(default_timeout_seconds);
-  HW_ASSIGN(Polling polling, Polling::begin(Duration::from_seconds(timeout)));
+  return wait_for(Duration::from_seconds(arguments.integer("--timeout").value_or(default_timeout_seconds)), is_done);
+}
+
+Result<std::optional<MirrorView>> Mirror::wait_for(Duration limit,
+                                                   const std::function<bool(const Json&)>& is_done) const {
+  HW_ASSIGN(Polling polling, Polling::begin(limit));
   for (std::string told;;) {
     // The status of a new connector follows its configuration, and a worker may restart meanwhile.
     auto seen = view();

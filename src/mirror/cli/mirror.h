@@ -52,6 +52,9 @@ class Mirror {
   // --timeout. Tells on stderr what the task waits for.
   Result<std::optional<MirrorView>> wait(const tools::Arguments& arguments,
                                          const std::function<bool(const Json& report)>& is_done) const;
+  // The same with a limit of its own.
+  Result<std::optional<MirrorView>> wait_for(Duration limit,
+                                             const std::function<bool(const Json& report)>& is_done) const;
 
   // With its stored state, which a new mirror of that name would continue.
   Result<void> remove() const;

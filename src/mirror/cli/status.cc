@@ -2,11 +2,16 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <map>
+#include <optional>
+#include <set>
+#include <utility>
 
 #include "cli/commands/target.h"
 #include "cli/framework/words.h"
 #include "cli/service_client/output_format.h"
 #include "common/foundation/base/try.h"
+#include "mirror/cli/listing.h"
 #include "mirror/cli/mirror.h"
 #include "mirror/cli/output.h"
 #include "mirror/cli/partition_comparison.h"
@@ -30,6 +35,7 @@ Json problems_of(const MirrorView& view) {
       if (partition["state"].text() == "failed")
         problems.push(partition_name(topic, partition) + ": " + partition["error"].text());
   }
+  for (const std::string& line : inventory_lines(view.report, {mirroring::ItemState::conflict})) problems.push(line);
   return problems;
 }
 
@@ -39,8 +45,6 @@ Json notes_of(const MirrorView& view) {
   bool can_accept_loss = false;
   if (!view.has_failed() && !view.message.empty()) notes.push(view.message);
   for (const Json& topic : view.report["topics"].items()) {
-    for (const auto& [key, why] : topic["skipped_settings"].members())
-      notes.push(fmt::format("{}: the setting {} is not copied: {}", topic["topic"].text(), key, why.text()));
     for (const Json& partition : topic["partitions"].items()) {
       if (partition["state"].text() != "failed" && !partition["error"].is_null())
         notes.push(partition_name(topic, partition) + ": " + partition["error"].text());
@@ -51,12 +55,10 @@ Json notes_of(const MirrorView& view) {
     }
   }
   if (can_accept_loss) notes.push("highwater mirror resume --accept-loss goes on without the removed records.");
-  for (const std::string_view kind : {"groups", "schemas", "acls", "settings"}) {
-    const Json& synced = view.report[kind];
-    if (!synced["error"].is_null()) notes.push(fmt::format("{}: {}", kind, synced["error"].text()));
-    for (const auto& [name, why] : synced["skipped"].members())
-      notes.push(fmt::format("{}: {} is not copied: {}", kind, name, why.text()));
-  }
+  for (const std::string& line : copy_errors(view.report))
+    if (view.message.empty() || !line.ends_with(view.message)) notes.push(line);
+  using enum mirroring::ItemState;
+  for (const std::string& line : inventory_lines(view.report, {copied, pending, left_out})) notes.push(line);
   return notes;
 }
 
@@ -91,6 +93,7 @@ void print_status(Json status) {
   for (const char* key : {"name", "state", "topics", "lag", "lag_seconds"}) summary.add(key, status[key]);
   for (const char* kind : {"groups", "schemas", "acls"})
     if (!status[kind].is_null()) summary.add(kind, status[kind]["copied"]);
+  if (status["connectors"]["copied"].as_int() > 0) summary.add("connectors", status["connectors"]["copied"]);
   print_table(Json::array({summary}));
   if (partitions.size() > 0) print_line("");
   print_table(partitions);
@@ -98,6 +101,51 @@ void print_status(Json status) {
   for (const char* kind : {"problems", "notes"})
     for (const Json& line : status[kind].items()) print_line(line.text());
 }
+
+// What the source had when `status --wait` began. Its lag may never be 0.
+class Backlog {
+ public:
+  bool is_copied(const Json& report) {
+    if (!began_ms_) began_ms_ = report["now_ms"].as_int().value_or(0);
+    if (has_ended(report) || report["failed_partitions"].as_int() > 0) return true;
+    if (report["state"].text() == "checking" || report["listed"].as_bool() == false) return false;
+    const bool has_records = has_all_records(report), has_objects = has_all_objects(report);
+    return has_records && (has_objects || report["state"].text() == "paused");
+  }
+
+ private:
+  bool has_all_records(const Json& report) {
+    const bool is_first = ends_.empty();
+    bool has_all = true;
+    for (const Json& topic : report["topics"].items()) {
+      if (has_ended(topic)) continue;
+      for (const Json& partition : topic["partitions"].items()) {
+        const std::string name = partition_name(topic, partition);
+        if (!is_first && !ends_.contains(name)) continue;
+        std::optional<std::int64_t>& end = ends_[name];
+        const auto seen = partition["source_end"].as_int();
+        // A source can be truncated above the copy's position.
+        if (seen && partition["source_end_ms"].as_int() >= began_ms_) end = std::min(end.value_or(*seen), *seen);
+        has_all = has_all && end && partition["position"].as_int() >= end;
+      }
+    }
+    return has_all;
+  }
+
+  bool has_all_objects(const Json& report) {
+    std::set<std::pair<std::string, std::string>> pending;
+    for (const Json& item : report["inventory"].items())
+      if (std::pair key(item["kind"].text(), item["name"].text());
+          item["state"].text() == "pending" && (!pending_ || pending_->contains(key)))
+        pending.insert(std::move(key));
+    pending_ = std::move(pending);
+    return pending_->empty() || !copy_errors(report).empty();
+  }
+
+  std::optional<std::int64_t> began_ms_;  // by the worker's clock
+  std::map<std::string, std::optional<std::int64_t>> ends_;
+  std::optional<std::set<std::pair<std::string, std::string>>> pending_;
+};
 
 }  // namespace
 
@@ -125,14 +173,13 @@ Result<int> show_status(const Invocation& call) {
   if (!waits && call.arguments.has("--timeout")) return failure("--timeout applies only to --wait.");
   std::optional<MirrorView> awaited;
   if (waits) {
-    HW_ASSIGN(awaited, mirror.wait(call.arguments, [](const Json& report) {
-      return report["lag"].as_int() == 0 || has_ended(report) || report["failed_partitions"].as_int() > 0;
-    }));
+    Backlog backlog;
+    HW_ASSIGN(awaited, mirror.wait(call.arguments, [&](const Json& report) { return backlog.is_copied(report); }));
   }
   HW_ASSIGN(const MirrorView view, awaited ? Result<MirrorView>(*awaited) : mirror.view());
   Json status = summary_of(call.name, view);
   status.add("partitions", partition_rows(view.report));
-  for (const char* kind : {"groups", "schemas", "acls"}) status.add(kind, view.report[kind]);
+  for (const char* kind : {"groups", "connectors", "schemas", "acls", "inventory"}) status.add(kind, view.report[kind]);
   const bool has_problems = status.add("problems", problems_of(view)).size() > 0;
   status.add("notes", notes_of(view));
   if (services::wants_json(call.arguments)) {
@@ -140,7 +187,7 @@ Result<int> show_status(const Invocation& call) {
   } else {
     print_status(std::move(status));
   }
-  if (waits && !awaited) return failure("The lag has not reached 0 in time.");
+  if (waits && !awaited) return failure("The mirror has not caught up in time.");
   return std::max(tools::end_well(), has_problems ? 1 : 0);
 }
 

@@ -6,20 +6,18 @@
 #include <utility>
 
 #include "cli/commands/target.h"
-#include "cli/framework/properties_file.h"
-#include "cli/framework/words.h"
+#include "cli/framework/console.h"
 #include "cli/queries/offsets.h"
 #include "cli/service_client/output_format.h"
 #include "client/internal/admin.h"
-#include "client/internal/settings.h"
 #include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
 #include "common/foundation/base/whole_number.h"
-#include "connect/api/secrets.h"
 #include "mirror/cli/mirror.h"
 #include "mirror/cli/output.h"
 #include "mirror/cli/partition_comparison.h"
 #include "mirror/cli/partition_reader.h"
-#include "mirror/cli/source_file.h"
+#include "mirror/cli/verify_objects.h"
 #include "mirror/clusters/filters.h"
 
 namespace highwater::mirror_cli {
@@ -38,51 +36,6 @@ Result<T> on_cluster(std::string_view name, tools::Outcome<T> outcome) {
   if (outcome) return std::move(*outcome);
   const tools::Refusal& refusal = outcome.error();
   return failure(fmt::format("On the {}: {}", name, refusal.config_error.value_or(refusal.text)));
-}
-
-// Whoever wrote the mirror's configuration must not make this machine send its files or tickets anywhere.
-Result<Properties> login_of_mirror(const Json& config) {
-  Properties all = properties_of(config);
-  Properties login = connect::take_prefix(all, "source.cluster.");
-  std::erase_if(login, [](const auto& entry) {
-    const std::string& key = entry.first;
-    return key != "bootstrap.servers" && key != "security.protocol" && !key.starts_with("ssl.") &&
-           !key.starts_with("sasl.");
-  });
-  const std::string mechanism(connect::trimmed_value(login, "sasl.mechanism"));
-  const bool has_sasl = lower_case(std::string(connect::trimmed_value(login, "security.protocol"))).contains("sasl");
-  const bool has_password =
-      login.contains("sasl.jaas.config") && (mechanism == "PLAIN" || mechanism.starts_with("SCRAM-"));
-  const bool is_complete = std::ranges::none_of(login, [](const auto& entry) {
-    return entry.first.ends_with(".location") || entry.second.contains("${") || entry.second.contains(connect::hidden);
-  });
-  if (is_complete && (!has_sasl || has_password)) return login;
-  return failure(
-      "The mirror's login to the source is hidden from you, or depends on the worker's machine. Use --source "
-      "CLIENT.properties.");
-}
-
-Result<std::unique_ptr<Session>> open_source(const tools::Arguments& arguments, const Json& config) {
-  tools::Connection connection{.servers = {}, .properties = {}, .audience = tools::Connection::Audience::people};
-  if (const auto path = arguments.text("--source")) {
-    HW_ASSIGN(SourceFile file, read_source_file(*path, arguments.text("--source-server")));
-    connection.properties = std::move(file.cluster);
-  } else {
-    HW_ASSIGN(connection.properties, login_of_mirror(config));
-  }
-  connection.servers = arguments.text("--source-server").value_or(connection.properties["bootstrap.servers"]);
-  return on_cluster("source", Session::open(connection));
-}
-
-Result<std::unique_ptr<Session>> open_copy(const tools::Arguments& arguments, const Json& report) {
-  HW_ASSIGN(tools::Connection connection, on_cluster("target", tools::read_connection(arguments)));
-  connection.audience = tools::Connection::Audience::people;
-  if (connection.servers.empty()) {
-    HW_ASSIGN(const Properties settings, on_cluster("target", tools::resolve_settings(connection.properties)));
-    connection.servers = SettingReader(settings).word("bootstrap.servers", report["target_servers"].text());
-  }
-  if (connection.servers.empty()) connection.servers = "localhost:9092";
-  return on_cluster("target", Session::open(connection));
 }
 
 // What one cluster says about the topics. The other cluster's requests stop this one's clock, hence run_for().
@@ -168,10 +121,14 @@ class Verification {
     for (const Json& topic : report["topics"].items()) reported_[topic["topic"].text()] = &topic;
   }
 
-  Result<std::vector<Part>> run(const connect::mirroring::NameFilter& filter, const std::vector<std::string>& chosen) {
+  // Checks that the clusters are the mirror's, and returns the topics to compare.
+  Result<std::set<std::string>> open(const mirroring::NameFilter& filter, const std::vector<std::string>& chosen) {
     HW_TRY(source_.load_topics(report_["source_cluster_id"], "--source"));
     HW_TRY(copy_.load_topics(report_["target_cluster_id"], "--bootstrap-server"));
-    HW_ASSIGN(const std::set<std::string> topics, select_topics(filter, chosen));
+    return select_topics(filter, chosen);
+  }
+
+  std::vector<Part> run(const std::set<std::string>& topics) {
     for (Survey* survey : {&source_, &copy_}) {
       survey->load_settings(topics);
       survey->load_offsets(tools::OffsetTime::earliest);
@@ -286,17 +243,29 @@ Result<int> verify_mirror(const Invocation& call) {
   if (!limit) return failure(limit.error().text);
   HW_ASSIGN(const Mirror mirror, Mirror::open(call.worker, call.name));
   HW_ASSIGN(const Json report, mirror.report());
-  HW_ASSIGN(const connect::Config keys, topic_keys(call.worker, properties_of(mirror.config())));
-  HW_ASSIGN(const auto source_session, open_source(call.arguments, mirror.config()));
-  HW_ASSIGN(const auto copy_session, open_copy(call.arguments, report));
+  HW_ASSIGN(const connect::Config settings, mirror_settings(call.worker, mirror));
+  HW_ASSIGN(const tools::Connection to_source, source_connection(call.arguments, mirror.config()));
+  HW_ASSIGN(const tools::Connection to_target, target_connection(call.arguments, report));
+  HW_ASSIGN(const auto source_session, on_cluster("source", Session::open(to_source)));
+  HW_ASSIGN(const auto copy_session, on_cluster("target", Session::open(to_target)));
   tools::Progress progress(copy_session->reactor(), "read", -1);
   ReadPace pace{*limit, progress};
   ReadCluster source{*source_session, "source", pace};
   ReadCluster copy{*copy_session, "target", pace};
-  HW_ASSIGN(
-      const auto parts,
-      Verification(mirror.config(), report, source, copy).run({keys, "topics"}, call.arguments.values("--topic")));
+  Verification records(mirror.config(), report, source, copy);
+  const std::vector<std::string> chosen = call.arguments.values("--topic");
+  HW_ASSIGN(const std::set<std::string> topics, records.open({settings, "topics"}, chosen));
+  HW_ASSIGN(Site source_site, Site::open("source", to_source));
+  HW_ASSIGN(Site target_site, Site::open("target", to_target));
+  const mirroring::TopicNames selection(chosen.begin(), chosen.end());
+  // First, because the records may take long, and the report gets old.
+  const std::vector<Part> objects =
+      verify_objects({call, mirror, settings, report, inventory_of(report), selection}, source_site, target_site);
+  std::vector<Part> parts = records.run(topics);
+  parts.insert(parts.end(), objects.begin(), objects.end());
   progress.end();
+  for (const std::string& line : inventory_lines(report, {mirroring::ItemState::left_out}, selection))
+    tools::complain("{}\n", printable(line));
   return tools::comparison::report(parts,
                                    services::wants_json(call.arguments) ? tools::Output::json : tools::Output::table);
 }

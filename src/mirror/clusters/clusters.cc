@@ -169,6 +169,10 @@ bool is_denied(const kafka::Error& error) {
          error.code == api::wire_code(cluster_authorization_failed);
 }
 
+bool may_pass(const kafka::Error& error) {
+  return error.is_transient() && error.code != api::wire_code(api::ErrorCode::invalid_request);
+}
+
 int task_of(std::string_view name, std::int32_t partition, int task_count) {
   const std::uint64_t first = static_cast<std::uint32_t>(murmur2_hash(as_bytes(name)));
   return static_cast<int>((first + static_cast<std::uint64_t>(partition)) % static_cast<std::uint64_t>(task_count));

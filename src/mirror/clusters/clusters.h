@@ -43,6 +43,8 @@ struct Clusters {
 std::unexpected<TaskError> cluster_error(Side side, const kafka::Error& error);
 bool is_missing_topic(const kafka::Error& error);
 bool is_denied(const kafka::Error& error);
+// Transient, and not the answer of a broker that lacks a kind of resource.
+bool may_pass(const kafka::Error& error);
 
 // Which of `task_count` tasks has a topic's partition, or a group. It does not change when others come and go.
 int task_of(std::string_view name, std::int32_t partition, int task_count);

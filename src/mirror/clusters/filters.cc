@@ -63,4 +63,8 @@ bool NameFilter::matches(std::string_view name) const {
   return (includes_all_ || matches_one(include_, name, false)) && !matches_one(exclude_, name, true);
 }
 
+bool NameFilter::excludes(std::string_view name) const {
+  return (includes_all_ || matches_one(include_, name, false)) && matches_one(exclude_, name, true);
+}
+
 }  // namespace highwater::connect::mirroring

@@ -27,6 +27,8 @@ class NameFilter {
   static void check(Config& config);
 
   bool matches(std::string_view name) const;
+  // Whether only the exclusions keep it from matching.
+  bool excludes(std::string_view name) const;
 
  private:
   bool includes_all_ = false;

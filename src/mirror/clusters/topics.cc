@@ -115,6 +115,11 @@ void add_setting_keys(std::vector<ConfigKey>& keys) {
                    "org.apache.kafka.connect.mirror.DefaultConfigPropertyFilter")});
 }
 
+bool is_local_setting(const std::string& key) {
+  return key.starts_with("remote.") || key.starts_with("local.retention.") || key.ends_with(".throttled.replicas") ||
+         key == "min.insync.replicas" || key == "unclean.leader.election.enable";
+}
+
 SettingCopier::SettingCopier(const Config& config, kafka::Admin& target,
                              std::function<bool(const std::string&)> also_excluded)
     : target_(&target),

@@ -34,6 +34,13 @@ kafka::Result<void> ensure_compacted_topic(kafka::Admin& admin, const std::strin
 // Adds config.properties.exclude, its older spelling, use.defaults.from and the filter's class.
 void add_setting_keys(std::vector<ConfigKey>& keys);
 
+// Settings that describe one cluster's brokers or storage. A mirror that keeps offsets never copies them.
+bool is_local_setting(const std::string& key);
+// They decide which records are kept or accepted, so it copies them even if they are the source's defaults.
+inline constexpr const char* pinned_settings[] = {"cleanup.policy",        "retention.ms",          "retention.bytes",
+                                                  "delete.retention.ms",   "min.compaction.lag.ms", "max.message.bytes",
+                                                  "message.timestamp.type"};
+
 // By which a copy removes records that its original keeps.
 struct LossySetting {
   std::string key;

@@ -7,31 +7,20 @@
 #include "mirror/clusters/topics.h"
 
 namespace highwater::connect::offset_mirror {
-namespace {
 
 using kafka::Acl;
+using mirroring::Items;
+using mirroring::ItemState;
 
-bool applies_to_mirror(const Acl& acl, const mirroring::NameFilter& groups, const MirrorState& state) {
-  const bool is_prefix = acl.pattern == Acl::Pattern::prefixed;
-  const bool is_wildcard = !is_prefix && acl.name == "*";
-  if (acl.resource == Acl::Resource::transactional_id) return true;
-  if (acl.resource == Acl::Resource::group) return is_prefix || is_wildcard || groups.matches(acl.name);
-  if (acl.resource != Acl::Resource::topic) return false;
-  for (auto topic = state.topics.lower_bound(is_wildcard ? "" : acl.name); topic != state.topics.end(); ++topic) {
-    if (!is_wildcard && (is_prefix ? !topic->first.starts_with(acl.name) : topic->first != acl.name)) break;
-    if (topic->second.phase == Phase::mirroring) return true;
-  }
-  return false;
-}
-
-}  // namespace
-
-TaskResult<> sync_acls(mirroring::Clusters& clusters, const mirroring::NameFilter& groups, StateStore& store) {
+TaskResult<Items> sync_acls(mirroring::Clusters& clusters, const mirroring::TopicScope& scope,
+                            const mirroring::NameFilter& groups, const Items& earlier, StateStore& store) {
   MirrorState& state = store.state();
+  Items items;
   std::set<std::string> originals;
   const auto select = [&](std::vector<Acl> acls) {
     for (const Acl& acl : acls) originals.insert(acl_key(acl));
-    std::erase_if(acls, [&](const Acl& acl) { return !applies_to_mirror(acl, groups, state); });
+    items = mirroring::list_acls(acls, scope, groups, {}, earlier);
+    std::erase_if(acls, [&](const Acl& acl) { return !mirroring::acl_applies(acl, scope.mirrored, groups); });
     return acls;
   };
   HW_ASSIGN(const std::vector<Acl> created, mirroring::copy_acls(clusters, select));
@@ -41,7 +30,8 @@ TaskResult<> sync_acls(mirroring::Clusters& clusters, const mirroring::NameFilte
   for (const auto permission : {Acl::Permission::allow, Acl::Permission::deny}) {
     std::vector<Acl> revoked;
     for (const auto& [key, acl] : state.acls)
-      if (acl.permission == permission && !originals.contains(key) && applies_to_mirror(acl, groups, state))
+      if (acl.permission == permission && !originals.contains(key) &&
+          mirroring::acl_applies(acl, scope.mirrored, groups))
         revoked.push_back(acl);
     if (revoked.empty()) continue;
     if (const auto deleted = clusters.target.delete_acls(revoked); !deleted)
@@ -49,7 +39,16 @@ TaskResult<> sync_acls(mirroring::Clusters& clusters, const mirroring::NameFilte
     for (const Acl& acl : revoked) state.acls.erase(acl_key(acl));
     store.save_soon();
   }
-  return {};
+  return items;
+}
+
+TaskResult<Items> list_uncopied_acls(kafka::Admin& source, const mirroring::TopicScope& scope,
+                                     const mirroring::NameFilter& groups) {
+  const mirroring::Item left_out{ItemState::left_out, "ACLs are copied only with --acls"};
+  const auto acls = source.list_acls();
+  if (acls) return mirroring::list_acls(*acls, scope, groups, left_out, {});
+  if (mirroring::may_pass(acls.error())) return mirroring::cluster_error(mirroring::Side::source, acls.error());
+  return mirroring::is_denied(acls.error()) ? Items{{mirroring::all_items, left_out}} : Items();
 }
 
 }  // namespace highwater::connect::offset_mirror

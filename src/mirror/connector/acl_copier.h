@@ -1,13 +1,18 @@
-// Copies the ACLs of mirrored topics, of the groups whose offsets are copied, and of transactional ids. Blocks.
+// Copies the ACLs that mirror/inventory/acl_plan.h selects. Blocks. Both functions return the inventory's items.
 #pragma once
 
 #include "mirror/clusters/clusters.h"
-#include "mirror/clusters/filters.h"
 #include "mirror/connector/state.h"
+#include "mirror/inventory/acl_plan.h"
 
 namespace highwater::connect::offset_mirror {
 
 // Also deletes those that the mirror has created and the source no longer has, but no others.
-TaskResult<> sync_acls(mirroring::Clusters& clusters, const mirroring::NameFilter& groups, StateStore& store);
+TaskResult<mirroring::Items> sync_acls(mirroring::Clusters& clusters, const mirroring::TopicScope& scope,
+                                       const mirroring::NameFilter& groups, const mirroring::Items& earlier,
+                                       StateStore& store);
+// For a mirror that copies none.
+TaskResult<mirroring::Items> list_uncopied_acls(kafka::Admin& source, const mirroring::TopicScope& scope,
+                                                const mirroring::NameFilter& groups);
 
 }  // namespace highwater::connect::offset_mirror

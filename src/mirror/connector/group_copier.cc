@@ -4,237 +4,342 @@
 
 #include <algorithm>
 #include <utility>
-#include <vector>
 
-#include "client/internal/admin.h"
-#include "common/foundation/crypto/crc32c.h"
+#include "common/foundation/base/try.h"
 #include "common/io/linux/clock.h"
+#include "common/protocol/api/error_code.h"
 
 namespace highwater::connect::offset_mirror {
 namespace {
 
 using mirroring::GroupOffsets;
 using mirroring::GroupOutcome;
+using mirroring::Item;
+using mirroring::ItemState;
+using mirroring::Side;
 
-constexpr std::size_t groups_per_step = 100;
-constexpr Duration step_time = Duration::from_ms(500);
+constexpr Duration group_step_time = Duration::from_ms(500);
+// Item::version of a sink that has run on the target.
+constexpr std::string_view own_sink = "own";
 
-bool has_code(const kafka::Error& error, api::ErrorCode code) { return error.code == api::wire_code(code); }
-
-kafka::Result<GroupOffsets> read_share_offsets(kafka::Admin& admin, const std::string& group) {
-  const auto listed = admin.share_group_offsets(group);
-  if (!listed && !has_code(listed.error(), api::ErrorCode::group_id_not_found)) return std::unexpected(listed.error());
-  GroupOffsets offsets;
-  if (!listed) return offsets;
-  for (const auto& [partition, offset] : *listed)
-    if (offset.start.value_or(-1) >= 0) offsets[partition].offset = *offset.start;
-  return offsets;
-}
-
-GroupChecksums checksums_of(const GroupOffsets& offsets) {
-  GroupChecksums checksums;
-  for (const auto& [partition, entry] : offsets) {
-    std::int64_t& checksum = checksums[partition.topic];
-    checksum = crypto::crc32c(as_bytes(fmt::format("{}:{},", partition.index, entry.offset)),
-                              static_cast<std::uint32_t>(checksum));
-  }
-  return checksums;
+TaskError group_failure(const std::string& name, Side side, const kafka::Error& error) {
+  TaskError cause = mirroring::cluster_error(side, error).error();
+  // The group has another type on the target.
+  if (error.code == api::wire_code(api::ErrorCode::group_id_not_found)) cause.kind = TaskError::Kind::fatal;
+  if (side == Side::source && mirroring::is_denied(error))
+    cause.text = "The mirror's user on the source needs the right DESCRIBE on group " + name;
+  return cause;
 }
 
 }  // namespace
 
-TaskResult<> GroupCopier::list_groups() {
-  const auto listed = clusters_->source.list_groups();
-  if (!listed) return mirroring::cluster_error(mirroring::Side::source, listed.error());
-  std::map<std::string, Group> known = std::exchange(groups_, {});
-  for (const kafka::GroupName& name : *listed) {
-    const bool is_share = name.protocol == "share";
-    const bool has_offsets =
-        is_share || name.protocol.empty() || name.protocol == "consumer" || name.protocol == "streams";
-    if (!has_offsets || !filter_.matches(name.id)) continue;
-    Group& group = groups_[name.id] = std::move(known[name.id]);
-    group.is_share = is_share;
-    due_.push_back(name.id);
+// -- From the source --
+
+GroupCopier::Group& GroupCopier::add_group(const kafka::GroupName& name, std::map<std::string, Group>& known) {
+  const auto earlier = known.find(name.id);
+  Group& group = groups_[name.id];
+  if (earlier != known.end()) {
+    group = std::move(earlier->second);
+  } else if (const Item* item = find_item(items_of(*inventory_, mirroring::ItemKind::group), name.id)) {
+    if (!item->version.empty()) group.outcome = *item;
+    if (group.outcome && group.outcome->state == ItemState::copied) group.outcome->reason.clear();
   }
-  std::erase_if(status_.skipped, [this](const auto& entry) { return !groups_.contains(entry.first); });
-  std::erase_if(*checksums_, [this](const auto& entry) {
-    if (groups_.contains(entry.first)) return false;
-    if (!filter_.matches(entry.first)) return true;
-    const auto probe = mirroring::read_group_offsets(clusters_->source, entry.first);
-    if (probe || !mirroring::is_denied(probe.error())) return probe || !probe.error().is_transient();
-    status_.skipped[entry.first] = "The mirror's user on the source no longer has the right DESCRIBE on it";
-    return false;
-  });
-  // A broker leaves out the groups that the user may not describe, without an error.
-  if (listed->empty()) {
-    const auto probe = mirroring::read_group_offsets(clusters_->source, "highwater-mirror");
-    if (!probe && mirroring::is_denied(probe.error()))
-      status_.skipped["*"] = "The source lists no group. If it has any, its user needs the right DESCRIBE on them";
-  }
-  failure_.reset();
-  left_out_.clear();
+  group.name = name;
+  group.is_listed = true;
+  group.is_excluded = !filter_.matches(name.id);
+  // An excluded group is read only to learn whether it belongs into the inventory.
+  if (!group.is_excluded || !group.offsets || name.state != "Empty") due_.push_back(name.id);
+  return group;
+}
+
+// The source has deleted or hidden them.
+TaskResult<> GroupCopier::add_unlisted(std::map<std::string, Group>& known) {
+  std::erase_if(state_->groups, [this](const auto& entry) { return !filter_.matches(entry.first); });
+  if (std::ranges::all_of(state_->groups, [this](const auto& entry) { return groups_.contains(entry.first); }))
+    return {};
+  const auto listed = clusters_->target.list_groups();
+  if (!listed) return mirroring::cluster_error(Side::target, listed.error());
+  for (const kafka::GroupName& name : *listed)
+    if (state_->groups.contains(name.id) && !groups_.contains(name.id)) add_group(name, known).is_listed = false;
+  std::erase_if(state_->groups, [this](const auto& entry) { return !groups_.contains(entry.first); });
   return {};
 }
 
-TaskResult<bool> GroupCopier::step() {
-  if (due_.empty()) HW_TRY(list_groups());
-  std::vector<std::string> moved;
-  for (const Instant deadline = io::read_monotonic() + step_time;
-       !due_.empty() && moved.size() < groups_per_step && io::read_monotonic() < deadline; due_.pop_front()) {
-    const std::string& name = due_.front();
-    Group& group = groups_.at(name);
-    auto offsets = read(name, group);
-    if (!offsets) {
-      skip(name, mirroring::Side::source, offsets.error());
-      continue;
-    }
-    group.offsets = std::move(*offsets);
-    if (group.offsets == group.committed) {
-      status_.skipped.erase(name);
-    } else {
-      moved.push_back(name);
-    }
+TaskResult<> GroupCopier::list_groups() {
+  const auto listed = clusters_->source.list_groups();
+  if (!listed) return mirroring::cluster_error(Side::source, listed.error());
+  std::map<std::string, Group> known = std::exchange(groups_, {});
+  for (const kafka::GroupName& name : *listed)
+    if (mirroring::has_offsets(name) && (filter_.matches(name.id) || filter_.excludes(name.id))) add_group(name, known);
+  if (TaskResult<> added = add_unlisted(known); !added) {
+    groups_.merge(known);
+    due_.clear();
+    return added;
   }
-  const CopiedRanges ranges = moved.empty() ? CopiedRanges() : copies_.confirm();
-  for (const std::string& name : moved) commit(name, groups_.at(name), ranges);
-  if (!due_.empty()) return false;
-  status_.copied = static_cast<std::size_t>(std::ranges::count_if(
-      groups_, [this](const auto& entry) { return entry.second.is_copied && !status_.skipped.contains(entry.first); }));
-  return true;
+  may_be_hidden_ = false;
+  // A broker leaves out the groups that the user may not describe, without an error.
+  if (listed->empty()) {
+    const auto probe = mirroring::read_group_offsets(clusters_->source, "highwater-mirror");
+    may_be_hidden_ = !probe && mirroring::is_denied(probe.error());
+  }
+  return {};
+}
+
+void GroupCopier::read_group(Group& group, const mirroring::TopicScope& scope, const kafka::Offsets& earlier_ends) {
+  auto offsets = mirroring::read_positions(clusters_->source, group.name, earlier_ends);
+  group.read_failure.reset();
+  if (!offsets) {
+    if (!group.is_excluded) group.read_failure = group_failure(group.name.id, Side::source, offsets.error());
+    return;
+  }
+  group.topics.clear();
+  for (const auto& entry : *offsets)
+    if (scope.has(entry.first.topic)) group.topics.insert(entry.first.topic);
+  group.is_unrelated = group.topics.empty() && !offsets->empty();
+  const auto is_other = [&](const auto& entry) { return !scope.mirrored.contains(entry.first.topic); };
+  std::erase_if(*offsets, is_other);
+  if (group.applied) std::erase_if(*group.applied, is_other);
+  for (const auto& [partition, entry] : *offsets) {
+    if (!has_read_) break;
+    const bool is_known = group.offsets && group.offsets->contains(partition);
+    if (!is_known || group.offsets->at(partition).offset != entry.offset) group.moved.insert(partition.topic);
+  }
+  group.offsets = std::move(*offsets);
+  group.was_given = was_given(group, [&](const std::string& topic) { return scope.mirrored.contains(topic); });
+  if (!differs(group)) group.write_failure.reset();
+}
+
+bool GroupCopier::differs(const Group& group) const {
+  if (group.is_excluded || group.read_failure || !group.offsets || group.offsets == group.applied) return false;
+  return !group.offsets->empty() || group.was_given;
+}
+
+bool GroupCopier::was_given(const Group& group, const std::function<bool(const std::string&)>& counts) const {
+  const auto given = state_->groups.find(group.name.id);
+  return given != state_->groups.end() &&
+         std::ranges::any_of(given->second, [&](const auto& entry) { return counts(entry.first); });
+}
+
+TaskResult<std::optional<GroupCopier::Offsets>> GroupCopier::read(const mirroring::TopicScope& scope,
+                                                                  const kafka::Offsets& earlier_ends) {
+  if (due_.empty()) HW_TRY(list_groups());
+  for (const Instant deadline = io::read_monotonic() + group_step_time;
+       !due_.empty() && io::read_monotonic() < deadline; due_.pop_front())
+    read_group(groups_.at(due_.front()), scope, earlier_ends);
+  if (!due_.empty()) return std::nullopt;
+  has_read_ = true;
+  Offsets differing;
+  for (const auto& [name, group] : groups_)
+    if (differs(group)) differing.emplace(name, *group.offsets);
+  return differing;
 }
 
 void GroupCopier::start_over() {
   due_.clear();
-  for (auto& entry : groups_) entry.second.committed.clear();
+  for (auto& [name, group] : groups_) {
+    group.applied.reset();
+    if (group.is_excluded) group.offsets.reset();
+  }
+}
+
+TaskResult<std::optional<std::string>> GroupCopier::find_readers(const CopiedRanges& ranges) {
+  std::vector<kafka::GroupName> listed;
+  for (const auto& entry : groups_)
+    if (entry.second.is_listed) listed.push_back(entry.second.name);
+  auto members = mirroring::find_members(clusters_->source, listed);
+  if (!members) return mirroring::cluster_error(Side::source, members.error());
+  std::map<std::string, std::string> idle;
+  for (const auto& [name, group] : groups_) {
+    const GroupOffsets offsets = group.offsets.value_or(GroupOffsets());
+    const auto reader = mirroring::find_source_reader((*members)[name], offsets, ranges);
+    if (reader) idle[name] = reader->members;
+    if (group.is_excluded) continue;
+    if (reader && reader->behind)
+      return fmt::format(
+          "Group {} still reads {}-{} on the source: {}. Stop its consumers first; one that was killed stays a member "
+          "until its session ends",
+          name, reader->behind->topic, reader->behind->index, reader->members);
+    // A consumer that assigns its partitions itself is no member.
+    for (const auto& [partition, entry] : offsets)
+      if (group.moved.contains(partition.topic) && ranges.contains(partition) &&
+          entry.offset < ranges.at(partition).end)
+        return fmt::format("Group {} still commits offsets of {} on the source. Stop its consumers first", name,
+                           partition.topic);
+  }
+  for (auto& [name, group] : groups_) group.members = idle[name];
+  return std::nullopt;
+}
+
+// -- To the target --
+
+void GroupCopier::offer(Offsets offsets) {
+  offsets.merge(offered_);
+  offered_ = std::move(offsets);
+}
+
+void GroupCopier::commit(const CopiedRanges& ranges) {
+  for (const Instant deadline = io::read_monotonic() + group_step_time;
+       !offered_.empty() && io::read_monotonic() < deadline; offered_.erase(offered_.begin()))
+    if (const auto group = groups_.find(offered_.begin()->first); group != groups_.end())
+      apply(group->second, offered_.begin()->second, ranges);
+}
+
+void GroupCopier::apply(Group& group, const GroupOffsets& offsets, const CopiedRanges& ranges) {
+  GroupOffsets clamped = mirroring::clamp_offsets(offsets, ranges);
+  const auto has_range = [&](const std::string& topic) {
+    const auto range = ranges.lower_bound({topic, 0});
+    return range != ranges.end() && range->first.topic == topic;
+  };
+  if (clamped.empty() && !was_given(group, has_range)) return;
+  GroupOffsets applied = group.applied.value_or(GroupOffsets());
+  std::erase_if(applied, [&](const auto& entry) { return ranges.contains(entry.first); });
+  applied.merge(clamped);
+  if (applied == group.applied) return;
+  auto outcome = write(group, offsets, ranges);
+  group.write_failure.reset();
+  if (!outcome) {
+    group.write_failure = group_failure(group.name.id, Side::target, outcome.error());
+    return;
+  }
+  group.applied = outcome->state == ItemState::copied ? std::optional(std::move(applied)) : std::nullopt;
+  group.outcome = std::move(*outcome);
+}
+
+kafka::Result<Item> GroupCopier::write(const Group& group, const GroupOffsets& offsets, const CopiedRanges& ranges) {
+  kafka::Admin& target = clusters_->target;
+  const std::string& name = group.name.id;
+  // A broker omits the partitions of a share group whose state it cannot read.
+  mirroring::GroupEvidence evidence{offsets, {}, {}, !mirroring::is_share_group(group.name) || !group.is_listed};
+  HW_ASSIGN(evidence.target, mirroring::read_positions(target, group.name));
+  if (state_->groups.contains(name)) evidence.given = state_->groups.at(name);
+  // Two sites may each run a sink of one name. To move the target's while it rests would make it skip records.
+  const Item sink{ItemState::left_out,
+                  "A sink of this name has run on the target. To replace its offsets, reset them there",
+                  {},
+                  std::string(own_sink)};
+  if (group.outcome && group.outcome->version == own_sink && !evidence.target.empty()) return sink;
+  const mirroring::OffsetChecksums found = mirroring::checksums_of(evidence.target);
+  const bool has_own_offsets = !found.empty() && found != evidence.given;
+  // What a group has in such a topic is left from the time before this mirror.
+  for (const auto& [topic, checksum] : found)
+    if (const auto own = state_->topics.find(topic); own != state_->topics.end() && own->second.is_continued)
+      evidence.given[topic] = checksum;
+  mirroring::GroupPlan plan = mirroring::plan_group(evidence, ranges);
+  HW_ASSIGN(const GroupOutcome committed, mirroring::commit_positions(target, group.name, plan.commits));
+  bool has_members = committed == GroupOutcome::has_members;
+  if (!has_members) {
+    const auto removed = mirroring::remove_positions(target, group.name, plan.removals);
+    if (!removed && !mirroring::is_denied(removed.error())) return std::unexpected(removed.error());
+    has_members = removed == GroupOutcome::has_members;
+    if (!removed) {
+      plan.conflict = "The source has deleted offsets of it. To follow, the worker's user needs the right DELETE on it";
+      HW_ASSIGN(const GroupOffsets left, mirroring::read_positions(target, group.name));
+      for (const kafka::Partition& partition : plan.removals)
+        plan.given[partition.topic] = mirroring::checksums_of(left)[partition.topic];
+    }
+  }
+  if (!has_members && !plan.conflict.empty()) {
+    HW_ASSIGN(const mirroring::GroupMembers members,
+              mirroring::find_members(target, {{.id = name, .protocol = group.name.protocol}}));
+    has_members = !members.empty();
+  }
+  if (has_members && has_own_offsets && name.starts_with("connect-")) return sink;
+  if (has_members) return Item{ItemState::left_out, "It has members on the target", {}, "{}"};
+  state_->groups[name] = plan.given;
+  if (plan.given.empty()) state_->groups.erase(name);
+  return Item{plan.conflict.empty() ? ItemState::copied : ItemState::conflict,
+              plan.conflict,
+              {},
+              mirroring::checksums_text(plan.given)};
 }
 
 void GroupCopier::catch_up(const CopiedRanges& ranges) {
   for (auto& [name, group] : groups_) {
-    GroupOffsets behind;
-    for (const auto& [partition, offset] : group.offsets) {
-      const auto range = ranges.find(partition);
-      const auto known = group.committed.find(partition);
-      if (range != ranges.end() && (known == group.committed.end() || known->second.offset < offset.offset))
-        behind[partition] = {std::min(offset.offset, range->second.end), offset.metadata};
-    }
-    if (!behind.empty()) apply(name, group, behind);
+    if (!group.offsets || !group.applied) continue;
+    CopiedRanges behind;
+    for (const auto& [partition, given] : *group.applied)
+      if (ranges.contains(partition) && group.offsets->contains(partition) &&
+          given.offset < group.offsets->at(partition).offset)
+        behind[partition] = ranges.at(partition);
+    if (!behind.empty()) apply(group, *group.offsets, behind);
   }
 }
 
 void GroupCopier::limit_to(const CopiedRanges& ranges) {
-  if (checksums_->empty()) return;
+  if (state_->groups.empty()) return;
   kafka::Admin& target = clusters_->target;
   const auto listed = target.list_groups();
-  if (!listed) return skip("*", mirroring::Side::target, listed.error());
-  for (const kafka::GroupName& name : *listed) {
-    const auto given = checksums_->find(name.id);
-    if (given == checksums_->end() ||
+  if (!listed) limit_failure_ = group_failure("", Side::target, listed.error());
+  for (const kafka::GroupName& name : listed.value_or(std::vector<kafka::GroupName>())) {
+    const auto given = state_->groups.find(name.id);
+    if (given == state_->groups.end() ||
         std::ranges::none_of(given->second, [&](const auto& topic) { return ranges.contains({topic.first, 0}); }))
       continue;
-    const bool is_share = name.protocol == "share";
-    const auto current =
-        is_share ? read_share_offsets(target, name.id) : mirroring::read_group_offsets(target, name.id);
-    // A failover must not wait for a coordinator once for each group.
-    if (!current && current.error().is_transient()) return skip("*", mirroring::Side::target, current.error());
+    const auto current = mirroring::read_positions(target, name);
     GroupOffsets beyond;
     for (const auto& [partition, entry] : current.value_or(GroupOffsets()))
       if (const auto range = ranges.find(partition); range != ranges.end() && entry.offset > range->second.end)
         beyond[partition] = {range->second.end, entry.metadata};
-    const auto outcome =
-        is_share ? commit_share_offsets(name.id, beyond) : mirroring::commit_group_offsets(target, name.id, beyond);
-    if (!current || !outcome) {
-      skip(name.id, mirroring::Side::target, current ? outcome.error() : current.error());
-    } else if (*outcome == GroupOutcome::has_members) {
-      status_.skipped[name.id] = "It is beyond the end of a copy, and has members on the target";
+    const auto outcome = mirroring::commit_positions(target, name, beyond);
+    if (!current || !outcome)
+      limit_failure_ = group_failure(name.id, Side::target, current ? outcome.error() : current.error());
+    if (outcome == GroupOutcome::has_members)
+      limit_failure_ =
+          fatal(fmt::format("Group {} is beyond the end of a copy, and has members on the target", name.id)).error();
+    // A failover must not wait for a coordinator once for each group.
+    if (!current && current.error().is_transient()) return;
+  }
+}
+
+// -- Status --
+
+std::optional<mirroring::Items> GroupCopier::items(const std::string& waiting, const std::string& overdue) const {
+  if (!has_read_) return std::nullopt;
+  mirroring::Items items;
+  if (may_be_hidden_)
+    items[mirroring::all_items] = {
+        ItemState::left_out, "The source lists no group. If it has any, its user needs the right DESCRIBE on them"};
+  for (const auto& [name, group] : groups_) {
+    const std::optional<TaskError>& failed = group.read_failure ? group.read_failure : group.write_failure;
+    if (group.topics.empty() && !state_->groups.contains(name) && !failed && group.members.empty()) continue;
+    Item item = group.outcome.value_or(Item{ItemState::pending, waiting});
+    if (group.is_excluded) {
+      item = {ItemState::left_out, "Excluded by groups.exclude"};
+    } else if (failed && (!failed->is_retriable() || item.state == ItemState::pending)) {
+      item = {failed->is_retriable() ? ItemState::pending : ItemState::conflict, failed->text, {}, item.version};
+    } else if (!group.outcome && group.offsets && group.offsets->empty() && !differs(group)) {
+      item = {ItemState::left_out, "It has no offset in a topic that is mirrored"};
+    } else if (item.state == ItemState::copied && differs(group)) {
+      item.reason = overdue;
     }
+    if (!group.members.empty())
+      item.reason +=
+          fmt::format("{}It still has members on the source: {}", item.reason.empty() ? "" : ". ", group.members);
+    item.topics = group.topics;
+    items.emplace(name, std::move(item));
   }
+  return items;
 }
 
-kafka::Result<GroupOffsets> GroupCopier::read(const std::string& name, const Group& group) {
-  auto offsets = group.is_share ? read_share_offsets(clusters_->source, name)
-                                : mirroring::read_group_offsets(clusters_->source, name);
-  if (offsets) std::erase_if(*offsets, [this](const auto& entry) { return !copies_.is_mirrored(entry.first); });
-  return offsets;
+std::optional<TaskError> GroupCopier::failure() const {
+  for (const auto& entry : groups_)
+    if (entry.second.read_failure || entry.second.write_failure)
+      return entry.second.read_failure ? entry.second.read_failure : entry.second.write_failure;
+  return limit_failure_;
 }
 
-void GroupCopier::commit(const std::string& name, Group& group, const CopiedRanges& ranges) {
-  std::erase_if(group.committed, [&](const auto& entry) { return !group.offsets.contains(entry.first); });
-  GroupOffsets clamped;
-  for (const auto& [partition, offset] : group.offsets) {
-    const auto range = ranges.find(partition);
-    if (range == ranges.end()) {
-      left_out_.insert(partition.topic);
-      continue;
-    }
-    // Below the copy's start, a consumer would apply auto.offset.reset, and might skip to the end.
-    const mirroring::GroupOffset wanted{std::min(std::max(offset.offset, range->second.start), range->second.end),
-                                        offset.metadata};
-    if (const auto known = group.committed.find(partition); known == group.committed.end() || known->second != wanted)
-      clamped.emplace(partition, wanted);
-  }
-  if (clamped.empty()) {
-    status_.skipped.erase(name);
-  } else {
-    apply(name, group, clamped);
-  }
+std::vector<kafka::GroupName> GroupCopier::related() const {
+  std::vector<kafka::GroupName> names;
+  for (const auto& [name, group] : groups_)
+    if (group.is_listed && !group.is_excluded && !group.is_unrelated) names.push_back(group.name);
+  return names;
 }
 
-void GroupCopier::apply(const std::string& name, Group& group, const GroupOffsets& clamped) {
-  kafka::Admin& target = clusters_->target;
-  const auto current = group.is_share ? read_share_offsets(target, name) : mirroring::read_group_offsets(target, name);
-  if (!current) return skip(name, mirroring::Side::target, current.error());
-  const GroupChecksums found = checksums_of(*current);
-  const auto is_as_given = [&](const std::string& topic) {
-    const auto given = checksums_->find(name);
-    return given != checksums_->end() && given->second.contains(topic) && given->second.at(topic) == found.at(topic);
-  };
-  GroupOffsets changes, reached;
-  std::string kept;
-  for (const auto& [partition, wanted] : clamped) {
-    const auto own = current->find(partition);
-    const std::int64_t original = group.offsets.at(partition).offset;
-    const bool is_further = own != current->end() && own->second.offset > std::max(wanted.offset, original);
-    if (is_further && !is_as_given(partition.topic)) {
-      kept = fmt::format("It is at offset {} of {}-{} on the target, beyond its offset {} on the source",
-                         own->second.offset, partition.topic, partition.index, original);
-      continue;
-    }
-    if (is_further || own == current->end() || own->second.offset < wanted.offset) changes.emplace(partition, wanted);
-    reached.emplace(partition, wanted);
-  }
-  const auto outcome =
-      group.is_share ? commit_share_offsets(name, changes) : mirroring::commit_group_offsets(target, name, changes);
-  if (!outcome) return skip(name, mirroring::Side::target, outcome.error());
-  if (*outcome == GroupOutcome::has_members) {
-    status_.skipped[name] = "It has members on the target";
-    return;
-  }
-  status_.skipped.erase(name);
-  if (!kept.empty()) status_.skipped[name] = std::move(kept);
-  group.is_copied = true;
-  for (const auto& [partition, offset] : reached) group.committed[partition] = offset;
-  for (const auto& [topic, checksum] : checksums_of(group.committed)) (*checksums_)[name][topic] = checksum;
-}
-
-kafka::Result<GroupOutcome> GroupCopier::commit_share_offsets(const std::string& name, const GroupOffsets& offsets) {
-  if (offsets.empty()) return GroupOutcome::unchanged;
-  std::map<client::GroupPartition, Offset> starts;
-  for (const auto& [partition, offset] : offsets) starts[kafka::from_program(partition)] = offset.offset;
-  const kafka::AdminBody& body = kafka::AdminBody::of(clusters_->target);
-  const std::string what = "Setting the offsets of share group '" + name + "'";
-  const auto results = body.run(what, client::admin::alter_share_group_offsets(body.handle(), name, starts));
-  if (!results && has_code(results.error(), api::ErrorCode::non_empty_group)) return GroupOutcome::has_members;
-  if (!results) return std::unexpected(results.error());
-  HW_TRY(kafka::first_error(body.convert_each(what + " for", *results)));
-  return GroupOutcome::committed;
-}
-
-void GroupCopier::skip(const std::string& name, mirroring::Side side, const kafka::Error& error) {
-  TaskError cause = mirroring::cluster_error(side, error).error();
-  // The group has another type on the target.
-  if (has_code(error, api::ErrorCode::group_id_not_found)) cause.kind = TaskError::Kind::fatal;
-  status_.skipped[name] = cause.text;
-  if (!failure_) failure_ = std::move(cause);
+std::set<std::string> GroupCopier::unrelated() const {
+  std::set<std::string> names;
+  for (const auto& [name, group] : groups_)
+    if (group.is_unrelated) names.insert(names.end(), name);
+  return names;
 }
 
 }  // namespace highwater::connect::offset_mirror

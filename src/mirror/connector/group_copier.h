@@ -1,6 +1,5 @@
-// Copies the offsets of consumer, streams and share groups. An offset is clamped to the copy, and is not committed
-// while the group has members on the target. A group follows the source backwards only from offsets that the mirror
-// gave it. All calls block.
+// Reads the offsets of consumer, streams and share groups on the source, and commits them on the target as
+// mirror/inventory/group_plan.h decides. Between the two they wait for their cut. All calls block.
 #pragma once
 
 #include <cstdint>
@@ -10,72 +9,92 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
-#include "mirror/clusters/groups.h"
 #include "mirror/connector/state.h"
-#include "mirror/connector/sync_status.h"
+#include "mirror/inventory/group_plan.h"
 
 namespace highwater::connect::offset_mirror {
 
-struct CopiedRange {
-  std::int64_t start = 0, end = 0;
-};
-using CopiedRanges = std::map<kafka::Partition, CopiedRange>;
+using mirroring::CopiedRanges;
 
 class GroupCopier {
  public:
-  struct Copies {
-    std::function<bool(const kafka::Partition&)> is_mirrored;
-    // Called after offsets were read: the partitions whose source is still the log that was copied.
-    std::function<CopiedRanges()> confirm;
-  };
+  using Offsets = std::map<std::string, mirroring::GroupOffsets>;
 
-  // `clusters` and `checksums`, which are durable, outlive the object.
-  GroupCopier(const Config& config, mirroring::Clusters& clusters, Copies copies,
-              std::map<std::string, GroupChecksums>& checksums)
-      : clusters_(&clusters), filter_(config, "groups"), copies_(std::move(copies)), checksums_(&checksums) {}
+  // All but `config` outlive the object. `state` has the checksums of what the groups were given.
+  GroupCopier(const Config& config, mirroring::Clusters& clusters, MirrorState& state,
+              const mirroring::Inventory& inventory)
+      : clusters_(&clusters), filter_(config, "groups"), state_(&state), inventory_(&inventory) {}
 
-  // Copies some groups. Returns true when all have had their turn; the next call begins again.
-  TaskResult<bool> step();
-  // The next step() begins again, and also compares the groups that have not moved on the source.
+  // Reads some groups. Once all have had their turn, it returns those that differ from the target, and the next call
+  // begins again. `earlier_ends` are the source's.
+  TaskResult<std::optional<Offsets>> read(const mirroring::TopicScope& scope, const kafka::Offsets& earlier_ends);
+  bool has_read() const { return has_read_; }
+  // The next read() begins again, and also returns the groups that have not moved on the source.
   void start_over();
-  // Moves the groups that the last pass had to clamp, without the source.
+
+  // They replace those that are not committed yet.
+  void offer(Offsets offsets);
+  void withdraw_offers() { offered_.clear(); }
+  bool has_offers() const { return !offered_.empty(); }
+  // Commits some of the offered groups.
+  void commit(const CopiedRanges& ranges);
+
+  // For a promotion of these partitions, after a read(). Returns why it must be refused: a consumer can still move on
+  // the source. Other groups with members there get a remark.
+  TaskResult<std::optional<std::string>> find_readers(const CopiedRanges& ranges);
+  // Moves the groups that had to be clamped, without the source.
   void catch_up(const CopiedRanges& ranges);
   // Moves back the copied groups that are beyond the final ends, because the target has lost records. They would skip
   // new ones. Needs no source.
   void limit_to(const CopiedRanges& ranges);
 
-  const SyncStatus& status() const { return status_; }
-  // Of the last pass: the first group that could not be read or committed.
-  const std::optional<TaskError>& failure() const { return failure_; }
-  // The topics of which the last pass had an offset, but no confirmed range.
-  const std::set<std::string>& left_out() const { return left_out_; }
+  // Nothing before the first read() is complete. `waiting` is why offsets are not offered, if that is known; it is
+  // shown for groups that were copied before only if `overdue` has it too.
+  std::optional<mirroring::Items> items(const std::string& waiting, const std::string& overdue) const;
+  // Of the first group that could not be read or committed.
+  std::optional<TaskError> failure() const;
+  // As listed last: those that read the mirror's topics, and the names of those that read only others.
+  std::vector<kafka::GroupName> related() const;
+  std::set<std::string> unrelated() const;
 
  private:
   struct Group {
-    bool is_share = false;
-    mirroring::GroupOffsets offsets;    // on the source, of mirrored topics
-    mirroring::GroupOffsets committed;  // what the target has, unless its consumers have moved on since
-    bool is_copied = false;
+    kafka::GroupName name;
+    bool is_listed = true;  // by the source; otherwise the target still has offsets from it
+    bool is_excluded = false;
+    std::optional<mirroring::GroupOffsets> offsets;  // on the source, of mirrored topics
+    mirroring::TopicNames topics;                    // of the mirror, in which it has offsets
+    mirroring::TopicNames moved;                     // while this task has watched
+    bool is_unrelated = false;
+    bool was_given = false;                          // offsets of a mirrored topic, as of the last reading
+    std::optional<mirroring::GroupOffsets> applied;  // what the target has, unless its consumers have moved on since
+    std::optional<mirroring::Item> outcome;
+    std::optional<TaskError> read_failure, write_failure;
+    std::string members;  // on the source, at a promotion
   };
 
   TaskResult<> list_groups();
-  kafka::Result<mirroring::GroupOffsets> read(const std::string& name, const Group& group);
-  void commit(const std::string& name, Group& group, const CopiedRanges& ranges);
-  void apply(const std::string& name, Group& group, const mirroring::GroupOffsets& clamped);
-  kafka::Result<mirroring::GroupOutcome> commit_share_offsets(const std::string& name,
-                                                              const mirroring::GroupOffsets& offsets);
-  void skip(const std::string& name, mirroring::Side side, const kafka::Error& error);
+  TaskResult<> add_unlisted(std::map<std::string, Group>& known);
+  Group& add_group(const kafka::GroupName& name, std::map<std::string, Group>& known);
+  void read_group(Group& group, const mirroring::TopicScope& scope, const kafka::Offsets& earlier_ends);
+  bool differs(const Group& group) const;
+  bool was_given(const Group& group, const std::function<bool(const std::string& topic)>& counts) const;
+  void apply(Group& group, const mirroring::GroupOffsets& offsets, const CopiedRanges& ranges);
+  kafka::Result<mirroring::Item> write(const Group& group, const mirroring::GroupOffsets& offsets,
+                                       const CopiedRanges& ranges);
 
   mirroring::Clusters* clusters_;
   mirroring::NameFilter filter_;
-  Copies copies_;
-  std::map<std::string, GroupChecksums>* checksums_;
+  MirrorState* state_;
+  const mirroring::Inventory* inventory_;
   std::map<std::string, Group> groups_;
   std::deque<std::string> due_;  // in this pass
-  SyncStatus status_;
-  std::optional<TaskError> failure_;
-  std::set<std::string> left_out_;
+  Offsets offered_;
+  bool has_read_ = false;
+  bool may_be_hidden_ = false;  // all groups of the source
+  std::optional<TaskError> limit_failure_;
 };
 
 }  // namespace highwater::connect::offset_mirror

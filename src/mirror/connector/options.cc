@@ -7,7 +7,7 @@
 #include "common/foundation/base/whole_number.h"
 #include "connect/connectors/web/client/target.h"
 #include "mirror/clusters/topics.h"
-#include "mirror/connector/schema_copier.h"
+#include "mirror/connector/registry_client.h"
 
 // clang-format off
 #define HW_MIRROR_BEARER_KEYS(prefix)                                                                                  \
@@ -111,13 +111,20 @@ std::vector<ConfigKey> mirror_keys() {
        INT32_MAX},
       {"replication.factor", KeyType::int32, "-1", "Of new topics; -1 is the broker's default.", {}, -1, INT16_MAX},
       {"sync.topic.configs.enabled", KeyType::boolean, "true", "Follow changes of topic settings."},
-      {"sync.group.offsets.enabled", KeyType::boolean, "true", "Copy the offsets of groups."},
+      {"sync.group.offsets.enabled", KeyType::boolean, "true", "Copy the offsets of groups and of source connectors."},
       {"sync.topic.acls.enabled", KeyType::boolean, "false", "Copy the ACLs of topics, groups and transactional ids."},
       interval_key("refresh.topics.interval.seconds", "5", "How often new topics and partitions are looked for."),
       interval_key("sync.topic.configs.interval.seconds", "60", "How often topic settings are copied."),
       interval_key("sync.group.offsets.interval.seconds", "5", "How often the offsets of groups are copied."),
       interval_key("sync.topic.acls.interval.seconds", "60", "How often ACLs are copied."),
       interval_key("sync.schemas.interval.seconds", "5", "How often schemas are copied. Records wait for that."),
+      {"sync.schemas.before.records", KeyType::boolean, "true",
+       "With false, records do not wait for their schemas, so they go on while a registry is down."},
+      {"connectors.exclude", KeyType::list, unset, "Regular expressions for the source connectors to leave out."},
+      {"source.offset.storage.topic", KeyType::string, unset,
+       "The offsets topic of the source's Connect workers; by default connect-offsets, or the only name like it."},
+      {"source.status.storage.topic", KeyType::string, unset,
+       "Their status topic; by default named like the offsets topic."},
       {"subjects.exclude", KeyType::list, unset, "Regular expressions for the subjects to leave out."},
       {"source.schema.registry.url", KeyType::string, unset, "The registry from which schemas are copied."},
       {"source.schema.registry.basic.auth.user.info", KeyType::password, unset, "USER:PASSWORD for it."},
@@ -138,6 +145,8 @@ std::vector<ConfigKey> mirror_keys() {
       key.default_value =
           R"(mm2.*\.internal, .*\.replica, __.*, _schemas, _schema_encoders, _confluent.*, _redpanda.*, )"
           "connect-(configs?|offsets?|status)";
+    // Offsets stay the same, so sinks can continue.
+    if (key.name == "groups.exclude") key.default_value = "console-consumer-.*, __.*";
     if (key.name == "admin.timeout.ms") key.default_value = "15000";
   }
   return keys;
@@ -148,9 +157,10 @@ void validate_mirror(Config& config) {
   mirroring::check_source_and_client_keys(config);
   const Options parsed(config);
   if (config.integer("replication.factor") == 0) config.reject("replication.factor", "expected -1 or at least 1");
-  for (const std::string& text : config.list("subjects.exclude"))
-    if (const auto pattern = Regex::compile(text); !pattern)
-      config.reject("subjects.exclude", fmt::format("{} is not a regular expression: {}", text, pattern.error().text));
+  for (const char* key : {"subjects.exclude", "connectors.exclude"})
+    for (const std::string& text : config.list(key))
+      if (const auto pattern = Regex::compile(text); !pattern)
+        config.reject(key, fmt::format("{} is not a regular expression: {}", text, pattern.error().text));
   constexpr std::string_view source = "source.schema.registry.url", target = "target.schema.registry.url";
   if (config.text(source).empty() && config.text(target).empty()) return;
   for (const std::string_view key : {source, target}) {

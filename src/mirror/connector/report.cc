@@ -10,6 +10,7 @@ namespace highwater::connect::offset_mirror {
 namespace {
 
 using mirror::Progress;
+using mirroring::ItemKind;
 
 constexpr std::array<std::string_view, 5> state_names{"waiting", "copying", "paused", "failed", "ended"};
 
@@ -34,6 +35,11 @@ struct Lag {
 
 bool is_over(const TopicView& topic) {
   return !topic.partitions.empty() && topic.partitions.front().state == Progress::State::ended;
+}
+
+ItemKind summarized_kind(std::string_view member) {
+  if (member == "schemas") return ItemKind::subject;
+  return mirroring::kind_named(member.substr(0, member.size() - 1)).value_or(ItemKind::topic);
 }
 
 }  // namespace
@@ -65,9 +71,37 @@ MirrorView Report::current(mirror::CopierTotals& totals) const {
 
 Json Report::text(const std::string& text) const { return text.empty() ? Json() : Json(secrets_.redact(text)); }
 
-Json Report::texts(const std::map<std::string, std::string>& entries) const {
+Json Report::skipped_settings(const mirroring::Inventory& inventory, const std::string& topic) const {
+  const mirroring::Items& items = items_of(inventory, ItemKind::setting);
+  const std::string prefix = topic + ' ';
   Json json = Json::object();
-  for (const auto& [key, value] : entries) json.add(key, text(value));
+  for (auto item = items.lower_bound(prefix); item != items.end() && item->first.starts_with(prefix); ++item)
+    json.add(item->first.substr(prefix.size()), text(item->second.reason));
+  return json;
+}
+
+Json Report::summarize(const mirroring::Items& items, const std::string& error) const {
+  std::int64_t copied = 0;
+  Json skipped = Json::object();
+  for (const auto& [name, item] : items) {
+    if (item.state == mirroring::ItemState::copied) {
+      copied += item.count;
+    } else if (item.state != mirroring::ItemState::pending) {
+      skipped.add(name, text(item.reason));
+    }
+  }
+  return Json::object({{"copied", copied}, {"skipped", std::move(skipped)}, {"error", text(error)}});
+}
+
+Json Report::list(const mirroring::Inventory& inventory) const {
+  Json json = Json::array();
+  for (const auto& [kind, items] : inventory) {
+    for (const auto& [name, item] : items) {
+      Json& entry = json.push(Json::object({{"kind", kind_name(kind)}, {"name", name}}));
+      const Json members = item.to_json();
+      for (const auto& [key, value] : members.members()) entry.add(key, key == "reason" ? text(item.reason) : value);
+    }
+  }
   return json;
 }
 
@@ -99,7 +133,8 @@ Json Report::describe() const {
   const MirrorView view = current(totals);
   const std::int64_t now_ms = io::read_wall().ms;
   // What a topic lacked at its failover counts only once no topic is mirrored any more.
-  const bool are_all_over = std::ranges::all_of(view.topics, [](const auto& entry) { return is_over(entry.second); });
+  const bool are_all_over = std::ranges::all_of(
+      view.topics, [](const auto& entry) { return entry.second.state == "refused" || is_over(entry.second); });
   Lag lag;
   Json topics = Json::array();
   for (const auto& [name, topic] : view.topics) {
@@ -108,7 +143,7 @@ Json Report::describe() const {
                                             {"state", topic.state},
                                             {"error", text(topic.error)},
                                             {"source_topic_id", topic.source_id.empty() ? Json() : topic.source_id},
-                                            {"skipped_settings", texts(topic.skipped_settings)}}));
+                                            {"skipped_settings", skipped_settings(view.inventory, name)}}));
     Json& partitions = entry.add("partitions", Json::array());
     for (const Progress& progress : topic.partitions)
       partitions.push(describe_partition(name, static_cast<std::int32_t>(partitions.size()), progress, now_ms));
@@ -116,21 +151,22 @@ Json Report::describe() const {
   const bool is_known = view.state != "checking" && lag.unknown == 0;
   Json json = Json::object({{"state", view.state},
                             {"checked", view.is_checked},
+                            {"listed", view.is_listed},
+                            {"now_ms", now_ms},
                             {"request", view.request},
                             {"refused", text(view.refusal)},
                             {"message", text(view.message)},
                             {"source_cluster_id", view.source_cluster_id.empty() ? Json() : view.source_cluster_id},
                             {"target_cluster_id", view.target_cluster_id},
                             {"target_servers", view.target_servers},
+                            {"target_offsets_topic", text(view.target_offsets_topic)},
                             {"lag", is_known ? Json(lag.records) : Json()},
                             {"lag_ms", is_known && lag.unknown_ms == 0 ? Json(lag.ms) : Json()},
                             {"failed_partitions", lag.failed}});
   json.add("topics", std::move(topics));
-  for (const auto& [kind, sync] : view.syncs)
-    json.add(
-        kind,
-        sync ? Json::object({{"copied", sync->copied}, {"skipped", texts(sync->skipped)}, {"error", text(sync->error)}})
-             : Json());
+  for (const auto& [member, error] : view.errors)
+    json.add(member, error ? summarize(items_of(view.inventory, summarized_kind(member)), *error) : Json());
+  json.add("inventory", list(view.inventory));
   return json;
 }
 
@@ -161,10 +197,16 @@ void Report::write_metrics(metrics::TextWriter& out) const {
   out.counter("highwater_mirror_records_total", "Records that were copied.").add(mirror, totals.records);
   out.counter("highwater_mirror_bytes_total", "Bytes of the batches that were copied.").add(mirror, totals.bytes);
   out.counter("highwater_mirror_lost_offsets_total", "Offsets whose loss was accepted.").add(mirror, lost);
-  for (const auto& [kind, sync] : view.syncs)
-    if (sync)
-      out.gauge("highwater_mirror_sync_failing", "1 while groups, schemas, ACLs or settings cannot be copied.")
-          .add(mirror.with("kind", kind), sync->error.empty() ? 0 : 1);
+  for (const auto& [kind, error] : view.errors)
+    if (error)
+      out.gauge("highwater_mirror_sync_failing",
+                "1 while groups, connectors, schemas, ACLs or settings cannot be copied.")
+          .add(mirror.with("kind", kind), error->empty() ? 0 : 1);
+  std::int64_t conflicts = 0;
+  for (const auto& entry : view.inventory)
+    conflicts += std::ranges::count(entry.second, mirroring::ItemState::conflict,
+                                    [](const auto& one) { return one.second.state; });
+  out.gauge("highwater_mirror_conflicts", "Items of the inventory that need a person.").add(mirror, conflicts);
 }
 
 }  // namespace highwater::connect::offset_mirror

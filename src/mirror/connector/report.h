@@ -11,8 +11,8 @@
 #include "connect/api/secrets.h"
 #include "connect/api/task_report.h"
 #include "mirror/connector/state.h"
-#include "mirror/connector/sync_status.h"
 #include "mirror/copier/copier_thread.h"
+#include "mirror/inventory/inventory.h"
 
 namespace highwater::connect::offset_mirror {
 
@@ -20,17 +20,19 @@ struct TopicView {
   std::string_view state;
   std::string error;
   std::string source_id;
-  std::map<std::string, std::string> skipped_settings;
   std::vector<mirror::Progress> partitions;  // unless the copier has them
 };
 
 struct MirrorView {
   std::string_view state = "checking";
   bool is_checked = false;  // this task has looked at the source's topics, or need not
+  bool is_listed = false;   // and at all other objects
   std::string request, refusal, message;
-  std::string source_cluster_id, target_cluster_id, target_servers;
+  std::string source_cluster_id, target_cluster_id, target_servers, target_offsets_topic;
   std::map<std::string, TopicView> topics;
-  std::map<std::string_view, std::optional<SyncStatus>> syncs;  // groups, schemas, acls and settings
+  mirroring::Inventory inventory;
+  // Of groups, connectors, schemas, acls and settings. Nothing if they are not copied.
+  std::map<std::string_view, std::optional<std::string>> errors;
 };
 
 class Report final : public TaskReport {
@@ -44,7 +46,9 @@ class Report final : public TaskReport {
  private:
   MirrorView current(mirror::CopierTotals& totals) const;
   Json text(const std::string& text) const;
-  Json texts(const std::map<std::string, std::string>& entries) const;
+  Json skipped_settings(const mirroring::Inventory& inventory, const std::string& topic) const;
+  Json summarize(const mirroring::Items& items, const std::string& error) const;
+  Json list(const mirroring::Inventory& inventory) const;
   Json describe_partition(const std::string& topic, std::int32_t index, const mirror::Progress& progress,
                           std::int64_t now_ms) const;
 

@@ -1,44 +1,21 @@
-// Copies the schemas of one registry to another over HTTP, with their ids and version numbers, references first. A
-// subject is in the mode IMPORT only while its versions are written. Nothing is deleted. All calls block.
+// Makes the target's registry follow the source's over HTTP, as mirror/inventory/schema_plan.h decides: versions with
+// their ids, soft deletions, configs and modes. A subject is in the mode IMPORT only while it is written. All calls
+// block.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
-#include <vector>
 
-#include "connect/connectors/web/client/target.h"
-#include "mirror/clusters/filters.h"
+#include "mirror/connector/registry_client.h"
 #include "mirror/connector/state.h"
-#include "mirror/connector/sync_status.h"
+#include "mirror/inventory/schema_plan.h"
 
 namespace highwater::connect::offset_mirror {
-
-// From the keys SIDE.schema.registry.basic.auth.* and .bearer.auth.*, where `side` is source or target.
-Result<void> add_registry_login(const Config& config, const std::string& side, http::ClientOptions& options);
-
-class RegistryClient {
- public:
-  // `side` is source or target.
-  static TaskResult<RegistryClient> create(const Config& config, std::string side, TaskContext& context);
-
-  // Tries each URL. A failure that may pass is an error; any other status is a response.
-  TaskResult<http::Response> send(std::string method, const std::string& path, const Json& body = {});
-  // Null if there is no such resource.
-  TaskResult<Json> get(const std::string& path);
-  std::string describe(const http::Response& response) const;
-
- private:
-  RegistryClient(web::Target target, std::vector<std::string> urls, std::string side)
-      : target_(std::move(target)), urls_(std::move(urls)), side_(std::move(side)) {}
-
-  web::Target target_;
-  std::vector<std::string> urls_;  // the one that last worked is first
-  std::string side_;
-};
 
 class SchemaCopier {
  public:
@@ -46,36 +23,69 @@ class SchemaCopier {
 
   // Reads both registries and writes nothing.
   TaskResult<> check_access();
-  // True if records may follow: every id of the source then means the same on the target, or nothing there. False if
-  // the state must be saved first.
-  TaskResult<bool> sync(StateStore& store);
+  // True if the records of all but the held topics may follow: every id of the source then means the same on the
+  // target, or nothing there. False if the state must be saved first.
+  TaskResult<bool> sync(StateStore& store, const mirroring::TopicScope& scope, const mirroring::Inventory& earlier);
+  // After a sync(). Copies the settings of some scopes, and returns true when all have had their turn.
+  TaskResult<bool> sync_settings(const mirroring::TopicScope& scope, const mirroring::Inventory& earlier);
+  // The next sync() reads the target again and repeats what it has refused, and sync_settings() begins again.
+  void start_over();
   // Gives back their modes to the subjects of an import that an earlier task did not finish. Needs only the target.
   TaskResult<> end_earlier_import(StateStore& store);
-  const SyncStatus& status() const { return status_; }
+
+  // Nothing until a sync(), or all sync_settings(), have succeeded.
+  const std::optional<mirroring::SchemaPlan>& plan() const { return plan_; }
+  std::optional<mirroring::Items> setting_items() const;
 
  private:
-  using Key = std::pair<std::string, std::int64_t>;  // subject and version
-  using Versions = std::map<Key, Json>;
-  struct Missing {
-    std::vector<Key> in_order;  // references first
-    std::set<Key> seen;
+  using Attempts = std::map<mirroring::VersionKey, mirroring::SchemaAttempt>;
+  // Of a context: its config on both sides, after the copying.
+  struct Defaults {
+    Json source, target;
   };
 
   SchemaCopier(RegistryClient source, RegistryClient target, mirroring::NameFilter filter)
       : source_(std::move(source)), target_(std::move(target)), filter_(std::move(filter)) {}
 
-  TaskResult<> load_target(const Versions& originals);
-  void add_missing(const Key& key, const Versions& originals, int depth, Missing& missing) const;
+  // schema_copier.cc
+  TaskResult<> load_target();
+  TaskResult<> find_abandoned_imports();
+  TaskResult<> reserve_ids();
+  TaskResult<> reserve_id(const std::string& context, std::int64_t id);
+  TaskResult<> remember_modes(const mirroring::SchemaPlan& plan, StateStore& store);
+  TaskResult<> carry_out(const mirroring::SchemaPlan& plan);
+  TaskResult<> begin_import(const std::string& subject);
   TaskResult<> restore_modes(const MirrorState& state);
-  TaskResult<> import_version(const Key& key, const Json& version);
-  TaskResult<> copy_config(const std::string& subject);
+  TaskResult<> import_version(const mirroring::VersionKey& key);
+  TaskResult<> delete_version(const mirroring::VersionKey& key);
+
+  // schema_settings.cc
+  TaskResult<> copy_scope(const std::string& scope, const mirroring::TopicScope& topics,
+                          const mirroring::Items& earlier);
+  TaskResult<> copy_context(const std::string& scope, const mirroring::ScopeSettings& source,
+                            const mirroring::ScopeSettings& target);
+  TaskResult<> copy_subject(const std::string& scope, const mirroring::ScopeSettings& source,
+                            mirroring::ScopeSettings target, const mirroring::Items& earlier);
+  TaskResult<mirroring::Item> write_config(const std::string& scope, const Json& wanted, const Json& present);
+  bool has_own_subjects(const std::string& context) const;
 
   RegistryClient source_, target_;
   mirroring::NameFilter filter_;
-  bool has_loaded_target_ = false;
-  std::map<Key, std::size_t> done_;  // with a hash of id and schema
-  std::set<std::string> importing_;  // subjects whose mode must be restored
-  SyncStatus status_;
+  mirroring::SchemaVersions originals_;
+  std::optional<mirroring::SchemaVersions> copies_;  // nothing if they must be read again
+  std::size_t copies_hash_ = 0;
+  bool has_checked_modes_ = false;
+  Attempts imports_, deletions_;
+  std::set<std::string> importing_;               // subjects whose mode must be restored
+  std::map<std::string, std::int64_t> reserved_;  // by context: the source's highest id when that was last looked at
+  std::map<std::string, std::string> reserve_errors_;
+  std::optional<mirroring::SchemaPlan> plan_;
+
+  std::deque<std::string> due_scopes_;
+  std::set<std::string> new_subjects_;  // whose settings do not wait for the next pass
+  std::map<std::string, Defaults> defaults_;
+  std::map<std::string, mirroring::Items> scope_items_;
+  bool has_settings_ = false;
 };
 
 }  // namespace highwater::connect::offset_mirror

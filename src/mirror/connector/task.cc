@@ -8,7 +8,6 @@
 
 #include "common/foundation/base/try.h"
 #include "common/io/linux/clock.h"
-#include "mirror/connector/acl_copier.h"
 
 namespace highwater::connect::offset_mirror {
 namespace {
@@ -18,9 +17,6 @@ using mirroring::Side;
 
 constexpr Milliseconds idle_time{500}, busy_idle_time{20};
 constexpr Duration retry_delay = Duration::from_seconds(2);
-// The offsets of a group that does not move on the source would expire on the target.
-constexpr Duration group_comparison_interval = Duration::from_seconds(600);
-constexpr Duration idle_schema_interval = Duration::from_seconds(60);
 
 }  // namespace
 
@@ -38,7 +34,8 @@ TaskResult<std::unique_ptr<SourceTask>> MirrorTask::start(const Config& config, 
   auto copier = mirror::CopierThread::open(
       {mirroring::client_settings(config, context, Side::source, ClientKind::consumer, "mirror"),
        mirroring::client_settings(config, context, Side::target, ClientKind::admin, "mirror"),
-       config.flag("mirror.follow.deletions"), schemas.has_value(), options.accepted_losses});
+       config.flag("mirror.follow.deletions"), schemas && config.flag("sync.schemas.before.records"),
+       options.accepted_losses});
   if (!copier) return fatal(copier.error().text);
 
   return std::unique_ptr<SourceTask>(
@@ -52,18 +49,15 @@ MirrorTask::MirrorTask(const Config& config, KafkaSourceContext& context, Option
       options_(std::move(options)),
       clusters_(std::move(clusters)),
       store_(context.stored_offsets()),
+      inventory_(context.stored_offsets()),
       copier_(std::move(copier)),
       report_(std::make_shared<Report>(context.connector_name(), config, copier_)),
-      settings_(config, clusters_.target, is_local_setting),
+      settings_(config, clusters_.target, mirroring::is_local_setting),
       schemas_(std::move(schemas)) {
-  const auto is_mirrored = [this](const kafka::Partition& partition) {
-    const auto topic = state().topics.find(partition.topic);
-    return topic != state().topics.end() && topic->second.phase == Phase::mirroring && partition.index >= 0 &&
-           std::cmp_less(partition.index, topic->second.partitions.size()) && !is_paused(partition.topic);
-  };
-  if (config.flag("sync.group.offsets.enabled"))
-    groups_.emplace(config, clusters_, GroupCopier::Copies{is_mirrored, [this] { return confirmed_ranges(); }},
-                    state().groups);
+  if (config.flag("sync.group.offsets.enabled")) {
+    groups_.emplace(config, clusters_, state(), inventory_.inventory());
+    connectors_.emplace(config, context, clusters_.source, inventory_.inventory());
+  }
   for (const auto& entry : state().topics) notes_.try_emplace(entry.first);
   publish();
   context_.publish(report_);
@@ -108,8 +102,9 @@ TaskResult<> MirrorTask::poll(SourceBatch& batch) {
     if (!has_advanced && store_.is_saved()) HW_TRY(follow_source());
   }
   read_progress();
+  update_inventory();
   publish();
-  batch.offsets = store_.take_changes();
+  batch.offsets = take_changes();
   if (!store_.is_saved()) context_.request_commit();
   batch.idle_time = has_advanced || has_more_work_ || !store_.is_saved() ? busy_idle_time : idle_time;
   return {};
@@ -127,7 +122,13 @@ void MirrorTask::keep_alive() {
 
 std::vector<SourceOffset> MirrorTask::last_offsets() {
   read_progress();
-  return store_.take_changes();
+  return take_changes();
+}
+
+std::vector<SourceOffset> MirrorTask::take_changes() {
+  std::vector<SourceOffset> changes = store_.take_changes();
+  inventory_.take_changes(changes);
+  return changes;
 }
 
 // -- Periodic work --
@@ -163,16 +164,7 @@ TaskResult<> MirrorTask::follow_source() {
   // Each further request to a source that is down would only delay the status.
   if (!is_source_up_) return {};
   if (!has_discovered_ || (options_.wanted == Wanted::pause && options_.wanted_topics.empty())) return {};
-  if (has_ended_import_) run(schema_job_, "sync.schemas.interval.seconds", [this] { return sync_schemas(); });
-  if (config_.flag("sync.topic.configs.enabled"))
-    run(setting_job_, "sync.topic.configs.interval.seconds", [this] { return sync_settings(); });
-  if (config_.flag("sync.topic.acls.enabled") && admitted_.empty())
-    run(acl_job_, "sync.topic.acls.interval.seconds", [this]() -> TaskResult<bool> {
-      HW_TRY(sync_acls(clusters_, mirroring::NameFilter(config_, "groups"), store_));
-      return true;
-    });
-  if (groups_ && !(promotion_ && promotion_->is_syncing))
-    run(group_job_, "sync.group.offsets.interval.seconds", [this] { return sync_groups(); });
+  copy_objects();
   if (!is_promotion_wanted() || !admitted_.empty()) return {};
   if (const TaskResult<> advanced = advance_promotion(); !advanced) {
     promotion_obstacle_ = advanced.error().text;
@@ -181,62 +173,16 @@ TaskResult<> MirrorTask::follow_source() {
   return {};
 }
 
-void MirrorTask::end_earlier_import() {
-  run(schema_job_, "sync.schemas.interval.seconds", [this]() -> TaskResult<bool> {
-    HW_TRY(schemas_->end_earlier_import(store_));
-    has_ended_import_ = true;
-    return true;
-  });
-  if (has_ended_import_) schema_job_.due_at = {};
-}
-
-// A record is written after its schema is registered, so the schemas that exist now cover the ends seen so far.
-TaskResult<bool> MirrorTask::sync_schemas() {
-  bool has_records = false;
-  copier_->with([&](mirror::Copier& copier) {
-    has_records = copier.awaits_release();
-    copier.mark();
-  });
-  const Instant now = io::read_monotonic();
-  if (!has_records && schemas_synced_at_ != Instant() && now < schemas_synced_at_ + idle_schema_interval &&
-      schema_job_.error.empty())
-    return true;
-  HW_ASSIGN(const bool is_done, schemas_->sync(store_));
-  if (!is_done) return false;
-  schemas_synced_at_ = now;
-  copier_->with([](mirror::Copier& copier) { copier.release(); });
-  return true;
-}
-
-TaskResult<bool> MirrorTask::sync_groups() {
-  HW_ASSIGN(const bool is_done, groups_->step());
-  if (const Instant now = io::read_monotonic(); is_done && now >= groups_compared_at_ + group_comparison_interval) {
-    groups_compared_at_ = now;
-    groups_->start_over();
-  }
-  if (is_done && groups_->failure()) return std::unexpected(*groups_->failure());
-  return is_done;
-}
-
 mirror::TopicProgress MirrorTask::confirmed_progress() {
-  mirror::TopicProgress progress;
   const std::int64_t asked_ms = io::read_wall().ms;
   const bool has_answer = copier_->confirm();
-  copier_->with([&](mirror::Copier& copier) { progress = copier.progress(); });
+  mirror::TopicProgress progress = current_progress();
   for (auto& entry : progress)
     for (Progress& partition : entry.second)
-      if (partition.state == Progress::State::copying && (!has_answer || partition.source_end_ms < asked_ms))
+      if ((partition.state == Progress::State::copying || partition.state == Progress::State::paused) &&
+          (!has_answer || partition.source_end_ms < asked_ms))
         partition.state = Progress::State::waiting;
   return progress;
-}
-
-CopiedRanges MirrorTask::confirmed_ranges() {
-  CopiedRanges ranges;
-  for (const auto& [name, partitions] : confirmed_progress())
-    for (std::size_t i = 0; i < partitions.size(); ++i)
-      if (const Progress& partition = partitions[i]; partition.state == Progress::State::copying)
-        ranges[{name, static_cast<std::int32_t>(i)}] = {partition.log_start, partition.point->end};
-  return ranges;
 }
 
 // -- Status --
@@ -271,8 +217,8 @@ void MirrorTask::read_progress() {
       lag = lag && behind ? std::optional(*lag + *behind) : std::nullopt;
     }
   }
-  for (const std::string* error : {&discovery_.error, &schema_job_.error, &obstacle})
-    if (trouble.empty()) trouble = *error;
+  for (const std::string& error : {discovery_.error, schema_trouble(), obstacle})
+    if (trouble.empty()) trouble = error;
   if (trouble.empty() && !refused_.empty()) trouble = refused_.begin()->second;
   context_.report_waiting(state().phase == Phase::mirroring ? trouble : "");
   context_.report_lag(has_discovered_ ? lag : std::nullopt);
@@ -300,11 +246,10 @@ void MirrorTask::publish() {
   view.target_servers =
       mirroring::client_settings(config_, context_, Side::target, ClientKind::admin, "")["bootstrap.servers"];
   if (options_.wanted == Wanted::promote && state().refused_request == options_.request) view.refusal = state().refusal;
-  if (view.message.empty() && state().phase == Phase::mirroring) view.message = schema_job_.error;
+  if (view.message.empty() && state().phase == Phase::mirroring) view.message = schema_trouble();
   for (const auto& [name, topic] : state().topics) {
     const TopicNotes& notes = notes_.at(name);
-    TopicView& shown = view.topics[name] = {phase_name(topic.phase), notes.error, topic.source_id.value_or(""),
-                                            notes.skipped_settings};
+    TopicView& shown = view.topics[name] = {phase_name(topic.phase), notes.error, topic.source_id.value_or("")};
     if (topic.phase == Phase::mirroring && is_paused(name)) shown.state = "paused";
     if (shown.state == "mirroring" && is_promotion_wanted() && options_.wanted_of(name) == Wanted::promote)
       shown.state = "promoting";
@@ -316,14 +261,25 @@ void MirrorTask::publish() {
   }
   for (const auto& entry : admitted_) view.topics[entry.first].state = "checking";
   for (const auto& [name, reason] : refused_) view.topics[name] = {"refused", reason};
-  const auto add = [&](std::string_view kind, bool is_on, SyncStatus status, const Job& job) {
-    status.error = job.error;
-    view.syncs[kind] = is_on ? std::optional(std::move(status)) : std::nullopt;
+  view.inventory = inventory_.inventory();
+  // Also those that only an earlier task has seen.
+  for (const auto& [name, item] : items_of(view.inventory, mirroring::ItemKind::topic))
+    if (item.state == mirroring::ItemState::conflict || item.state == mirroring::ItemState::pending)
+      view.topics.try_emplace(name, TopicView{"refused", item.reason});
+  view.is_listed = has_looked_at_all();
+  view.target_offsets_topic = context_.offsets_topic();
+  const auto add = [&](std::string_view kind, bool is_on, std::initializer_list<std::string> errors) {
+    std::optional<std::string>& first = view.errors[kind];
+    for (const std::string& error : errors)
+      if (is_on && first.value_or("").empty()) first = error;
   };
-  add("groups", groups_.has_value(), groups_ ? groups_->status() : SyncStatus(), group_job_);
-  add("schemas", schemas_.has_value(), schemas_ ? schemas_->status() : SyncStatus(), schema_job_);
-  add("acls", config_.flag("sync.topic.acls.enabled"), {state().acls.size()}, acl_job_);
-  add("settings", config_.flag("sync.topic.configs.enabled"), {state().topics.size()}, setting_job_);
+  const auto group_failure = groups_ ? groups_->failure() : std::nullopt;
+  add("groups", groups_.has_value(),
+      {group_job_.error, group_failure ? group_failure->text : "", group_setting_job_.error});
+  add("connectors", groups_.has_value(), {listing_job_.error, connector_job_.error, connector_commit_error_});
+  add("schemas", schemas_.has_value(), {schema_trouble(), schema_setting_job_.error});
+  add("acls", config_.flag("sync.topic.acls.enabled"), {acl_job_.error});
+  add("settings", config_.flag("sync.topic.configs.enabled"), {setting_job_.error});
   report_->update(std::move(view));
 }
 

@@ -10,9 +10,12 @@
 #include <string>
 
 #include "mirror/connector/admission.h"
+#include "mirror/connector/connector_copier.h"
 #include "mirror/connector/group_copier.h"
+#include "mirror/connector/inventory_store.h"
 #include "mirror/connector/report.h"
 #include "mirror/connector/schema_copier.h"
+#include "mirror/inventory/cuts.h"
 
 namespace highwater::connect::offset_mirror {
 
@@ -49,12 +52,18 @@ class MirrorTask final : public SelfWritingSourceTask {
     Step step = Step::look;
     std::string error;
     std::map<std::string, std::string> skipped_settings;
+    bool has_settings = false;  // this task has read them
   };
   struct Promotion {
+    // Once the records are copied, all else is copied for the last time.
+    enum class Stage : std::uint8_t { drain, schemas, schema_settings, read_connectors, read_groups, commit_groups };
+
     std::map<kafka::Partition, Offset> first_ends;  // of the source
     std::int64_t end_sum = -1;                      // of its latest ends
     Instant quiet_since;
-    bool is_syncing = false;  // for the last time
+    Stage stage = Stage::drain;
+    CopiedRanges ranges;  // of the topics to promote
+    mirroring::SourceConnectors connectors;
   };
 
   MirrorTask(const Config& config, KafkaSourceContext& context, Options options, mirroring::Clusters clusters,
@@ -69,15 +78,36 @@ class MirrorTask final : public SelfWritingSourceTask {
   // task.cc
   TaskResult<> follow_source();
   void run(Job& job, std::string_view interval_key, const std::function<TaskResult<bool>()>& work);
-  void end_earlier_import();
-  TaskResult<bool> sync_schemas();
-  TaskResult<bool> sync_groups();
   void read_progress();
   // The partitions that were still copied when the source was asked just now.
   mirror::TopicProgress confirmed_progress();
-  CopiedRanges confirmed_ranges();
   std::string_view state_name() const;
   void publish();
+  std::vector<SourceOffset> take_changes();
+
+  // task_inventory.cc
+  mirroring::TopicScope topic_scope() const;
+  void copy_objects();
+  TaskResult<> list_source_topics();
+  mirror::TopicProgress current_progress();
+  kafka::Offsets known_source_ends();
+  TaskResult<bool> read_groups();
+  TaskResult<bool> read_connectors();
+  // Of each partition that a cut waits for: the next offset to copy, or -1.
+  kafka::Offsets copied_positions(const mirror::TopicProgress& progress) const;
+  TaskResult<> measure_cuts();
+  void advance_cuts();
+  static CopiedRanges ranges_of(const mirror::TopicProgress& progress);
+  TaskResult<> sync_group_settings();
+  void end_earlier_import();
+  TaskResult<bool> sync_schemas();
+  // Why records wait for schemas; empty if they do not.
+  std::string schema_trouble() const;
+  TaskResult<> sync_acls();
+  mirroring::Evidence topic_evidence() const;
+  void update_inventory();
+  // Whether each kind of object was read from the source, or has an error, or will not be read.
+  bool has_looked_at_all() const;
 
   // task_topics.cc
   TaskResult<> find_own_topics();
@@ -99,7 +129,11 @@ class MirrorTask final : public SelfWritingSourceTask {
   void begin_ending(const Names& topics, Phase phase);
   bool is_promotion_wanted() const;
   TaskResult<> advance_promotion();
+  Names topics_to_promote() const;
   Result<bool> is_source_drained(const Names& topics);
+  TaskResult<bool> is_ready_to_promote();
+  TaskResult<bool> copy_last_objects();
+  TaskResult<bool> read_last_groups();
   void refuse_promotion(const std::string& reason);
   // Returns whether any topic has moved on lately.
   bool advance_endings();
@@ -116,24 +150,41 @@ class MirrorTask final : public SelfWritingSourceTask {
   const Options options_;
   mirroring::Clusters clusters_;
   StateStore store_;
+  InventoryStore inventory_;
   std::shared_ptr<mirror::CopierThread> copier_;
   std::shared_ptr<Report> report_;
   mirroring::SettingCopier settings_;
   std::optional<GroupCopier> groups_;
+  std::optional<ConnectorCopier> connectors_;  // if there is groups_
   std::optional<SchemaCopier> schemas_;
 
-  std::map<std::string, TopicNotes> notes_;     // of the topics in the state
-  std::map<std::string, Admitted> admitted_;    // but not yet in the state
-  Names prepared_;                              // of those, the ones that the target has, as far as we know
-  std::map<std::string, std::string> refused_;  // with the reasons
-  bool has_own_topics_ = false;                 // find_own_topics() is done
-  bool has_ended_import_ = false;               // of an earlier task
+  std::map<std::string, TopicNotes> notes_;          // of the topics in the state
+  std::map<std::string, Admitted> admitted_;         // but not yet in the state
+  Names prepared_;                                   // of those, the ones that the target has, as far as we know
+  std::map<std::string, std::string> refused_;       // with the reasons
+  bool has_own_topics_ = false;                      // find_own_topics() is done
+  bool has_ended_import_ = false;                    // of an earlier task
+  bool is_new_ = !store_.state().source_cluster_id;  // until the first inventory
   bool has_discovered_ = false;
   bool is_source_up_ = false;   // and the same cluster, at the last discovery
   bool has_more_work_ = false;  // for the next poll()
   Job discovery_, setting_job_, group_job_, schema_job_, acl_job_;
+  Job listing_job_, connector_job_, group_setting_job_, schema_setting_job_;
   std::string settings_done_;  // the last topic of the pass so far
   Instant groups_compared_at_, schemas_synced_at_;
+
+  // From the last listing of the source.
+  std::optional<Names> source_topics_;
+  Names excluded_topics_;
+  std::map<std::string, std::size_t> source_partitions_;  // of the topics that match
+  std::optional<mirroring::Items> group_setting_items_, acl_items_;
+
+  mirroring::Cuts cuts_;
+  Instant measure_at_;
+  std::string cut_obstacle_;  // the partition that the oldest cut waits for
+  bool is_cut_stopped_ = false, is_cut_overdue_ = false;
+  std::string connector_commit_error_;
+
   std::optional<Promotion> promotion_;
   std::string promotion_obstacle_;
   bool is_promotion_decided_ = false;

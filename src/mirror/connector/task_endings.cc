@@ -7,7 +7,6 @@
 #include "common/foundation/base/try.h"
 #include "common/io/linux/clock.h"
 #include "common/protocol/api/mirror.h"
-#include "mirror/connector/acl_copier.h"
 #include "mirror/connector/task.h"
 #include "mirror/connector/topic_requests.h"
 
@@ -109,8 +108,10 @@ Result<bool> MirrorTask::is_source_drained(const Names& topics) {
                                    name, index, first_end, partition.source_end));
       end_sum += partition.source_end;
       if (partition.point->position < partition.source_end)
-        obstacle = fmt::format("{}-{} has {} offsets left, which may be behind an open transaction", name, index,
-                               partition.source_end - partition.point->position);
+        obstacle = fmt::format("{}-{} has {} offsets left, which {}", name, index,
+                               partition.source_end - partition.point->position,
+                               schema_job_.error.empty() ? "may be behind an open transaction"
+                                                         : "wait for the schemas. " + schema_job_.error);
       if (partition.needs_audit) obstacle = fmt::format("Checking {}-{} for missed tombstones", name, index);
     }
   }
@@ -122,59 +123,125 @@ Result<bool> MirrorTask::is_source_drained(const Names& topics) {
   return obstacle.empty();
 }
 
-// A fatal error refuses the promotion.
-TaskResult<> MirrorTask::advance_promotion() {
-  if (!promotion_) promotion_ = Promotion();
-  const auto selected = [this] {
-    Names topics = topics_in(Phase::mirroring);
-    std::erase_if(topics, [this](const std::string& name) { return options_.wanted_of(name) != Wanted::promote; });
-    return topics;
-  };
-  const auto is_drained = [&]() -> TaskResult<bool> {
-    for (const auto& [name, reason] : refused_)
-      if (options_.wanted_of(name) == Wanted::promote) return fatal(reason);
-    const Result<bool> drained = is_source_drained(selected());
-    if (!drained) return fatal(drained.error().text);
-    promotion_->is_syncing &= *drained;
-    return *drained;
-  };
-  if (!promotion_->is_syncing) {
-    HW_ASSIGN(const bool is_ready, is_drained());
-    if (!is_ready) return {};
+MirrorTask::Names MirrorTask::topics_to_promote() const {
+  Names topics = topics_in(Phase::mirroring);
+  std::erase_if(topics, [this](const std::string& name) { return options_.wanted_of(name) != Wanted::promote; });
+  return topics;
+}
+
+TaskResult<bool> MirrorTask::is_ready_to_promote() {
+  for (const auto& [name, reason] : refused_)
+    if (options_.wanted_of(name) == Wanted::promote) return fatal(reason);
+  const Names topics = topics_to_promote();
+  if (schemas_ && schemas_->plan())
+    for (const std::string& name : schemas_->plan()->held)
+      if (topics.contains(name)) return fatal(schemas_->plan()->hold_reason);
+  const Result<bool> drained = is_source_drained(topics);
+  if (!drained) return fatal(drained.error().text);
+  if (!*drained) promotion_->stage = Promotion::Stage::drain;
+  return *drained;
+}
+
+// The drained topics are the cut of these offsets. Other topics go on being copied.
+TaskResult<bool> MirrorTask::read_last_groups() {
+  HW_ASSIGN(auto differing, groups_->read(topic_scope(), known_source_ends()));
+  if (!differing) return false;
+  HW_ASSIGN(const bool is_ready, is_ready_to_promote());
+  if (!is_ready) return false;
+  const Names topics = topics_to_promote();
+  promotion_->ranges = ranges_of(current_progress());
+  std::erase_if(promotion_->ranges, [&](const auto& entry) { return !topics.contains(entry.first.topic); });
+  for (const std::string& name : topics)
+    for (std::int32_t index = 0; std::cmp_less(index, state().topics.at(name).partitions.size()); ++index)
+      if (!promotion_->ranges.contains({name, index})) return false;
+  HW_ASSIGN(const auto reader, groups_->find_readers(promotion_->ranges));
+  if (reader) return fatal(*reader);
+  groups_->offer(std::move(*differing));
+  return true;
+}
+
+TaskResult<bool> MirrorTask::copy_last_objects() {
+  using Stage = Promotion::Stage;
+  Stage& stage = promotion_->stage;
+  if (stage == Stage::schemas) {
     if (schemas_) {
       if (!has_ended_import_) return retriable(schema_job_.error);
-      HW_ASSIGN(const bool has_schemas, schemas_->sync(store_));
-      if (!has_schemas) return {};
+      schemas_->start_over();
+      HW_ASSIGN(const bool has_schemas, schemas_->sync(store_, topic_scope(), inventory_.inventory()));
+      if (!has_schemas) return false;
+    }
+    stage = Stage::schema_settings;
+  }
+  if (stage == Stage::schema_settings) {
+    if (schemas_) {
+      HW_ASSIGN(const bool has_settings, schemas_->sync_settings(topic_scope(), inventory_.inventory()));
+      if (!has_settings) return false;
     }
     settings_done_.clear();
     for (bool is_done = !config_.flag("sync.topic.configs.enabled"); !is_done;) {
       HW_ASSIGN(is_done, sync_settings());
     }
-    if (config_.flag("sync.topic.acls.enabled"))
-      HW_TRY(sync_acls(clusters_, mirroring::NameFilter(config_, "groups"), store_));
-    if (groups_) groups_->start_over();
-    promotion_->is_syncing = true;
+    HW_TRY(sync_acls());
+    HW_TRY(list_source_topics());
+    if (!groups_) return true;
+    cuts_.clear();
+    is_cut_overdue_ = false;
+    groups_->withdraw_offers();
+    groups_->start_over();
+    connectors_->start_over();
+    stage = Stage::read_connectors;
   }
-  promotion_obstacle_ = "Copying the offsets of groups";
-  if (groups_) {
-    HW_ASSIGN(const bool is_done, groups_->step());
-    has_more_work_ |= !is_done;
-    if (!is_done) return {};
+  promotion_obstacle_ = "Copying the offsets of groups and connectors";
+  if (stage == Stage::read_connectors) {
+    HW_ASSIGN(auto differing, connectors_->read(*source_topics_, topic_scope()));
+    if (!differing) return false;
+    promotion_->connectors = std::move(*differing);
+    stage = Stage::read_groups;
   }
-  promotion_->is_syncing = false;
-  if (groups_ && groups_->failure()) {
-    TaskError error = *groups_->failure();
-    error.text += ". To promote without that group, add it to groups.exclude";
-    return std::unexpected(std::move(error));
+  if (stage == Stage::read_groups) {
+    HW_ASSIGN(const bool has_groups, read_last_groups());
+    if (!has_groups) return false;
+    stage = Stage::commit_groups;
   }
-  // A partition that could not be confirmed meanwhile has not got its groups.
-  const auto is_selected = [this](const std::string& name) { return options_.wanted_of(name) == Wanted::promote; };
-  if (groups_ && std::ranges::any_of(groups_->left_out(), is_selected))
-    return retriable("Waiting to copy the offsets of groups");
+  groups_->commit(promotion_->ranges);
+  if (groups_->has_offers()) return false;
+  if (std::optional<TaskError> error = groups_->failure()) {
+    error->text += ". To promote without that group, add it to groups.exclude";
+    return std::unexpected(std::move(*error));
+  }
+  HW_TRY(connectors_->commit(promotion_->connectors, topic_scope(), topics_to_promote()));
+  connectors_->name_running(promotion_->connectors);
+  update_inventory();
+  HW_TRY(sync_group_settings());
+  return true;
+}
+
+// A fatal error refuses the promotion.
+TaskResult<> MirrorTask::advance_promotion() {
+  if (!promotion_) promotion_ = Promotion();
+  if (promotion_->stage == Promotion::Stage::drain) {
+    HW_ASSIGN(const bool is_ready, is_ready_to_promote());
+    // The last records need not wait for the next interval.
+    if (!is_ready && schemas_ && has_ended_import_ && schema_trouble().empty()) schema_job_.due_at = {};
+    if (!is_ready) return {};
+    promotion_->stage = Promotion::Stage::schemas;
+  }
+  const TaskResult<bool> is_copied = copy_last_objects();
+  if (is_copied && !*is_copied) {
+    has_more_work_ = true;
+    return {};
+  }
+  promotion_->stage = Promotion::Stage::drain;
+  HW_TRY(is_copied);
   HW_TRY(discover());
-  HW_ASSIGN(const bool is_still_drained, is_drained());
-  if (!is_still_drained || !admitted_.empty()) return {};
-  begin_ending(selected(), Phase::promoting);
+  HW_ASSIGN(const bool is_still_ready, is_ready_to_promote());
+  if (!is_still_ready || !admitted_.empty()) return {};
+  const Names topics = topics_to_promote();
+  update_inventory();
+  const auto conflicts =
+      mirroring::promotion_conflicts(inventory_.inventory(), options_.wanted_topics.empty() ? Names() : topics);
+  if (!conflicts.empty()) return fatal(conflicts.front());
+  begin_ending(topics, Phase::promoting);
   is_promotion_decided_ = true;
   return {};
 }
@@ -283,7 +350,7 @@ void MirrorTask::record_ends(const Names& topics) {
   for (const auto& [name, loss] : losses) take_back_promotion(name, loss);
   CopiedRanges promoted, failed_over;
   for (const std::string& name : done) {
-    notes_.at(name) = {.step = Step::release, .skipped_settings = std::move(notes_.at(name).skipped_settings)};
+    notes_.at(name) = {.step = Step::release};
     const auto& partitions = state().topics.at(name).partitions;
     CopiedRanges& ranges = state().topics.at(name).phase == Phase::promoting ? promoted : failed_over;
     for (std::size_t i = 0; i < partitions.size(); ++i)

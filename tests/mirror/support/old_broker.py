@@ -76,8 +76,9 @@ class OldBroker:
     def respond(self, key: int, request: Value) -> Value:
         if key == METADATA:
             partition = {"LeaderId": 1, "LeaderEpoch": self.epoch, "ReplicaNodes": [1], "IsrNodes": [1]}
+            others = [{"Name": topic["Name"], "ErrorCode": 3} for topic in request["Topics"] or [] if topic["Name"] != self.topic]
             return {"Brokers": [{"NodeId": 1, "Host": "127.0.0.1", "Port": self.port}], "ClusterId": "old", "ControllerId": 1,
-                    "Topics": [{"Name": self.topic} | ({"Partitions": [partition]} if self.has_topic else {"ErrorCode": 3})]}
+                    "Topics": [{"Name": self.topic} | ({"Partitions": [partition]} if self.has_topic else {"ErrorCode": 3}), *others]}
         if key == DESCRIBE_CONFIGS:
             configs = {"cleanup.policy": self.policy, "delete.retention.ms": "86400000", "message.format.version": "0.10.2",
                        "redpanda.remote.read": "true", "retention.ms": "-1"}

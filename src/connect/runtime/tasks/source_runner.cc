@@ -105,6 +105,20 @@ class SourceRunner final : public TaskRunner, public KafkaSourceContext {
     for (const auto& entry : start_offsets_) offsets.push_back(entry.second);
     return offsets;
   }
+  Result<OtherConnector> other_connector(const std::string& name) override {
+    HW_ASSIGN(const SourceOffsets stored, environment_.offsets.read(name));
+    OtherConnector other{.topics = environment_.statuses.topics(name)};
+    for (const auto& entry : stored) other.offsets.push_back(entry.second);
+    for (const auto& [job, status] : environment_.statuses.of_connector(name))
+      other.is_running |= job.is_task() && status.state != JobState::failed && status.state != JobState::stopped;
+    return other;
+  }
+  Result<void> write_offsets_of(const std::string& connector, std::span<const SourceOffset> offsets) override {
+    return environment_.offsets.write(connector, offsets);
+  }
+  std::string offsets_topic() const override {
+    return environment_.worker.is_standalone ? "" : environment_.offsets.topic();
+  }
   void publish(std::shared_ptr<const TaskReport> report) override { set_report(std::move(report)); }
   bool has_transforms() const override { return !config().transforms.empty(); }
   bool passes_bytes() const override { return passes_bytes_; }

@@ -1,0 +1,48 @@
+#include "mirror/inventory/connector_plan.h"
+
+#include <algorithm>
+
+#include "common/foundation/crypto/crc32c.h"
+
+namespace highwater::connect::mirroring {
+
+std::string offsets_checksum(const ConnectorOffsets& offsets) {
+  std::uint32_t checksum = 0;
+  for (const auto& [partition, entry] : offsets)
+    checksum = crypto::crc32c(as_bytes(partition + sorted_text(entry.offset)), checksum);
+  return std::to_string(checksum);
+}
+
+bool may_write_to(const SourceConnector& connector, const TopicNames& topics) {
+  return connector.topics.empty() ||
+         std::ranges::any_of(connector.topics, [&](const std::string& topic) { return topics.contains(topic); });
+}
+
+ConnectorPlan plan_connector(const ConnectorEvidence& connector, const TopicScope& scope) {
+  const ConnectorOffsets &source = connector.source.offsets, &target = connector.target.offsets;
+  ConnectorPlan plan;
+  plan.item.topics = connector.source.topics;
+  if (connector.earlier != nullptr) plan.item.version = connector.earlier->version;
+  const auto refuse = [&](const char* reason) {
+    // Without its topics, it may have nothing to do with this mirror.
+    plan.item.state = connector.source.topics.empty() ? ItemState::left_out : ItemState::conflict;
+    plan.item.reason = reason;
+    return plan;
+  };
+  if (source != target) {
+    if (connector.runs_on_target)
+      return refuse("A connector of this name runs on the target. Stop it, or add it to connectors.exclude");
+    const bool is_as_given = plan.item.version == offsets_checksum(target);
+    if (!is_as_given && !target.empty() && (source.empty() || !may_write_to(connector.target, scope.mirrored)))
+      return refuse("The target has offsets of its own under this name. Reset them, or add it to connectors.exclude");
+  }
+  for (const auto& [id, entry] : source)
+    if (const auto own = target.find(id); own == target.end() || own->second != entry)
+      plan.changes.push_back({entry.partition, entry.offset});
+  for (const auto& [id, own] : target)
+    if (!source.contains(id)) plan.changes.push_back({own.partition, Json()});
+  plan.item.version = offsets_checksum(source);
+  return plan;
+}
+
+}  // namespace highwater::connect::mirroring

@@ -1,0 +1,30 @@
+// What a source connector's offsets on the source mean for the target's worker. Pure.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "mirror/clusters/connect_offsets.h"
+#include "mirror/inventory/inventory.h"
+
+namespace highwater::connect::mirroring {
+
+// Item::version of a connector.
+std::string offsets_checksum(const ConnectorOffsets& offsets);
+
+// Whether it has written to one of the topics, or may have.
+bool may_write_to(const SourceConnector& connector, const TopicNames& topics);
+
+struct ConnectorEvidence {
+  SourceConnector source, target;
+  bool runs_on_target = false;
+  const Item* earlier = nullptr;
+};
+
+struct ConnectorPlan {
+  std::vector<SourceOffset> changes;  // a null offset removes its partition
+  Item item;                          // afterwards
+};
+ConnectorPlan plan_connector(const ConnectorEvidence& connector, const TopicScope& scope);
+
+}  // namespace highwater::connect::mirroring
