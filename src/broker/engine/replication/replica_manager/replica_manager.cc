@@ -42,7 +42,9 @@ LogRetention::Options retention_options(const ReplicaManagerOptions& options) {
 }
 
 LogOpener::Options opener_options(const ReplicaManagerOptions& options) {
-  return {.node_id = options.node_id, .max_decompressed_batch_bytes = options.max_decompressed_batch_bytes};
+  return {.node_id = options.node_id,
+          .max_decompressed_batch_bytes = options.max_decompressed_batch_bytes,
+          .sets_aside = options.set_aside_retention > Duration{}};
 }
 
 SetAside::Options set_aside_options(const ReplicaManagerOptions& options, bool sweeps_directories) {
