@@ -33,7 +33,8 @@ highwater_module(broker/machines/share NO_EXCEPTIONS
 highwater_module(broker/machines/tiering NO_EXCEPTIONS
   DEPS broker/machines/log common/foundation/wire common/protocol/messages common/protocol/records
   LIBRARIES PkgConfig::ABSL)
-highwater_module(broker/machines/restore COLD NO_EXCEPTIONS DEPS broker/machines/log broker/machines/tiering)
+highwater_module(broker/machines/restore COLD NO_EXCEPTIONS DEPS broker/machines/log broker/machines/tiering
+  TEST_DEPS broker/machines/recovery)
 highwater_module(broker/machines/txn NO_EXCEPTIONS
   DEPS broker/machines/coordination common/machines/configs common/protocol/api common/protocol/messages
   TEST_DEPS common/machines/metadata)
@@ -109,6 +110,9 @@ highwater_module(broker/engine/remote/storage NO_EXCEPTIONS PARSER
     common/protocol/records
   LIBRARIES PkgConfig::CRYPTO PkgConfig::ZLIB PkgConfig::ZSTD
   TEST_DEPS common/io/sim)
+highwater_module(broker/engine/remote/restore COLD NO_EXCEPTIONS
+  DEPS broker/engine/log/storage broker/engine/remote/storage broker/machines/log broker/machines/restore broker/machines/tiering common/io
+    common/machines/configs common/protocol/records)
 highwater_module(broker/engine/remote/catalog COLD NO_EXCEPTIONS
   DEPS broker/engine/coordination broker/engine/log/integrity broker/engine/remote/storage broker/engine/replication/partition
     common/foundation/crypto common/io common/machines/configs common/machines/metadata common/protocol/api)
@@ -123,9 +127,10 @@ highwater_module(broker/engine/remote/copies NO_EXCEPTIONS
   TEST_DEPS broker/engine/log/integrity broker/engine/replication/repair broker/engine/test_node common/io/sim)
 highwater_module(broker/engine/remote/tiering COLD NO_EXCEPTIONS
   DEPS broker/engine/coordination broker/engine/log/integrity broker/engine/log/storage broker/engine/quorum/membership
-    broker/engine/quorum/metadata_log broker/engine/remote/storage
+    broker/engine/quorum/metadata_log broker/engine/remote/restore broker/engine/remote/storage
     broker/engine/replication/partition broker/engine/replication/replica_manager broker/engine/routing
-    broker/machines/controller broker/machines/quota broker/machines/tiering common/io common/link common/machines/configs
+    broker/machines/controller broker/machines/log broker/machines/quota broker/machines/restore broker/machines/tiering common/io
+    common/link common/machines/configs
     common/machines/metadata common/protocol/api common/protocol/messages common/protocol/records)
 highwater_module(broker/engine/replication/fetcher NO_EXCEPTIONS
   DEPS broker/engine/log/storage broker/engine/quorum/metadata_log broker/engine/replication/partition
@@ -180,7 +185,8 @@ highwater_module(broker/node NO_EXCEPTIONS
 highwater_module(broker/node/config COLD PARSER DEPS common/auth/providers common/machines/configs common/machines/sasl common/program)
 highwater_module(broker/node/format COLD
   DEPS broker/engine/log/dirs broker/engine/log/integrity broker/engine/log/storage broker/engine/quorum/metadata_log
-    broker/machines/log broker/machines/raft broker/machines/restore broker/node
+    broker/engine/log/journal broker/engine/remote/restore broker/engine/remote/storage broker/machines/log broker/machines/raft
+    broker/machines/restore broker/machines/tiering broker/node common/protocol/api
     broker/node/config common/foundation/crypto common/io common/io/linux common/machines/configs common/machines/metadata)
 highwater_module(broker/node/backup
   DEPS broker/engine/log/dirs broker/engine/log/journal broker/engine/log/storage broker/engine/quorum/metadata_log broker/machines/log

@@ -56,7 +56,8 @@ highwater_module(cli/comparison COLD NO_EXCEPTIONS DEPS cli/commands cli/framewo
 highwater_module(cli/dispatch)
 highwater_module(cli/status COLD NO_EXCEPTIONS DEPS cli/commands cli/framework client/health common/io)
 highwater_module(cli/tiered COLD NO_EXCEPTIONS
-  DEPS broker/engine/log/storage broker/engine/remote/storage broker/machines/controller broker/machines/log broker/machines/tiering
+  DEPS broker/engine/log/storage broker/engine/remote/restore broker/engine/remote/storage broker/machines/controller broker/machines/log
+    broker/machines/restore broker/machines/tiering
     broker/node/config broker/node/process cli/commands cli/comparison cli/framework cli/queries client/admin common/foundation/crypto
     common/machines/configs common/protocol/api common/protocol/records)
 highwater_module(cli/restore COLD NO_EXCEPTIONS

@@ -17,6 +17,7 @@
 #include "broker/node/format/journal_verb.h"
 #include "broker/node/init/init_verb.h"
 #include "broker/node/process/dev_services.h"
+#include "broker/node/process/remote_store.h"
 #include "broker/node/process/run_node.h"
 #include "broker/node/scripts/kafka_scripts.h"
 #include "cli/dispatch/tools.h"
@@ -201,10 +202,11 @@ void add_accept_loss(CLI::App& app, AcceptLossArguments& arguments, Verb& verb) 
       ->option_text("FILE")
       ->required();
   accept->add_flag("--all", arguments.all, "All partitions that are marked as suspect");
-  accept->add_flag("--dry-run", arguments.is_dry_run, "Only say how far the metadata log is sound");
+  accept->add_flag("--dry-run", arguments.is_dry_run,
+                   "Only print what comes from where and what is lost, or how far the metadata log is sound");
   accept->add_option("--from", arguments.other_copy, "Another copy of the metadata log, used if it has more")
       ->option_text("DIR");
-  accept->callback([&] { verb = [&arguments] { return run_accept_loss(arguments); }; });
+  accept->callback([&] { verb = [&arguments] { return run_accept_loss(arguments, open_remote_store); }; });
 }
 
 void add_journal(CLI::App& app, JournalReplayArguments& arguments, Verb& verb) {
@@ -237,7 +239,8 @@ void add_restore(CLI::App& app, RestoreArguments& arguments, Verb& verb) {
                     "All nodes are restored from their backups, so this one may lead with what it has");
   restore->add_flag("--own-remote-storage", arguments.owns_remote_storage,
                     "The node may delete objects of tiered topics: no other cluster uses its remote storage");
-  restore->callback([&] { verb = [&arguments] { return run_restore(arguments); }; });
+  restore->add_flag("--dry-run", arguments.is_dry_run, "Only print what comes from where, and what is lost");
+  restore->callback([&] { verb = [&arguments] { return run_restore(arguments, open_remote_store); }; });
 }
 
 // main() runs the tools before these verbs are read; here they are for the help, and for words that come near.

@@ -93,5 +93,13 @@ TEST_CASE("Apache Kafka chooses a lost segment that is still recorded") {
   CHECK(uploads.misses() == "10-12 ");
 }
 
+TEST_CASE("gaps are found between ranges in any order") {
+  const std::vector<OffsetRange> gaps = find_gaps({{30, 40}, {0, 8}, {12, 35}, {60, 70}}, 5, 50);
+  REQUIRE(gaps.size() == 2);
+  CHECK(std::pair(gaps[0].begin, gaps[0].end) == std::pair<Offset, Offset>(8, 12));
+  CHECK(std::pair(gaps[1].begin, gaps[1].end) == std::pair<Offset, Offset>(40, 50));
+  CHECK(find_gaps({}, 9, 5).empty());
+}
+
 }  // namespace
 }  // namespace highwater::tools::tiered

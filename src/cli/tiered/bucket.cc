@@ -17,10 +17,6 @@ constexpr Duration progress_interval = Duration::from_seconds(5);
 
 }  // namespace
 
-engine::RemoteSegmentKey key_of(const tiering::NamedPartition& partition, const tiering::RemoteSegment& segment) {
-  return {partition.topic, partition.id, segment.base_offset, segment.id, segment.custom_metadata.value_or("")};
-}
-
 Bucket::Location Bucket::location_of(const engine::RemoteSegmentKey& segment) const {
   const auto fields = engine::decode_custom_metadata(segment.custom_metadata).value_or(engine::CustomMetadata{});
   return {fields.object_prefix.value_or(prefix()), fields.object_key ? *fields.object_key : engine::main_path(segment)};

@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/engine/remote/restore/stored_segments.h"
 #include "broker/engine/remote/storage/manifest.h"
 #include "broker/engine/remote/storage/remote_storage.h"
 #include "broker/machines/tiering/remote_segment.h"
@@ -36,7 +37,7 @@ struct ListedSegment {
   ObjectSizes sizes;
 };
 
-engine::RemoteSegmentKey key_of(const tiering::NamedPartition& partition, const tiering::RemoteSegment& segment);
+using engine::key_of;
 
 // A line on standard error every few seconds.
 class Progress {

@@ -15,12 +15,12 @@
 #include <utility>
 #include <vector>
 
-#include "broker/engine/log/storage/txn_index.h"
-#include "broker/machines/log/producer_snapshot.h"
+#include "broker/engine/remote/restore/fillers.h"
+#include "broker/engine/remote/restore/stored_log.h"
+#include "broker/machines/restore/history_plan.h"
 #include "cli/tiered/foreign_claims.h"
 #include "cli/tiered/found_segments.h"
 #include "cli/tiered/recorded_segments.h"
-#include "cli/tiered/restore_plan.h"
 #include "cli/tiered/restore_steps.h"
 #include "client/admin/configs.h"
 #include "client/admin/copies.h"
@@ -34,7 +34,8 @@
 namespace highwater::tools::tiered {
 namespace {
 
-using engine::RemoteIndex;
+using engine::Filler;
+using engine::SegmentChain;
 using engine::SegmentObject;
 
 // Clients remember numbers that the original gave out after its last upload. These are what `accept-loss` skips.
@@ -45,7 +46,8 @@ constexpr std::int32_t restored_partitions_max = 4'900;
 
 struct PartitionPlan {
   tiering::NamedPartition original;
-  LogPlan log = {};
+  restore::HistoryPlan history = {};
+  SegmentChain log = {};
   std::vector<Filler> fillers = {};  // the gaps, then the end of the log; none if it stays empty
   RestoredPartition report = {};
 
@@ -76,7 +78,7 @@ class TopicRestore {
   Result<void> begin(const SavedGroupOffsets& groups, const LiveTopic* unfinished) {
     HW_TRY(plan());
     HW_TRY(plan_offsets(groups));
-    if (has_transactions_ && !options_.accepts_partial_transactions)
+    if (producers_.has_transactions && !options_.accepts_partial_transactions)
       return failure(
           "it has transactions. Partitions are uploaded separately, so the last ones may be restored in only some of "
           "their partitions, or without the records for which they committed offsets. To accept that, add "
@@ -129,14 +131,16 @@ class TopicRestore {
           "the store has no settings of this topic, so it has no retention limit, the defaults otherwise, and no "
           "partitions above the highest that has segments");
     if (last_epoch_ >= configs::restored_epoch_max - skipped_epochs ||
-        next_producer_ >= configs::restored_number_max - skipped_producer_ids)
+        producers_.next_id >= configs::restored_number_max - skipped_producer_ids)
       return failure("its leader epochs or producer ids are too high to be continued");
     std::uint32_t checksum = 0;
     for (PartitionPlan& partition : partitions_) {
-      LogPlan& log = partition.log;
-      if (!partition.fillers.empty()) log.epochs.assign(last_epoch_ + skipped_epochs, log.end);
+      const SegmentChain& log = partition.log;
+      log::EpochCache& epochs = partition.history.epochs;
+      epochs.truncate_from_start(log.start);
+      if (!partition.fillers.empty()) epochs.assign(last_epoch_ + skipped_epochs, log.end);
       configs::RestoredLog restored{log.start, partition.local_start(), {}};
-      for (const log::EpochEntry& entry : log.epochs.entries())
+      for (const log::EpochEntry& entry : epochs.entries())
         restored.epochs.emplace_back(entry.epoch, entry.start_offset);
       if (restored.end > 0) configs::add_restored_log(partition.original.id.index, restored, keys_);
       for (const tiering::RemoteSegment& segment : log.segments) checksum = crypto::crc32c(segment.id.bytes, checksum);
@@ -144,7 +148,7 @@ class TopicRestore {
     for (const auto& [key, value] : keys_) checksum = crypto::crc32c(as_bytes(key + value), checksum);
     for (const auto& [key, value] : options_.settings) checksum = crypto::crc32c(as_bytes(key + value), checksum);
     checksum += static_cast<std::uint32_t>(options_.replication_factor.value_or(0));
-    topic_ = {original_.id, checksum, last_epoch_ + skipped_epochs + 1, next_producer_ + skipped_producer_ids};
+    topic_ = {original_.id, checksum, last_epoch_ + skipped_epochs + 1, producers_.next_id + skipped_producer_ids};
     configs::add_restored_topic(topic_, keys_);
     return {};
   }
@@ -163,23 +167,24 @@ class TopicRestore {
           "segments of one of them away",
           object_name(found.usable[conflicts.front().first], SegmentObject::log),
           object_name(found.usable[conflicts.front().second], SegmentObject::log)));
-    log::EpochCache epochs;
-    if (!found.usable.empty()) {
-      const tiering::RemoteSegment& newest = newest_segment(found.usable);
-      last_epoch_ = std::max(last_epoch_, newest.epochs.back().epoch);
-      HW_ASSIGN(const Slice text, read_index(name, newest, RemoteIndex::leader_epochs));
-      epochs = log::EpochCache::from_checkpoint_text(as_text(text.view())).value_or(log::EpochCache());
-    }
-    has_transactions_ = has_transactions_ || found.has_transactions;
+    producers_.has_transactions = producers_.has_transactions || found.has_transactions;
     HW_ASSIGN(const engine::SavedPartition saved, read_saved(partition));
-    next_producer_ = std::max(next_producer_, saved.next_producer_id);
-    auto log = plan_log(found.usable, std::move(epochs), saved.log_start);
-    if (!log) return damaged_indexes(name, newest_segment(found.usable), log.error().text);
-    partition.log = std::move(*log);
-    HW_TRY(report_plan(partition, found.unusable));
-    HW_TRY(check_ends(partition, saved.uploaded_end));
-    for (const LogPlan::Gap& gap : partition.log.gaps) HW_TRY(plan_gap(partition, gap));
-    return plan_end(partition);
+    producers_.next_id = std::max(producers_.next_id, saved.next_producer_id);
+    HW_ASSIGN(const restore::Copy copy,
+              session_.wait(engine::read_bucket_copy(bucket_.storage(), name, found.usable, saved)));
+    HW_ASSIGN(partition.history, restore::plan_history({&copy, 1}));
+    const restore::HistoryPlan& history = partition.history;
+    last_epoch_ = std::max(last_epoch_, history.last_epoch);
+    std::vector<engine::ChainLink> links;
+    for (const restore::Piece& piece : history.pieces)
+      links.push_back({found.usable[piece.extent], piece.begin, piece.end});
+    partition.log =
+        links.empty() ? SegmentChain{history.start, history.start} : engine::chain_segments(std::move(links));
+    HW_TRY(report_plan(partition, found));
+    HW_TRY(check_ends(partition));
+    HW_TRY(plan_fillers(partition));
+    partition.report.plan = restore::describe(history, {&copy, 1});
+    return {};
   }
 
   // After the segments, because a running original saves its log start before it deletes any.
@@ -195,85 +200,73 @@ class TopicRestore {
     return engine::SavedPartition{.next_producer_id = original_.description->next_producer_id};
   }
 
-  Result<void> check_ends(PartitionPlan& partition, Offset uploaded_end) const {
-    const LogPlan& log = partition.log;
+  Result<void> check_ends(PartitionPlan& partition) const {
+    const SegmentChain& log = partition.log;
+    const restore::HistoryPlan& history = partition.history;
     const auto lacking = [](Offset begin, Offset end) {
       return fmt::format("offsets {} to {} were uploaded, and are in no usable segment", begin, end - 1);
     };
-    if (log.start > log.known_start)
+    if (log.start > history.start)
       HW_TRY(note_loss(partition.report,
-                       lacking(log.known_start, log.start) + ", although they are not known to have expired"));
-    if (uploaded_end <= log.end) return {};
+                       lacking(history.start, log.start) + ", although they are not known to have expired"));
+    const auto lost_end = std::ranges::find_if(history.gaps, [&log](const restore::Gap& gap) {
+      return gap.cause == restore::Gap::Cause::lost && gap.begin >= log.end;
+    });
+    if (lost_end == history.gaps.end()) return {};
     const tiering::NamedPartition& name = partition.original;
     HW_ASSIGN(const bool is_running,
               bucket_.has_new_segment(options_.prefix + engine::partition_folder(name.topic, name.id)));
-    if (!is_running) return note_loss(partition.report, lacking(log.end, uploaded_end));
+    if (!is_running) return note_loss(partition.report, lacking(lost_end->begin, lost_end->end));
     partition.report.notes.emplace_back("the original is running, and has uploaded further records meanwhile");
     return {};
   }
 
-  Result<void> report_plan(PartitionPlan& partition, std::span<const FoundSegments::Unusable> unusable) const {
-    const LogPlan& log = partition.log;
+  Result<void> report_plan(PartitionPlan& partition, const FoundSegments& found) const {
+    const SegmentChain& log = partition.log;
+    const restore::HistoryPlan& history = partition.history;
     RestoredPartition& report = partition.report;
     report.start = log.start;
     report.end = log.end;
     report.segments = log.segments.size();
-    for (const LogPlan::Gap& gap : log.gaps) {
+    for (const SegmentChain::Gap& gap : log.gaps) {
       std::string loss = fmt::format("offsets {} to {} are in no usable segment", gap.begin, gap.end - 1);
-      for (const FoundSegments::Unusable& one : unusable)
+      for (const FoundSegments::Unusable& one : found.unusable)
         if (gap.begin <= one.base_offset && one.base_offset < gap.end) loss += "; " + one.cause;
       HW_TRY(note_loss(report, loss));
     }
-    for (const FoundSegments::Unusable& one : unusable)
+    for (const FoundSegments::Unusable& one : found.unusable)
       if (one.base_offset >= log.end)
         HW_TRY(note_loss(report, fmt::format("offsets from {} on are lost: {}", one.base_offset, one.cause)));
-    if (log.deleted > 0)
+    const auto deleted = std::ranges::count_if(found.usable, [&history](const tiering::RemoteSegment& segment) {
+      return segment.last_offset < history.start;
+    });
+    if (deleted > 0)
       report.notes.push_back(fmt::format("{} segments are left out, because the original's log started at offset {}",
-                                         log.deleted, log.known_start));
-    if (log.diverged > 0)
+                                         deleted, history.start));
+    if (!history.diverged.empty())
       report.notes.push_back(fmt::format(
           "{} segments have records that a later leader did not have, as after an unclean election; these are left out",
-          log.diverged));
+          history.diverged.size()));
     return {};
   }
 
-  // The markers in a gap are lost. A transaction that is still open behind it must not get one there: its later records
-  // would pass for a new transaction, and be shown although it was aborted.
-  Result<void> plan_gap(PartitionPlan& partition, const LogPlan::Gap& gap) {
-    const tiering::NamedPartition& name = partition.original;
-    const tiering::RemoteSegment& before = partition.log.segments[gap.after];
-    const tiering::RemoteSegment& next = partition.log.segments[gap.after + 1];
-    Filler filler{gap.begin, gap.end, before.max_timestamp_ms, {}, {}};
-    HW_ASSIGN(filler.aborted, read_open_transactions(name, before));
-    HW_ASSIGN(const OpenTransactions later, read_open_transactions(name, next));
-    HW_ASSIGN(const Slice stored, read_index(name, next, RemoteIndex::transaction));
-    engine::TxnIndex aborts;
-    if (!aborts.decode(stored.view())) return damaged_indexes(name, next, "its transaction index is invalid");
-    const auto keep_open = [&filler](ProducerId producer, Offset first_offset) {
-      const auto found = filler.aborted.find(producer);
-      if (found != filler.aborted.end() && found->second.txn_first_offset == first_offset)
-        filler.continuing.insert(filler.aborted.extract(found));
-    };
-    for (const auto& [producer, entry] : later) keep_open(producer, entry.txn_first_offset);
-    for (const engine::AbortedTxn& txn : aborts.entries()) keep_open(txn.producer_id, txn.first_offset);
-    if (gap.end - gap.begin > INT32_MAX || std::cmp_greater(filler.aborted.size(), gap.end - gap.begin))
-      return failure(fmt::format("{}: the gap from offset {} on cannot be filled. Move the segments before it away",
-                                 partition.report.name.text(), gap.begin));
-    add_filler(partition, std::move(filler));
-    return {};
-  }
-
-  // A transaction that is open at the end was decided, but its marker was not uploaded. It may have been aborted.
-  Result<void> plan_end(PartitionPlan& partition) {
-    const LogPlan& log = partition.log;
-    Filler filler{log.end, log.end + options_.skipped_offsets, bucket_.now().ms, {}, {}};
-    if (!log.segments.empty()) {
-      filler.timestamp_ms = log.segments.back().max_timestamp_ms;
-      HW_ASSIGN(filler.aborted, read_open_transactions(partition.original, log.segments.back()));
-      filler.end = std::max(filler.end, log.end + std::max<Offset>(std::ssize(filler.aborted), 1));
+  Result<void> plan_fillers(PartitionPlan& partition) {
+    const SegmentChain& log = partition.log;
+    engine::FillerPlanner planner(bucket_.storage(), partition.original, producers_);
+    for (const SegmentChain::Gap& gap : log.gaps) {
+      HW_ASSIGN(Filler filler, session_.wait(planner.fill_gap(log, gap)));
+      add_filler(partition, std::move(filler));
     }
-    if (filler.end == filler.begin) return {};
-    add_filler(partition, std::move(filler));
+    Filler last{log.end, log.end, bucket_.now().ms, {}, {}};
+    if (!log.segments.empty()) {
+      HW_ASSIGN(last, session_.wait(planner.fill_end(log.segments.back())));
+    }
+    Offset& next_offset = partition.history.next_offset;
+    next_offset = last.end = std::max({last.end, next_offset, log.end + options_.skipped_offsets});
+    if (last.end - last.begin > INT32_MAX)
+      return failure(fmt::format("{}: the gap from offset {} on cannot be filled. Move the segments before it away",
+                                 partition.report.name.text(), last.begin));
+    if (last.begin < last.end) add_filler(partition, std::move(last));
     return {};
   }
 
@@ -283,36 +276,6 @@ class TopicRestore {
           "the transaction of producer {} from offset {} on is aborted, because the store lacks its outcome", producer,
           entry.txn_first_offset));
     partition.fillers.push_back(std::move(filler));
-  }
-
-  std::unexpected<Failure> damaged_indexes(const tiering::NamedPartition& name, const tiering::RemoteSegment& segment,
-                                           std::string_view cause) const {
-    return failure(fmt::format("{} is damaged: {}",
-                               bucket_.storage().object_name(key_of(name, segment), SegmentObject::indexes), cause));
-  }
-
-  Result<Slice> read_index(const tiering::NamedPartition& name, const tiering::RemoteSegment& segment,
-                           RemoteIndex index) const {
-    auto bytes = session_.wait(bucket_.storage().read_index(key_of(name, segment), index));
-    if (bytes) return std::move(*bytes);
-    return failure(bytes.error().text +
-                   (engine::is_lost(bytes.error()) ? "; put it back, or move its segment away" : ""));
-  }
-
-  Result<OpenTransactions> read_open_transactions(const tiering::NamedPartition& name,
-                                                  const tiering::RemoteSegment& segment) {
-    HW_ASSIGN(const Slice snapshot, read_index(name, segment, RemoteIndex::producer_snapshot));
-    log::ProducerTable producers;
-    if (!log::load_snapshot(snapshot.view(), segment.last_offset + 1, {}, INT64_MAX / 2, producers))
-      return damaged_indexes(name, segment, "its producer snapshot is invalid");
-    OpenTransactions open;
-    for (const auto& [producer, entry] : producers.sorted()) {
-      // A client may have made its id up.
-      if (producer < configs::restored_number_max / 2) next_producer_ = std::max(next_producer_, producer + 1);
-      if (entry.has_open_transaction()) open[producer] = entry;
-      has_transactions_ = has_transactions_ || entry.has_open_transaction() || entry.coordinator_epoch >= 0;
-    }
-    return open;
   }
 
   Result<void> check_groups(const SavedGroupOffsets& groups) {
@@ -447,7 +410,7 @@ class TopicRestore {
         segments.size(), "Writing manifests of " + partition.report.name.text(),
         [&](std::size_t i) { return link_segment(bucket_, manifests[i], key_of(name, segments[i]), segments[i]); }));
     for (const Filler& filler : partition.fillers) {
-      FillerObjects made = make_filler(name, filler, partition.log.epochs);
+      engine::FillerObjects made = engine::make_filler(name, filler, partition.history.epochs);
       if (known.contains(made.segment.id)) continue;
       const auto uploaded = session_.wait(bucket_.storage().upload(std::move(made.upload)));
       if (!uploaded) return failure(uploaded.error().text);
@@ -513,8 +476,7 @@ class TopicRestore {
   const SavedTopic& original_;
   std::vector<PartitionPlan> partitions_;
   Epoch last_epoch_ = 0;  // of all segments
-  ProducerId next_producer_ = 0;
-  bool has_transactions_ = false;
+  engine::SeenProducers producers_;
   std::map<std::string, client::OffsetsToCommit> offsets_;  // by group
   configs::RestoredTopic topic_;
   configs::ConfigMap keys_;

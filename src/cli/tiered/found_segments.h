@@ -41,20 +41,6 @@ StatedSizes sizes_in(const engine::Manifest& manifest);
 std::optional<std::string> find_wrong_size(Bucket& bucket, const Bucket::Location& location, const ObjectSizes& actual,
                                            const StatedSizes& stated);
 
-struct BatchIdentity {
-  Offset base_offset = 0;
-  Offset last_offset = 0;
-  Epoch leader_epoch = no_epoch;
-  std::uint32_t checksum = 0;
-
-  bool operator==(const BatchIdentity&) const = default;
-};
-// Nothing unless `bytes` begins with the header of a batch.
-std::optional<BatchIdentity> identify_batch(ByteView bytes);
-// The first batch that ends at or above `offset`, or else the last one. Nothing if the segment has none.
-io::Task<io::ObjectResult<std::optional<BatchIdentity>>> find_batch(Bucket& bucket, engine::RemoteSegmentKey key,
-                                                                    std::uint64_t file_bytes, Offset offset);
-
 // Pairs of segments that have different records at one offset in one leader epoch, so that two clusters have written
 // them. Compares one batch where a segment overlaps an earlier one, unless both are among the first `trusted`.
 using Conflicts = std::vector<std::pair<std::size_t, std::size_t>>;

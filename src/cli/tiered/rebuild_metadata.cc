@@ -1,8 +1,10 @@
 // Records the segments of live topics again. A recorded segment lets replicas remove their own copy and is deleted by
-// this cluster's retention, so one that a second cluster may have written is left alone.
+// this cluster's retention, so one that a second cluster may have written is left alone. A leader whose log ends before
+// a recorded segment continues behind it (broker/engine/remote/tiering/log_resumer.h).
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <cstddef>
 #include <optional>
 #include <set>
@@ -10,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/machines/restore/history_plan.h"
 #include "cli/tiered/found_segments.h"
 #include "cli/tiered/recorded_segments.h"
 #include "cli/tiered/restore_steps.h"
@@ -21,10 +24,16 @@ namespace {
 
 using engine::SegmentObject;
 
+constexpr Duration resumption_time_max = Duration::from_seconds(60);
+
 class PartitionRebuild {
  public:
-  PartitionRebuild(const Command& command, tiering::NamedPartition name, const LiveLog& log)
-      : session_(command.session), bucket_(command.bucket), name_(std::move(name)), log_(log) {}
+  PartitionRebuild(const Command& command, tiering::NamedPartition name, const LiveLog& log, bool takes_over)
+      : session_(command.session),
+        bucket_(command.bucket),
+        name_(std::move(name)),
+        log_(log),
+        takes_over_(takes_over) {}
 
   // The segments to record, oldest first.
   Result<std::vector<tiering::RemoteSegment>> find_lost(std::vector<ListedSegment> listed,
@@ -44,18 +53,28 @@ class PartitionRebuild {
     std::set<std::size_t> doubtful;
     for (const auto& [one, other] : conflicts) doubtful.insert({one, other});
     std::vector<tiering::RemoteSegment> lost;
+    bool has_rival = false;
     for (std::size_t i = trusted; i < all.size(); ++i) {
-      HW_ASSIGN(const bool fits, doubtful.contains(i) ? Result<bool>(false) : fits_log(all[i]));
-      if (fits) {
+      HW_ASSIGN(const bool agrees, doubtful.contains(i) ? Result<bool>(false) : agrees_with_leader(all[i]));
+      if (agrees) {
         lost.push_back(all[i]);
         continue;
       }
-      report.is_incomplete = true;
+      has_rival = report.is_incomplete = true;
       report.notes.push_back(fmt::format(
           "{} is not recorded, because {} has other records at its offsets. Another cluster has written there, or an "
           "unclean election has removed them; move the objects that are not this cluster's away",
           bucket_.storage().object_name(key_of(name_, all[i]), SegmentObject::log),
           doubtful.contains(i) ? "another segment" : "the leader"));
+    }
+    const auto is_ahead = [this](const tiering::RemoteSegment& one) { return continues_log(one); };
+    if ((has_rival || !takes_over_) && std::erase_if(lost, is_ahead) > 0) {
+      report.is_incomplete = true;
+      report.notes.push_back(
+          has_rival ? "the segments behind the end of the log are not recorded either"
+                    : fmt::format("the bucket has records behind offset {}, where the log ends. If they are this "
+                                  "cluster's, and no copy of it is running, --take-over brings them back",
+                                  log_.end));
     }
     // Apache Kafka's lookup misses offsets of a segment if one that it contains is recorded after it.
     std::ranges::sort(lost, {}, &tiering::RemoteSegment::last_offset);
@@ -63,23 +82,28 @@ class PartitionRebuild {
   }
 
  private:
-  // Whether the leader has the segment's last batch, as far as that is local. One that an unclean election has cut is
-  // needed all the same if it begins below the local start; the brokers read it only as far as their epochs agree.
-  Result<bool> fits_log(const tiering::RemoteSegment& segment) {
-    if (segment.last_offset < log_.local_start) return true;
-    const auto size = static_cast<std::uint64_t>(segment.size_bytes);
+  bool continues_log(const tiering::RemoteSegment& segment) const {
+    return segment.last_offset >= log_.end && !cut_.contains(segment.id);
+  }
+
+  // Compares the last batch that both have. A segment that an unclean election has cut is needed all the same if it
+  // begins below the local start; the brokers read it only as far as their epochs agree.
+  Result<bool> agrees_with_leader(const tiering::RemoteSegment& segment) {
     const Offset offset = std::min(segment.last_offset, log_.end - 1);
-    if (offset < std::max(segment.base_offset, log_.local_start)) return false;
-    const auto stored = session_.wait(find_batch(bucket_, key_of(name_, segment), size, offset));
+    if (offset < std::max(segment.base_offset, log_.local_start)) return true;
+    const auto size = static_cast<std::uint64_t>(segment.size_bytes);
+    const auto stored =
+        session_.wait(engine::find_stored_batch(bucket_.storage(), key_of(name_, segment), size, offset));
     if (!stored) return failure(stored.error().text);
-    if (!stored->has_value() || (*stored)->last_offset < log_.local_start) return segment.last_offset < log_.end;
+    if (!stored->has_value() || (*stored)->last_offset < log_.local_start) return true;
     auto fetch = admin::fetch_batches(session_.admin(), {name_.topic, name_.id.index}, name_.id.topic_id,
                                       std::min(offset, (*stored)->last_offset), 1);
     HW_ASSIGN(const Slice batches, as_result(session_.call("fetch", std::move(fetch))));
-    const std::optional<BatchIdentity> local = identify_batch(batches.view());
+    const std::optional<engine::BatchIdentity> local = engine::identify_batch(batches.view());
     if (!local.has_value())
       return failure(fmt::format("the leader returned no record at offset {}; run the command again", offset));
-    if (local == *stored) return segment.last_offset < log_.end;
+    if (local == *stored) return true;
+    cut_.insert(segment.id);
     return local->leader_epoch != (*stored)->leader_epoch && segment.base_offset < log_.local_start;
   }
 
@@ -87,22 +111,52 @@ class PartitionRebuild {
   Bucket& bucket_;
   tiering::NamedPartition name_;
   LiveLog log_;
+  bool takes_over_;
+  std::set<Uuid> cut_;  // by an unclean election
 };
 
-void report_coverage(std::span<const tiering::RemoteSegment> segments, const LiveLog& log, RestoredPartition& report) {
-  std::vector<OffsetRange> held;
+// The leader's epochs are not known here, so `segments` are those that agree with its log.
+Result<void> report_plan(std::span<const tiering::RemoteSegment> segments, const LiveLog& log,
+                         RestoredPartition& report) {
+  std::array copies{restore::Copy{.name = "the leader", .log_start = log.start, .known_end = log.end},
+                    restore::Copy{.name = "the bucket", .log_start = log.start}};
+  copies[0].extents.push_back({log.local_start, log.end});
   report.start = report.end = log.start;
   for (const tiering::RemoteSegment& segment : segments) {
-    held.push_back({segment.epochs.front().start_offset, segment.last_offset + 1});
-    report.end = std::max(report.end, std::min(segment.last_offset + 1, log.end));
+    copies[1].extents.push_back({segment.epochs.front().start_offset, segment.last_offset + 1});
+    report.end = std::max(report.end, segment.last_offset + 1);
   }
-  for (const OffsetRange& gap : find_gaps(std::move(held), log.start, log.local_start)) {
+  HW_ASSIGN(const restore::HistoryPlan plan, restore::plan_history(copies));
+  report.plan = restore::describe(plan, copies);
+  for (const restore::Gap& gap : plan.gaps) {
+    if (gap.begin >= log.local_start) break;  // the leader decides these when it continues
     report.is_incomplete = true;
     report.notes.push_back(fmt::format(
         "offsets {} to {} are neither local nor in a usable segment. Put their objects back and run the command again, "
         "or give up all offsets below {} with kafka-delete-records",
         gap.begin, gap.end - 1, gap.end));
   }
+  return {};
+}
+
+// Leaders look for recorded segments behind their logs once in a task interval.
+void wait_for_leaders(const Command& command, std::vector<RestoredPartitions>& all) {
+  Attempts attempts(command.session.reactor(), command.task_interval * 2 + resumption_time_max);
+  for (RestoredPartitions& topic : all)
+    for (RestoredPartition& report : topic.partitions) {
+      if (report.segments == 0) continue;
+      const auto has_resumed = [&] {
+        const Result<LiveLog> log =
+            find_live_logs(command.session, {report.name}, admin::Leaderless::fail).at(report.name);
+        return log.has_value() && log->end >= report.end;
+      };
+      bool is_done = has_resumed();
+      while (!is_done && attempts.again()) is_done = has_resumed();
+      if (is_done) continue;
+      report.is_incomplete = true;
+      report.notes.push_back(
+          fmt::format("the leader has not continued behind offset {} yet; its log says why", report.end - 1));
+    }
 }
 
 }  // namespace
@@ -131,15 +185,14 @@ Result<std::vector<RestoredPartitions>> rebuild_metadata(const Command& command,
     HW_ASSIGN(LiveLog log, Result<LiveLog>(logs.at(report.name)));
     if (const Result<LiveLog>& now = later.at(report.name)) log.start = now->start;
     HW_ASSIGN(auto listed, bucket.segments(bucket.prefix(), engine::partition_folder(name.topic, name.id)));
-    HW_ASSIGN(auto segments,
-              PartitionRebuild(command, name, log).find_lost(std::move(listed), recorded.at(name.id), report));
+    HW_ASSIGN(auto segments, PartitionRebuild(command, name, log, options.takes_over)
+                                 .find_lost(std::move(listed), recorded.at(name.id), report));
     if (!options.is_dry_run) HW_TRY(recorded.write(name, segments));
     report.segments = segments.size();
     report.result = segments.empty() ? "unchanged" : "rebuilt";
     for (const tiering::RemoteSegment* segment : recorded.at(name.id).index.finished()) segments.push_back(*segment);
     for (const tiering::RemoteSegment& segment : segments) note_original(bucket, name, segment, originals);
-    report_coverage(segments, log, report);
-    return {};
+    return report_plan(segments, log, report);
   };
   for (const auto& [topic, live] : topics) {
     RestoredPartitions& restored = all.emplace_back(live.id);
@@ -151,6 +204,7 @@ Result<std::vector<RestoredPartitions>> rebuild_metadata(const Command& command,
       }
     }
   }
+  if (!options.is_dry_run) wait_for_leaders(command, all);
   return all;
 }
 

@@ -44,6 +44,7 @@ Result<RestoreOptions> read_options(const Command& command) {
     return failure(fmt::format("--skip-offsets must be between 0 and {}.", skipped_offsets_max));
   options.accepts_loss = arguments.has("--accept-loss");
   options.accepts_partial_transactions = options.accepts_loss || arguments.has("--accept-partial-transactions");
+  options.takes_over = arguments.has("--take-over");
   options.is_dry_run = arguments.has("--dry-run");
   return options;
 }
@@ -85,7 +86,7 @@ class Restore {
       if (!created[i]) refuse(created_[i]->name, created[i].error().text);
       has_created_ = has_created_ || created[i].has_value();
     }
-    if (arguments.has("--take-over"))
+    if (options_.takes_over)
       for (RestoredPartitions& topic : restored) take_over(command_, options_, topic);
     return report(restored);
   }
@@ -100,8 +101,7 @@ class Restore {
   // The claims that the metadata has lost look like those of a copy of the cluster that is not running.
   Result<void> settle_claims(const FoundClaims& claims) {
     if (claims.foreign.empty()) return {};
-    if (command_.arguments.has("--take-over"))
-      return options_.is_dry_run ? Result<void>() : remove_foreign_claims(command_, claims);
+    if (options_.takes_over) return options_.is_dry_run ? Result<void>() : remove_foreign_claims(command_, claims);
     complain("{}\n",
              printable(fmt::format(
                  "The brokers delete nothing, because {} is a claim that the metadata lacks. If no copy of this "
@@ -218,7 +218,7 @@ class Restore {
         if (const auto original = saved_.find(entry.first.second); original != saved_.end())
           sources.insert(cluster_of(original->second));
     std::vector<std::string> names;
-    bool are_meant = !command_.arguments.has("--take-over");
+    bool are_meant = !options_.takes_over;
     for (const SavedTopic* topic : lacking_) {
       if (names.size() < named_topics_max) names.push_back(topic->name);
       are_meant = are_meant || sources.contains(cluster_of(*topic));
@@ -263,6 +263,9 @@ class Restore {
                                          {"segments", partition.segments}});
         has_failed_ = has_failed_ || partition.is_incomplete;
         if (command_.output == Output::json) row["notes"] = partition.notes;
+        if (command_.output == Output::json) row["plan"] = partition.plan;
+        if (options_.is_dry_run)
+          for (const std::string& line : partition.plan) lines += printable(partition.name.text() + ": " + line) + '\n';
         for (const std::string& note : partition.notes) lines += printable(partition.name.text() + ": " + note) + '\n';
       }
     write_out(rows_text(rows, command_.output));

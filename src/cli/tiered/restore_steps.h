@@ -24,6 +24,7 @@ struct RestoreOptions {
   Offset skipped_offsets = 1'000'000'000;
   bool accepts_partial_transactions = false;
   bool accepts_loss = false;
+  bool takes_over = false;
   bool is_dry_run = false;
 };
 
@@ -34,7 +35,8 @@ struct RestoredPartition {
   Offset end = 0;            // the store has the records in [start, end)
   std::size_t segments = 0;  // that this command has recorded
   std::vector<std::string> notes = {};
-  bool is_incomplete = false;  // the command fails
+  std::vector<std::string> plan = {};  // restore::describe()
+  bool is_incomplete = false;          // the command fails
 };
 
 // By prefix and topic id, then by partition: up to where its segments are read.

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "broker/node/exit_status.h"
+#include "broker/node/format/log_planner.h"
 
 namespace highwater::node {
 
@@ -20,7 +21,8 @@ struct RestoreArguments {
   std::string config;
   bool is_whole_cluster = false;
   bool owns_remote_storage = false;
+  bool is_dry_run = false;
 };
-ExitStatus run_restore(const RestoreArguments& arguments);
+ExitStatus run_restore(const RestoreArguments& arguments, StoreOpener open_store);
 
 }  // namespace highwater::node

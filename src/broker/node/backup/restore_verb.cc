@@ -15,6 +15,7 @@
 #include "broker/node/backup/backup_verbs.h"
 #include "broker/node/backup/command.h"
 #include "broker/node/backup/node_directories.h"
+#include "broker/node/backup/restore_preview.h"
 #include "broker/node/backup/restored_state.h"
 #include "broker/node/backup/restoring_user.h"
 #include "broker/node/backup/stored_backup.h"
@@ -176,7 +177,8 @@ bool may_use_remote_storage(const Manifest& manifest, const configs::BrokerSetti
          std::ranges::any_of(manifest.files, lists_objects);
 }
 
-Result<void> restore_backup(const RestoreArguments& arguments, const configs::BrokerSettings& settings) {
+Result<void> restore_backup(const RestoreArguments& arguments, const configs::BrokerSettings& settings,
+                            StoreOpener open_store) {
   const std::string first = engine::join_path(arguments.directory, directory_name(0));
   if (::access(first.c_str(), R_OK | X_OK) != 0 && errno == EACCES)
     return failure(fmt::format("{} belongs to the user who took the backup. Hand it over with: sudo chown -R {} {}",
@@ -190,6 +192,7 @@ Result<void> restore_backup(const RestoreArguments& arguments, const configs::Br
   if (manifest.layout != target.layout)
     return failure(fmt::format("The backup needs {}, but {} has {}", layout_text(manifest.layout), arguments.config,
                                layout_text(target.layout)));
+  if (arguments.is_dry_run) return preview_restore(stored, settings, open_store);
   if (!arguments.owns_remote_storage && may_use_remote_storage(manifest, settings))
     return failure(
         "The restored node would delete objects in remote storage, by retention and with topics. If the original "
@@ -203,6 +206,11 @@ Result<void> restore_backup(const RestoreArguments& arguments, const configs::Br
     return failure(fmt::format("{}. Empty the log directories and restore again", done.error().text));
   fmt::print("Restored {}.\n", describe(manifest));
   print_next_steps(plan, settings, arguments.config);
+  if (!plan.are_logs_suspect && settings.is_broker && may_use_remote_storage(manifest, settings))
+    fmt::print(
+        "Tiered partitions continue behind the records that were uploaded after the backup. Once the cluster "
+        "runs, and if the original is gone for good, run: highwater tiered restore -c {} --take-over\n",
+        arguments.config);
   return {};
 }
 
@@ -212,11 +220,11 @@ Result<void> restore_backup(const RestoreArguments& arguments, const configs::Br
 
 namespace highwater::node {
 
-ExitStatus run_restore(const RestoreArguments& arguments) {
+ExitStatus run_restore(const RestoreArguments& arguments, StoreOpener open_store) {
   if (arguments.directory.empty()) return refuse_with("highwater restore needs the directory of a backup");
   const auto settings = backup::load_settings(arguments.config);
   if (!settings.has_value()) return ExitStatus::bad_configuration;
-  return backup::exit_status_of(backup::restore_backup(arguments, *settings));
+  return backup::exit_status_of(backup::restore_backup(arguments, *settings, open_store));
 }
 
 }  // namespace highwater::node

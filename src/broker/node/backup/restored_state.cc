@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "broker/engine/log/dirs/replica_list.h"
+#include "broker/engine/log/dirs/suspect_files.h"
 #include "broker/engine/log/storage/checkpoint_text.h"
 #include "broker/engine/log/storage/file_names.h"
 #include "broker/engine/quorum/metadata_log/meta_properties.h"
@@ -15,6 +16,7 @@
 #include "broker/node/backup/blocking_files.h"
 #include "common/foundation/base/try.h"
 #include "common/io/linux/linux_reactor.h"
+#include "common/protocol/api/internal_topics.h"
 
 namespace highwater::node::backup {
 
@@ -88,6 +90,20 @@ Result<void> mark_as_older(const std::string& directory, const Manifest& manifes
   return {};
 }
 
+// The bucket may have later records. The broker removes the notes of topics that are not tiered.
+Result<void> write_resume_notes(const std::string& directory) {
+  HW_ASSIGN(const auto entries, list_folder(directory));
+  for (const io::DirectoryEntry& entry : entries.value_or(std::vector<io::DirectoryEntry>{})) {
+    const auto name = engine::parse_partition_directory(entry.name);
+    if (!entry.is_directory || !name.has_value() || entry.name == metadata_folder_name ||
+        api::is_internal_topic(name->topic))
+      continue;
+    HW_TRY(write_whole(fmt::format("{}/{}/{}", directory, entry.name, engine::resume_note_name),
+                       engine::next_offset_line(0) + "\n"));
+  }
+  return {};
+}
+
 }  // namespace
 
 Result<RestorePlan> prepare_restored(const std::vector<std::string>& directories, const Manifest& manifest,
@@ -104,8 +120,14 @@ Result<RestorePlan> prepare_restored(const std::vector<std::string>& directories
   tasks.spawn(store_plan(prepare_metadata(*reactor, options, settings, arguments.is_whole_cluster), plan));
   reactor->run_until([&plan] { return plan.has_value(); }, metadata_time_max);
   if (!plan.has_value()) return failure("reading the metadata log took longer than a day");
-  if (!plan->has_value() || !(*plan)->are_logs_suspect || !settings.is_broker) return *plan;
-  for (std::size_t i = 0; i < manifest.layout.log_dirs; ++i) HW_TRY(mark_as_older(directories[i], manifest));
+  if (!plan->has_value() || !settings.is_broker) return *plan;
+  for (std::size_t i = 0; i < manifest.layout.log_dirs; ++i) {
+    if ((*plan)->are_logs_suspect) {
+      HW_TRY(mark_as_older(directories[i], manifest));
+    } else if (arguments.owns_remote_storage) {
+      HW_TRY(write_resume_notes(directories[i]));
+    }
+  }
   return *plan;
 }
 

@@ -4,21 +4,26 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <array>
 #include <filesystem>
 #include <set>
 #include <system_error>
 #include <utility>
 
+#include "broker/engine/log/dirs/partial_stop.h"
 #include "broker/engine/log/dirs/replica_list.h"
 #include "broker/engine/log/dirs/suspect_files.h"
 #include "broker/engine/log/integrity/accepted_loss.h"
+#include "broker/engine/log/journal/journal_format.h"
 #include "broker/engine/log/storage/checkpoint_text.h"
 #include "broker/engine/log/storage/file_names.h"
 #include "broker/engine/log/storage/segment_extents.h"
+#include "broker/engine/log/storage/tiered_log.h"
 #include "broker/node/config/load.h"
 #include "broker/node/directory_locks.h"
 #include "broker/node/format/accept_metadata_loss.h"
 #include "broker/node/format/journal_verb.h"
+#include "broker/node/format/log_files.h"
 #include "broker/node/format/stopped_node.h"
 
 namespace highwater::node {
@@ -34,6 +39,9 @@ bool is_dev_directory(const std::string& path) {
   return std::filesystem::is_directory(engine::join_path(path, metadata_partition_name), ignored);
 }
 
+constexpr std::array end_checkpoint_names{engine::recovery_point_checkpoint_name,
+                                          engine::high_watermark_checkpoint_name};
+
 struct Log {
   std::string root;
   std::string name;
@@ -43,8 +51,13 @@ struct Log {
 
 class AcceptLoss {
  public:
-  AcceptLoss(io::Reactor& reactor, const AcceptLossArguments& arguments, std::vector<std::string> roots)
-      : reactor_(reactor), files_(reactor.files()), arguments_(arguments), roots_(std::move(roots)) {}
+  AcceptLoss(io::Reactor& reactor, const AcceptLossArguments& arguments, std::vector<std::string> roots,
+             LogPlanner& planner)
+      : reactor_(reactor),
+        files_(reactor.files()),
+        arguments_(arguments),
+        planner_(planner),
+        roots_(std::move(roots)) {}
 
   io::Task<Result<void>> run() {
     const auto existing = co_await lock_log_directories(files_, locks_, roots_);
@@ -54,6 +67,8 @@ class AcceptLoss {
     if (done.has_value()) co_await select_logs();
     for (std::size_t i = 0; i < logs_.size() && done.has_value(); ++i) done = co_await accept(logs_[i]);
     if (done.has_value() && logs_.empty()) fmt::print("No log is suspect; nothing was changed.\n");
+    if (done.has_value() && !logs_.empty() && arguments_.is_dry_run)
+      fmt::print("This was a dry run; nothing was changed.\n");
     co_return done;
   }
 
@@ -65,6 +80,15 @@ class AcceptLoss {
   // A segment that is short only until the replay has lost nothing.
   io::Task<Result<void>> replay_journals(std::vector<std::string> roots) {
     for (const std::string& root : roots) {
+      if (arguments_.is_dry_run) {
+        const auto journal = co_await files_.list(engine::join_path(root, engine::journal_directory_name));
+        if (journal.has_value() && !journal->empty())
+          fmt::print(
+              "{} has a journal, which a dry run does not replay. It may hold records that count as lost below; "
+              "`highwater journal replay` puts them back\n",
+              root);
+        continue;
+      }
       const auto report = co_await replay_and_print(reactor_, root, engine::OnLoss::remove_journal, roots);
       if (!report.has_value()) co_return std::unexpected(report.error());
       for (const engine::JournalLoss& loss : report->losses) short_folders_.insert(loss.folder);
@@ -111,21 +135,65 @@ class AcceptLoss {
     co_return engine::parse_offset_checkpoint(as_text(text->view())).value_or(engine::OffsetsByName{});
   }
 
-  // Returns the highest offset that was checkpointed, at least `end`.
-  io::Task<Result<Offset>> lower_checkpoints(std::string root, engine::OffsetsByName::key_type key, Offset end) {
-    Offset highest = end;
-    for (const std::string_view name :
-         {engine::recovery_point_checkpoint_name, engine::high_watermark_checkpoint_name}) {
+  // Empty if it cannot be read.
+  io::Task<std::string> read_text(std::string folder, std::string_view name) {
+    const auto text = co_await files_.read_file(engine::join_path(folder, name), engine::checkpoint_bytes_max);
+    co_return text.has_value() ? std::string(as_text(text->view())) : std::string();
+  }
+
+  // How far the log once reached, at least to `end`.
+  io::Task<Offset> find_former_end(const Log& log, engine::OffsetsByName::key_type key, Offset end) {
+    std::vector<Offset> ends;
+    for (const std::string_view name : end_checkpoint_names) {
+      engine::OffsetsByName offsets = co_await read_checkpoint(engine::join_path(log.root, name));
+      ends.push_back(offsets[key]);
+    }
+    const std::array notes{engine::suspect_marker_name, engine::resume_note_name};
+    for (const std::string_view name : notes) {
+      const std::string text = co_await read_text(engine::join_path(log.root, log.name), name);
+      ends.push_back(engine::parse_next_offset(text));
+    }
+    std::erase_if(ends, [end](Offset former) { return former <= end || former - end > engine::skipped_offsets_max; });
+    co_return ends.empty() ? end : std::ranges::max(ends);
+  }
+
+  io::Task<Result<void>> print_plan(const Log& log, const engine::AcceptedLoss& loss, Offset former_end) {
+    const std::string folder = engine::join_path(log.root, log.name);
+    const auto name = engine::parse_partition_directory(log.name);
+    engine::OffsetsByName starts =
+        co_await read_checkpoint(engine::join_path(log.root, engine::log_start_checkpoint_name));
+    LogFiles files{loss.bases, loss.end, std::min(starts[{name->topic, name->index}], loss.end)};
+    files.partition_metadata = co_await read_text(folder, engine::partition_metadata_name);
+    files.epochs = co_await read_text(folder, engine::epoch_checkpoint_name);
+    files.local_start = co_await read_text(folder, engine::local_start_name);
+    restore::Copy copy = copy_of(files);
+    copy.name = "this replica";
+    copy.known_end = former_end;
+    // The lost ranges take the place of the segments' borders.
+    Offset at = loss.bases.empty() ? loss.end : loss.bases.front();
+    copy.extents.clear();
+    for (const engine::AcceptedLoss::Range& range : loss.lost)
+      if (range.past != no_offset) copy.extents.push_back({std::exchange(at, range.past), range.first});
+    copy.extents.push_back({at, loss.end});
+    auto plan = co_await planner_.print(log.name, std::move(copy), loss.end);
+    co_return plan;
+  }
+
+  // Returns whether one was above `end`.
+  io::Task<Result<bool>> lower_checkpoints(std::string root, engine::OffsetsByName::key_type key, Offset end) {
+    bool was_above = false;
+    for (const std::string_view name : end_checkpoint_names) {
       const std::string path = engine::join_path(root, name);
       engine::OffsetsByName offsets = co_await read_checkpoint(path);
       const auto found = offsets.find(key);
       if (found == offsets.end() || found->second <= end) continue;
-      highest = std::max(highest, std::exchange(found->second, end));
+      was_above = true;
+      found->second = end;
       Slice text = Slice::copy_of(as_bytes(engine::offset_checkpoint_text(offsets)));
       const auto written = co_await files_.replace_file(path, std::move(text));
       if (!written.has_value()) co_return std::unexpected(broken(path, written.error()));
     }
-    co_return highest;
+    co_return was_above;
   }
 
   // Recovery then rebuilds what the indexes and snapshots say about the lost end.
@@ -160,6 +228,24 @@ class AcceptLoss {
     co_return had_note;
   }
 
+  static void print_damage(const std::string& name, const engine::AcceptedLoss& loss) {
+    for (const auto& range : loss.lost) {
+      const std::string offsets = range.past == no_offset ? fmt::format("from {} on", range.first)
+                                                          : fmt::format("{} to {}", range.first, range.past - 1);
+      if (range.kept_as.empty()) {
+        fmt::print("{}: offsets {} are damaged or missing in {}\n", name, offsets, range.segment);
+      } else {
+        fmt::print("{}: offsets {} are lost; the former {} is now {}\n", name, offsets, range.segment, range.kept_as);
+      }
+    }
+    for (const auto& txn : loss.undecided)
+      fmt::print(
+          "{}: the transaction of producer {} from offset {} on may have lost its marker; the producer's next marker "
+          "decides it\n",
+          name, txn.producer, txn.first);
+    if (loss.has_confirmed_end) fmt::print("{}: its last batch follows a gap, and keeps its offsets\n", name);
+  }
+
   io::Task<Result<void>> accept(Log log) {
     const std::string folder = engine::join_path(log.root, log.name);
     const auto name = engine::parse_partition_directory(log.name);
@@ -167,39 +253,47 @@ class AcceptLoss {
     const auto compacted = co_await read_checkpoint(engine::join_path(log.root, engine::compacted_checkpoint_name));
     // The recorded sizes of compacted segments are the evidence of a loss there.
     const std::string extents = engine::join_path(folder, engine::extents_name);
-    const auto forgotten = co_await files_.remove(extents);
+    io::IoStatus forgotten = std::unexpected(io::IoError::not_found);
+    if (!arguments_.is_dry_run) forgotten = co_await files_.remove(extents);
     if (!forgotten.has_value() && forgotten.error() != io::IoError::not_found)
       co_return std::unexpected(broken(extents, forgotten.error()));
-    const engine::DamagedLog damaged{folder, compacted.contains(key), log.was_refused};
+    const engine::DamagedLog damaged{folder, compacted.contains(key), log.was_refused, arguments_.is_dry_run};
     const auto loss = co_await engine::accept_loss(reactor_, damaged);
     if (!loss.has_value()) co_return std::unexpected(loss.error());
-    for (const auto& range : loss->lost) {
-      const std::string offsets = range.past == no_offset ? fmt::format("from {} on", range.first)
-                                                          : fmt::format("{} to {}", range.first, range.past - 1);
-      fmt::print("{}: offsets {} are lost; the former {} is now {}\n", log.name, offsets, range.segment, range.kept_as);
+    print_damage(log.name, *loss);
+    const Offset former_end = co_await find_former_end(log, key, loss->end);
+    const bool has_loss = log.is_marked || log.was_refused || !loss->lost.empty() || former_end > loss->end;
+    if (has_loss || arguments_.is_dry_run) {
+      const auto plan = co_await print_plan(log, *loss, former_end);
+      if (!plan.has_value()) co_return std::unexpected(plan.error());
+      if (arguments_.is_dry_run) co_return Result<void>{};
+      // Before the other evidence of the former end goes.
+      const std::string note = engine::join_path(folder, engine::resume_note_name);
+      Slice text = Slice::copy_of(as_bytes(engine::next_offset_line(former_end) + "\n"));
+      const auto written = co_await files_.replace_file(note, std::move(text));
+      if (!written.has_value()) co_return std::unexpected(broken(note, written.error()));
     }
-    for (const auto& txn : loss->undecided)
-      fmt::print(
-          "{}: the transaction of producer {} from offset {} on may have lost its marker; the producer's next marker "
-          "decides it\n",
-          log.name, txn.producer, txn.first);
-    const auto former_end = co_await lower_checkpoints(log.root, key, loss->end);
-    if (!former_end.has_value()) co_return std::unexpected(former_end.error());
-    if (*former_end > loss->end)
-      fmt::print("{}: offsets {} to {} are lost; new records will reuse them\n", log.name, loss->end, *former_end - 1);
-    if (loss->has_confirmed_end) fmt::print("{}: its last batch follows a gap, and keeps its offsets\n", log.name);
-    const bool has_changed = !loss->lost.empty() || loss->has_confirmed_end || *former_end > loss->end;
+    // The other logs of such a stop stay closed cleanly. It is void only while the checkpoints change.
+    const bool keeps_stop = co_await engine::was_left_unopened(files_, log.root, log.name);
+    if (keeps_stop) {
+      const auto voided = co_await void_clean_stop(log.root);
+      if (!voided.has_value()) co_return voided;
+    }
+    const auto lowered = co_await lower_checkpoints(log.root, key, loss->end);
+    if (!lowered.has_value()) co_return std::unexpected(lowered.error());
+    const bool has_changed = !loss->lost.empty() || loss->has_confirmed_end || *lowered;
     if (has_changed) {
       const auto voided = co_await void_clean_stop(log.root);
       if (!voided.has_value()) co_return voided;
     }
+    if (keeps_stop) (void)co_await engine::restate_stop(files_, log.root);  // otherwise all logs are recovered
     // A note that stays is removed by the next start.
     if (log.was_refused) (void)co_await files_.remove(engine::join_path(folder, engine::refusal_note_name));
     const auto had_origin = co_await remove_origin_notes(folder, name->index);
     if (!had_origin.has_value()) co_return std::unexpected(had_origin.error());
     const auto cleared = co_await engine::remove_suspect_marker(files_, folder);
     if (!cleared.has_value()) co_return std::unexpected(broken(folder, cleared.error()));
-    if (has_changed || log.is_marked || *had_origin) {
+    if (has_changed || has_loss || *had_origin) {
       fmt::print("{}: the loss is accepted; the log ends at offset {}\n", log.name, loss->end);
     } else if (forgotten.has_value()) {
       fmt::print("{}: its compacted segments are accepted as they are\n", log.name);
@@ -212,6 +306,7 @@ class AcceptLoss {
   io::Reactor& reactor_;
   io::FileSystem& files_;
   const AcceptLossArguments& arguments_;
+  LogPlanner& planner_;
   std::vector<std::string> roots_;
   DirectoryLocks locks_;
   std::vector<Log> logs_;
@@ -219,15 +314,16 @@ class AcceptLoss {
 };
 
 io::Task<Result<void>> accept_losses(io::Reactor& reactor, const AcceptLossArguments& arguments,
-                                     std::vector<std::string> roots) {
-  AcceptLoss command(reactor, arguments, std::move(roots));
+                                     const configs::BrokerSettings& settings, StoreOpener open_store) {
+  LogPlanner planner(reactor, settings.text, open_store);
+  AcceptLoss command(reactor, arguments, settings.log_dirs, planner);
   auto done = co_await command.run();
   co_return done;
 }
 
 }  // namespace
 
-ExitStatus run_accept_loss(const AcceptLossArguments& given) {
+ExitStatus run_accept_loss(const AcceptLossArguments& given, StoreOpener open_store) {
   AcceptLossArguments arguments = given;
   // A shell completes the name of a folder with a slash.
   for (std::string& name : arguments.partitions)
@@ -239,8 +335,8 @@ ExitStatus run_accept_loss(const AcceptLossArguments& given) {
   if (is_metadata && (arguments.all || arguments.partitions.size() > 1))
     return refuse_with(
         fmt::format("Accept the loss of {} alone, before that of any partition", metadata_partition_name));
-  if (!is_metadata && (arguments.is_dry_run || arguments.other_copy.has_value()))
-    return refuse_with(fmt::format("--dry-run and --from apply only to {}", metadata_partition_name));
+  if (!is_metadata && arguments.other_copy.has_value())
+    return refuse_with(fmt::format("--from applies only to {}", metadata_partition_name));
   const bool is_dev = is_dev_directory(arguments.config);
   if (is_dev && is_metadata)
     return refuse_with(fmt::format(
@@ -254,7 +350,7 @@ ExitStatus run_accept_loss(const AcceptLossArguments& given) {
   if (const auto allowed = check_broker_user(roots); !allowed) return refuse_with(allowed.error().text);
   return run_offline([&](io::Reactor& reactor) {
     return is_metadata ? accept_metadata_loss(reactor, loaded->settings, arguments)
-                       : accept_losses(reactor, arguments, roots);
+                       : accept_losses(reactor, arguments, loaded->settings, open_store);
   });
 }
 

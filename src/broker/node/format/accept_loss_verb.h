@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "broker/node/exit_status.h"
+#include "broker/node/format/log_planner.h"
 
 namespace highwater::node {
 
@@ -16,11 +17,10 @@ struct AcceptLossArguments {
   std::string config;
   std::vector<std::string> partitions;  // as TOPIC-PARTITION
   bool all = false;                     // also every log that is suspect
-  // Only for the metadata log.
   bool is_dry_run = false;
-  std::optional<std::string> other_copy;
+  std::optional<std::string> other_copy;  // only for the metadata log
 };
 
-ExitStatus run_accept_loss(const AcceptLossArguments& arguments);
+ExitStatus run_accept_loss(const AcceptLossArguments& arguments, StoreOpener open_store);
 
 }  // namespace highwater::node

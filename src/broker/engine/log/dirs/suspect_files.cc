@@ -1,5 +1,9 @@
 #include "broker/engine/log/dirs/suspect_files.h"
 
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
 #include <cstddef>
 #include <ranges>
 #include <utility>
@@ -10,6 +14,7 @@ namespace highwater::engine {
 
 namespace {
 
+constexpr std::string_view next_offset_key = "next.offset ";
 constexpr std::string_view origin_note_prefix = "highwater-origin-";
 // Without it, the name would pass for that of a partition's folder.
 constexpr std::string_view origin_note_suffix = ".note";
@@ -22,6 +27,17 @@ std::string origin_note_path(const std::string& root, const TopicPartition& part
 }
 
 }  // namespace
+
+std::string next_offset_line(Offset next_offset) { return fmt::format("{}{}", next_offset_key, next_offset); }
+
+Offset parse_next_offset(std::string_view text) {
+  const std::size_t at = text.rfind(next_offset_key);
+  if (at == std::string_view::npos || (at > 0 && text[at - 1] != '\n')) return 0;
+  text.remove_prefix(at + next_offset_key.size());
+  Offset next_offset = 0;
+  std::from_chars(text.data(), text.data() + text.size(), next_offset);
+  return std::max<Offset>(next_offset, 0);
+}
 
 io::NewFile suspect_marker(const std::string& folder, const std::string& reason) {
   return {join_path(folder, suspect_marker_name), Slice::copy_of(as_bytes(reason + "\n"))};

@@ -18,6 +18,13 @@ io::NewFile suspect_marker(const std::string& folder, const std::string& reason)
 io::Task<io::IoStatus> write_suspect_marker(io::FileSystem& files, std::string folder, std::string reason);
 io::Task<io::IoStatus> remove_suspect_marker(io::FileSystem& files, std::string folder);
 
+// The text of a resume note, and the last line of a suspect marker if the log's former end is known.
+std::string next_offset_line(Offset next_offset);
+// 0 if the text has no such line.
+Offset parse_next_offset(std::string_view text);
+// No more offsets are skipped behind the end of a log. A larger number comes from a damaged file.
+inline constexpr Offset skipped_offsets_max = Offset{1} << 40;
+
 // Of a replica that is suspect because its log directory is gone. The note lies in the root of its new directory, so
 // that a folder which replaces the marked one is examined as a copy too.
 struct OriginNote {

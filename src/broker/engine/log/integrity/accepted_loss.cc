@@ -83,7 +83,8 @@ class Acceptance {
         files_(reactor.files(), open_files_max),
         folder_(std::move(log.folder)),
         is_compacted_(log.is_compacted),
-        was_refused_(log.was_refused) {}
+        was_refused_(log.was_refused),
+        is_dry_run_(log.is_dry_run) {}
 
   io::Task<Result<AcceptedLoss>> run() {
     auto listed = co_await files_.list(folder_);
@@ -94,6 +95,7 @@ class Acceptance {
       if (!name.has_value() || name->suffix != suffix::log) continue;
       if (!parts_.empty()) parts_.back().next = name->offset;
       parts_.push_back({.base = name->offset});
+      result_.bases.push_back(name->offset);
     }
     for (Part& part : parts_) {
       const auto examined = co_await examine(part);
@@ -112,7 +114,8 @@ class Acceptance {
     const bool is_filled = std::ranges::find(result_.lost, base, &AcceptedLoss::Range::past) != result_.lost.end();
     if (was_refused_ && !is_filled && end == result_.end && end > parts_.back().base) {
       const Part next{.base = result_.end};
-      const auto created = co_await files_.replace_file(path_of(next.base, suffix::log), Slice());
+      io::IoStatus created;
+      if (!is_dry_run_) created = co_await files_.replace_file(path_of(next.base, suffix::log), Slice());
       if (!created.has_value()) co_return broken(next, created.error());
       result_.has_confirmed_end = true;
     }
@@ -237,6 +240,9 @@ class Acceptance {
     std::erase_if(part.damage, [this](const DamagedRange& range) {
       return range.past == no_offset && range.begin == range.end && placeholders(range).empty();
     });
+    if (is_dry_run_)
+      for (const DamagedRange& range : std::exchange(part.damage, {}))
+        result_.lost.push_back({path_of(part.base, suffix::log), "", range.first, range.past});
     if (part.damage.empty()) co_return io::IoStatus{};
     PooledFile file(files_, path_of(part.base, suffix::log));
     auto use = co_await file.use();
@@ -310,6 +316,7 @@ class Acceptance {
   std::string folder_;
   bool is_compacted_;
   bool was_refused_;
+  bool is_dry_run_;
   std::vector<Part> parts_;
   std::vector<Offset> snapshots_;
   AbortObserver aborts_;

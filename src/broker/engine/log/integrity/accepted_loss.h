@@ -25,6 +25,7 @@ struct AcceptedLoss {
   std::vector<Range> lost;
   // Open at a lost range, with an unknown outcome: the producer's next marker decides.
   std::vector<LostMarkers::Transaction> undecided;
+  std::vector<Offset> bases;       // of the segments
   Offset end = 0;                  // of the log; 0 without segments
   bool has_confirmed_end = false;  // by an empty segment there, because the last batch follows a gap
 };
@@ -33,6 +34,7 @@ struct DamagedLog {
   std::string folder;
   bool is_compacted = false;  // then a gap between two segments is no loss
   bool was_refused = false;   // by the last start
+  bool is_dry_run = false;    // no file is changed, and `kept_as` stays empty
 };
 
 // An error names the file.

@@ -260,6 +260,7 @@ io::Task<Loaded<OpenReport>> LogLoader::load() {
     if (name.has_value() && name->suffix == suffix::log && !entry.is_directory) bases.push_back(name->offset);
     if (entry.name == suspect_marker_name) report_.has_suspect_marker = true;
     if (entry.name == damage_note_name) report_.has_damage_note = true;
+    if (entry.name == resume_note_name) report_.has_resume_note = true;
     if (entry.name == local_start_name) store_.has_local_start_file_ = true;
   }
   if (store_.has_local_start_file_) {

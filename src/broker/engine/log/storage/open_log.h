@@ -26,6 +26,7 @@ struct OpenReport {
   std::uint32_t recovered_segments = 0;
   bool has_suspect_marker = false;
   bool has_damage_note = false;
+  bool has_resume_note = false;
   recovery::Cause marked_for = recovery::Cause::none;  // set if this opening has written the marker
 };
 

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "broker/engine/quorum/metadata_log/metadata_publisher.h"
+#include "broker/engine/remote/tiering/log_resumer.h"
 #include "broker/engine/remote/tiering/removed_logs.h"
 #include "broker/engine/remote/tiering/tierable.h"
 #include "broker/engine/remote/tiering/tiered_partition.h"
@@ -63,6 +64,7 @@ class RemoteLogManager::Driver final : private MetadataListener {
     return std::move(future);
   }
   StoreClaims& claims() { return claims_; }
+  LogResumer& resumer() { return resumer_; }
   RemovedLogs& removed_logs() { return removed_logs_; }
   TieredPartition* find(const TopicPartition& id) {
     const auto at = partitions_.find(id);
@@ -91,6 +93,7 @@ class RemoteLogManager::Driver final : private MetadataListener {
   StoreClaims claims_;
   TieringShared shared_;
   RemovedLogs removed_logs_{shared_};
+  LogResumer resumer_{shared_};
   std::map<TopicPartition, TieredPartition> partitions_;
   // By partition of the metadata topic: its seen_changes() when it was last found to have nothing to collect.
   std::map<std::int32_t, std::uint64_t> searched_;
@@ -203,6 +206,7 @@ void RemoteLogManager::Driver::take_partition(const metadata::TopicImage& topic,
     role = {Kind::disabling, partition->leader_epoch};
   }
   if (role.has_value()) {
+    resumer_.poll(id);
     partitions_.try_emplace(id, shared_, tiering::NamedPartition{topic.name, id}).first->second.assume(*role);
   } else if (partitions_.erase(id) > 0) {
     searched_.clear();
@@ -259,6 +263,7 @@ io::Task<void> RemoteLogManager::Driver::poll_all() {
     if (at->second.is_collected()) {
       partitions_.erase(at);
     } else {
+      resumer_.poll(id);
       at->second.poll();
     }
     if (++polled % polls_per_slice == 0) co_await reactor_.sleep_until(reactor_.now());
@@ -327,7 +332,12 @@ io::Future<Offset> RemoteLogManager::confirm_copies(const TopicPartition& partit
   return tiered != nullptr ? tiered->confirm_copies(end) : io::Future<Offset>::ready(no_offset);
 }
 
+void RemoteLogManager::check_end(const TopicPartition& partition) {
+  if (driver_ != nullptr) driver_->resumer().start(partition);
+}
+
 api::ReplicaFault RemoteLogManager::fault_of(const TopicPartition& partition) const {
+  if (driver_ != nullptr && driver_->resumer().is_behind(partition)) return api::ReplicaFault::remote_unreadable;
   const TieredPartition* tiered = driver_ != nullptr ? driver_->find(partition) : nullptr;
   const api::ReplicaFault fault = tiered != nullptr ? tiered->fault() : api::ReplicaFault::none;
   const auto save = failing_saves_.find(partition);

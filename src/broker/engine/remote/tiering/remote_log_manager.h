@@ -64,6 +64,7 @@ class RemoteLogManager final : public tiering::IndexSource, public RemoteGuard {
   io::Future<bool> catch_up(const TopicPartition& partition);
   io::Future<Offset> confirm_copies(const TopicPartition& partition, Offset end) override;
   api::ReplicaFault fault_of(const TopicPartition& partition) const override;
+  void check_end(const TopicPartition& partition) override;
   bool is_tiered(const Uuid& topic_id) const override;
   void hold(RemovedLog log, std::function<void()> release) override;
   std::vector<RemovedLog> kept_logs() const override;

@@ -87,7 +87,7 @@ ErrorCode Partition::check_append(const AppendJob& job) const {
   if (!online_ || is_suspect || !store_.ready()) return ErrorCode::kafka_storage_error;
   if (!leader_.has_value()) return ErrorCode::not_leader_or_follower;
   if (!may_write(job, store_.settings().mirror)) return ErrorCode::policy_violation;
-  if (lacks_space(*this, job)) return ErrorCode::kafka_storage_error;
+  if (lacks_space(*this, job) || end_check_ == EndCheck::blocked) return ErrorCode::kafka_storage_error;
   if (job.options.acks == Acks::all && !leader_->enough_in_sync()) return ErrorCode::not_enough_replicas;
   return ErrorCode::none;
 }
@@ -103,7 +103,8 @@ void Partition::append(AppendJob job) {
     return;
   }
   ++counters_.appends;
-  if (validating_) {
+  if (end_check_ == EndCheck::due) begin_end_check();
+  if (validating_ || end_check_ == EndCheck::running) {
     job.records = lasting(job.records);
     queue_.push_back(std::move(job));
   } else {
@@ -112,7 +113,7 @@ void Partition::append(AppendJob job) {
 }
 
 void Partition::pump() {
-  while (!validating_ && !queue_.empty()) {
+  while (!validating_ && end_check_ != EndCheck::running && !queue_.empty()) {
     AppendJob job = std::move(queue_.front());
     queue_.pop_front();
     begin(job);
@@ -307,6 +308,8 @@ void Partition::refuse(const AppendJob& job, ErrorCode error, std::string messag
   outcome.message = std::move(message);
   if (error == ErrorCode::kafka_storage_error && lacks_space(*this, job))
     outcome.message = full_disk_text(identity_.self);
+  if (error == ErrorCode::kafka_storage_error && end_check_ == EndCheck::blocked)
+    outcome.message = "Remote storage may have the next offsets of this partition. The broker's log has the remedy.";
   if (job.options.mirror != nullptr && leads()) outcome.base_offset = store_.end();
   outcome.log_start_offset = store_.start();
   ++counters_.appends_refused;

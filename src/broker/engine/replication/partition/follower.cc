@@ -91,6 +91,7 @@ CopyOutcome Partition::copy(ByteView records, const LeaderResponse& answer) {
     store_.append(batch->bytes, facts);
     appended_bytes_ += batch->bytes.size();
     above_watermark_.push_back({facts.last_offset + 1, appended_bytes_});
+    if (end_check_ != EndCheck::done && facts.leader_epoch == leader_epoch_) trust_end();
   }
   following_.has_response = true;
   following_.leaders_high_watermark = std::max(following_.leaders_high_watermark, answer.high_watermark);

@@ -46,6 +46,7 @@ io::Task<Result<OpenReport, OpenFailure>> Partition::open(OpenPlan plan, std::op
     co_return opened;
   }
   co_await distrust_files(store_, plan);
+  if (opened->has_resume_note) co_await read_resume_note();
   high_watermark_ = std::clamp(high_watermark.value_or(0), store_.local_start(), store_.end());
   store_.admission().mutable_producers().on_high_watermark(high_watermark_);
   if (failed_)
@@ -63,10 +64,11 @@ void Partition::assign(const Assignment& assignment) {
     settle();
     return;
   }
-  leader_epoch_ = assignment.leader_epoch;
+  const Epoch former_epoch = std::exchange(leader_epoch_, assignment.leader_epoch);
   const bool follows_others = !leader_.has_value() && leader_epoch_ > 0;
   stop_leading();
-  if (assignment.leader == identity_.self && !is_suspect) {
+  update_end_check(assignment, former_epoch);
+  if (assignment.leader == identity_.self && !is_suspect && end_check_ != EndCheck::resuming) {
     if (follows_others) store_.admission().mutable_producers().on_leading_after_others(reactor_.now());
     if (store_.admission().become_leader(leader_epoch_)) store_.note_epochs_changed();
     replica::Leader::Start start;
@@ -82,10 +84,12 @@ void Partition::assign(const Assignment& assignment) {
     high_watermark_ = leader_->high_watermark();
     // A sole replica's high watermark jumps to the log end at once, and no further update may follow.
     store_.admission().mutable_producers().on_high_watermark(high_watermark_);
+    skip_used_offsets();
     settle();
     events_.on_leading(*this);
   }
   follow(assignment.leader == identity_.self ? no_node : assignment.leader);
+  pump();
   events_.on_change(*this);
 }
 
@@ -200,6 +204,7 @@ void Partition::on_progress() {
 // Restores the leader's epoch entry, which a rollback of the epoch's first records removes.
 void Partition::on_ready() {
   if (leader_.has_value() && store_.admission().become_leader(leader_epoch_)) store_.note_epochs_changed();
+  skip_used_offsets();
 }
 
 void Partition::on_rolled_back(Offset end) {

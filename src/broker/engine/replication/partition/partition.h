@@ -65,6 +65,10 @@ class PartitionEvents {
   // Called for a follower on every assignment, and after its log was reopened or truncated. Also called when a
   // follower fails: Partition::follows() is false from then on, and fetching for it must stop.
   virtual void on_following(Partition& partition) = 0;
+  // Whether something compares the end of this log with remote storage (Partition::EndCheck).
+  virtual bool checks_end(const Partition& /*partition*/) const { return false; }
+  // Asks for that. It must not be done before this returns.
+  virtual void on_end_unchecked(Partition& /*partition*/) {}
 };
 
 struct PartitionCounters {
@@ -164,6 +168,23 @@ class Partition final : private StoreListener {
   // Call after the log was emptied and restarted at `start`.
   void begin_at(Offset start);
 
+  // partition_resume.cc. A leader gives out no offset that remote storage has, or that its resume note excludes.
+  enum class EndCheck : std::uint8_t {
+    done,      // also if it has copied records of a leader that was checked
+    due,       // at the first append
+    running,   // appends wait
+    resuming,  // it is elected, but does not lead, so its log may be replaced
+    blocked,   // it leads, but refuses appends
+  };
+  EndCheck end_check() const { return end_check_; }
+  bool has_resume_note() const { return has_resume_note_; }
+  // The lowest offset that a new record may get, if that is above the log end.
+  Offset next_offset() const { return next_offset_; }
+  // These three are for an elected replica. Call assign() after the last two, so that it leads.
+  void begin_resuming();
+  void block_appends();
+  void pass_end_check(Offset next_offset);
+
   void append(AppendJob job);
   void forget(replica::TicketId ticket);
   // Acknowledges the acks=1 writes that have waited for the lease.
@@ -246,6 +267,8 @@ class Partition final : private StoreListener {
   Integrity integrity;
   // Maintained by the ReplicaManager: the log may lack records, so it follows but neither leads nor serves.
   bool is_suspect = false;
+  // Maintained by LogResumer: the remote segments below it have been compared with the log.
+  Offset compared_remote_end = 0;
   // Maintained by HostedPartitions: the next checkpoint of high watermarks will look at it.
   bool is_checkpoint_due = false;
 
@@ -282,6 +305,13 @@ class Partition final : private StoreListener {
   bool may_acknowledge(Offset end) const;
   void notify_waiters();
   void forget_above(Offset end);
+  // partition_resume.cc
+  io::Task<void> read_resume_note();
+  void update_end_check(const Assignment& assignment, Epoch former_epoch);
+  void begin_end_check();
+  void skip_used_offsets();
+  void trust_end();
+  io::Task<void> remove_resume_note();
   // mirror_append.cc
   void append_mirrored(AppendJob& job);
   bool skips_marker(const log::BatchFacts& batch) const;
@@ -324,6 +354,9 @@ class Partition final : private StoreListener {
   bool online_ = false;
   bool failed_ = false;  // permanent, even if set while the log is being opened
   bool resigned_ = false;
+  bool has_resume_note_ = false;
+  EndCheck end_check_ = EndCheck::due;
+  Offset next_offset_ = 0;
   Offset high_watermark_ = 0;
   std::optional<Offset> truncating_to_;
   std::uint64_t appended_bytes_ = 0;

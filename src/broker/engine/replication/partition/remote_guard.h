@@ -34,6 +34,9 @@ class RemoteGuard {
   // The gravest of the findings that last.
   virtual api::ReplicaFault fault_of(const TopicPartition& partition) const = 0;
 
+  // Goes on with the partition's Partition::EndCheck, later.
+  virtual void check_end(const TopicPartition& partition) = 0;
+
   // Whether the topic exists and is tiered, by the newest metadata.
   virtual bool is_tiered(const Uuid& topic_id) const = 0;
   // Calls `release` once the log's records are known to be with the leader or in the store, unless the broker stops.

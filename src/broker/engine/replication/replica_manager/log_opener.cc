@@ -257,7 +257,7 @@ io::Task<bool> LogOpener::carry_out(HostedPartition& hosted, const recovery::Ver
         if (hosted.found.log.has_value()) is_done = co_await folders_.mark_suspect(hosted.found.log->path, reason);
         break;
       case Action::create_folder:
-        is_done = co_await create(hosted);
+        is_done = co_await create(hosted, verdict);
         break;
       case Action::raise_start:
         is_done = co_await raise_start(hosted, verdict.offset);
@@ -308,10 +308,13 @@ io::Task<bool> LogOpener::write_topic_id(HostedPartition& hosted) {
   co_return true;
 }
 
-io::Task<bool> LogOpener::create(HostedPartition& hosted) {
+io::Task<bool> LogOpener::create(HostedPartition& hosted, const recovery::Verdict& verdict) {
   const Assignment& assignment = hosted.assignment;
   std::optional<std::string> loss;
   if (hosted.is_suspect()) loss = hosted.trust.reason();
+  // The checkpoints forget it, and `highwater accept-loss` needs it.
+  if (loss.has_value() && verdict.cause == recovery::Cause::folder_missing && verdict.offset > 0)
+    *loss += "\n" + next_offset_line(verdict.offset);
   const LogDirs::LogName name = log_name_of(hosted);
   const LogFolders::IsCancelled is_cancelled = [&hosted] { return hosted.is_being_removed(); };
   const LogFolders::Created created = co_await folders_.create(name, assignment.partition.topic_id, is_cancelled, loss);

@@ -42,7 +42,7 @@ class LogOpener {
   io::Task<bool> write_origin(const HostedPartition& hosted, OriginNote origin);
   io::Task<bool> raise_start(HostedPartition& hosted, Offset start);
   io::Task<bool> write_topic_id(HostedPartition& hosted);
-  io::Task<bool> create(HostedPartition& hosted);
+  io::Task<bool> create(HostedPartition& hosted, const recovery::Verdict& verdict);
   io::Task<void> remove_origins(const HostedPartition& hosted, std::optional<std::size_t> kept);
   io::Task<void> finish(HostedPartition& hosted, OpenReport report);
 

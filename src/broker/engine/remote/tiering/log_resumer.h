@@ -1,0 +1,39 @@
+// Carries out Partition::EndCheck for one core, so that no leader gives out an offset that the bucket has
+// (docs/decisions/0028-one-recovery-plan.md).
+//
+//   first append ─► running ── the bucket ends at or before the log, or does not answer ──► done
+//                      │ it reaches further                                                  ▲
+//   resume note,       ▼                                                                     │
+//   or a recorded ─► resuming ──────────────── Resumption is carried out ────────────────────┤
+//   segment ahead      └─► blocked: it waits for the operator, or keeps failing ─────────────┘
+#pragma once
+
+#include <set>
+
+#include "broker/engine/remote/tiering/tiered_partition.h"
+
+namespace highwater::engine {
+
+class LogResumer {
+ public:
+  explicit LogResumer(TieringShared& shared);
+
+  // See RemoteGuard::check_end().
+  void start(const TopicPartition& id);
+  // Also begins a check if a recorded segment lies behind the end of the log. Takes logarithmic time.
+  void poll(const TopicPartition& id);
+  // The replica is elected, and takes no appends until its log is compared with the bucket.
+  bool is_behind(const TopicPartition& id) const;
+
+ private:
+  io::Task<void> run(TopicPartition id);
+  io::Task<void> look_ahead(TopicPartition id);
+
+  TieringShared& shared_;
+  WorkSlots slots_;
+  std::set<TopicPartition> running_;
+  Instant next_warning_;
+  io::TaskGroup tasks_;
+};
+
+}  // namespace highwater::engine

@@ -1,0 +1,105 @@
+// Where a leader continues to write if its log may be older than another copy of the partition
+// (docs/decisions/0028-one-recovery-plan.md). engine/remote/tiering/log_resumer.h compares it with remote storage.
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "broker/engine/log/dirs/suspect_files.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/replication/partition/partition.h"
+#include "common/protocol/records/batch_header.h"
+
+namespace highwater::engine {
+
+namespace {
+
+constexpr std::size_t resume_note_bytes_max = 4096;
+constexpr Offset offsets_per_empty_batch = Offset{1} << 30;
+
+}  // namespace
+
+io::Task<void> Partition::read_resume_note() {
+  has_resume_note_ = true;
+  const auto text =
+      co_await reactor_.files().read_file(join_path(identity_.path, resume_note_name), resume_note_bytes_max);
+  if (text.has_value()) next_offset_ = parse_next_offset(as_text(text->view()));
+}
+
+void Partition::update_end_check(const Assignment& assignment, Epoch former_epoch) {
+  if (assignment.leader != identity_.self || is_suspect) {
+    if (end_check_ != EndCheck::done) end_check_ = EndCheck::due;
+    return;
+  }
+  const bool is_unclean = leader_epoch_ != former_epoch && assignment.recovery == metadata::LeaderRecovery::recovering;
+  if (end_check_ == EndCheck::done && is_unclean) end_check_ = EndCheck::due;
+  if (end_check_ != EndCheck::due) return;
+  if (has_resume_note_ && events_.checks_end(*this)) {
+    end_check_ = EndCheck::resuming;
+    events_.on_end_unchecked(*this);
+  } else if (has_resume_note_ || leader_epoch_ == 0) {
+    end_check_ = EndCheck::done;
+  }
+}
+
+void Partition::begin_end_check() {
+  end_check_ = events_.checks_end(*this) ? EndCheck::running : EndCheck::done;
+  if (end_check_ == EndCheck::running) events_.on_end_unchecked(*this);
+}
+
+void Partition::begin_resuming() {
+  end_check_ = EndCheck::resuming;
+  stop_leading();
+  pump();
+  events_.on_change(*this);
+}
+
+void Partition::block_appends() {
+  end_check_ = EndCheck::blocked;
+  pump();
+}
+
+void Partition::pass_end_check(Offset next_offset) {
+  end_check_ = EndCheck::done;
+  next_offset_ = std::max(next_offset_, next_offset);
+  skip_used_offsets();
+  pump();
+}
+
+// The empty batches have this leader's epoch, so followers with records at those offsets set them aside. A mirror
+// copies the offsets from its source again.
+void Partition::skip_used_offsets() {
+  if (!leader_.has_value() || !store_.ready() || end_check_ == EndCheck::blocked) return;
+  if (!store_.settings().mirror.empty() || next_offset_ - store_.end() > skipped_offsets_max) next_offset_ = 0;
+  if (store_.end() < next_offset_)
+    logger_.warn("{} continues at offset {}, because offsets {} to {} were given out before; it has no records there",
+                 name_, next_offset_, store_.end(), next_offset_ - 1);
+  while (store_.end() < next_offset_) {
+    const Offset count = std::min(next_offset_ - store_.end(), offsets_per_empty_batch);
+    std::vector<std::uint8_t> batch(records::batch_header_size);
+    records::write_batch_header(
+        batch, {.base_offset = store_.end(), .leader_epoch = leader_epoch_},
+        {static_cast<std::int32_t>(count - 1), 0, records::no_timestamp, records::no_timestamp});
+    store_.append(batch, log::facts_of({.bytes = batch, .position = 0, .magic = records::current_magic}));
+    appended_bytes_ += batch.size();
+    above_watermark_.push_back({store_.end(), appended_bytes_});
+  }
+  if (std::exchange(has_resume_note_, false)) tasks_.spawn(remove_resume_note());
+}
+
+// The leader has written in its epoch, so it has passed its own check.
+void Partition::trust_end() {
+  end_check_ = EndCheck::done;
+  next_offset_ = 0;
+  if (std::exchange(has_resume_note_, false)) tasks_.spawn(remove_resume_note());
+}
+
+// A note that stays costs only another check.
+io::Task<void> Partition::remove_resume_note() {
+  co_await reactor_.sleep_until(reactor_.now());
+  if (!online_ || !store_.ready()) co_return;
+  const auto flushed = co_await store_.flush();
+  if (flushed.has_value()) (void)co_await reactor_.files().remove(join_path(identity_.path, resume_note_name));
+}
+
+}  // namespace highwater::engine
