@@ -35,7 +35,8 @@ ConnectTopics find_connect_topics(const Config& config, const std::set<std::stri
   const auto usual = Regex::compile("(.*[-_.])?connect([-_.].*)?[-_.]offsets?");
   for (const std::string& name : topics)
     if (name.contains("offset") && usual->matches(name).value_or(false)) found.others.push_back(name);
-  if (found.offsets.empty() && topics.contains(usual_offsets_topic)) found.offsets = usual_offsets_topic;
+  for (const char* name : {usual_offsets_topic, "connect-offset"})
+    if (found.offsets.empty() && topics.contains(name)) found.offsets = name;
   if (found.offsets.empty() && found.others.size() == 1) found.offsets = found.others.front();
   std::erase(found.others, found.offsets);
   if (const std::size_t at = found.offsets.rfind("offset"); at != std::string::npos)

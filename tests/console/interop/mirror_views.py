@@ -39,6 +39,7 @@ class MirrorViews(BrowserTest):
         self.expect_figure("Lag in records", "0")
         self.follow(NAME)
         expect(self.row("orders-0")).to_contain_text("Copying110")
+        self.sees("Inventory")
 
         self.mirror("pause", NAME)
         expect(self.row("orders-0")).to_contain_text("Paused110")

@@ -69,6 +69,10 @@ class MirrorTest(unittest.TestCase):
         self.assertEqual(producer.begin(), 0)
         return producer
 
+    def partitions_of(self, name: str, *words: str) -> list[Any]:
+        """The parts of a verification that finds no difference, without that of the settings."""
+        return [part for part in self.json_of("verify", name, *words) if part["name"] != "settings"]
+
     def findings(self, name: str, status: int = 1) -> list[str]:
         return [finding for part in self.json_of("verify", name, status=status) for finding in part["findings"]]
 
@@ -83,7 +87,7 @@ class Commands(MirrorTest):
         self.assertEqual((status["state"], status["lag"]), ("paused", 2))
         self.assertGreaterEqual(status["lag_seconds"], 0)
         self.assertRegex(self.mirror("status", "lagging"), r"(?m)^lagging +0 +paused +3 +5 +2 +\d+\.\d$")
-        self.assertIn("has not reached 0", self.mirror("status", "lagging", "--wait", "--timeout", "1", status=1))
+        self.assertIn("has not caught up", self.mirror("status", "lagging", "--wait", "--timeout", "1", status=1))
         self.assertRegex(self.mirror("list"), r"(?m)^lagging +paused +1 +2 +\d+\.\d +0$")
         self.assertRegex(self.mirror("verify", "lagging"), r"(?m)^lagging-0 +equal +3 +2$")
         self.mirror("create", "lagging", "--source", self.source_file, "--topics", "lagging", "--replace")
@@ -115,7 +119,7 @@ class Commands(MirrorTest):
             produce(self.source.bootstrap, "mixed", ["y" * 500] * 2, "-z", codec, "-H", "trace=1")
         self.wait_for_status("mixed", copied=16)
         began = time.monotonic()
-        self.assertEqual([(part["result"], part["checked"], part["lag"]) for part in self.json_of("verify", "mixed", "--rate", "320000")],
+        self.assertEqual([(part["result"], part["checked"], part["lag"]) for part in self.partitions_of("mixed", "--rate", "320000")],
                          [("equal", 9, 0)])
         self.assertGreater(time.monotonic() - began, 0.5)
         self.assertIn("is not the mirror's target", self.mirror("verify", "mixed", "-b", self.source.bootstrap, status=1))
@@ -151,7 +155,7 @@ class Commands(MirrorTest):
             return bool(consume(self.source.bootstrap, "table")[0]["offset"] == 1)
 
         until(PATIENCE, "the source's compaction", is_compacted)
-        self.assertEqual([(part["result"], part["checked"]) for part in self.json_of("verify", "table")], [("equal", 2)])
+        self.assertEqual([(part["result"], part["checked"]) for part in self.partitions_of("table")], [("equal", 2)])
 
     def test_verify_reads_an_old_throttled_source_and_finds_its_damage(self) -> None:
         broker = self.enterContext(contextlib.closing(OldBroker("old")))
@@ -274,7 +278,7 @@ class Commands(MirrorTest):
 
         produce(self.source.bootstrap, "_schemas", ["excluded by default"])
         self.assertIn("with 1 topic", self.mirror(*refused, "taken.*|_schemas", "--exclude-topics", "taken"))
-        self.assertEqual([part["name"] for part in self.json_of("verify", "refused")], ["taken.not-0"])
+        self.assertEqual([part["name"] for part in self.partitions_of("refused")], ["taken.not-0"])
         self.addCleanup(self.mirror, "delete", "refused", "--yes")
         self.assertIn("already exists", self.mirror(*refused, "taken", status=1))
         self.assertIn("was not changed", self.mirror(*refused, "nothing", "--replace", status=1))

@@ -95,7 +95,7 @@ class MirrorCopyTest(unittest.TestCase):
         create_acls(self.speaker(self.source), [*acls, Right(Op.ALL, Kind.TOPIC, "unrelated").acl("*")])
         create_acls(self.speaker(self.target), acls[:1])
         mirror = self.mirror("grow", {"sync.topic.acls.enabled": True})
-        report = mirror.wait("the ACL", lambda report: report["acls"]["copied"] == 1)
+        report = mirror.wait("the ACL", lambda report: report["acls"]["copied"] == 2)
         self.assertEqual(list(report["topics"][0]["skipped_settings"]), ["min.insync.replicas"])
         settings = self.target.settings("grow")
         self.assertEqual((settings["segment.ms"], settings["retention.ms"]), ("7000", "-1"))
@@ -423,7 +423,7 @@ class MirrorCopyTest(unittest.TestCase):
         self.assertEqual(sum(entry["partitions"][0]["end"] for entry in report["topics"]), 1)
         self.assertEqual([topic for topic in topics if self.target.write_errors(topic)], [])
 
-    def test_schemas_are_imported_before_their_records_and_a_conflict_holds_them_back(self) -> None:
+    def test_schemas_are_imported_before_their_records_and_a_conflict_holds_back_its_topic(self) -> None:
         theirs, ours = self.there.start("registry"), self.here.start("registry")
         self.addCleanup(theirs.kill)
         self.addCleanup(ours.kill)
@@ -435,18 +435,24 @@ class MirrorCopyTest(unittest.TestCase):
         order = register("a-order", schema_registry.record(to="Address"), references=[{"name": "Address", "subject": "z-address", "version": 1}])
         register(":.team:old", '"int"')
         theirs.delete("/subjects/:.team:old")
-        self.source.create("typed")
+        self.source.create("typed", "typed-other")
         self.source.write("typed", "a")
         mirror = self.mirror("typed", {"source.schema.registry.url": theirs.url, "target.schema.registry.url": ours.url})
         mirror.wait_for("typed", end=1)
         for path in (f"/schemas/ids/{order}/schema", "/subjects?subjectPrefix=:*:", "/subjects?deleted=true&subjectPrefix=:*:", "/mode/a-order"):
             self.assertEqual(ours.get(path).text, theirs.get(path).text)
 
-        taken = schema_registry.ok(schema_registry.register(ours, "local", '"long"'))["id"]
-        self.assertEqual(register("new", '"string"'), taken)
-        self.source.write("typed", "b")
-        mirror.wait("the conflict", lambda report: f"Schema {taken} (new version 1) cannot keep its id" in (report["schemas"]["error"] or ""))
+        taken = register("unused", '"bytes"') + 1
+        schema_registry.ok(ours.put("/mode/local", {"mode": "IMPORT"}))
+        schema_registry.ok(schema_registry.register(ours, "local", '"long"', id=taken))
+        self.assertEqual(register("typed-value", '"string"'), taken)
+        for topic in "typed", "typed-other":
+            self.source.write(topic, "b")
+        conflict = f"Schema {taken} (typed-value version 1) cannot keep its id"
+        mirror.wait("the conflict", lambda report: conflict in (report["schemas"]["error"] or ""))
+        mirror.wait_for("typed-other", end=1)
         mirror.wait_for("typed", end=1, lag=1)
+        self.assertIn(conflict, mirror.move("promote")["refused"])
         ours.delete("/subjects/local")
         ours.delete("/subjects/local?permanent=true")
         mirror.wait_for("typed", end=2)

@@ -11,6 +11,8 @@ import {
   Connectors,
   hasEnded,
   isMirror,
+  Item,
+  kindTitle,
   mirrorState,
   notesOf,
   problemsOf,
@@ -22,11 +24,14 @@ const PROBLEMS_SHOWN = 5;
 const TONES: Record<string, Tone> = {
   mirroring: "good",
   copying: "good",
+  copied: "good",
   promoted: "info",
   failed_over: "info",
   waiting: "warn",
+  pending: "warn",
   unassigned: "warn",
   needs_attention: "bad",
+  conflict: "bad",
   failed: "bad",
 };
 
@@ -129,6 +134,7 @@ export function Mirror({ params: { name } }: { params: Params }) {
             <Summary status={loaded} report={report} />
             {report && <Partitions report={report} />}
             {report && <Notes report={report} />}
+            {report?.inventory && <Inventory items={report.inventory} />}
           </>
         )}
       </Loaded>
@@ -187,6 +193,33 @@ function Notes({ report }: { report: Report }) {
         columns={[
           { title: "What", value: ([subject]) => subject },
           { title: "Why", kind: "wrap", value: ([, text]) => text },
+        ]}
+      />
+    </Card>
+  );
+}
+
+const URGENCY = ["conflict", "pending", "left_out", "copied"];
+
+function Inventory({ items }: { items: Item[] }) {
+  const [search, setSearch] = useParam("item");
+  const rows = items
+    .filter(({ kind, name, state }) => includes(`${kindTitle(kind)} ${name} ${state.replace("_", " ")}`, search))
+    .sort((a, b) => URGENCY.indexOf(a.state) - URGENCY.indexOf(b.state));
+  return (
+    <Card title="Inventory">
+      <div className="toolbar">
+        <Search label="Filter the inventory" value={search} onChange={setSearch} />
+      </div>
+      <Table
+        rows={rows}
+        rowKey={({ kind, name }) => `${kind} ${name}`}
+        empty={<Empty title={search ? "No item matches" : "No items"} />}
+        columns={[
+          { title: "Kind", value: ({ kind }) => kindTitle(kind) },
+          { title: "Name", value: ({ name }) => (name === "*" ? "All" : name) },
+          { title: "State", value: ({ state }) => state, cell: ({ state }) => <MirrorState state={state} /> },
+          { title: "Why", kind: "wrap", value: ({ reason }) => reason ?? "" },
         ]}
       />
     </Card>

@@ -21,14 +21,19 @@ export interface TopicReport {
   topic: string;
   state: string;
   error: string | null;
-  skipped_settings?: Record<string, string>;
   partitions: PartitionReport[];
 }
 
 export interface Synced {
   copied: number;
-  skipped?: Record<string, string>;
   error: string | null;
+}
+
+export interface Item {
+  kind: string;
+  name: string;
+  state: "copied" | "pending" | "left_out" | "conflict";
+  reason?: string;
 }
 
 export interface Report extends Lag {
@@ -36,9 +41,11 @@ export interface Report extends Lag {
   message: string | null;
   topics: TopicReport[];
   groups: Synced | null;
+  connectors?: Synced | null;
   schemas: Synced | null;
   acls: Synced | null;
   settings: Synced | null;
+  inventory?: Item[];
 }
 
 export type Connectors = Record<string, { status?: Status; info?: { config: Settings } }>;
@@ -48,6 +55,8 @@ export const reportPath = (name: string) => `${connectorPath(name)}/report`;
 export const isMirror = (config?: Settings) =>
   /^(io\.highwater\.connect\.MirrorConnector|MirrorConnector|Mirror)$/.test(config?.["connector.class"]?.trim() ?? "");
 export const hasEnded = ({ state }: { state: string }) => state === "promoted" || state === "failed_over";
+export const kindTitle = (kind: string) =>
+  kind === "acl" ? "ACL" : kind.slice(0, 1).toUpperCase() + kind.slice(1).replace("_", " ");
 
 /** A task that does not run has no report, so Connect's state takes precedence. */
 export function mirrorState(status: Status, report?: Report): string {
@@ -64,23 +73,22 @@ export function problemsOf(status: Status, report?: Report): string[] {
     ...(error ? [`${topic}: ${error}`] : []),
     ...partitions.filter(({ state }) => state === "failed").map((one) => `${topic}-${one.partition}: ${one.error}`),
   ]);
-  return [...failed, ...ofTopics];
+  const conflicts = (report?.inventory ?? [])
+    .filter(({ kind, state }) => state === "conflict" && kind !== "topic")
+    .map(({ kind, name, reason }) => `${kindTitle(kind)} ${name}: ${reason}`);
+  return [...failed, ...ofTopics, ...conflicts];
 }
 
-/** What else is not as on the source. */
+/** What the inventory does not show: lost records, and errors that concern a whole kind. */
 export function notesOf(report: Report): [subject: string, text: string][] {
   const notes: [string, string][] = [];
-  for (const { topic, skipped_settings, partitions } of report.topics) {
-    for (const [key, why] of Object.entries(skipped_settings ?? {})) notes.push([`Setting ${key} of ${topic}`, why]);
+  for (const { topic, partitions } of report.topics)
     for (const { partition, lost } of partitions)
       for (const [from, to] of lost)
         notes.push([`Offsets ${from} to ${to - 1} of ${topic}-${partition}`, "The source removed them first."]);
-  }
-  const kinds = { Group: report.groups, Schema: report.schemas, ACL: report.acls, Setting: report.settings };
-  for (const [noun, synced] of Object.entries(kinds)) {
-    if (synced?.error) notes.push([`${noun}s`, synced.error]);
-    for (const [name, why] of Object.entries(synced?.skipped ?? {})) notes.push([`${noun} ${name}`, why]);
-  }
+  const { groups, connectors, schemas, acls, settings } = report;
+  const kinds = { Groups: groups, Connectors: connectors, Schemas: schemas, ACLs: acls, Settings: settings };
+  for (const [title, synced] of Object.entries(kinds)) if (synced?.error) notes.push([title, synced.error]);
   return notes;
 }
 

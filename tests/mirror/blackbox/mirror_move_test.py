@@ -1,0 +1,298 @@
+"""A mirror moves more than records: groups, connectors, schemas and ACLs, and its commands say what it leaves behind."""
+
+import contextlib
+import itertools
+import json
+import os
+import subprocess
+import threading
+import unittest
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any
+
+from tests.harness import schema_registry
+from tests.harness.connect.connect_api import append, cluster_settings, create, offsets, path_of, wait_for_lines, wait_for_states
+from tests.harness.connect.mirrors import FAST, Site
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform, Service, write_properties
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire import access_control
+from tests.harness.wire.access_control import CREATE_ACLS, DELETE_ACLS, Kind, Op, Right, fields
+from tests.harness.wire.group_client import ClassicMember, Speaker, gather
+from tests.harness.wire.share_session import ACCEPT, ShareSession
+from tests.harness.wire.txn_client import Producer
+
+BROKER = {"highwater.cores": "1", "transaction.state.log.num.partitions": "1", "offsets.topic.num.partitions": "1",
+          "share.coordinator.state.topic.num.partitions": "1", "group.initial.rebalance.delay.ms": "0", **access_control.SETTINGS}
+GROUP_RESOURCE = 32
+
+
+def configure_group(site: Site, group: str, key: str, value: str) -> None:
+    site.succeed(44, 1, {"Resources": [{"ResourceType": GROUP_RESOURCE, "ResourceName": group, "Configs": [{"Name": key, "Value": value}]}]})
+    until(PATIENCE, f"{key} of {group}", lambda: group_setting(site, group, key) == value)
+
+
+def group_setting(site: Site, group: str, key: str) -> str:
+    return str(next(fields(site.succeed(32, 4, {"Resources": [{"ResourceType": GROUP_RESOURCE, "ResourceName": group, "ConfigurationKeys": [key]}]}), "Value")))
+
+
+def share_offsets(site: Site, group: str) -> dict[int, Any]:
+    topics = site.succeed(90, 1, {"Groups": [{"GroupId": group, "Topics": None}]})["Groups"][0]["Topics"]
+    return {one["PartitionIndex"]: one for topic in topics for one in topic["Partitions"]}
+
+
+@contextlib.contextmanager
+def repeating(step: Callable[[int], object]) -> Iterator[None]:
+    """Runs the steps 1, 2, ... beside the block, which begins after the first."""
+    is_over = threading.Event()
+    step(1)
+    with ThreadPoolExecutor(1) as pool:
+        running = pool.submit(lambda: [step(number) for number in itertools.takewhile(lambda _: not is_over.wait(0.02), itertools.count(2))])
+        try:
+            yield
+        finally:
+            is_over.set()
+            running.result()
+
+
+class MoveTest(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.there, cls.here = (cls.enterClassContext(Platform(BINARY, BROKER)) for _ in range(2))
+        cls.source, cls.target = Site(cls.there.node.port), Site(cls.here.node.port)
+        cls.files = {"highwater.file.allowed.paths": cls.there.folder}
+        cls.worker = cls.here.start("connect", cluster_settings("connect") | cls.files)
+
+    def start(self, platform: Platform, verb: str, settings: dict[str, object] | None = None) -> Service:
+        service = platform.start(verb, settings)
+        self.addCleanup(service.kill)
+        return service
+
+    def registries(self, name: str) -> tuple[Service, Service]:
+        theirs, ours = (self.start(platform, "registry", {"kafkastore.topic": f"_schemas-{name}"}) for platform in (self.there, self.here))
+        return theirs, ours
+
+    def run_mirror(self, *words: str) -> Any:
+        return self.here.command("mirror", *words, "--url", self.worker.url, stdin=subprocess.DEVNULL)
+
+    def mirror(self, *words: str, status: int = 0) -> str:
+        done = self.run_mirror(*words)
+        self.assertEqual(done.returncode, status, done.stdout + done.stderr)
+        return str(done.stdout if "json" in words else done.stdout + done.stderr)
+
+    def create(self, name: str, *words: str, registries: tuple[Service, Service] | None = None) -> str:
+        """Of the topics and groups whose names begin with its name."""
+        keys = {"bootstrap.servers": self.source.bootstrap} | ({"schema.registry.url": registries[0].url} if registries else {})
+        file = write_properties(os.path.join(self.here.folder, f"{name}.properties"), keys)
+        self.addCleanup(self.run_mirror, "delete", name, "--yes")
+        return self.mirror("create", name, "--source", str(file), "--topics", f"{name}.*", "--groups", f"(connect-|console-consumer-)?{name}.*",
+                           *(f"--set={key}={value}" for key, value in FAST.items()), *(["--target-registry", registries[1].url] if registries else []), *words)
+
+    def wait_for_item(self, mirror: str, kind: str, name: str, state: str = "copied", reason: str = "") -> Any:
+        """Returns the status."""
+        def look() -> Any:
+            status = json.loads(self.run_mirror("status", mirror, "-o", "json").stdout or "{}")
+            return any((item["kind"], item["name"], item["state"]) == (kind, name, state) and reason in item.get("reason", "")
+                       for item in status.get("inventory") or []) and status
+
+        return until(PATIENCE, f"{kind} {name} being {state}", look)
+
+    def findings(self, name: str, status: int = 1) -> dict[str, list[str]]:
+        return {part["name"]: part["findings"] for part in json.loads(self.mirror("verify", name, "-o", "json", status=status)) if part["findings"]}
+
+    def stop(self, worker: Service, name: str) -> None:
+        worker.put(path_of(name, "stop"))
+        wait_for_states(worker, name, "STOPPED")
+
+    def file_source(self, worker: Service, topic: str) -> str:
+        """Returns the file. The connector is named like the topic."""
+        file = os.path.join(self.there.folder, f"{topic}.in")
+        create(worker, topic, {"connector.class": "FileStreamSource", "file": file, "topic": topic})
+        self.addCleanup(lambda: worker is self.worker and worker.delete(path_of(topic)))
+        return file
+
+    def test_connectors_continue_where_they_stopped(self) -> None:
+        self.source.create("lines")
+        theirs = self.start(self.there, "connect", cluster_settings("connect") | self.files)
+        sink = {"connector.class": "FileStreamSink", "topics": "lines", "file": os.path.join(self.there.folder, "lines.out")}
+        file = self.file_source(theirs, "lines")
+        create(theirs, "lines-sink", sink)
+        append(file, "a\nb\n")
+        self.source.wait_for_offsets("connect-lines-sink", {0: 2})
+        until(PATIENCE, "the source's offset", lambda: offsets(theirs, "lines") == [{"position": 4}])
+        self.source.commit("console-consumer-lines", "lines", {0: 1})
+        self.assertIn("groups: console-consumer-lines is not copied: Excluded by groups.exclude", self.create("lines"))
+
+        unsafe = json.loads(self.mirror("promote", "lines", "--dry-run", "-o", "json", status=1))
+        self.assertEqual([one.get("connector") for one in unsafe["producers"]], ["lines"])
+        self.assertEqual([one["group"] for one in unsafe["consumers"]], ["connect-lines-sink"])
+        for name in "lines", "lines-sink":
+            self.stop(theirs, name)
+        until(PATIENCE, "a safe moment", lambda: "It is safe" in self.run_mirror("promote", "lines", "--dry-run").stdout)
+        self.assertIn("console-consumer-lines is not copied", self.mirror("promote", "lines"))
+
+        append(self.file_source(self.worker, "lines"), "c\n")
+        create(self.worker, "lines-sink", sink)
+        self.addCleanup(self.worker.delete, path_of("lines-sink"))
+        self.assertEqual(wait_for_lines(sink["file"], 3), [*"abc"])
+        self.assertEqual(self.findings("lines", status=0), {})
+
+    def test_a_share_group_gets_what_the_source_would_deliver(self) -> None:
+        self.source.create("jobs")
+        self.source.write("jobs", *"0123456789")
+        configure_group(self.source, "jobs-group", "share.auto.offset.reset", "earliest")
+        self.source.succeed(91, 0, {"GroupId": "jobs-group", "Topics": [{"TopicName": "jobs", "Partitions": [{"StartOffset": 0}]}]})
+        session = ShareSession(self.source.port, "jobs-group", "member", self.source.call(3, 12, {"Topics": [{"Name": "jobs"}]})["Topics"][0]["TopicId"])
+        self.addCleanup(session.speaker.close)
+        self.assertEqual(until(PATIENCE, "the records", session.take), [(0, 9, 1)])
+        self.assertEqual(session.acknowledge((0, 9, ACCEPT)), 0)
+        until(PATIENCE, "no lag", lambda: share_offsets(self.source, "jobs-group")[0]["Lag"] == 0)
+        self.create("jobs")
+        self.mirror("promote", "jobs")
+        self.assertEqual(share_offsets(self.target, "jobs-group")[0]["StartOffset"], 10)
+        until(PATIENCE, "the setting", lambda: group_setting(self.target, "jobs-group", "share.auto.offset.reset") == "earliest")
+        self.assertEqual(self.findings("jobs", status=0), {})
+
+    def test_a_failover_leaves_no_group_behind_missing_output_and_names_what_was_never_copied(self) -> None:
+        self.source.create("cut-in", "cut-out")
+        self.source.commit("cut-app", "cut-in", {0: 0})
+        self.create("cut")
+        self.target.wait_for_offsets("cut-app", {0: 0})
+        other = Producer(self.enterContext(contextlib.closing(Speaker(self.source.port))), "cut-other", joins=True)
+        self.assertEqual((other.begin(600_000), other.put("cut-out", 0, [b"open"])), (0, 0))
+        for topic in "cut-in", "cut-out":
+            self.source.write(topic, *"0123456789")
+        for group in "cut-app", "cut-new":
+            self.source.commit(group, "cut-in", {0: 10})
+        for site in self.target, self.source:
+            site.create("cut-taken")
+            site.write("cut-taken", site.bootstrap)
+        self.wait_for_item("cut", "group", "cut-new", "pending", "cut-out-0")
+        self.wait_for_item("cut", "topic", "cut-taken", "conflict")
+        self.assertIn("(transactional id cut-other) has an open transaction in cut-out", self.mirror("promote", "cut", "--dry-run", status=1))
+
+        self.assertRegex(self.mirror("failover", "cut", "--yes", status=1), r"(?s)cut-taken: never copied.*cut-new is not copied")
+        self.assertEqual((self.target.offsets("cut-app"), self.target.range("cut-in")), ({0: 0}, (0, 10)))
+        self.assertIn("cut-taken: ", self.mirror("status", "cut", status=1))
+
+    def test_a_group_that_was_deleted_on_the_source_begins_again(self) -> None:
+        self.source.create("again", partitions=2)
+        for partition in 0, 1:
+            self.source.write("again", *"abcde", partition=partition)
+        self.source.commit("again-group", "again", {0: 5, 1: 5})
+        self.create("again")
+        self.target.wait_for_offsets("again-group", {0: 5, 1: 5})
+        self.source.succeed(42, 2, {"GroupsNames": ["again-group"]})
+        self.target.wait_for_offsets("again-group", {})
+        self.source.commit("again-group", "again", {0: 1})
+        self.mirror("promote", "again")
+        self.assertEqual(self.target.offsets("again-group"), {0: 1})
+
+    def test_a_consumer_on_the_source_is_refused_or_named(self) -> None:
+        self.source.create("busy")
+        self.source.write("busy", *"abc")
+        self.source.commit("busy-group", "busy", {0: 1})
+        self.source.commit("busy-idle", "busy", {0: 3})
+        members = [ClassicMember(self.source.port, group, "billing", ["busy"]) for group in ("busy-group", "busy-idle")]
+        for member in members:
+            self.addCleanup(member.speaker.close)
+            gather([member], [{"busy": [0]}])
+        self.create("busy")
+        self.assertIn("Group busy-group still reads busy-0 on the source: billing at 127.0.0.1", self.mirror("promote", "busy", status=1))
+        members[0].leave()
+        self.assertIn("busy-idle: It still has members on the source: billing", self.mirror("promote", "busy"))
+        self.assertEqual(self.findings("busy", status=0), {})
+        self.source.commit("busy-group", "busy", {0: 3})
+        self.assertEqual(self.findings("busy"), {"groups": ["busy-group is at offset 3 of busy-0 on the source, and at 1 on the target"]})
+
+    def test_the_registry_answers_as_the_sources(self) -> None:
+        theirs, ours = registries = self.registries("same")
+        schema_registry.ok(theirs.put("/config", {"compatibility": "NONE"}))
+        for subject, schema in ("same-value", '"int"'), ("same-value", '"string"'), ("frozen", '"long"'), ("gone", '"bytes"'):
+            schema_registry.ok(schema_registry.register(theirs, subject, schema))
+        schema_registry.ok(theirs.put("/mode/frozen", {"mode": "READONLY"}))
+        self.source.create("same")
+        self.create("same", registries=registries)
+        self.wait_for_item("same", "schema_setting", "mode of frozen")
+        for path in "/subjects/same-value/versions/2", "/subjects/gone", "/subjects/gone?permanent=true", "/mode/frozen":
+            schema_registry.ok(theirs.delete(path))
+        schema_registry.ok(theirs.put("/config/frozen", {"compatibility": "FULL"}))
+        self.assertIn("gone: What the source has deleted permanently", self.mirror("promote", "same"))
+        for path in "/config", "/config/frozen", "/mode/frozen", "/subjects", "/subjects/same-value/versions":
+            self.assertEqual(ours.get(path).json(), theirs.get(path).json(), path)
+        self.assertEqual(self.findings("same", status=0), {})
+
+    def test_topics_move_one_by_one_while_both_registries_grow(self) -> None:
+        theirs, ours = registries = self.registries("step")
+        schema_registry.ok(schema_registry.register(theirs, "step-one-value", '"int"'))
+        self.source.create("step-one", "step-two")
+        self.create("step", registries=registries)
+        self.mirror("promote", "step", "--topic", "step-one")
+        self.assertGreater(schema_registry.ok(schema_registry.register(ours, "step-one-value", '"long"'))["id"], 100_000)
+        new = schema_registry.ok(schema_registry.register(theirs, "step-two-value", '"string"'))["id"]
+        self.source.write("step-two", "a")
+        self.mirror("status", "step", "--wait")
+        self.assertEqual((self.target.range("step-two"), ours.get(f"/schemas/ids/{new}/schema").text), ((0, 1), '"string"'))
+
+        theirs.kill()
+        self.source.write("step-two", "b")
+        until(PATIENCE, "the registry's error", lambda: "The source's registry" in self.run_mirror("status", "step").stdout)
+        self.assertEqual(self.target.range("step-two"), (0, 1))
+        self.create("step", "--replace", "--set=sync.schemas.before.records=false", registries=registries)
+        until(PATIENCE, "the record", lambda: self.target.range("step-two") == (0, 2))
+
+    def test_verify_finds_a_difference_of_each_kind_and_none_under_load(self) -> None:
+        theirs, ours = registries = self.registries("all")
+        self.source.create("all", "all-load", "all-lines", "all-stream")
+        self.source.write("all", *"abcde")
+        self.source.commit("all-group", "all", {0: 3})
+        configure_group(self.source, "all-group", "consumer.session.timeout.ms", "50000")
+        for subject, schema in ("all-value", '"int"'), ("all-key", '"long"'):
+            schema_registry.ok(schema_registry.register(theirs, subject, schema))
+        acl = Right(Op.ALL, Kind.TOPIC, "all").acl("*")
+        self.source.succeed(CREATE_ACLS, 3, {"Creations": [acl]})
+        worker = self.start(self.there, "connect", cluster_settings("all-connect") | self.files)
+        append(self.file_source(worker, "all-lines"), "a\n")
+        stream = self.file_source(worker, "all-stream")
+        self.create("all", "--acls", "--set=source.offset.storage.topic=all-connect-offset", "--exclude-topics", "all-connect-.*", registries=registries)
+
+        def load(number: int) -> None:
+            schema_registry.ok(schema_registry.register(theirs, f"all-load-R{number // 10}", schema_registry.record(f"R{number // 10}")))
+            self.source.write("all-load", "x")
+            self.source.commit("all-load-group", "all-load", {0: number})
+            append(stream, "x\n")
+
+        with repeating(load):
+            for kind, name in ("connector", "all-lines"), ("connector", "all-stream"), ("group", "all-load-group"):
+                self.wait_for_item("all", kind, name)
+            self.mirror("status", "all", "--wait")
+            for _ in range(3):
+                parts = json.loads(self.mirror("verify", "all", "-o", "json"))
+                self.assertEqual([part["name"] for part in parts[-5:]], ["settings", "groups", "connectors", "schemas", "acls"])
+
+        self.mirror("pause", "all")
+        self.target.configure("all", "retention.ms", "1000000000")
+        self.target.commit("all-group", "all", {0: 1})
+        configure_group(self.target, "all-group", "consumer.session.timeout.ms", "55000")
+        create(self.worker, "all-lines", {"connector.class": "FileStreamSource", "file": os.path.join(self.there.folder, "none"), "topic": "none"})
+        self.addCleanup(self.worker.delete, path_of("all-lines"))
+        self.stop(self.worker, "all-lines")
+        schema_registry.ok(self.worker.delete(path_of("all-lines", "offsets")))
+        schema_registry.ok(ours.delete("/subjects/all-key/versions/1"))
+        schema_registry.ok(ours.put("/config/all-value", {"compatibility": "NONE"}))
+        self.target.succeed(DELETE_ACLS, 3, {"Filters": [access_control.ANY_ACL | {"ResourceNameFilter": "all"}]})
+        until(PATIENCE, "the changes on the broker", lambda: self.target.settings("all")["retention.ms"] == "1000000000" and not self.target.call(
+            29, 3, access_control.ANY_ACL | {"ResourceNameFilter": "all"})["Resources"])
+        self.assertEqual(self.findings("all"), {
+            "settings": [f"retention.ms of all is {self.source.settings('all')['retention.ms']} on the source, and 1000000000 on the target"],
+            "groups": ["all-group is at offset 3 of all-0 on the source, and at 1 on the target",
+                       "consumer.session.timeout.ms of all-group is 50000 on the source, and 55000 on the target"],
+            "connectors": ["all-lines has no offsets on the target"],
+            "schemas": ["all-key version 1 is deleted only on the target",
+                        'the config of all-value is {"compatibilityLevel":"BACKWARD"} on the source, and {"compatibilityLevel":"NONE"} on the target'],
+            "acls": [f"ALLOW {acl['Principal']} ALL on topic all is only on the source"]})
+
+
+if __name__ == "__main__":
+    unittest.main()
