@@ -1,0 +1,216 @@
+"""A log that is older than the bucket continues behind it: after a lost disk, a restore, a snapshot and an unclean election."""
+
+import shutil
+import signal
+import tarfile
+import unittest
+from contextlib import closing
+from pathlib import Path
+
+from tests.harness.cases.node_case import run
+from tests.harness.cases.tiered_case import KEEPS_LOCAL, SETTINGS, TOPIC, GuardTest, OneNodeTest
+from tests.harness.clusters import Cluster, placement_of
+from tests.harness.node import BOTH, Node
+from tests.harness.paths import BINARY, FIXTURES
+from tests.harness.storage.tiered_restore import rows_of, saved_objects, shown, tiered
+from tests.harness.storage.tiering import EARLIEST, LATEST, Partition, directory_store, plug_in
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.group_client import Speaker
+from tests.harness.wire.kafka_wire import Connection, delete_records, produce_when_led
+from tests.harness.wire.txn_client import Producer
+
+
+def succeed(*words: str) -> str:
+    done = run(*words)
+    assert done.returncode == 0, done.stdout + done.stderr
+    return str(done.stdout)
+
+
+def append(log: Partition) -> int:
+    with Connection(log.port) as client:
+        return int(until(PATIENCE, "an append", lambda: (answer := produce_when_led(client, TOPIC, 0, [b"new"]))[0] == 0 and answer)[1])
+
+
+def take_over(node: Node) -> None:
+    rows_of(tiered(BINARY, "restore", node.config, node.port, "--take-over"))
+
+
+class OneNode(OneNodeTest):
+    def setUp(self) -> None:
+        super().setUp()
+        self.backup = f"{self.folder}/backup"
+        self.start({"local.retention.bytes": 1})
+        self.write(14)
+        self.log.wait_tiered(11)
+
+    def back_up(self) -> None:
+        succeed("backup", "-c", self.node.config, self.backup)
+
+    def lose_disk(self) -> None:
+        self.node.stop(signal.SIGKILL)
+        shutil.rmtree(self.node.data)
+
+    def restore(self, *options: str) -> str:
+        return succeed("restore", "-c", self.node.config, "--own-remote-storage", *options, self.backup)
+
+    def test_a_restored_backup_gets_what_was_uploaded_after_it(self) -> None:
+        self.back_up()
+        self.write(18)
+        self.log.wait_tiered(29)
+        self.lose_disk()
+        self.assertRegex(self.restore("--dry-run"), r"(?s)0 to \d+ come from the bucket.* to 13 come from the backup.*14 to 29 come from the bucket.*at offset 30")
+        self.assertFalse(Path(self.node.data).exists())
+        self.restore()
+        self.node.start()
+        self.assertEqual(self.log.values(), self.written[:30])
+        self.assertEqual(append(self.log), 30)
+        take_over(self.node)
+        self.wait_status(0, set())
+        self.restart()
+        self.assertEqual(self.log.values(), [*self.written[:30], b"new"])
+
+    def test_records_that_only_the_backup_has_come_back_and_no_transaction_stays_open(self) -> None:
+        self.back_up()
+        self.write(15)
+        with closing(Speaker(self.node.port)) as speaker:
+            producer = Producer(speaker, "late", joins=True)
+            self.assertEqual([producer.begin(), producer.put(TOPIC, 0, [b"x" * 590]), producer.put(TOPIC, 0, [b"y" * 590]), producer.end(False)], [0] * 4)
+        self.log.wait_tiered(29)
+        with Connection(self.node.port) as client:
+            self.assertEqual(delete_records(client, TOPIC, 0, 18), (0, 18))
+        until(PATIENCE, "the deletions", lambda: int(self.objects()[0].name[:20]) == 18)
+        self.lose_disk()
+        self.assertIn("offsets 14 to 17 had expired or were deleted", self.restore("--dry-run"))
+        self.restore()
+        self.node.start()
+        start = self.log.offset(EARLIEST)
+        self.assertLessEqual(start, 12)
+        self.assertEqual(append(self.log), 31)
+        take_over(self.node)
+        self.wait_status(0, set())
+        self.assertEqual(list(shown(self.log, start)), [*((at, self.written[at]) for at in (*range(start, 14), *range(18, 29))), (31, b"new")])
+
+    def test_a_removed_folder_continues_behind_the_bucket_and_its_checkpoint(self) -> None:
+        self.assertEqual(self.node.stop(), 0)
+        shutil.rmtree(f"{self.node.data}/{TOPIC}-0")
+        self.node.start().wait_for("is suspect")
+        self.assertEqual(self.node.stop(), 0)
+        for options in (["--dry-run"], []):
+            report = succeed("accept-loss", "-c", self.node.config, "--all", *options)
+            self.assertRegex(report, "(?s)offsets 0 to 11 come from the bucket.*offsets 12 to 13 are lost.*continues at offset 14")
+        self.node.start()
+        self.assertEqual(append(self.log), 14)
+        self.assertEqual(self.log.values(), [*self.written[:12], b"new"])
+        self.wait_status(0, set())
+
+    def test_a_node_on_an_old_snapshot_takes_no_record_until_the_operator_has_decided(self) -> None:
+        self.assertEqual(self.node.stop(), 0)
+        snapshot = shutil.copytree(self.node.data, f"{self.folder}/snapshot")
+        self.node.start()
+        self.write(18)
+        self.log.wait_tiered(29)
+        self.lose_disk()
+        shutil.copytree(snapshot, self.node.data)
+        process = self.node.start()
+        self.assertEqual(self.log.offset(LATEST), 14)
+        with Connection(self.node.port) as client:
+            self.assertNotEqual(client.produce(TOPIC, 0, [b"refused"])[0], 0)
+        process.wait_for("takes no records")
+        self.assertIn("--take-over brings them back", tiered(BINARY, "restore", self.node.config, self.node.port).stdout)
+        take_over(self.node)
+        self.assertEqual(append(self.log), 30)
+        self.assertEqual(self.log.values(), [*self.written[:30], b"new"])
+        self.wait_status(0, set())
+
+
+class InCluster(GuardTest):
+    def start(self, replicas: list[int], configs: dict[str, object], roles: str | None = None) -> None:
+        """Every broker has `__remote_log_metadata`."""
+        settings = plug_in(3, 1024) | directory_store(self.root) | SETTINGS | {"unclean.leader.election.interval.ms": 200}
+        self.cluster = self.enterContext(Cluster(self.folder, BINARY, None, dict.fromkeys((1, 2, 3), "highwater"), settings, roles=roles))
+        self.nodes = self.cluster.nodes
+        self.log = Partition(self.nodes[1].port, TOPIC)
+        self.log.create(KEEPS_LOCAL | {"local.retention.bytes": 1} | configs, [replicas])
+        self.write(14)
+        self.log.wait_tiered(11)
+
+    def wait_in_sync(self, *brokers: int) -> None:
+        until(PATIENCE, f"the ISR {brokers}", lambda: sorted(placement_of(self.cluster, TOPIC).in_sync) == list(brokers))
+
+    def test_a_sole_replica_on_a_new_disk_has_its_uploaded_records(self) -> None:
+        self.start([1], {})
+        node = self.nodes[1]
+        self.cluster.end(1)
+        shutil.rmtree(node.data)
+        node.format(self.cluster.cluster_id)
+        node.start().wait_for(f"{TOPIC}-0 is suspect")
+        self.cluster.end(1)
+        self.assertIn("offsets 0 to 11 come from the bucket", succeed("accept-loss", "-c", node.config, f"{TOPIC}-0"))
+        node.start()
+        self.assertEqual(append(self.log), 12)
+        self.assertEqual(self.log.values(), [*self.written[:12], b"new"])
+
+    def test_an_unclean_election_loses_no_uploaded_record(self) -> None:
+        self.start([1, 2], {"unclean.leader.election.enable": "true"})
+        self.wait_in_sync(1, 2)
+        self.cluster.end(2)
+        self.wait_in_sync(1)
+        self.write(18)
+        self.log.wait_tiered(29)
+        self.cluster.end(1)
+        self.cluster.start([2])
+        self.wait_in_sync(2)
+        log = Partition(self.nodes[2].port, TOPIC)
+        self.assertEqual(append(log), 30)
+        self.assertEqual(log.values(), [*self.written[:30], b"new"])
+
+    def test_a_whole_cluster_continues_in_a_later_leader_epoch_than_the_bucket_has(self) -> None:
+        self.start([1], {}, BOTH)
+        for node in self.nodes.values():
+            succeed("backup", "-c", node.config, f"{node.folder}/backup")
+        for _ in range(3):
+            self.cluster.end(1)
+            self.cluster.start([1])
+        self.write(18)
+        self.log.wait_tiered(29)
+        self.cluster.close()
+        for node in self.nodes.values():
+            shutil.rmtree(node.data)
+            succeed("restore", "-c", node.config, "--whole-cluster", "--own-remote-storage", f"{node.folder}/backup")
+        self.cluster.start()
+        self.assertEqual(append(self.log), 30)
+        self.assertEqual(self.log.values(), [*self.written[:30], b"new"])
+        uploaded, new = (int.from_bytes(until(PATIENCE, "a batch", lambda at=at: self.log.fetch(at)["Records"])[12:16]) for at in (29, 30))
+        self.assertGreater(new, uploaded)
+
+
+class Released(GuardTest):
+    """tests/fixtures/release_1_0_0/record_backup.py has backed up 14 records, and uploaded 30."""
+
+    def setUp(self) -> None:
+        super().setUp()
+        with tarfile.open(FIXTURES / "release_1_0_0" / "backup_and_bucket.tar.xz") as archive:
+            archive.extractall(self.folder)
+        self.written = [b"%05d" % number * 118 for number in range(30)]
+        self.node = Node(f"{self.folder}/node", BINARY, plug_in(1, 1024) | directory_store(self.root) | SETTINGS | {"log.retention.ms": -1})
+        self.addCleanup(self.node.kill)
+        self.log = Partition(self.node.port, TOPIC)
+
+    def test_the_backup_and_the_bucket_restore_together(self) -> None:
+        succeed("restore", "-c", self.node.config, "--own-remote-storage", f"{self.folder}/backup")
+        self.node.start()
+        self.assertEqual(self.log.values(), self.written)
+        self.assertEqual(list(shown(Partition(self.node.port, "local"))), [(0, b"not tiered")])
+        take_over(self.node)
+        self.wait_status(0, set())
+
+    def test_the_bucket_restores_into_a_new_cluster(self) -> None:
+        self.assertEqual([saved["uploadedEndOffset"] for saved in saved_objects(self.root, "topics")], [30])
+        self.node.format()
+        self.node.start()
+        rows_of(tiered(BINARY, "restore", self.node.config, self.node.port))
+        self.assertEqual(list(shown(self.log)), list(enumerate(self.written)))
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
