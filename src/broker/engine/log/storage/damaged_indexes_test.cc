@@ -42,10 +42,12 @@ void for_each_damage(Box& box, const std::string& path, std::size_t stride, Scri
   disk.put(path, whole);
 }
 
-io::Task<void> open_checked(StoreProgram& p) {
-  const auto opened = co_await open_log(p.store, clean());
+constexpr OpenPlan of_partition{.was_closed_cleanly = true, .finds_losses = true};
+
+io::Task<void> open_checked(StoreProgram& p, OpenPlan plan = clean()) {
+  const auto opened = co_await open_log(p.store, plan);
   REQUIRE(opened.has_value());
-  co_await distrust_files(p.store, clean());
+  co_await distrust_files(p.store, plan);
 }
 
 io::Task<void> close_log(StoreProgram& p) {
@@ -73,7 +75,7 @@ io::Task<void> write_timestamps(StoreProgram& p) {
 }
 
 io::Task<void> look_everything_up(StoreProgram& p) {
-  co_await open_checked(p);
+  co_await open_checked(p, of_partition);
   for (const std::int64_t wanted : timestamps) {
     const auto found = co_await p.store.find_by_time(wanted, p.store.end());
     const auto first = std::ranges::find_if(timestamps, [wanted](std::int64_t one) { return one >= wanted; });
@@ -102,7 +104,7 @@ io::Task<void> write_other_partition(StoreProgram& p) {
 }
 
 io::Task<void> refuse_first_segment(StoreProgram& p) {
-  co_await open_checked(p);
+  co_await open_checked(p, of_partition);
   const ReadLimits limits{.from = 2, .upper = p.store.end(), .max_bytes = 1000};
   const auto read = co_await p.store.read(limits);
   CHECK_FALSE(read.has_value());
@@ -113,7 +115,7 @@ io::Task<void> refuse_first_segment(StoreProgram& p) {
 }
 
 io::Task<void> refuse_log(StoreProgram& p) {
-  const auto opened = co_await open_log(p.store, clean());
+  const auto opened = co_await open_log(p.store, of_partition);
   REQUIRE_FALSE(opened.has_value());
   CHECK(opened.error().cause == OpenFailure::Cause::damage);
 }
