@@ -130,7 +130,7 @@ highwater_module(broker/engine/remote/tiering COLD NO_EXCEPTIONS
     broker/engine/quorum/metadata_log broker/engine/remote/restore broker/engine/remote/storage
     broker/engine/replication/partition broker/engine/replication/replica_manager broker/engine/routing
     broker/machines/controller broker/machines/log broker/machines/quota broker/machines/restore broker/machines/tiering common/io
-    common/link common/machines/configs
+    broker/machines/recovery common/link common/machines/configs
     common/machines/metadata common/protocol/api common/protocol/messages common/protocol/records)
 highwater_module(broker/engine/replication/fetcher NO_EXCEPTIONS
   DEPS broker/engine/log/storage broker/engine/quorum/metadata_log broker/engine/replication/partition
@@ -190,6 +190,7 @@ highwater_module(broker/node/format COLD
     broker/node/config common/foundation/crypto common/io common/io/linux common/machines/configs common/machines/metadata)
 highwater_module(broker/node/backup
   DEPS broker/engine/log/dirs broker/engine/log/journal broker/engine/log/storage broker/engine/quorum/metadata_log broker/machines/log
+    broker/engine/log/integrity broker/machines/recovery common/machines/metadata
     broker/machines/restore broker/machines/txn broker/node broker/node/config broker/node/format common/foundation/crypto common/io common/io/linux common/machines/configs
     common/protocol/api common/protocol/records)
 highwater_module(broker/node/init COLD

@@ -59,7 +59,7 @@ highwater_module(cli/tiered COLD NO_EXCEPTIONS
   DEPS broker/engine/log/storage broker/engine/remote/restore broker/engine/remote/storage broker/machines/controller broker/machines/log
     broker/machines/restore broker/machines/tiering
     broker/node/config broker/node/process cli/commands cli/comparison cli/framework cli/queries client/admin common/foundation/crypto
-    common/machines/configs common/protocol/api common/protocol/records)
+    broker/machines/recovery common/link common/machines/configs common/protocol/api common/protocol/messages common/protocol/records)
 highwater_module(cli/restore COLD NO_EXCEPTIONS
   DEPS broker/engine/log/storage broker/engine/quorum/metadata_log broker/machines/coordination broker/machines/log broker/machines/restore
     broker/node/backup broker/node/config broker/node/process cli/commands cli/framework cli/queries cli/tiered client/admin

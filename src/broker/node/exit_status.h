@@ -8,6 +8,7 @@ namespace highwater::node {
 enum class ExitStatus : int {
   clean = 0,
   error = 1,
+  incomplete = 2,  // a backup was taken, but the node lacks records
   bad_configuration = 78,
   hung_up = 129,
   interrupted = 130,

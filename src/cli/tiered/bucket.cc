@@ -29,7 +29,8 @@ Result<void> Bucket::list(const std::string& start, const Visit& visit) {
   for (std::string after;;) {
     const auto page = session_.wait(store().list(start, after));
     if (!page) return failure(page.error().text);
-    for (std::size_t i = 0; i < page->keys.size(); ++i) HW_TRY(visit(page->keys[i], page->sizes.at(i)));
+    for (std::size_t i = 0; i < page->keys.size(); ++i)
+      HW_TRY(visit(page->keys[i], page->sizes.at(i), page->archived.contains(page->keys[i])));
     if (page->is_complete || page->keys.empty()) return {};
     after = page->keys.back();
     progress.tell("Listing objects", count += page->keys.size(), std::nullopt);
@@ -38,7 +39,7 @@ Result<void> Bucket::list(const std::string& start, const Visit& visit) {
 
 Result<std::vector<std::string>> Bucket::list_keys(const std::string& start) {
   std::vector<std::string> keys;
-  HW_TRY(list(start, [&](std::string_view key, std::uint64_t) -> Result<void> {
+  HW_TRY(list(start, [&](std::string_view key, std::uint64_t, bool) -> Result<void> {
     if (keys.size() == segments_max)
       return failure(fmt::format("{} has more than {} objects", store().name_of(start), segments_max));
     keys.emplace_back(key);
@@ -50,12 +51,15 @@ Result<std::vector<std::string>> Bucket::list_keys(const std::string& start) {
 Result<void> Bucket::load(const std::string& start) {
   const auto next = loaded_.upper_bound(start);
   if (next != loaded_.begin() && start.starts_with(*std::prev(next))) return {};
-  HW_TRY(list(start, [this](std::string_view key, std::uint64_t size) -> Result<void> {
+  HW_TRY(list(start, [this](std::string_view key, std::uint64_t size, bool is_archived) -> Result<void> {
     if (by_stem_.size() == segments_max)
       return failure(fmt::format("The store has more than {} segments; choose topics with --topic", segments_max));
     for (const SegmentObject object : {SegmentObject::log, SegmentObject::indexes, SegmentObject::manifest})
-      if (const std::string_view suffix = engine::object_suffix(object); key.ends_with(suffix))
-        by_stem_[std::string(key.substr(0, key.size() - suffix.size()))].bytes[std::to_underlying(object)] = size;
+      if (const std::string_view suffix = engine::object_suffix(object); key.ends_with(suffix)) {
+        ObjectSizes& sizes = by_stem_[std::string(key.substr(0, key.size() - suffix.size()))];
+        sizes.bytes[std::to_underlying(object)] = size;
+        if (is_archived) sizes.archived = object;
+      }
     return {};
   }));
   for (auto at = loaded_.upper_bound(start); at != loaded_.end() && at->starts_with(start);) at = loaded_.erase(at);

@@ -25,6 +25,7 @@ namespace highwater::tools::tiered {
 // By engine::SegmentObject; nothing for an object that does not exist.
 struct ObjectSizes {
   std::array<std::optional<std::uint64_t>, 3> bytes;
+  std::optional<engine::SegmentObject> archived = {};  // one whose storage class cannot be read
 
   const std::optional<std::uint64_t>& of(engine::SegmentObject object) const {
     return bytes[static_cast<std::size_t>(object)];

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 #include <string_view>
 #include <utility>
 
@@ -28,10 +29,24 @@ std::optional<Uuid> claim_in(std::string_view key) {
   return Uuid::from_text(key.substr(key.rfind('/') + 1));
 }
 
-Result<void> remove_claim(const Command& command, const std::string& key) {
+// Adds it to `locked` if the bucket's retention policy keeps it.
+Result<void> remove_claim(const Command& command, const std::string& key, std::set<std::string>& locked) {
   const auto removed = command.session.wait(command.bucket.store().remove_finished(key));
-  if (!removed) return failure(removed.error().text);
+  if (!removed && removed.error().cause != io::ObjectError::Cause::locked) return failure(removed.error().text);
+  if (!removed) locked.insert(key);
   return {};
+}
+
+// A cluster renews its claim when it finds it removed, so one that runs may not have answered.
+Result<void> adopt_claims(Session& session, const std::set<std::string>& keys) {
+  if (keys.empty()) return {};
+  complain("The bucket keeps the claims, so this cluster adopts them. A running copy may not have been noticed.\n");
+  std::vector<Uuid> ids;
+  for (const std::string& key : keys) ids.push_back(*claim_in(key));
+  RecordedSegments recorded(session);
+  recorded.track(tiering::claims_partition);
+  HW_TRY(recorded.catch_up());
+  return recorded.write_claims(ids);
 }
 
 }  // namespace
@@ -90,14 +105,15 @@ Result<void> remove_foreign_claims(const Command& command, const FoundClaims& cl
   const auto written =
       command.session.wait(engine::write_whole_object(command.bucket.store(), stand_in, "highwater tiered restore\n"));
   if (!written) return failure(written.error().text);
-  for (const std::string& key : claims.foreign) HW_TRY(remove_claim(command, key));
+  std::set<std::string> locked;
+  for (const std::string& key : claims.foreign) HW_TRY(remove_claim(command, key, locked));
   const Duration wait = std::clamp(command.task_interval * 4, shortest_reply_wait, longest_reply_wait);
   complain("Waiting {} s for a running copy of this cluster to renew its claim.\n", wait.ms() / 1000);
   command.session.wait(reactor.sleep_until(reactor.now() + wait));
   HW_ASSIGN(FoundClaims later, find_claims(command.session, command.bucket));
-  HW_TRY(remove_claim(command, stand_in));
-  std::erase(later.foreign, stand_in);
-  if (later.foreign.empty()) return {};
+  HW_TRY(remove_claim(command, stand_in, locked));
+  std::erase_if(later.foreign, [&](const std::string& key) { return key == stand_in || locked.contains(key); });
+  if (later.foreign.empty()) return adopt_claims(command.session, locked);
   return failure(
       fmt::format("Nothing is taken over, because a copy of this cluster is running: it has just written {}.",
                   command.bucket.store().name_of(later.foreign.front())));

@@ -64,7 +64,13 @@ Result<void> RecordedSegments::catch_up() {
   HW_ASSIGN(const Offsets starts, of_metadata("read", ask_all_offsets(session_, needed, OffsetTime::earliest)));
   HW_ASSIGN(const Offsets ends, of_metadata("read", ask_all_offsets(session_, needed, OffsetTime::latest)));
   for (const auto& [partition, end] : ends) {
-    positions_.try_emplace(partition.index, starts.at(partition));
+    // The topic may have been compacted since the last call.
+    if (Offset& position = positions_[partition.index]; position < starts.at(partition)) {
+      position = starts.at(partition);
+      for (auto& [id, tracked] : tracked_)
+        if (tiering::metadata_partition_of(id, partitions_) == partition.index)
+          tracked = {.ever_recorded = std::move(tracked.ever_recorded)};
+    }
     HW_TRY(read(partition.index, end));
   }
   return {};
@@ -133,6 +139,24 @@ Result<void> RecordedSegments::write(const tiering::NamedPartition& partition,
       for (const auto& value : {encode_record(partition, started), encode_record(partition, finished)})
         builder.append({.timestamp = now, .value = records::Nullable::of(value)});
     }
+    auto append = admin::append_batch(session_.admin(), target, topic_id_, Slice::copy_of(builder.finish()));
+    HW_TRY(of_metadata("written", session_.call("produce", std::move(append))));
+  }
+  return {};
+}
+
+Result<void> RecordedSegments::write_claims(std::span<const Uuid> ids) {
+  const tiering::NamedPartition partition{std::string(tiering::claims_topic), tiering::claims_partition};
+  const PartitionName target = metadata_partition(tiering::metadata_partition_of(partition.id, partitions_));
+  if (!claims_.marker().has_value()) return failure(fmt::format("{} has no claim", tiering::metadata_topic));
+  while (!ids.empty()) {
+    records::BatchBuilder builder{records::BatchOptions()};
+    const WallTime now = session_.reactor().wall_now();
+    for (; !ids.empty() && builder.size_so_far() < metadata_batch_bytes; ids = ids.subspan(1))
+      for (const tiering::SegmentChange& change : claim_records(ids.front(), *claims_.marker(), no_node, now)) {
+        const std::vector<std::uint8_t> value = encode_record(partition, change);
+        builder.append({.timestamp = now.ms, .value = records::Nullable::of(value)});
+      }
     auto append = admin::append_batch(session_.admin(), target, topic_id_, Slice::copy_of(builder.finish()));
     HW_TRY(of_metadata("written", session_.call("produce", std::move(append))));
   }

@@ -39,6 +39,8 @@ class RecordedSegments {
   Result<void> catch_up();
   // Records them as started and finished, in their order. After wait_for_topic().
   Result<void> write(const tiering::NamedPartition& partition, std::span<const tiering::RemoteSegment> segments);
+  // Makes them claims of this cluster. After catch_up() has found the marker.
+  Result<void> write_claims(std::span<const Uuid> ids);
 
  private:
   Result<bool> find_topic();

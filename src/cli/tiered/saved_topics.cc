@@ -8,6 +8,7 @@
 #include <string_view>
 #include <utility>
 
+#include "broker/engine/remote/storage/saved_versions.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/whole_number.h"
 
@@ -16,8 +17,10 @@ namespace {
 
 constexpr std::size_t id_characters = 22;
 
-// `path` is ID/PARTITION.json.
-std::optional<TopicPartition> parse_saved_path(std::string_view path) {
+// `listed` is ID/PARTITION.json, or a version of it.
+std::optional<TopicPartition> parse_saved_path(std::string_view listed) {
+  const std::string usual = engine::without_saved_version(listed);
+  std::string_view path = usual;
   constexpr std::string_view suffix = ".json";
   if (path.size() <= id_characters + 1 + suffix.size() || path[id_characters] != '/' || !path.ends_with(suffix))
     return std::nullopt;
@@ -49,11 +52,11 @@ io::Task<Result<void>> read_description(Bucket& bucket, const std::string& prefi
 
 io::Task<Result<void>> read_saved_groups(Bucket& bucket, const std::string& prefix, TopicPartition offsets,
                                          SavedGroupOffsets& all) {
-  const std::string key = prefix + engine::saved_groups_key(offsets);
-  const auto text = co_await engine::read_whole_object(bucket.store(), key);
-  if (!text) co_return failure(text.error().text);
-  if (!text->has_value()) co_return Result<void>();
-  auto groups = engine::parse_saved_groups(**text);
+  const auto object = co_await engine::read_saved_object(bucket.store(), prefix + engine::saved_groups_key(offsets));
+  if (!object) co_return failure(object.error().text);
+  if (!object->has_value()) co_return Result<void>();
+  const std::string& key = (*object)->key;
+  auto groups = engine::parse_saved_groups((*object)->text);
   std::optional<std::string>& damage = all.objects[offsets];
   if (!groups) {
     damage = fmt::format("{} is damaged: {}", bucket.store().name_of(key), groups.error().text);
@@ -71,11 +74,12 @@ io::Task<Result<void>> read_saved_groups(Bucket& bucket, const std::string& pref
 io::Task<io::ObjectResult<std::optional<engine::SavedPartition>>> read_saved_partition(Bucket& bucket,
                                                                                        std::string prefix,
                                                                                        TopicPartition partition) {
-  const std::string key = prefix + engine::saved_partition_key(partition);
-  const auto text = co_await engine::read_whole_object(bucket.store(), key);
-  if (!text) co_return std::unexpected(text.error());
-  if (!text->has_value()) co_return std::nullopt;
-  auto saved = engine::parse_saved_partition(**text);
+  const auto object =
+      co_await engine::read_saved_object(bucket.store(), prefix + engine::saved_partition_key(partition));
+  if (!object) co_return std::unexpected(object.error());
+  if (!object->has_value()) co_return std::nullopt;
+  const std::string& key = (*object)->key;
+  auto saved = engine::parse_saved_partition((*object)->text);
   if (saved) co_return std::move(*saved);
   co_return std::unexpected(
       io::ObjectError{io::ObjectError::Kind::damaged,
@@ -130,6 +134,8 @@ Result<SavedGroupOffsets> find_saved_offsets(Bucket& bucket, const std::string& 
   std::vector<TopicPartition> listed;
   for (const std::string_view key : keys)
     if (const auto partition = parse_saved_path(key.substr(folder.size()))) listed.push_back(*partition);
+  std::ranges::sort(listed);
+  listed.erase(std::ranges::unique(listed).begin(), listed.end());
   SavedGroupOffsets all;
   HW_TRY(bucket.for_each(listed.size(), "Reading the offsets of groups",
                          [&](std::size_t i) { return read_saved_groups(bucket, prefix, listed[i], all); }));

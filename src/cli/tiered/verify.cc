@@ -15,13 +15,16 @@
 
 #include "broker/engine/remote/storage/chunk_codec.h"
 #include "broker/engine/remote/storage/segment_checker.h"
+#include "broker/machines/recovery/readability.h"
 #include "broker/machines/tiering/metadata_records.h"
 #include "cli/commands/target.h"
 #include "cli/comparison/report.h"
 #include "cli/tiered/abort_checker.h"
 #include "cli/tiered/commands.h"
+#include "cli/tiered/first_epochs.h"
 #include "cli/tiered/foreign_claims.h"
 #include "cli/tiered/found_segments.h"
+#include "cli/tiered/offset_ranges.h"
 #include "cli/tiered/recorded_segments.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/crypto/crc32c.h"
@@ -31,16 +34,32 @@ namespace {
 
 using comparison::Verdict;
 using engine::SegmentObject;
+using recovery::Access;
 
 constexpr std::size_t content_read_bytes = 1 << 20;
 // For each partition. A size that the settings do not explain may belong to a segment from before they were changed.
 constexpr std::size_t explained_sizes_max = 100;
+// For each partition, if the settings have no key pair. It may have had one.
+constexpr std::size_t sampled_manifests_max = 8;
 
 struct SegmentFinding {
   Uuid id;
-  Verdict verdict = Verdict::different;
+  Access access = Access::damaged;
   std::string text;
+
+  // With other keys, the copy may be equal.
+  Verdict verdict() const {
+    return access == Access::unknown || access == Access::no_key ? Verdict::unknown : Verdict::different;
+  }
 };
+
+SegmentFinding finding_of(const Uuid& id, const io::ObjectError& error) {
+  using Cause = io::ObjectError::Cause;
+  Access access = engine::is_lost(error) ? Access::damaged : Access::unknown;
+  if (error.cause == Cause::archived) access = Access::archived;
+  if (error.cause == Cause::no_key) access = Access::no_key;
+  return {id, access, error.text};
+}
 
 struct Examined {
   tiering::NamedPartition name;
@@ -99,6 +118,7 @@ class Verification {
     const LiveLogs before = find_live_logs(session_, names, admin::Leaderless::fail);
     HW_TRY(recorded_.catch_up());
     const LiveLogs after = find_live_logs(session_, names, admin::Leaderless::fail);
+    const std::map<PartitionName, Epoch> first_epochs = find_first_epochs(session_, names);
     // Offsets are asked for by name, and a run may take hours.
     HW_ASSIGN(const Catalog catalog, as_result(ask_catalog(session_)));
     std::vector<comparison::Part> parts;
@@ -110,6 +130,9 @@ class Verification {
       if (topic == catalog.topics.end() || topic->second.id != partition.name.id.topic_id) {
         partition.part.add(Verdict::unknown, "its topic was deleted meanwhile");
       } else if (!partition.is_restoring) {
+        const auto first_epoch = first_epochs.find(name);
+        if (log.has_value() && first_epoch == first_epochs.end()) log = failure("its leader has stopped answering");
+        if (log.has_value()) find_unreadable_offsets(partition, *log, first_epoch->second);
         conclude(partition, log);
       }
       parts.push_back(std::move(partition.part));
@@ -151,13 +174,27 @@ class Verification {
         partition.unrecorded.push_back(one.key);
     explained_ = 0;
     aborts_ = {};
+    std::vector<const tiering::RemoteSegment*> complete;
     for (const tiering::RemoteSegment* segment : recorded.index.finished()) {
       HW_ASSIGN(std::optional<SegmentFinding> finding, examine_segment(name, *segment));
+      if (!finding.has_value()) complete.push_back(segment);
       if (finding.has_value()) partition.findings.push_back(std::move(*finding));
       progress_.tell("Checking segments of " + partition.part.name, ++partition.part.checked,
                      recorded.index.finished().size());
     }
-    return {};
+    if (rate_.has_value()) return {};
+    const bool opens_all = !bucket_.format().active_key_pair.empty();
+    const std::size_t count = opens_all ? complete.size() : std::min(complete.size(), sampled_manifests_max);
+    return bucket_.for_each(count, "Checking the keys of " + partition.part.name, [&](std::size_t i) {
+      return check_key(partition, *complete[count > 1 ? i * (complete.size() - 1) / (count - 1) : 0]);
+    });
+  }
+
+  io::Task<Result<void>> check_key(Examined& partition, const tiering::RemoteSegment& segment) {
+    const auto checked = co_await bucket_.storage().check_key(key_of(partition.name, segment));
+    if (!checked && checked.error().kind == io::ObjectError::Kind::unavailable) co_return failure(checked.error().text);
+    if (!checked) partition.findings.push_back(finding_of(segment.id, checked.error()));
+    co_return Result<void>();
   }
 
   Result<std::optional<SegmentFinding>> examine_segment(const tiering::NamedPartition& name,
@@ -173,12 +210,15 @@ class Verification {
     if (own_manifest.has_value()) sizes.bytes[std::to_underlying(SegmentObject::manifest)] = own_manifest;
     for (const SegmentObject object : {SegmentObject::log, SegmentObject::indexes, SegmentObject::manifest})
       if (!sizes.of(object).has_value())
-        return SegmentFinding{segment.id, Verdict::different,
-                              bucket_.storage().object_name(key, object) + " is missing"};
+        return SegmentFinding{segment.id, Access::damaged, bucket_.storage().object_name(key, object) + " is missing"};
+    if (own_manifest.has_value() && sizes.archived == SegmentObject::manifest) sizes.archived.reset();
+    if (const auto archived = own_sizes.archived.has_value() ? own_sizes.archived : sizes.archived)
+      return SegmentFinding{segment.id, Access::archived,
+                            bucket_.storage().object_name(key, *archived) + " is in an archive class"};
     const bool is_expected = has_expected_sizes(bucket_.format(), segment, sizes, location == own);
     if (is_expected && !rate_.has_value()) return std::nullopt;
     if (!rate_.has_value() && explained_ >= explained_sizes_max)
-      return SegmentFinding{segment.id, Verdict::unknown,
+      return SegmentFinding{segment.id, Access::unknown,
                             fmt::format("the size of {} does not fit the present settings; --content checks it",
                                         bucket_.storage().object_name(key, SegmentObject::log))};
     ++explained_;
@@ -186,8 +226,7 @@ class Verification {
     bucket_.storage().forget(key);
     if (checked.has_value()) return std::nullopt;
     if (checked.error().kind == io::ObjectError::Kind::unavailable) return failure(checked.error().text);
-    return SegmentFinding{segment.id, engine::is_lost(checked.error()) ? Verdict::different : Verdict::unknown,
-                          checked.error().text};
+    return finding_of(segment.id, checked.error());
   }
 
   io::Task<io::ObjectResult<>> check_segment(engine::RemoteSegmentKey key, tiering::RemoteSegment segment,
@@ -251,17 +290,39 @@ class Verification {
     co_return io::ObjectResult<>();
   }
 
+  // conclude() names the faults of single segments, also of those whose records are still local.
+  void find_unreadable_offsets(Examined& partition, const LiveLog& log, Epoch first_epoch) {
+    recovery::CheckedLog checked{.start = log.start, .end = log.end, .pieces = {{log.local_start, log.end}}};
+    std::map<Uuid, Access> faults;
+    for (const SegmentFinding& finding : partition.findings) faults[finding.id] = finding.access;
+    for (const tiering::RemoteSegment* segment : recorded_.at(partition.name.id).index.finished()) {
+      const auto fault = faults.find(segment->id);
+      recovery::LogPiece piece{segment->epochs.front().start_offset, segment->last_offset + 1,
+                               fault != faults.end() ? fault->second : Access::readable};
+      if (segment->may_vanish()) {
+        piece.end = std::min(piece.end, log.end);
+      } else if (log.start == 0 && segment->epochs.back().epoch < first_epoch) {
+        piece.access = Access::not_in_log;
+      }
+      checked.pieces.push_back(piece);
+    }
+    for (const recovery::LogPiece& range : find_unreadable(checked))
+      if (range.access == Access::missing || range.access == Access::not_in_log)
+        partition.part.add(Verdict::different,
+                           fmt::format("offsets {} to {} {}", range.begin, range.end - 1,
+                                       range.access == Access::missing ? "are neither local nor in a recorded segment"
+                                                                       : access_text(range.access)));
+  }
+
   void conclude(Examined& partition, const Result<LiveLog>& log) {
     const RecordedSegments::Partition& recorded = recorded_.at(partition.name.id);
     comparison::Part& part = partition.part;
     if (!log.has_value()) part.add(Verdict::unknown, log.error().text);
     const Offset start = log.has_value() ? log->start : 0;
-    std::vector<OffsetRange> held;
     std::vector<OffsetRange> sound;
-    for (const tiering::RemoteSegment* segment : recorded.index.finished()) {
-      held.push_back({segment->epochs.front().start_offset, segment->last_offset + 1});
-      if (segment->standing == tiering::Standing::sound) sound.push_back(held.back());
-    }
+    for (const tiering::RemoteSegment* segment : recorded.index.finished())
+      if (segment->standing == tiering::Standing::sound)
+        sound.push_back({segment->epochs.front().start_offset, segment->last_offset + 1});
     // A segment that the leader has found incomplete matters only if it cannot be uploaded again.
     const std::vector<OffsetRange> unreplaced = find_gaps(sound, start, log.has_value() ? log->local_start : INT64_MAX);
     const auto is_needed = [&unreplaced](const tiering::RemoteSegment& segment) {
@@ -270,9 +331,6 @@ class Verification {
              (gap != unreplaced.end() && gap->begin <= segment.last_offset);
     };
     if (log.has_value()) {
-      for (const OffsetRange& gap : find_gaps(held, start, log->local_start))
-        part.add(Verdict::different,
-                 fmt::format("offsets {} to {} are neither local nor in a recorded segment", gap.begin, gap.end - 1));
       part.lag = 0;
       for (const OffsetRange& gap : find_gaps(sound, std::max(start, log->local_start), log->end))
         *part.lag += gap.end - gap.begin;
@@ -282,7 +340,7 @@ class Verification {
       if (segment == nullptr || segment->state != tiering::SegmentState::copy_finished || segment->last_offset < start)
         continue;
       if (!is_needed(*segment)) continue;
-      part.add(finding.verdict,
+      part.add(finding.verdict(),
                fmt::format("offsets {} to {}: {}", segment->base_offset, segment->last_offset, finding.text));
     }
     for (const OffsetRange& missed :
@@ -290,8 +348,10 @@ class Verification {
       part.add(Verdict::different,
                fmt::format("Apache Kafka would not find offsets {} to {} among overlapping segments", missed.begin,
                            missed.end - 1));
+    // Compaction removes the records of deleted segments, whose objects may have been put back.
+    const Offset deleted_end = std::min(start, recorded.index.deleted_end());
     for (const engine::RemoteSegmentKey& key : partition.unrecorded)
-      if (!recorded.ever_recorded.contains(key.id))
+      if (!recorded.ever_recorded.contains(key.id) && key.start_offset >= deleted_end)
         part.add(Verdict::different,
                  fmt::format("{} is not in {}: either its record is lost, which `highwater tiered restore` repairs, or "
                              "another cluster writes there",

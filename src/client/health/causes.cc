@@ -30,7 +30,8 @@ CauseText text_of(Cause cause) {
       return {"disk_stalled", "The disk completes no writes", "Check the disk. Writes resume when it responds."};
     case Cause::disk_full:
       return {"disk_full", "The disk is full, or has only its reserve left",
-              "Delete a topic, add space, or lower a retention or delete records. Those two free whole segments only."};
+              "To lose nothing, add space, move partitions, or make the uploads of tiered topics work. Otherwise "
+              "delete a topic, or lower a retention or delete records, which frees whole segments only."};
     case Cause::log_offline:
       return {"log_offline", "The broker cannot use the log", "Search the broker's log for the partition's name."};
     case Cause::no_good_copy:
@@ -52,9 +53,17 @@ CauseText text_of(Cause cause) {
               "The active controller's log says what it waits for. To accept a possible loss, run: "
               "kafka-leader-election --election-type unclean"};
     case Cause::remote_records_missing:
-      return {"remote_records_missing", "Records are neither local nor in the remote store that the leader sees",
-              "The leader's log names them. Check its store settings and mounts. Restore lost objects, or lost "
-              "metadata with: highwater tiered restore"};
+      return {"remote_records_missing", "Records are missing from the remote store, or from the leader's view of it",
+              "The leader's log names them. Check its store settings and mounts. Put lost objects back; for lost "
+              "metadata or a lost disk, run: highwater tiered restore --take-over"};
+    case Cause::remote_read_fails:
+      return {"remote_read_fails", "The leader cannot read records in the remote store",
+              "Its log names the object and the cause. Copy archived objects back to a readable storage class, give "
+              "all brokers the key pairs of all, restore damaged objects, or check the store and the credentials."};
+    case Cause::objects_inaccessible:
+      return {"objects_inaccessible", "A replica cannot read remote objects, so it keeps its local segments",
+              "The broker's log names the object and the cause. Give all brokers the key pairs of all, or copy "
+              "archived objects back to a readable storage class."};
     case Cause::other_store:
       return {"other_store", "The broker's remote store is not the cluster's, so its disks fill",
               "Give all brokers the same store and prefix, and check that shares are mounted. The broker's log names "
@@ -142,6 +151,8 @@ std::optional<Cause> ReplicaStates::why_unreadable(const Replica& replica) const
 std::optional<Cause> ReplicaStates::tiering_fault(const Replica& replica) const {
   const ReplicaFault fault = find(replica).fault;
   if (fault == ReplicaFault::remote_unreadable) return Cause::remote_records_missing;
+  if (fault == ReplicaFault::remote_read_fails) return Cause::remote_read_fails;
+  if (fault == ReplicaFault::objects_inaccessible) return Cause::objects_inaccessible;
   if (fault == ReplicaFault::other_store) return Cause::other_store;
   if (fault == ReplicaFault::objects_missing) return Cause::objects_missing;
   if (fault == ReplicaFault::second_writer) return Cause::second_writer;

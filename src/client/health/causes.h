@@ -24,8 +24,10 @@ enum class Cause : std::uint8_t {
   replica_behind,
   no_eligible_replica,
   remote_records_missing,
+  remote_read_fails,
   other_store,
   objects_missing,
+  objects_inaccessible,
   second_writer,
   store_failing,
 };

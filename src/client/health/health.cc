@@ -50,7 +50,8 @@ constexpr Rule log_dirs_offline{Status::degraded, "log_dirs_offline", "Log direc
 constexpr Rule log_dirs_stalled{Status::degraded, "log_dirs_stalled", "Log directories that complete no writes",
                                 "Check the disks."};
 constexpr Rule disks_full{Status::degraded, "disks_almost_full", "Log directories that are at least 90 % full",
-                          "Delete a topic or records, lower a retention, or add space."};
+                          "To lose nothing, add space, move partitions, or make the uploads of tiered topics work. "
+                          "Otherwise delete a topic or records, or lower a retention."};
 constexpr Rule state_unknown{Status::degraded, "state_unknown", "Checks that failed, so the state is unknown",
                              "Run the command again. If this lasts, read the brokers' logs."};
 
@@ -216,8 +217,10 @@ class PartitionCheck {
     const auto reporters = reporters_.find(name_);
     if (reporters == reporters_.end()) return;
     for (const NodeId node : reporters->second)
-      if (const auto cause = states_.tiering_fault({name_, node}))
-        report_cause(cause == Cause::remote_records_missing ? unreadable_partitions : tiering_faults, {*cause, node});
+      if (const auto cause = states_.tiering_fault({name_, node})) {
+        const bool stops_readers = cause == Cause::remote_records_missing || cause == Cause::remote_read_fails;
+        report_cause(stops_readers ? unreadable_partitions : tiering_faults, {*cause, node});
+      }
   }
 
   const Observation& seen_;

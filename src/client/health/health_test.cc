@@ -116,6 +116,12 @@ TEST_CASE("each fault is reported with its severity") {
     add_fault(1, api::ReplicaFault::remote_unreadable);
     CHECK(verdict().starts_with("critical unreadable_partitions:remote_records_missing@1 tiered_storage"));
   }
+  SUBCASE("remote objects that cannot be read") {
+    add_fault(2, api::ReplicaFault::objects_inaccessible);
+    CHECK(verdict() == "degraded tiered_storage:objects_inaccessible@2");
+    add_fault(1, api::ReplicaFault::remote_read_fails);
+    CHECK(verdict().starts_with("critical unreadable_partitions:remote_read_fails@1 tiered_storage"));
+  }
   SUBCASE("what could not be checked is not healthy") {
     SUBCASE("a topic") { seen.topics["u"] = timeout; }
     SUBCASE("the metadata log") { seen.is_quorum_out_of_space = timeout; }

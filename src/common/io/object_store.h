@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -28,8 +29,17 @@ struct ObjectError {
     damaged,       // the object is not what was written
     source_error,  // of an upload: the local file cannot be read, or its batches are damaged
   };
+  // Why it was refused.
+  enum class Cause : std::uint8_t {
+    other,
+    denied,    // a permission is missing
+    locked,    // the object exists, and a retention policy or a hold forbids replacing or removing it
+    archived,  // its storage class cannot be read before it is restored
+    no_key,    // no key pair decrypts it
+  };
   Kind kind = Kind::unavailable;
   std::string text;  // names the object, the cause and, if one is at fault, the setting; has no secret
+  Cause cause = Cause::other;
 };
 
 template <class T = void>
@@ -47,9 +57,10 @@ class ObjectWriter {
 };
 
 struct ObjectListing {
-  std::vector<std::string> keys;     // in byte order; at most 1,000
-  bool is_complete = true;           // otherwise continue after the last key
-  std::vector<std::uint64_t> sizes;  // in bytes, one for each key
+  std::vector<std::string> keys;        // in byte order; at most 1,000
+  bool is_complete = true;              // otherwise continue after the last key
+  std::vector<std::uint64_t> sizes;     // in bytes, one for each key
+  std::set<std::string> archived = {};  // the keys whose storage class cannot be read
 };
 
 class ObjectStore {

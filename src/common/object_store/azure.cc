@@ -44,6 +44,7 @@ StoreResult<Page> parse_page(const std::string& xml, const std::string& prefix) 
       name = http::unescape(xml_text("<Name>" + blob.substr(at + encoded_name.size()), "Name")).value_or("");
     const auto size = whole_number<std::uint64_t>(xml_text(blob, "Content-Length"));
     if (name.empty() || !size) return about(prefix, {.text = "the listing of Azure lacks a name or a size"});
+    if (xml_text(blob, "AccessTier") == "Archive") page.archived.insert(name);
     page.objects.emplace_back(std::move(name), *size);
   }
   return page;

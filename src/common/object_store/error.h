@@ -40,6 +40,14 @@ struct Error {
   // The text without its subject.
   std::string_view reason() const { return std::string_view(text).substr(subject ? subject->size() + 2 : 0); }
   bool is_retriable() const { return kind == Kind::unreachable || kind == Kind::transient; }
+  bool is_archived() const {
+    return code == "InvalidObjectState" || code == "BlobArchived" || code == "BlobBeingRehydrated";
+  }
+  // By a retention policy or a hold. Google's JSON and XML interfaces differ in the first letter.
+  bool is_locked() const {
+    return code.starts_with("BlobImmutableDueTo") || code.ends_with("etentionPolicyNotMet") ||
+           code.ends_with("bjectUnderActiveHold") || code == "ObjectLockedByBucketPolicy";
+  }
 };
 
 template <class T = void>

@@ -144,6 +144,7 @@ StoreResult<Listing> HttpStore::list(const std::string& prefix, const std::strin
     HW_ASSIGN(Page page, list_page(prefix, after, cursor));
     HW_TRY(check_order(prefix, cursor, page));
     cursor.token = std::move(page.token);
+    found.archived.merge(page.archived);
     if (!page.objects.empty()) cursor.last_key = page.objects.back().first;
     for (auto& object : page.objects)
       if (object.first > after && object.first.starts_with(prefix)) found.objects.push_back(std::move(object));
@@ -152,6 +153,7 @@ StoreResult<Listing> HttpStore::list(const std::string& prefix, const std::strin
     Listing listing{.is_complete = cursor.token.empty() && found.objects.size() <= page_keys};
     found.objects.resize(std::min(found.objects.size(), page_keys));
     for (auto& [key, size] : found.objects) {
+      if (found.archived.contains(key)) listing.archived.insert(key);
       listing.keys.push_back(std::move(key));
       listing.sizes.push_back(size);
     }
@@ -204,7 +206,8 @@ StoreResult<http::Response> HttpStore::send_once(const Request& request, Duratio
 std::unexpected<Error> HttpStore::refusal(const http::Response& response, std::string_view key,
                                           std::string_view permission) {
   Error error = error_in(response);
-  if (error.kind == Error::Kind::denied) error.text += fmt::format(" (the request needs {})", permission);
+  if (error.kind == Error::Kind::denied && !error.is_archived() && !error.is_locked())
+    error.text += fmt::format(" (the request needs {})", permission);
   return about(std::string(key), std::move(error));
 }
 

@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -33,6 +34,7 @@ struct Sending {
 struct Page {
   std::vector<std::pair<std::string, std::uint64_t>> objects;  // keys and sizes
   std::string token;                                           // for the next page; empty at the end
+  std::set<std::string> archived = {};
 };
 
 // Where a listing goes on.

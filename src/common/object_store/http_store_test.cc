@@ -155,5 +155,18 @@ TEST_CASE_FIXTURE(Scripted, "a chunk of which Google has kept nothing is sent ag
   CHECK(requests().back().ends_with("?more=2&name=a&uploadType=resumable&upload_id=1 bytes 4-4/5"));
 }
 
+TEST_CASE_FIXTURE(Scripted, "a listing shows the objects whose storage class cannot be read") {
+  respond(
+      200,
+      "<ListBucketResult><Contents><Key>a</Key><Size>1</Size><StorageClass>GLACIER_IR</StorageClass></Contents>"
+      "<Contents><StorageClass>DEEP_ARCHIVE</StorageClass><Key>b</Key><Size>1</Size></Contents></ListBucketResult>");
+  respond(
+      200,
+      "<EnumerationResults><Blob><Name>a</Name><Content-Length>1</Content-Length><AccessTier>Cold</AccessTier></Blob>"
+      "<Blob><Name>b</Name><Content-Length>1</Content-Length><AccessTier>Archive</AccessTier></Blob>"
+      "</EnumerationResults>");
+  for (const auto& store : {s3(), azure()}) CHECK(store->list("", "").value().archived == std::set<std::string>{"b"});
+}
+
 }  // namespace
 }  // namespace highwater::object_store

@@ -1,5 +1,6 @@
 #include "common/object_store/s3.h"
 
+#include <absl/strings/str_split.h>
 #include <fmt/core.h>
 
 #include <utility>
@@ -180,6 +181,11 @@ class Bucket final : public HttpStore {
       const auto size = index < sizes.size() ? whole_number<std::uint64_t>(sizes[index]) : std::nullopt;
       if (!size) return about(prefix, {.text = "the listing of S3 lacks a size"});
       page.objects.emplace_back(std::move(key), *size);
+    }
+    for (const absl::string_view part : absl::StrSplit(response.body, "<Contents>")) {
+      const std::string_view entry(part.data(), part.size());
+      const std::string storage_class = xml_text(entry, "StorageClass");
+      if (storage_class == "GLACIER" || storage_class == "DEEP_ARCHIVE") page.archived.insert(xml_text(entry, "Key"));
     }
     return page;
   }

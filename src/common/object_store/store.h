@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -24,9 +25,10 @@ struct Range {
 };
 
 struct Listing {
-  std::vector<std::string> keys;     // in byte order
-  bool is_complete = true;           // otherwise `keys` has `page_keys` elements, and more may follow
-  std::vector<std::uint64_t> sizes;  // in bytes, one for each key
+  std::vector<std::string> keys;        // in byte order
+  bool is_complete = true;              // otherwise `keys` has `page_keys` elements, and more may follow
+  std::vector<std::uint64_t> sizes;     // in bytes, one for each key
+  std::set<std::string> archived = {};  // the keys whose storage class cannot be read
 };
 
 // Writes one object from start to end. After a failure, only abort() may follow.

@@ -57,9 +57,13 @@ class Backend {
   io::ObjectError describe(const std::string& key, const Error& error) const {
     // A directory names the object by its path.
     const bool is_repeated = error.subject == key || (error.subject && !key.empty() && error.subject->ends_with(key));
+    using Cause = io::ObjectError::Cause;
+    const std::string text = name_of(key) + ": " + std::string(is_repeated ? error.reason() : error.text);
+    if (error.is_archived()) return {Kind::refused, text + "; it is in an archive class", Cause::archived};
+    if (error.is_locked()) return {Kind::refused, text + "; the bucket protects it from changes", Cause::locked};
     return {error.is_retriable() ? Kind::unavailable : Kind::refused,
-            name_of(key) + ": " + std::string(is_repeated ? error.reason() : error.text) +
-                (options_.advise ? options_.advise(error) : "")};
+            text + (options_.advise ? options_.advise(error) : ""),
+            error.kind == Error::Kind::denied ? Cause::denied : Cause::other};
   }
 
   const ThreadedOptions options_;
@@ -171,7 +175,7 @@ class ThreadedStore final : public io::ObjectStore {
   io::Future<io::ObjectResult<io::ObjectListing>> list(std::string prefix, std::string after) override {
     auto work = [backend = backend_, prefix, after]() -> io::ObjectResult<io::ObjectListing> {
       HW_ASSIGN(Listing page, backend->run<Listing>(prefix, [&](Store& store) { return store.list(prefix, after); }));
-      return io::ObjectListing{std::move(page.keys), page.is_complete, std::move(page.sizes)};
+      return io::ObjectListing{std::move(page.keys), page.is_complete, std::move(page.sizes), std::move(page.archived)};
     };
     return threads_->call<io::ObjectListing>(StoreLane::write, subject(prefix), std::move(work));
   }

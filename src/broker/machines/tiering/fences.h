@@ -22,12 +22,15 @@ inline constexpr std::size_t fenced_segments_max = 512;
 struct Fence {
   Standing standing = Standing::sound;
   std::vector<Uuid> segments;
+  Offset deleted_end = 0;  // SegmentIndex::deleted_end() is at least this
 };
 
 // The three records that leave nothing of a segment without objects.
 std::vector<SegmentChange> started_and_deleted(RemoteSegment record);
 // The records to write in one batch, for 1 to fenced_segments_max segments.
 std::vector<SegmentChange> fence_records(std::span<const RemoteSegment* const> segments, Standing standing);
+// Stands for the records of deleted segments, once those are removed. `deleted_end` is above 0.
+std::vector<SegmentChange> deleted_end_records(const Uuid& topic_id, Offset deleted_end);
 // Nothing if the record describes a real segment.
 std::optional<Fence> as_fence(const RemoteSegment& record);
 

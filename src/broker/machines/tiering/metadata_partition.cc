@@ -4,6 +4,8 @@
 
 #include <algorithm>
 #include <array>
+#include <iterator>
+#include <string_view>
 #include <utility>
 
 #include "broker/machines/tiering/fences.h"
@@ -15,6 +17,7 @@ namespace highwater::tiering {
 namespace {
 
 constexpr records::ReadLimits batch_limits{.record_max = 16 << 20, .output_max = 64 << 20};
+constexpr std::string_view superseding_mark = "highwater.superseded";
 
 RemoteSegment as_started(RemoteSegment segment) {
   segment.state = SegmentState::copy_started;
@@ -39,6 +42,23 @@ std::set<Uuid> merge_into(SegmentIndex& index, const SegmentIndex& other) {
 }
 
 }  // namespace
+
+std::vector<SegmentChange> records_of(const RemoteSegment& segment) {
+  std::vector<SegmentChange> changes{as_started(segment)};
+  if (segment.standing != Standing::sound)
+    std::ranges::move(fence_records(std::array{&segment}, segment.standing), std::back_inserter(changes));
+  if (segment.state != SegmentState::copy_started) changes.emplace_back(as_update(segment));
+  return changes;
+}
+
+std::vector<SegmentChange> superseding_records(Offset end) {
+  RemoteSegment record;
+  record.id = claims_partition.topic_id;
+  record.base_offset = record.last_offset = end;
+  record.epochs = {{0, end}};
+  record.custom_metadata.emplace(superseding_mark);
+  return started_and_deleted(std::move(record));
+}
 
 void MetadataPartition::track(const TopicPartition& partition) {
   const auto [at, is_new] = tracked_.try_emplace(partition);
@@ -71,7 +91,7 @@ void MetadataPartition::end_replay_at_tail() {
     if (tracked.fed_by == Cursor::replay) tracked.fed_by = Cursor::tail;
 }
 
-MetadataPartition::Applied MetadataPartition::apply(Cursor cursor, ByteView batches) {
+MetadataPartition::Applied MetadataPartition::apply(Cursor cursor, ByteView batches, RecordObserver* observer) {
   Applied applied;
   const auto skip = [&applied](Offset offset, std::string_view why) {
     if (applied.unreadable_records++ == 0) applied.problem = fmt::format("offset {}: {}", offset, why);
@@ -92,8 +112,9 @@ MetadataPartition::Applied MetadataPartition::apply(Cursor cursor, ByteView batc
       if (!record.has_value() || !record->has_value()) break;
       auto decoded = decode_record((*record)->value.bytes);
       if (!decoded.has_value()) skip((*record)->offset, decoded.error().text);
-      if (decoded.has_value() && decoded->has_value())
-        apply_record(cursor, batch.base_offset(), std::move(**decoded), applied);
+      if (!decoded.has_value() || !decoded->has_value()) continue;
+      if (observer != nullptr) observer->on_record(batch.base_offset(), **decoded);
+      apply_record(cursor, batch.base_offset(), std::move(**decoded), applied);
     }
     skip_to(cursor, batch.last_offset() + 1);
     if (cursor == Cursor::tail) tail_epoch_ = batch.leader_epoch();
@@ -111,9 +132,19 @@ void MetadataPartition::skip_to(Cursor cursor, Offset offset) {
   }
 }
 
+void MetadataPartition::replay_from(Offset offset) {
+  for (auto& [id, tracked] : tracked_)
+    if (tracked.fed_by == Cursor::replay) tracked.index = SegmentIndex();
+  skip_to(Cursor::replay, offset);
+}
+
 void MetadataPartition::apply_record(Cursor cursor, Offset batch_offset, MetadataRecord record, Applied& applied) {
   if (record.partition.id == claims_partition) {
-    if (cursor == Cursor::tail) claims_.apply(record.change);
+    if (cursor != Cursor::tail) return;
+    claims_.apply(record.change);
+    const auto* segment = std::get_if<RemoteSegment>(&record.change);
+    if (segment != nullptr && segment->custom_metadata == superseding_mark)
+      superseded_end_ = std::max(superseded_end_, std::min(segment->base_offset, batch_offset));
     return;
   }
   if (cursor == Cursor::tail) note_seen(record, batch_offset);
@@ -171,7 +202,7 @@ void MetadataPartition::restart() {
   }
   seen_.clear();
   claims_.restart();
-  tail_ = 0;
+  tail_ = superseded_end_ = 0;
   tail_epoch_ = no_epoch;
   replay_.reset();
   ++restarts_;
@@ -206,11 +237,7 @@ std::vector<SegmentChange> MetadataPartition::lost_records(const TopicPartition&
     const RemoteSegment* segment = tracked.index.find(at->id);
     at = segment == nullptr ? tracked.lost.erase(at) : std::next(at);
     if (segment == nullptr) continue;
-    changes.emplace_back(as_started(*segment));
-    if (segment->standing != Standing::sound)
-      for (SegmentChange& change : fence_records(std::array{segment}, segment->standing))
-        changes.push_back(std::move(change));
-    if (segment->state != SegmentState::copy_started) changes.emplace_back(as_update(*segment));
+    std::ranges::move(records_of(*segment), std::back_inserter(changes));
     --max;
   }
   return changes;

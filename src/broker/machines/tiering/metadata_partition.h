@@ -25,6 +25,20 @@
 
 namespace highwater::tiering {
 
+// The records that give an index this segment in its state, whether it lacks it or has an earlier one.
+std::vector<SegmentChange> records_of(const RemoteSegment& segment);
+// For claims_partition, in any partition of the topic: later records say all that is needed of those below `end`.
+std::vector<SegmentChange> superseding_records(Offset end);
+
+class RecordObserver {
+ public:
+  // Before the record is applied.
+  virtual void on_record(Offset batch_offset, const MetadataRecord& record) = 0;
+
+ protected:
+  ~RecordObserver() = default;
+};
+
 class MetadataPartition {
  public:
   enum class Cursor : std::uint8_t { tail, replay };
@@ -46,9 +60,13 @@ class MetadataPartition {
     std::set<TopicPartition> shrunk = {};  // tracked partitions that have lost a finished segment, or have a new fence
   };
   // `batches` were fetched at the cursor's position; the last one may be incomplete.
-  Applied apply(Cursor cursor, ByteView batches);
+  Applied apply(Cursor cursor, ByteView batches, RecordObserver* observer = nullptr);
   // For records that were deleted before they were read.
   void skip_to(Cursor cursor, Offset offset);
+  // The same for a replay, which drops what it has read: the records that would correct it are gone.
+  void replay_from(Offset offset);
+  // The records below it were removed on purpose, or soon are (metadata_compaction.h).
+  Offset superseded_end() const { return superseded_end_; }
   // The log was truncated or recreated. Both cursors begin again, and every partition must be loaded again.
   void restart();
   std::uint64_t restarts() const { return restarts_; }
@@ -110,6 +128,7 @@ class MetadataPartition {
   std::map<TopicPartition, Seen> seen_;
   Claims claims_;
   Offset tail_ = 0;
+  Offset superseded_end_ = 0;
   Epoch tail_epoch_ = no_epoch;
   std::optional<Offset> replay_;  // below tail_
   bool is_replay_wanted_ = false;

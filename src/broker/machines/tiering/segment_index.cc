@@ -63,6 +63,7 @@ std::optional<Located> locate(const RemoteSegment& segment, const History& histo
 bool SegmentIndex::add(RemoteSegment segment) {
   if (segment.state != SegmentState::copy_started) return false;
   if (const std::optional<Fence> fence = as_fence(segment)) {
+    deleted_end_ = std::max(deleted_end_, fence->deleted_end);
     for (const Uuid& fenced : fence->segments) {
       // A replica may already rely on a copy that has finished before the fence.
       const RemoteSegment* known = find(fenced);

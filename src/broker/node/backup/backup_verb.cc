@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <cstdio>
 #include <string>
 #include <utility>
 #include <vector>
@@ -11,6 +12,7 @@
 #include "broker/engine/log/storage/checkpoint_text.h"
 #include "broker/engine/log/storage/file_names.h"
 #include "broker/engine/quorum/metadata_log/meta_properties.h"
+#include "broker/node/backup/backup_check.h"
 #include "broker/node/backup/backup_verbs.h"
 #include "broker/node/backup/command.h"
 #include "broker/node/backup/node_mirror.h"
@@ -139,13 +141,30 @@ Result<void> take_backup(const BackupArguments& arguments, const configs::Broker
   return failure(fmt::format("No backup was taken: {}", written.error().text));
 }
 
-Result<void> verify_backup(const std::string& directory) {
-  HW_ASSIGN(StoredBackup stored, StoredBackup::open(directory));
+// A backup with losses stays, because it may have the only copy of the other partitions.
+ExitStatus report_check(const std::string& directory, CheckDepth depth) {
+  auto stored = StoredBackup::open(directory);
+  if (!stored.has_value()) return refuse_with(stored.error().text);
   Progress progress("Checked");
-  for (const StoredFile& file : stored.manifest().files) HW_TRY(stored.read(file, nullptr, progress));
-  fmt::print("Verified {}: {} files, {}\n", describe(stored.manifest()), stored.manifest().files.size(),
-             size_text(progress.bytes()));
-  return {};
+  const auto found = check_backup(directory, *stored, depth, progress);
+  if (!found.has_value()) return refuse_with(found.error().text);
+  const auto& partitions = found->losses;
+  for (const auto& [partition, losses] : partitions)
+    for (const std::string& loss : losses) fmt::print("{}: {}\n", partition, loss);
+  const Manifest& manifest = stored->manifest();
+  if (depth == CheckDepth::content && partitions.empty())
+    fmt::print("Verified {}: {} files, {}\n", describe(manifest), manifest.files.size(), size_text(progress.bytes()));
+  if (depth == CheckDepth::content && found->tiered_partitions > 0)
+    fmt::print(
+        "{} partition(s) have older records only in the remote store. Check those with: highwater tiered verify\n",
+        found->tiered_partitions);
+  if (partitions.empty()) return ExitStatus::clean;
+  (void)std::fflush(stdout);
+  refuse_with(fmt::format(
+      "{} partition(s) are incomplete in {}, such as {}, because the node had lost or damaged them. Keep the older "
+      "backups, and run: highwater status",
+      partitions.size(), describe(manifest), partitions.begin()->first));
+  return depth == CheckDepth::content ? ExitStatus::error : ExitStatus::incomplete;
 }
 
 }  // namespace
@@ -156,11 +175,13 @@ namespace highwater::node {
 
 ExitStatus run_backup(const BackupArguments& arguments) {
   if (arguments.directory.empty()) return refuse_with("highwater backup needs a directory");
-  if (arguments.verifies) return backup::exit_status_of(backup::verify_backup(arguments.directory));
+  if (arguments.verifies) return backup::report_check(arguments.directory, backup::CheckDepth::content);
   if (arguments.config.empty()) return refuse_with("highwater backup needs -c server.properties, or --verify");
   const auto settings = backup::load_settings(arguments.config);
   if (!settings.has_value()) return ExitStatus::bad_configuration;
-  return backup::exit_status_of(backup::take_backup(arguments, *settings));
+  const Result<void> taken = backup::take_backup(arguments, *settings);
+  if (!taken.has_value()) return backup::exit_status_of(taken);
+  return backup::report_check(arguments.directory, backup::CheckDepth::known);
 }
 
 }  // namespace highwater::node

@@ -13,6 +13,7 @@
 #include "broker/node/init/init_keys.h"
 #include "common/foundation/base/utf8.h"
 #include "common/io/linux/linux_reactor.h"
+#include "common/machines/configs/tiering_settings.h"
 #include "common/machines/configs/values.h"
 
 namespace highwater::node {
@@ -31,6 +32,20 @@ void print_keys(const InitArguments& arguments, const std::vector<KeyVerdict>& v
     fmt::print(
         "  {:<8} {}\n", fate_name(verdict.fate),
         printable(fmt::format("{}={}{}{}", verdict.key, verdict.value, verdict.why.empty() ? "" : ": ", verdict.why)));
+}
+
+// Aiven's plug-in only gets, puts, deletes and aborts, so a role that was made for it is not enough.
+void print_store_permissions(const configs::ConfigMap& values) {
+  using Backend = configs::ObjectStoreSettings::Backend;
+  const auto settings = configs::resolve_tiering_settings(values);
+  if (!settings.has_value() || !settings->is_enabled || settings->store.backend == Backend::directory) return;
+  std::string_view needed = "s3:ListBucket and s3:ListBucketMultipartUploads";
+  if (settings->store.backend == Backend::gcs) needed = "storage.objects.list";
+  if (settings->store.backend == Backend::azure) needed = "the permission to list blobs (l in a SAS)";
+  fmt::print(
+      "Remote storage\n  warning  Highwater lists the store, which Aiven's plug-in never does. Grant {} before the "
+      "switch, or nothing is uploaded and the disks fill. The permissions were not tested\n",
+      needed);
 }
 
 void print_directories(const std::vector<DirectoryVerdict>& verdicts) {
@@ -122,6 +137,7 @@ ExitStatus tell(const InitArguments& arguments, const configs::ConfigMap& values
   };
   if (!loaded && std::ranges::none_of(keys, explains_failure)) fmt::print("  refused  {}\n", loaded.error().text);
   if (loaded && !loaded->reading.empty()) fmt::print("Notes on the file\n  {}\n", fmt::join(loaded->reading, "\n  "));
+  if (loaded) print_store_permissions(values);
   const auto names_nothing = [](const KeyVerdict& key) {
     return key.fate == KeyFate::refused && names_directories(key.key);
   };

@@ -21,6 +21,10 @@ enum class ReplicaFault : std::int8_t {
   dead_letters_stuck = 10,  // the leader keeps failing to write the dead letters of a group
 
   unchecked = 11,  // the start has left its log closed, and the broker has not opened it yet
+
+  // Tiered storage.
+  remote_read_fails = 12,     // the leader cannot read remote records that it does not have locally
+  objects_inaccessible = 13,  // the replica cannot read objects that exist, but no consumer depends on that
 };
 
 enum class DirectoryFault : std::int8_t {

@@ -44,14 +44,15 @@ class SegmentExtents {
   io::Task<io::IoStatus> begin_change(Offset first, Offset last);
   io::Task<void> end_change();
 
- private:
   struct Entry {
     std::uint64_t size = 0;
     Offset next = no_offset;
   };
   using Entries = std::map<Offset, Entry>;
-
+  // Empty if the file is damaged.
   static Entries decode(ByteView file);
+
+ private:
   Slice encode() const;
 
   LogStore& store_;

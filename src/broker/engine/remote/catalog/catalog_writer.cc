@@ -7,6 +7,7 @@
 
 #include "broker/engine/coordination/coordination_host.h"
 #include "broker/engine/log/integrity/segment_access.h"
+#include "broker/engine/remote/storage/saved_versions.h"
 #include "broker/engine/replication/partition/hosted_partitions.h"
 #include "broker/engine/replication/partition/remote_copies.h"
 #include "broker/engine/replication/partition/remote_guard.h"
@@ -42,6 +43,12 @@ bool roll_for_upload(HostedPartition& hosted) {
   SegmentAccess access(store);
   access.begin_closing(access.holding(store.end()));
   return true;
+}
+
+template <class T>
+io::ObjectResult<> without_value(const io::ObjectResult<T>& result) {
+  if (result.has_value()) return {};
+  return std::unexpected(result.error());
 }
 
 // Returns the work done, in offsets.
@@ -96,9 +103,55 @@ Instant CatalogWriter::next_check(const Written& written) const {
   return deps_.reactor.now() + task_interval_ * (check_period - written.object_checksum % (check_period / 2));
 }
 
+io::Task<io::ObjectResult<CatalogWriter::Written>> CatalogWriter::write_as(std::string key, const Content& content,
+                                                                           std::int64_t saved_ms) {
+  std::string text = content.encode(saved_ms);
+  if (text.size() > saved_bytes_max)
+    co_return std::unexpected(
+        io::ObjectError{io::ObjectError::Kind::refused, deps_.store.name_of(key) + " would have 64 MiB or more"});
+  const Written written = written_now(content.checksum, text);
+  const auto done = co_await write_whole_object(deps_.store, std::move(key), std::move(text));
+  if (!done) co_return std::unexpected(done.error());
+  co_return written;
+}
+
+// Other buckets get no versions, which take more requests and which release 1.0.0 does not read. Some stores do not
+// tell a locked object from a missing permission.
+io::Task<io::ObjectResult<CatalogWriter::Written>> CatalogWriter::write(TopicPartition id, const Content& content) {
+  using Cause = io::ObjectError::Cause;
+  Versions versions;
+  if (const auto known = versions_.find(id); known != versions_.end()) {
+    versions = known->second;
+  } else {
+    auto written = co_await write_as(content.key, content, deps_.reactor.wall_now().ms);
+    if (written || (written.error().cause != Cause::locked && written.error().cause != Cause::denied))
+      co_return written;
+    const auto last = co_await read_saved_object(deps_.store, content.key);
+    if (!last || !last->has_value()) co_return written;
+    versions.newest_ms = (*last)->saved_ms;
+  }
+  // The time rises even if a former leader's clock was ahead.
+  const std::int64_t previous_ms = versions.newest_ms;
+  versions.newest_ms = std::max(deps_.reactor.wall_now().ms, previous_ms + 1);
+  auto written = co_await write_as(saved_version_key(content.key, versions.newest_ms), content, versions.newest_ms);
+  if (!written) {
+    versions_.erase(id);
+    co_return written;
+  }
+  if (deps_.reactor.now() >= versions.next_removal) {
+    versions.next_removal = written->checked_until;
+    // The previous one stays for a reader that has just listed it. The store refuses those that are too young.
+    (void)co_await remove_saved_versions(deps_.store, content.key, previous_ms);
+  }
+  versions_[id] = versions;
+  co_return written;
+}
+
 // An object may have been lost, or overwritten by the late request of a former leader. In doubt, the next round writes
 // it.
-io::Task<void> CatalogWriter::check_object(std::string key, std::optional<Written>& written) {
+io::Task<void> CatalogWriter::check_object(TopicPartition id, std::string key, std::optional<Written>& written) {
+  if (const auto known = versions_.find(id); known != versions_.end())
+    key = saved_version_key(key, known->second.newest_ms);
   const auto text = co_await read_whole_object(deps_.store, std::move(key));
   if (!written.has_value()) co_return;
   written->checked_until = next_check(*written);
@@ -141,6 +194,8 @@ std::optional<SavedPartition> CatalogWriter::describe(const HostedPartition& hos
   const LogStore& store = hosted.partition->store();
   const std::optional<Offset> uploaded_end = store.uploaded_end();
   if (topic == nullptr || !uploaded_end.has_value()) return std::nullopt;
+  // The store has more than this log, and its saved end must go on saying so.
+  if (hosted.partition->end_check() == Partition::EndCheck::blocked) return std::nullopt;
   const Assignment& assignment = hosted.assignment;
   const std::size_t adding = assignment.adding.size() < assignment.replicas.size() ? assignment.adding.size() : 0;
   SavedPartition saved{.cluster_id = cluster_id_,
@@ -170,28 +225,32 @@ io::Task<void> CatalogWriter::save_partition(TopicPartition id) {
   std::optional<Written>& written = partitions_[id];
   const bool leads = hosted != nullptr && hosted->is_online() && hosted->partition->leads();
   std::optional<SavedPartition> saved = leads ? describe(*hosted) : std::nullopt;
-  if (!leads) written.reset();
+  if (!leads) {
+    written.reset();
+    versions_.erase(id);
+  }
   if (!saved.has_value()) co_return guard().note_save(id, Save::succeeded);
   const auto epoch = static_cast<std::uint32_t>(hosted->assignment.leader_epoch);
   const std::uint32_t checksum = crypto::crc32c(as_bytes(encode_saved_partition(*saved)), epoch);
   std::string key = prefix_ + saved_partition_key(id);
   if (is_current(written, checksum) && !has_failed_ && deps_.reactor.now() >= written->checked_until) {
-    co_await check_object(std::move(key), written);
+    co_await check_object(id, std::move(key), written);
     co_return;
   }
   if (!is_current(written, checksum)) {
     if (has_failed_) co_return guard().note_save(id, Save::failed);
     if (!guard().may_save()) co_return;
     saved->next_producer_id = std::max<ProducerId>(deps_.image->producer_ids().next, 0);
-    saved->saved_ms = deps_.reactor.wall_now().ms;
-    std::string text = encode_saved_partition(*saved);
-    const Written next = written_now(checksum, text);
+    const Content content{std::move(key), checksum, [&saved](std::int64_t saved_ms) {
+                            saved->saved_ms = saved_ms;
+                            return encode_saved_partition(*saved);
+                          }};
     // A request that fails may take effect all the same.
     written = Written();
-    const auto done = co_await write_whole_object(deps_.store, std::move(key), std::move(text));
-    has_failed_ = !has_succeeded(id, done, "settings of topics");
+    const auto done = co_await write(id, content);
+    has_failed_ = !has_succeeded(id, without_value(done), "settings of topics");
     if (has_failed_) co_return;
-    written = next;
+    written = *done;
   }
   guard().note_save(id, Save::succeeded);
   guard().note_saved_start(id, saved->log_start);
@@ -200,6 +259,7 @@ io::Task<void> CatalogWriter::save_partition(TopicPartition id) {
 // Only the leader removes the object of a topic that still exists, because tiering may be enabled again.
 io::Task<void> CatalogWriter::remove_partitions() {
   std::size_t visited = 0;
+  bool is_locked = false;
   for (auto at = partitions_.begin(); at != partitions_.end();) {
     if (++visited % partitions_per_slice == 0) co_await deps_.reactor.sleep_until(deps_.reactor.now());
     const TopicPartition id = at->first;
@@ -207,17 +267,26 @@ io::Task<void> CatalogWriter::remove_partitions() {
     const bool is_tiered = topic != nullptr && has_remote_storage(*deps_.image, *topic);
     bool stays = is_tiered && deps_.partitions.find(id) != nullptr;
     if (topic == nullptr || (!is_tiered && at->second.has_value())) {
-      stays = has_failed_ || !guard().may_save();
+      stays = has_failed_ || deps_.reactor.now() < next_removal_ || !guard().may_save();
       if (!stays) {
         std::string key = prefix_ + saved_partition_key(id);
-        const auto done = co_await deps_.store.remove_finished(std::move(key));
-        stays = has_failed_ = !has_succeeded(id, done, "topics");
+        const auto done = co_await remove_saved_object(deps_.store, std::move(key));
+        stays = !done.has_value();
+        if (stays && done.error().cause == io::ObjectError::Cause::locked) {
+          is_locked = true;
+        } else {
+          has_failed_ = !has_succeeded(id, done, "topics");
+        }
       }
       if (at->second.has_value()) at->second = Written();
     }
-    if (!stays) guard().note_save(id, Save::succeeded);
+    if (!stays) {
+      guard().note_save(id, Save::succeeded);
+      versions_.erase(id);
+    }
     at = stays ? std::next(at) : partitions_.erase(at);
   }
+  if (is_locked) next_removal_ = deps_.reactor.now() + task_interval_ * check_period;
 }
 
 io::Task<void> CatalogWriter::keep_rolling() {
@@ -243,8 +312,11 @@ io::Task<void> CatalogWriter::keep_groups() {
     next = deps_.reactor.now() + roll_interval_;
     std::map<TopicPartition, std::optional<Written>> led;
     for (const auto& entry : deps_.coordination.group_coordinators()) led[entry.first] = groups_[entry.first];
-    for (const auto& entry : groups_)
-      if (!led.contains(entry.first)) guard().note_save(entry.first, Save::succeeded);
+    for (const auto& entry : groups_) {
+      if (led.contains(entry.first)) continue;
+      guard().note_save(entry.first, Save::succeeded);
+      versions_.erase(entry.first);
+    }
     groups_ = std::move(led);
     for (const auto& entry : groups_) co_await save_groups(entry.first);
   }
@@ -273,21 +345,15 @@ io::Task<void> CatalogWriter::save_groups(TopicPartition offsets) {
   }
   std::string key = prefix_ + saved_groups_key(offsets);
   if (is_current(written, checksum) && deps_.reactor.now() >= written->checked_until) {
-    co_await check_object(std::move(key), written);
+    co_await check_object(offsets, std::move(key), written);
     co_return;
   }
   if (is_current(written, checksum) || !guard().may_save()) co_return;
   written.reset();
-  std::string text = encode_saved_groups(entries, deps_.reactor.wall_now().ms);
-  const Written next = written_now(checksum, text);
-  io::ObjectResult<> done;
-  if (text.size() > saved_bytes_max) {
-    done = std::unexpected(
-        io::ObjectError{io::ObjectError::Kind::refused, deps_.store.name_of(key) + " would have 64 MiB or more"});
-  } else {
-    done = co_await write_whole_object(deps_.store, std::move(key), std::move(text));
-  }
-  if (has_succeeded(offsets, done, "offsets of groups")) written = next;
+  const Content content{std::move(key), checksum,
+                        [&entries](std::int64_t saved_ms) { return encode_saved_groups(entries, saved_ms); }};
+  const auto done = co_await write(offsets, content);
+  if (has_succeeded(offsets, without_value(done), "offsets of groups")) written = *done;
 }
 
 }  // namespace highwater::engine

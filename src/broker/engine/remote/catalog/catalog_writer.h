@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -47,7 +48,20 @@ class CatalogWriter {
     Instant checked_until;  // then it is read back
   };
 
+  // Of an object that the store has refused to replace.
+  struct Versions {
+    std::int64_t newest_ms = 0;
+    Instant next_removal;  // of older ones
+  };
+  struct Content {
+    std::string key;
+    std::uint32_t checksum = 0;
+    std::function<std::string(std::int64_t saved_ms)> encode;
+  };
+
   RemoteGuard& guard() const;
+  io::Task<io::ObjectResult<Written>> write(TopicPartition id, const Content& content);
+  io::Task<io::ObjectResult<Written>> write_as(std::string key, const Content& content, std::int64_t saved_ms);
   io::Task<void> keep_partitions();
   std::optional<SavedPartition> describe(const HostedPartition& hosted) const;
   io::Task<void> save_partition(TopicPartition id);
@@ -57,7 +71,7 @@ class CatalogWriter {
   io::Task<void> save_groups(TopicPartition offsets);
   Written written_now(std::uint32_t checksum, std::string_view object) const;
   Instant next_check(const Written& written) const;
-  io::Task<void> check_object(std::string key, std::optional<Written>& written);
+  io::Task<void> check_object(TopicPartition id, std::string key, std::optional<Written>& written);
   bool is_current(const std::optional<Written>& written, std::uint32_t checksum) const;
   // Tells the guard, and logs a failure at most once a minute.
   bool has_succeeded(const TopicPartition& id, const io::ObjectResult<>& done, std::string_view what);
@@ -71,6 +85,8 @@ class CatalogWriter {
   // All tiered replicas, also followers: a topic may be deleted while it has no leader.
   std::map<TopicPartition, std::optional<Written>> partitions_;
   std::map<TopicPartition, std::optional<Written>> groups_;
+  std::map<TopicPartition, Versions> versions_;  // of both; an entry is erased only by the task that writes its object
+  Instant next_removal_;                         // of a topic's objects, after the store has found one too young
   Instant next_warning_;
   bool has_failed_ = false;  // in this round of keep_partitions(), which then writes no more
   io::TaskGroup tasks_;

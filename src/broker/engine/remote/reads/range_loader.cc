@@ -217,11 +217,15 @@ io::Task<void> RangeLoader::load(Entries::iterator at) {
     set_memory(entry, range->memory);
     entry.range = std::move(*range);
     entry.state = State::ready;
+    deps_.failed.remove(entry.request);
   } else if (range.error().kind == RemoteFault::Kind::outdated) {
     erase(at);
   } else {
     const RemoteFault& fault = range.error();
-    if (fault.kind != RemoteFault::Kind::not_ready) count(partition.topic_id, {.requests = 1, .errors = 1});
+    if (fault.kind != RemoteFault::Kind::not_ready) {
+      count(partition.topic_id, {.requests = 1, .errors = 1});
+      deps_.failed.add(entry.request);
+    }
     if (fault.kind == RemoteFault::Kind::damaged) ++deps_.counters.damaged;
     deps_.faults.add(partition, fault);
     set_memory(entry, 0);

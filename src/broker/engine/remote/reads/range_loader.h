@@ -18,6 +18,7 @@
 #include <string>
 #include <utility>
 
+#include "broker/engine/remote/reads/failed_reads.h"
 #include "broker/engine/remote/reads/fetch_quota.h"
 #include "broker/engine/remote/reads/read_counters.h"
 #include "broker/engine/remote/reads/remote_log.h"
@@ -47,6 +48,7 @@ class RangeLoader {
     HostedPartitions& partitions;
     RemoteLog& log;
     FaultLog& faults;
+    FailedReads& failed;
     RemoteFetchQuota& quota;
     RemoteReadCounters& counters;
   };

@@ -39,7 +39,8 @@ RemoteReads::RemoteReads(Deps deps, const configs::TieringSettings& settings)
     : deps_(std::move(deps)),
       faults_(deps_.reactor, deps_.logger, deps_.partitions),
       log_(deps_.reactor, deps_.logger, deps_.partitions, deps_.indexes, deps_.catch_up, deps_.storage),
-      ranges_({deps_.reactor, deps_.partitions, log_, faults_, deps_.quota, counters_}),
+      failed_(deps_.reactor, deps_.partitions, log_),
+      ranges_({deps_.reactor, deps_.partitions, log_, faults_, failed_, deps_.quota, counters_}),
       tasks_(deps_.reactor.ready()) {
   deps_.quota.set_window({settings.fetch_quota.windows, settings.fetch_quota.window});
   configure(settings);

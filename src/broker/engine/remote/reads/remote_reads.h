@@ -36,6 +36,7 @@ class RemoteReads final : public RemoteReader {
                                          Isolation isolation) override;
   io::Future<OffsetResult> find_by_time(OffsetQuery query, Isolation isolation) override;
   std::optional<std::uint64_t> remote_bytes(const TopicPartition& partition) const override;
+  bool has_failed_read(const TopicPartition& partition) const override { return failed_.has_any(partition); }
   Duration fetch_max_wait() const override { return fetch_max_wait_; }
 
  private:
@@ -58,6 +59,7 @@ class RemoteReads final : public RemoteReader {
   RemoteReadCounters counters_;
   FaultLog faults_;
   RemoteLog log_;
+  FailedReads failed_;
   RangeLoader ranges_;
   io::TaskGroup tasks_;
 };

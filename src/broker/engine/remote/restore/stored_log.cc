@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <cstddef>
 
+#include "broker/engine/remote/storage/saved_versions.h"
+
 namespace highwater::engine {
 
 namespace {
@@ -69,9 +71,9 @@ io::Task<Result<std::vector<tiering::RemoteSegment>>> StoredLog::describe(const 
 }
 
 io::Task<Result<SavedPartition>> StoredLog::read_saved() {
-  const auto text = co_await read_whole_object(storage_.store(), prefix_ + saved_partition_key(name_.id));
-  if (!text && !is_lost(text.error())) co_return failure(text.error().text);
-  co_return parse_saved_partition(text.value_or(std::nullopt).value_or("")).value_or(SavedPartition());
+  const auto object = co_await read_saved_object(storage_.store(), prefix_ + saved_partition_key(name_.id));
+  if (!object && !is_lost(object.error())) co_return failure(object.error().text);
+  co_return parse_saved_partition(object && object->has_value() ? (*object)->text : "").value_or(SavedPartition());
 }
 
 io::Task<Result<restore::Copy>> StoredLog::read_copy(std::span<const tiering::RemoteSegment> segments) {

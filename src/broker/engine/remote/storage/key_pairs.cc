@@ -72,7 +72,7 @@ Result<std::shared_ptr<const KeyPairs>> KeyPairs::load(const std::vector<configs
     if (!wrapped)
       return failure(fmt::format("{}{}: the key in {} is too short; use 2048 bits or more", file.setting,
                                  public_kind.setting, file.public_key_file));
-    if (pairs->unwrap(file.id, *wrapped).value_or("") != sample)
+    if (run_oaep(pairs->pair(file.id).private_key.get(), EVP_PKEY_decrypt_init, EVP_PKEY_decrypt, *wrapped) != sample)
       return failure(fmt::format("{}{}: {} does not belong to the public key in {}", file.setting, private_kind.setting,
                                  file.private_key_file, file.public_key_file));
   }
@@ -93,6 +93,9 @@ Result<std::string> KeyPairs::wrap(std::string_view id, std::string_view data_ke
 
 Result<std::string> KeyPairs::unwrap(std::string_view id, std::string_view wrapped) const {
   std::string key = run_oaep(pair(id).private_key.get(), EVP_PKEY_decrypt_init, EVP_PKEY_decrypt, wrapped);
+  for (const auto& [other_id, other] : pairs_)
+    if (key.empty() && other_id != id)
+      key = run_oaep(other.private_key.get(), EVP_PKEY_decrypt_init, EVP_PKEY_decrypt, wrapped);
   if (key.empty())
     return failure(
         fmt::format("the key in {}{} does not decrypt its data key: the segment was written with another pair "

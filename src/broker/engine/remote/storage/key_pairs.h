@@ -27,6 +27,7 @@ class KeyPairs {
   bool contains(std::string_view id) const { return pairs_.contains(id); }
   // The pair must exist.
   Result<std::string> wrap(std::string_view id, std::string_view data_key) const;
+  // If that pair does not fit, the others are tried: brokers may have had different keys under one name.
   Result<std::string> unwrap(std::string_view id, std::string_view wrapped) const;
 
  private:

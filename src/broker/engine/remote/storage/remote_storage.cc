@@ -1,5 +1,7 @@
 #include "broker/engine/remote/storage/remote_storage.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -35,6 +37,11 @@ io::Task<io::ObjectResult<>> require_own_folder(const SegmentObjects& objects, U
   co_return objects.error(io::ObjectError::Kind::refused, key,
                           "a restored cluster has taken this topic's objects over, so this one deletes none. If that "
                           "cluster is gone, remove this object");
+}
+
+// The answer may have been damaged in transit.
+bool is_doubtful(const io::ObjectResult<>& checked) {
+  return !checked && (is_lost(checked.error()) || checked.error().cause == io::ObjectError::Cause::no_key);
 }
 
 }  // namespace
@@ -110,10 +117,15 @@ io::Task<io::ObjectResult<bool>> RemoteStorage::is_unchecked(RemoteSegmentKey se
   return body_->reader.is_unchecked(std::move(segment), index);
 }
 
-// The answer may have been damaged in transit.
+io::Task<io::ObjectResult<>> RemoteStorage::check_key(RemoteSegmentKey segment) {
+  auto checked = co_await body_->reader.check_key(segment);
+  if (is_doubtful(checked)) checked = co_await body_->reader.check_key(segment);
+  co_return checked;
+}
+
 io::Task<io::ObjectResult<>> RemoteStorage::check(RemoteSegmentKey segment, std::uint64_t file_bytes) {
   auto checked = co_await body_->reader.check(segment, file_bytes);
-  if (!checked && is_lost(checked.error())) checked = co_await body_->reader.check(segment, file_bytes);
+  if (is_doubtful(checked)) checked = co_await body_->reader.check(segment, file_bytes);
   co_return checked;
 }
 
@@ -121,7 +133,7 @@ io::Task<io::ObjectResult<>> RemoteStorage::check_content(RemoteSegmentKey segme
                                                           Offset last_offset) {
   SegmentReader& reader = body_->reader;
   auto checked = co_await reader.check_content(segment, file_bytes, last_offset);
-  if (!checked && is_lost(checked.error())) checked = co_await reader.check_content(segment, file_bytes, last_offset);
+  if (is_doubtful(checked)) checked = co_await reader.check_content(segment, file_bytes, last_offset);
   co_return checked;
 }
 
@@ -133,6 +145,16 @@ std::string RemoteStorage::object_name(const RemoteSegmentKey& segment, SegmentO
 
 io::Task<io::ObjectResult<SegmentListing>> RemoteStorage::list(std::string folder, std::string after) {
   return list_under(body_->objects.settings.key_prefix, std::move(folder), std::move(after));
+}
+
+// Azure cannot begin a listing at a key, so the prefix is extended by the digits that both offsets share.
+io::Task<io::ObjectResult<SegmentListing>> RemoteStorage::list_between(std::string folder, Offset first, Offset last,
+                                                                       std::string after) {
+  const std::string low = fmt::format("{:020}", first);
+  const std::string high = fmt::format("{:020}", std::max(first, last));
+  if (after.empty()) after = body_->objects.settings.key_prefix + folder + low;
+  folder.append(low.begin(), std::ranges::mismatch(low, high).in1);
+  return list(std::move(folder), std::move(after));
 }
 
 io::Task<io::ObjectResult<SegmentListing>> RemoteStorage::list_beside(RemoteSegmentKey segment, std::string after) {
@@ -161,10 +183,13 @@ io::Task<io::ObjectResult<SegmentListing>> RemoteStorage::list_under(std::string
       listing.segments.push_back(std::move(*segment));
       listing.objects.push_back(0);
       listing.sizes.emplace_back();
+      listing.archived.push_back(0);
     }
     for (const SegmentObject object : {SegmentObject::log, SegmentObject::indexes, SegmentObject::manifest}) {
       if (!key.ends_with(object_suffix(object))) continue;
-      listing.objects.back() |= static_cast<SegmentObjectSet>(1U << std::to_underlying(object));
+      const auto bit = static_cast<SegmentObjectSet>(1U << std::to_underlying(object));
+      listing.objects.back() |= bit;
+      if (page->archived.contains(page->keys[i])) listing.archived.back() |= bit;
       listing.sizes.back()[std::to_underlying(object)] = page->sizes[i];
     }
   }

@@ -62,6 +62,7 @@ struct SegmentListing {
   std::vector<RemoteSegmentKey> segments;  // those with at least one object; one may recur on the next page
   std::vector<SegmentObjectSet> objects;   // for each of them, those on this page
   std::vector<SegmentObjectSizes> sizes;   // likewise
+  std::vector<SegmentObjectSet> archived;  // likewise, those whose storage class cannot be read
   std::string next;                        // the `after` of the next page; empty on the last
 };
 
@@ -77,6 +78,11 @@ struct RemoteStorageStats {
 // Whether a check has found a fault of the object, and not of the request.
 inline bool is_lost(const io::ObjectError& error) {
   return error.kind == io::ObjectError::Kind::missing || error.kind == io::ObjectError::Kind::damaged;
+}
+
+// Whether the object may be sound, but cannot be read until an operator restores it or supplies its key.
+inline bool is_inaccessible(const io::ObjectError& error) {
+  return error.cause == io::ObjectError::Cause::archived || error.cause == io::ObjectError::Cause::no_key;
 }
 
 class RemoteStorage {
@@ -109,10 +115,13 @@ class RemoteStorage {
   // Whether the index has entries, and neither a checksum nor encryption protects them. It takes only the manifest.
   io::Task<io::ObjectResult<bool>> is_unchecked(RemoteSegmentKey segment, RemoteIndex index);
   // Whether the store has the three objects now, with the sizes that follow from a segment file of `file_bytes`. Reads
-  // the manifest and the last byte of the others, past the caches. `missing` and `damaged` were seen twice.
+  // the manifest and the last byte of the others, past the caches, and decrypts the data key. A lost or inaccessible
+  // object was seen twice.
   io::Task<io::ObjectResult<>> check(RemoteSegmentKey segment, std::uint64_t file_bytes);
   // The same, but reads all of them, 8 MiB at a time, and checks their decoding, the batches and the checksums.
   io::Task<io::ObjectResult<>> check_content(RemoteSegmentKey segment, std::uint64_t file_bytes, Offset last_offset);
+  // Only the manifest and its data key, in one request.
+  io::Task<io::ObjectResult<>> check_key(RemoteSegmentKey segment);
   // Drops all that is cached of the segment.
   void forget(const RemoteSegmentKey& segment);
   // For messages, such as s3://bucket/orders-ID/0/00000000000000000000-ID.log.
@@ -121,6 +130,10 @@ class RemoteStorage {
   // A page of the segments under the configured prefix and `folder`, which is empty or a partition_folder(). Other
   // objects are skipped. Begin with an empty `after`.
   io::Task<io::ObjectResult<SegmentListing>> list(std::string folder, std::string after);
+  // The same for the segments of a partition's folder that begin at offsets from `first` to `last`, and perhaps later
+  // ones. The requests do not depend on what lies before them.
+  io::Task<io::ObjectResult<SegmentListing>> list_between(std::string folder, Offset first, Offset last,
+                                                          std::string after);
   // The same in the folder to which a segment's record points, under the prefix that it names.
   io::Task<io::ObjectResult<SegmentListing>> list_beside(RemoteSegmentKey segment, std::string after);
   // False if the segment's record places its objects elsewhere, so that list() does not show them.

@@ -280,6 +280,8 @@ TEST_CASE_FIXTURE(Rig, "an old key pair still reads, and a wrong or absent one i
     check_error(refused, Kind::refused, ".rsm-manifest");
     CHECK((refused.error().text.contains("encryption.key.pairs") && refused.error().text.contains("old")));
   }
+  start(encrypted(encrypted({}, "old", "b"), "of another broker", "a"));
+  CHECK(read(0, mib).value() == file);
 }
 
 TEST_CASE("key files that are absent, wrong or of two pairs name their setting") {

@@ -53,9 +53,10 @@ io::ObjectResult<DataKey> unwrap_data_key(const Manifest::Encryption& encryption
         Kind::refused,
         fmt::format("the segment is encrypted with the key pair {}: set encryption.enabled=true and list the pair in "
                     "encryption.key.pairs",
-                    printable(encryption.key_pair.substr(0, 200)))});
+                    printable(encryption.key_pair.substr(0, 200))),
+        io::ObjectError::Cause::no_key});
   auto key = key_pairs->unwrap(encryption.key_pair, encryption.wrapped_key);
-  if (!key) return std::unexpected(io::ObjectError{Kind::refused, key.error().text});
+  if (!key) return std::unexpected(io::ObjectError{Kind::refused, key.error().text, io::ObjectError::Cause::no_key});
   if (key->size() != DataKey::key_bytes) return damaged("its data key is not of 256 bits");
   return DataKey{std::move(*key), encryption.associated_data};
 }
@@ -181,17 +182,24 @@ io::Task<io::ObjectResult<bool>> SegmentReader::is_unchecked(RemoteSegmentKey se
   co_return opened.index_range(index).size > 0 && !opened.manifest.index_checksums && !opened.format.data_key;
 }
 
+io::Task<io::ObjectResult<>> SegmentReader::check_key(RemoteSegmentKey segment) {
+  const auto found = co_await load_manifest(std::move(segment));
+  if (!found) co_return std::unexpected(found.error());
+  co_return io::ObjectResult<>();
+}
+
 io::Task<io::ObjectResult<>> SegmentReader::check(RemoteSegmentKey segment, std::uint64_t file_bytes) {
   std::string key;
   auto text = co_await download_manifest(segment, key);
   if (!text) co_return std::unexpected(text.error());
-  const auto manifest = std::make_shared<Manifest>();
-  io::ObjectStore::Computation work = [text = std::move(*text), manifest, file_bytes]() -> io::ObjectResult<Slice> {
-    auto parsed = parse_manifest(as_text(text.view()));
-    if (!parsed) return damaged(parsed.error().text);
-    if (parsed->file_bytes != file_bytes)
-      return damaged(fmt::format("it describes a segment of {} bytes instead of {}", parsed->file_bytes, file_bytes));
-    *manifest = std::move(*parsed);
+  const auto opened = std::make_shared<OpenedManifest>();
+  const Manifest* const manifest = &opened->manifest;
+  io::ObjectStore::Computation work = [text = std::move(*text), key_pairs = objects_.key_pairs, opened,
+                                       file_bytes]() -> io::ObjectResult<Slice> {
+    HW_TRY(open_manifest(text, key_pairs.get(), *opened));
+    const std::uint64_t stated = opened->manifest.file_bytes;
+    if (stated != file_bytes)
+      return damaged(fmt::format("it describes a segment of {} bytes instead of {}", stated, file_bytes));
     return Slice();
   };
   const auto decoded = co_await decode(key, std::move(work));
@@ -341,7 +349,10 @@ io::Task<io::ObjectResult<Slice>> SegmentReader::download(const std::string& key
 
 io::Task<ObjectCache::Outcome> SegmentReader::decode(const std::string& key, io::ObjectStore::Computation work) {
   auto bytes = co_await objects_.store->compute(std::move(work));
-  if (!bytes) co_return objects_.error(bytes.error().kind, key, bytes.error().text);
+  if (!bytes) {
+    bytes.error().text = objects_.store->name_of(key) + ": " + bytes.error().text;
+    co_return std::unexpected(bytes.error());
+  }
   co_return CachedPart{.bytes = *bytes, .memory_bytes = bytes->size()};
 }
 

@@ -26,6 +26,7 @@ class SegmentReader {
   io::Task<io::ObjectResult<RemotePiece>> read_piece(RemoteSegmentKey segment, std::uint64_t position);
   io::Task<io::ObjectResult<Slice>> read_index(RemoteSegmentKey segment, RemoteIndex index);
   io::Task<io::ObjectResult<bool>> is_unchecked(RemoteSegmentKey segment, RemoteIndex index);
+  io::Task<io::ObjectResult<>> check_key(RemoteSegmentKey segment);
   io::Task<io::ObjectResult<>> check(RemoteSegmentKey segment, std::uint64_t file_bytes);
   io::Task<io::ObjectResult<>> check_content(RemoteSegmentKey segment, std::uint64_t file_bytes, Offset last_offset);
   void forget(const RemoteSegmentKey& segment);

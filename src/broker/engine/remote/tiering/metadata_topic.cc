@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "common/foundation/base/backoff.h"
 #include "common/protocol/messages/create_topics_request.h"
 #include "common/protocol/messages/create_topics_response.h"
@@ -174,6 +176,11 @@ io::Task<Result<void>> RemoteMetadataTopic::try_load(TopicPartition partition) {
   }
   if (!reached.has_value()) co_return reached;
   if (reader.state.restarts() != restarts) co_return request_failure("reading", index, leader->node, leader_changed);
+  if (reader.log_start > std::max(reader.state.superseded_end(), reader.reported_start)) {
+    reader.reported_start = reader.log_start;
+    deps_.logger.warn("{}-{} begins at offset {}: remote segments that were recorded before it are unknown",
+                      tiering::metadata_topic, index, reader.log_start);
+  }
   reader.state.finish_load(partition);
   co_return reached;
 }

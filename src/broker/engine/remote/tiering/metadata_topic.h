@@ -41,6 +41,7 @@ class RemoteMetadataTopic {
 
   // Of the partition of the topic that has the records of `partition`.
   NodeId leader_node(const TopicPartition& partition) const { return leader_of(index_of(partition)).node; }
+  RemoteMetadataClient& client() { return client_; }
   EndOffsetClient& offsets() { return client_.offsets(); }
 
   // A partition is tracked until each call has been undone.
@@ -77,6 +78,7 @@ class RemoteMetadataTopic {
     std::multimap<Offset, Waiter> tail_waiters;
     std::vector<Waiter> replay_waiters;
     Offset log_start = 0;       // the indexes rely on no record below it
+    Offset reported_start = 0;  // the last that a warning has named
     std::int32_t failures = 0;  // in a row
     Instant rests_until;
   };

@@ -1,6 +1,8 @@
 // The fetch loops of RemoteMetadataTopic.
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "broker/engine/remote/tiering/metadata_topic.h"
 #include "common/foundation/base/backoff.h"
 
@@ -79,14 +81,19 @@ io::Task<void> RemoteMetadataTopic::take(Leader asked, RemoteMetadataClient::Pos
     fetched.error = start.error;
   }
   if (!is_leader(index, asked) || state.position(cursor) != position.offset) co_return;
+  if (cursor == Cursor::tail && fetched.log_start <= state.superseded_end())
+    readers_[index].log_start = std::max(readers_[index].log_start, fetched.log_start);
   if (fetched.error != api::ErrorCode::none) {
     fail_read(index, fmt::format("broker {} gives {}", asked.node, api::error_name(fetched.error)));
-  } else if (is_out_of_range && start.offset > position.offset && (position.offset == 0 || cursor == Cursor::replay)) {
-    if (start.offset > readers_[index].log_start)
-      deps_.logger.warn("{}-{} begins at offset {}: remote segments that were recorded before it are unknown",
-                        tiering::metadata_topic, index, start.offset);
-    if (cursor == Cursor::tail) readers_[index].log_start = start.offset;
-    state.skip_to(cursor, start.offset);
+  } else if (is_out_of_range && start.offset > position.offset) {
+    // The next load tells whether the records were superseded.
+    if (cursor == Cursor::replay) {
+      state.replay_from(start.offset);
+    } else {
+      if (position.offset > 0) read_again(index, start.offset);
+      readers_[index].log_start = start.offset;
+      state.skip_to(cursor, start.offset);
+    }
     apply(index, cursor, {});
   } else if (is_out_of_range || fetched.has_diverged) {
     restart(index, fmt::format("broker {} does not have it up to offset {}", asked.node, position.offset));
@@ -97,6 +104,7 @@ io::Task<void> RemoteMetadataTopic::take(Leader asked, RemoteMetadataClient::Pos
         "{}-{} was shortened to offset {}. It is read again, and the segments that it lacks are recorded again",
         tiering::metadata_topic, index, fetched.log_start);
     read_again(index, fetched.log_start);
+    readers_[index].reported_start = fetched.log_start;
   } else if (!fetched.batches.empty()) {
     apply(index, cursor, fetched.batches.view());
     co_await deps_.reactor.sleep_until(deps_.reactor.now());
@@ -133,6 +141,7 @@ void RemoteMetadataTopic::restart(std::int32_t index, std::string_view why) {
 void RemoteMetadataTopic::read_again(std::int32_t index, Offset log_start) {
   Reader& reader = readers_[index];
   reader.log_start = log_start;
+  reader.reported_start = 0;
   reader.state.restart();
   fail_waiters(reader, fmt::format("records of {}-{} were lost", tiering::metadata_topic, index));
   deps_.on_restart();

@@ -9,6 +9,7 @@
 
 #include "broker/engine/quorum/metadata_log/metadata_publisher.h"
 #include "broker/engine/remote/tiering/log_resumer.h"
+#include "broker/engine/remote/tiering/metadata_compactor.h"
 #include "broker/engine/remote/tiering/removed_logs.h"
 #include "broker/engine/remote/tiering/tierable.h"
 #include "broker/engine/remote/tiering/tiered_partition.h"
@@ -94,6 +95,7 @@ class RemoteLogManager::Driver final : private MetadataListener {
   TieringShared shared_;
   RemovedLogs removed_logs_{shared_};
   LogResumer resumer_{shared_};
+  MetadataCompactor compactor_{shared_};
   std::map<TopicPartition, TieredPartition> partitions_;
   // By partition of the metadata topic: its seen_changes() when it was last found to have nothing to collect.
   std::map<std::int32_t, std::uint64_t> searched_;

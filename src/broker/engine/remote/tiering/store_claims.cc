@@ -27,6 +27,11 @@ std::unexpected<Failure> being_loaded() {
   return failure(fmt::format("{} is being loaded again", tiering::metadata_topic));
 }
 
+// Only the name counts, and a locked object is that of an earlier attempt.
+bool exists_after(const io::ObjectResult<>& written) {
+  return written.has_value() || written.error().cause == io::ObjectError::Cause::locked;
+}
+
 }  // namespace
 
 StoreClaims::StoreClaims(Deps deps, const configs::TieringSettings& settings)
@@ -213,16 +218,20 @@ io::Task<Result<StoreClaims::Folder>> StoreClaims::list(Location location) {
 io::Task<Result<void>> StoreClaims::write_marker() {
   std::string text = "Brokers recognize their remote store by this object. Move it with the others.\n";
   const auto written = co_await write_whole_object(deps_.store, location_.marker_key(), std::move(text));
-  if (!written.has_value()) co_return failure(written.error().text);
+  if (!exists_after(written)) co_return failure(written.error().text);
   co_return Result<void>();
 }
 
 // After a failure, the next look tries again.
 io::Task<void> StoreClaims::remove_superseded() {
+  if (deps_.reactor.now() < next_removal_) co_return;
   const std::vector<Uuid> ids = recorded().superseded(listed_, own_.value_or(Uuid()));
   for (const Uuid& id : ids) {
     const auto removed = co_await deps_.store.remove_finished(location_.claim_key(id));
-    if (!removed.has_value()) break;
+    if (removed.has_value()) continue;
+    if (removed.error().cause == io::ObjectError::Cause::locked)
+      next_removal_ = deps_.reactor.now() + task_interval_ * renewal_period;
+    break;
   }
 }
 
@@ -245,7 +254,7 @@ io::Task<Result<void>> StoreClaims::write_claim() {
   }
   std::string text = fmt::format("broker {} at {}\n", deps_.broker, deps_.reactor.wall_now().ms);
   const auto written = co_await write_whole_object(deps_.store, location_.claim_key(id), std::move(text));
-  if (!written.has_value()) {
+  if (!exists_after(written)) {
     note_refused_claim(written.error().text);
     co_return failure(written.error().text);
   }

@@ -114,7 +114,8 @@ class StoreClaims {
   std::optional<Instant> unclaimed_since_;
   bool owes_reply_ = false;
   std::uint64_t seen_count_ = 0;
-  Instant renewed_at_;  // by any broker: when seen_count_ last rose
+  Instant renewed_at_;    // by any broker: when seen_count_ last rose
+  Instant next_removal_;  // of superseded claims, after the store has found one too young
   io::TaskGroup tasks_;
 };
 

@@ -61,7 +61,8 @@ void TieredPartition::assume(TieringRole role) {
     is_collected_ = has_more_ = has_removed_settings_ = false;
     saved_start_ = 0;
     findings_ = {};
-    next_audit_ = listing_expires_ = {};
+    next_audit_ = locked_until_ = {};
+    recent_from_.reset();
     replaced_.clear();
     abandoned_ = {};
     waiting_ = {};
@@ -78,7 +79,7 @@ TieredPartitionStats TieredPartition::stats() const {
   TieredPartitionStats stats = stats_;
   stats.leads = role_.kind != Kind::follower;
   if (stats.leads && !stats.failing_since.has_value()) stats.failing_since = shared_.claims.unclaimed_since();
-  stats.missing_segments = findings_.missing_segments;
+  stats.missing_segments = findings_.missing_segments + findings_.inaccessible_segments;
   stats.foreign_segments = findings_.foreign_segments;
   stats.sees_no_segment = findings_.sees_no_segment;
   stats.keeps_segments = findings_.keeps_segments || shared_.claims.has_finding() ||
@@ -93,10 +94,15 @@ TieredPartitionStats TieredPartition::stats() const {
 
 api::ReplicaFault TieredPartition::fault() const {
   using Fault = api::ReplicaFault;
-  if (role_.kind == Kind::leader && (stats_.has_gap || findings_.is_unreadable)) return Fault::remote_unreadable;
+  if (role_.kind == Kind::leader) {
+    if (stats_.has_gap || findings_.is_unreadable || findings_.lacks_uploaded) return Fault::remote_unreadable;
+    if (findings_.is_inaccessible) return Fault::remote_read_fails;
+  }
   if (shared_.claims.has_second_writer()) return Fault::second_writer;
   if (findings_.sees_no_segment || shared_.claims.lacks_marker()) return Fault::other_store;
-  if (findings_.missing_segments > 0 || findings_.keeps_segments) return Fault::objects_missing;
+  if (findings_.missing_segments > 0 || (findings_.keeps_segments && !findings_.keeps_inaccessible))
+    return Fault::objects_missing;
+  if (findings_.inaccessible_segments > 0 || findings_.keeps_segments) return Fault::objects_inaccessible;
   if (findings_.foreign_segments > 0) return Fault::second_writer;
   const Instant now = shared_.reactor.now();
   const bool is_failing =
@@ -179,6 +185,7 @@ void TieredPartition::update_leader(const Leading& leader) {
   stats_.delete_lag_bytes = due.bytes;
   stats_.delete_lag_segments = due.segments;
 
+  note_unlogged(leader);
   std::optional<tiering::Gap> gap = find_gap(leader.index, leader.log);
   if (gap.has_value() && retained_start(leader) >= gap->end) gap.reset();
   if (!std::exchange(stats_.has_gap, gap.has_value()) && gap.has_value())
@@ -189,12 +196,39 @@ void TieredPartition::update_leader(const Leading& leader) {
         gap->begin, gap->end - 1, label_, tiering::metadata_topic, gap->end);
 }
 
+// A later leader's segments show only that this one has been replaced. A branch that an unclean election has removed
+// counts until the log has passed it, unless the log has begun again.
+void TieredPartition::note_unlogged(const Leading& leader) {
+  using recovery::Access;
+  const tiering::LeaderLog& log = leader.log;
+  recovery::CheckedLog checked{
+      .start = log.start, .end = log.history.log_end, .pieces = {{log.start, log.history.log_end}}};
+  const tiering::SegmentIndex::Segments& finished = leader.index.finished();
+  if (!finished.empty()) {
+    const tiering::RemoteSegment& first = **finished.begin();
+    const tiering::RemoteSegment& last = **finished.rbegin();
+    if (!last.may_vanish() && last.epochs.back().epoch <= role_.leader_epoch)
+      checked.pieces.push_back({last.base_offset, last.last_offset + 1});
+    const auto earliest = log.history.epochs.earliest();
+    if (log.start == 0 && earliest.has_value() && earliest->start_offset == 0 && !first.may_vanish() &&
+        first.epochs.back().epoch < earliest->epoch)
+      checked.pieces.push_back({first.base_offset, first.last_offset + 1, Access::not_in_log});
+  }
+  const std::vector<recovery::LogPiece> found = find_unreadable(checked);
+  if (std::exchange(findings_.lacks_uploaded, !found.empty()) || found.empty()) return;
+  shared_.logger.warn(
+      "The remote store has records of {} from offset {} to {} that are not in this leader's log, which ends at {}, "
+      "so consumers do not get them. A disk was lost, or an election was unclean. Restore them under another name "
+      "before retention deletes them",
+      label_, found.front().begin, found.back().end - 1, log.history.log_end);
+}
+
 bool TieredPartition::has_work() {
   if (!is_loaded() || metadata_.has_lost_records(name_.id)) return true;
   if (role_.kind == Kind::follower) return false;
   if (role_.kind == Kind::leader) {
     const std::optional<Leading> leader = leading();
-    const bool deletes = !is_deletion_stopped() && (stats_.delete_lag_segments > 0 || !replaced_.empty());
+    const bool deletes = may_begin_deletion() && (stats_.delete_lag_segments > 0 || !replaced_.empty());
     return leader.has_value() &&
            (deletes || copy_time(*leader).value_or(tiering::CopyTime::later) != tiering::CopyTime::later ||
             retained_start(*leader) > leader->log.start || !due_abandoned().empty());

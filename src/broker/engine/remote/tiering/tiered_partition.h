@@ -29,6 +29,7 @@
 #include "broker/engine/remote/tiering/work_slots.h"
 #include "broker/engine/replication/replica_manager/replica_manager.h"
 #include "broker/machines/quota/replication_throttle.h"
+#include "broker/machines/recovery/readability.h"
 #include "broker/machines/tiering/copy_lag.h"
 #include "broker/machines/tiering/decisions.h"
 #include "common/machines/configs/tiering_settings.h"
@@ -110,22 +111,29 @@ class TieredPartition {
     static constexpr std::uint64_t failures_per_fault = 3;
     std::uint64_t missing_segments = 0;
     std::uint64_t foreign_segments = 0;
-    bool is_unreadable = false;  // some of the missing records are not local
+    std::uint64_t inaccessible_segments = 0;  // archived, or encrypted with a key that this broker lacks
+    bool is_unreadable = false;               // some of the missing records are not local
+    bool is_inaccessible = false;             // likewise of the inaccessible ones
+    bool lacks_uploaded = false;              // the leader's log lacks records that a segment has
     bool sees_no_segment = false;
     bool keeps_segments = false;
+    bool keeps_inaccessible = false;  // the reason for keeps_segments
     bool awaits_replacement = false;  // of a segment that is not sound
     std::uint64_t failed_audits = 0;  // both in a row
     std::uint64_t failed_confirmations = 0;
     std::map<Uuid, std::string> damaged;  // listed segments whose sizes are wrong, with the cause
 
     bool has_any() const {
-      return missing_segments > 0 || foreign_segments > 0 || keeps_segments || awaits_replacement;
+      return missing_segments > 0 || inaccessible_segments > 0 || foreign_segments > 0 || keeps_segments ||
+             awaits_replacement;
     }
   };
   struct Folder {
     struct Listed {
       SegmentObjectSet objects = 0;
       SegmentObjectSizes sizes = {};
+      SegmentObjectSet archived = 0;
+      std::optional<io::ObjectError> refusal = {};  // why its manifest is inaccessible
     };
     std::map<Uuid, Listed> segments;
     std::vector<RemoteSegmentKey> leftovers;  // of segments that were recorded and have been deleted
@@ -139,6 +147,9 @@ class TieredPartition {
     bool sees_any = false;
     bool awaits_replacement = false;
     std::string example;
+    std::uint64_t inaccessible = 0;
+    std::string inaccessible_example;
+    std::vector<recovery::LogPiece> pieces;
     std::vector<Uuid> incomplete;
     std::vector<Uuid> replaced;
   };
@@ -148,14 +159,16 @@ class TieredPartition {
   };
   struct Inspection {
     std::set<Uuid> seen;
-    std::optional<std::pair<Uuid, std::string>> incomplete;
+    std::optional<std::pair<Uuid, io::ObjectError>> failed;  // it is lost or inaccessible
   };
+  enum class Listing : std::uint8_t { whole, recent };
   struct NewestTimestamp {
     Offset segment_end = no_offset;
     std::int64_t ms = 0;
   };
   // In task intervals: how often a finding is checked again.
   static constexpr std::int64_t finding_period = 10;
+  static constexpr std::int64_t audit_period = 120;  // by default an hour
   static constexpr Duration reminder_interval = Duration::from_seconds(600);
 
   // Nothing unless the role is `leader`, the log is open and agrees, and the metadata is loaded. Valid until the caller
@@ -169,6 +182,7 @@ class TieredPartition {
   void start_work();
   void update_follower();
   void update_leader(const Leading& leader);
+  void note_unlogged(const Leading& leader);
   bool has_work();
   io::Task<void> run();
   io::Task<Result<void>> run_once();
@@ -208,6 +222,8 @@ class TieredPartition {
   io::Task<Result<void>> fence_disabled(std::vector<Uuid> ids);
   io::Task<void> delete_leftovers();
   bool is_deletion_stopped() const { return findings_.foreign_segments > 0 || shared_.claims.has_finding(); }
+  bool may_begin_deletion() const { return !is_deletion_stopped() && shared_.reactor.now() >= locked_until_; }
+  void note_locked(const std::string& text);
   Step holds_claim();
   Step may_delete();
   Step delete_segments(std::vector<Uuid> ids);
@@ -224,15 +240,18 @@ class TieredPartition {
   io::Task<Result<void>> upload_again(std::vector<Uuid> ids, std::string why);
 
   // tiered_partition_audit.cc
-  io::Task<Result<Folder>> list_folder();
+  io::Task<Result<Folder>> list_folder(Listing listing = Listing::whole);
   io::Task<Result<void>> list_other_folders(const std::vector<Uuid>& ids, Folder& folder);
   void note_foreign(const std::vector<RemoteSegmentKey>& foreign);
   void audit_soon();
   io::Task<void> audit();
   io::Task<Result<void>> audit_once();
   io::Task<Result<void>> check_sizes(const std::vector<Uuid>& ids, const Folder& folder);
-  bool compare(const Uuid& id, SegmentObjectSet objects, Comparison& found) const;
+  io::Task<Result<void>> check_keys(const std::vector<Uuid>& ids, Folder& folder);
+  bool compare(const Uuid& id, const Folder::Listed& listed, Comparison& found) const;
   io::Task<bool> sees_replacement(Uuid id);
+  void note_unreadable(Comparison& found);
+  void note_inaccessible(const Comparison& found);
   void note_missing(const Comparison& found);
 
   TieringShared& shared_;
@@ -252,7 +271,9 @@ class TieredPartition {
   Instant next_reminder_;
   Instant next_audit_;
   Instant next_confirmation_;  // of one that has failed or has kept segments
-  Instant listing_expires_;
+  // The last whole listing took several pages, and the newest segment then began at this offset.
+  std::optional<Offset> recent_from_;
+  Instant locked_until_;           // the store has found the due objects too young to be deleted
   Offset wanted_end_ = no_offset;  // of the last confirmation
   io::Promise<Offset> retention_;
   std::vector<Uuid> replaced_;  // the last audit has found that they can be deleted

@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <bit>
 #include <iterator>
 #include <utility>
 
@@ -12,14 +13,14 @@ namespace highwater::engine {
 
 namespace {
 
-constexpr std::int64_t audit_period = 120;        // in task intervals: by default an hour
+using recovery::Access;
+
 constexpr std::size_t segments_per_slice = 1000;  // between yields (rule L1)
-// A long listing serves the deletions that follow it, so that their cost does not grow with the folder.
-constexpr Duration validity_per_page = Duration::from_seconds(1);
 // For each audit. A check takes three requests.
 constexpr std::size_t unexpected_checks_max = 8;
 constexpr std::size_t unpredictable_checks_max = 2;
 constexpr std::size_t damaged_segments_max = 64;
+constexpr std::size_t key_checks_max = 8;  // one request each
 
 // Consecutive ones from a random place.
 void add_sample(const std::vector<Uuid>& ids, std::size_t max, Random& random, std::vector<Uuid>& sample) {
@@ -40,18 +41,27 @@ bool TieredPartition::Folder::add(const SegmentListing& page, std::size_t index)
   const auto [at, is_new] = segments.try_emplace(page.segments[index].id);
   Listed& listed = at->second;
   listed.objects |= page.objects[index];
+  listed.archived |= page.archived[index];
   for (std::size_t i = 0; i < listed.sizes.size(); ++i)
     listed.sizes[i] = std::max(listed.sizes[i], page.sizes[index][i]);
   return is_new;
 }
 
 // Every upload is recorded before its first object is written, so the metadata that is read afterwards has all of ours.
-io::Task<Result<TieredPartition::Folder>> TieredPartition::list_folder() {
+// A copy of the cluster uploads where the two have parted, so between two audits the recent offsets are enough.
+io::Task<Result<TieredPartition::Folder>> TieredPartition::list_folder(Listing listing) {
+  const tiering::SegmentIndex::Segments& finished = index().finished();
+  const Offset newest = finished.empty() ? index().deleted_end() : (*finished.rbegin())->base_offset;
+  const Offset end = finished.empty() ? newest : (*finished.rbegin())->last_offset + 1;
+  const bool is_whole = listing == Listing::whole || !recent_from_.has_value() || findings_.foreign_segments > 0;
+  const Offset from = std::min(recent_from_.value_or(0), newest);
+  const std::string path = partition_folder(name_.topic, name_.id);
   Folder folder;
   std::vector<RemoteSegmentKey> unknown;
-  Duration validity;
-  for (std::string after;; validity = validity + validity_per_page) {
-    auto page = co_await shared_.storage.list(partition_folder(name_.topic, name_.id), after);
+  std::size_t pages = 1;
+  for (std::string after;; ++pages) {
+    auto request = is_whole ? shared_.storage.list(path, after) : shared_.storage.list_between(path, from, end, after);
+    auto page = co_await std::move(request);
     if (!page.has_value()) co_return failure(page.error().text);
     for (std::size_t i = 0; i < page->segments.size(); ++i) {
       const RemoteSegmentKey& key = page->segments[i];
@@ -74,8 +84,10 @@ io::Task<Result<TieredPartition::Folder>> TieredPartition::list_folder() {
       foreign.push_back(std::move(key));
     }
   }
-  if (role_.kind != TieringRole::Kind::follower && !HW_PLANTED("second_writer_ignored")) note_foreign(foreign);
-  listing_expires_ = shared_.reactor.now() + validity;
+  if (role_.kind != TieringRole::Kind::follower && (is_whole || !foreign.empty()) &&
+      !HW_PLANTED("second_writer_ignored"))
+    note_foreign(foreign);
+  if (is_whole) recent_from_ = pages > 1 ? std::optional(newest) : std::nullopt;
   co_return folder;
 }
 
@@ -140,18 +152,22 @@ io::Task<Result<void>> TieredPartition::audit_once() {
   const WorkSlots::Slot slot = co_await shared_.audits.take();
   std::vector<Uuid> ids;
   for (const tiering::RemoteSegment* segment : index().finished()) ids.push_back(segment->id);
+  const std::optional<tiering::LeaderLog> log = replica_log();
+  if (!log.has_value()) co_return Result<void>();
+  Comparison found{.pieces = {{log->local_start, log->history.log_end}}};
   Result<Folder> folder = co_await list_folder();
   if (!folder.has_value()) co_return std::unexpected(folder.error());
   const Result<void> completed = co_await list_other_folders(ids, *folder);
   if (!completed.has_value()) co_return completed;
-  const Result<void> checked = co_await check_sizes(ids, *folder);
-  Comparison found;
+  Result<void> checked = co_await check_sizes(ids, *folder);
+  if (checked.has_value()) checked = co_await check_keys(ids, *folder);
   for (std::size_t i = 0; i < ids.size(); ++i) {
     if (i % segments_per_slice == segments_per_slice - 1) co_await shared_.reactor.sleep_until(shared_.reactor.now());
-    const auto listed = folder->segments.find(ids[i]);
-    if (!compare(ids[i], listed == folder->segments.end() ? SegmentObjectSet{} : listed->second.objects, found))
-      co_return Result<void>();
+    if (!compare(ids[i], folder->segments[ids[i]], found)) co_return Result<void>();
   }
+  note_unreadable(found);
+  // A failure has left keys unchecked.
+  if (checked.has_value() || found.inaccessible > 0) note_inaccessible(found);
   note_missing(found);
   replaced_.clear();
   for (const Uuid& id : found.replaced) {
@@ -180,7 +196,7 @@ io::Task<Result<void>> TieredPartition::check_sizes(const std::vector<Uuid>& ids
     const tiering::RemoteSegment* segment = index().find(ids[i]);
     const auto listed = folder.segments.find(ids[i]);
     if (segment == nullptr || listed == folder.segments.end() || listed->second.objects != all_segment_objects ||
-        findings_.damaged.contains(ids[i]))
+        listed->second.archived != 0 || findings_.damaged.contains(ids[i]))
       continue;
     const auto size = static_cast<std::uint64_t>(segment->size_bytes);
     const Sizes sizes = shared_.storage.judge_sizes(key_of(*segment), size, listed->second.sizes);
@@ -195,7 +211,7 @@ io::Task<Result<void>> TieredPartition::check_sizes(const std::vector<Uuid>& ids
     io::ObjectResult<> checked;
     if (const tiering::RemoteSegment* segment = index().find(id))
       checked = co_await shared_.storage.check(key_of(*segment), static_cast<std::uint64_t>(segment->size_bytes));
-    if (checked.has_value()) {
+    if (checked.has_value() || is_inaccessible(checked.error())) {
       findings_.damaged.erase(id);
     } else if (is_lost(checked.error())) {
       findings_.damaged[id] = checked.error().text;
@@ -206,9 +222,37 @@ io::Task<Result<void>> TieredPartition::check_sizes(const std::vector<Uuid>& ids
   co_return Result<void>();
 }
 
+// Keys differ between brokers and over time, so it opens the newest manifest, and the oldest of each uploader. Every
+// replica does, since it may become the leader.
+io::Task<Result<void>> TieredPartition::check_keys(const std::vector<Uuid>& ids, Folder& folder) {
+  std::set<NodeId> uploaders;
+  for (std::size_t i = 0; i < ids.size(); ++i) {
+    if (i % segments_per_slice == segments_per_slice - 1) co_await shared_.reactor.sleep_until(shared_.reactor.now());
+    const std::optional<tiering::LeaderLog> log = replica_log();
+    const tiering::RemoteSegment* segment = log.has_value() ? index().find(ids[i]) : nullptr;
+    Folder::Listed& listed = folder.segments[ids[i]];
+    if (segment == nullptr || segment->last_offset < log->start || listed.objects != all_segment_objects ||
+        listed.archived != 0)
+      continue;
+    const bool is_first = uploaders.size() + 1 < key_checks_max && uploaders.insert(segment->broker).second;
+    if (!is_first && i + 1 < ids.size()) continue;
+    const auto checked = co_await shared_.storage.check_key(key_of(*segment));
+    if (checked.has_value()) continue;
+    if (is_inaccessible(checked.error())) {
+      listed.refusal = checked.error();
+    } else if (!is_lost(checked.error())) {
+      co_return failure(checked.error().text);
+    } else if (role_.kind == TieringRole::Kind::leader && findings_.damaged.size() < damaged_segments_max) {
+      findings_.damaged[ids[i]] = checked.error().text;
+    }
+  }
+  co_return Result<void>();
+}
+
 // False if the log is not open.
-bool TieredPartition::compare(const Uuid& id, SegmentObjectSet objects, Comparison& found) const {
+bool TieredPartition::compare(const Uuid& id, const Folder::Listed& listed, Comparison& found) const {
   using tiering::Need;
+  const SegmentObjectSet objects = listed.objects;
   const std::optional<tiering::LeaderLog> log = replica_log();
   if (!log.has_value()) return false;
   const tiering::RemoteSegment* segment = index().find(id);
@@ -220,8 +264,27 @@ bool TieredPartition::compare(const Uuid& id, SegmentObjectSet objects, Comparis
   if (need == Need::local && segment->standing != tiering::Standing::sound) found.awaits_replacement = true;
   const auto damage = findings_.damaged.find(id);
   const bool is_damaged = damage != findings_.damaged.end();
-  if (need == Need::none || need == Need::replaced || (objects == all_segment_objects && !is_damaged)) return true;
+  if (need == Need::none || need == Need::replaced) return true;
+  Access access = listed.archived != 0 ? Access::archived : Access::readable;
+  if (listed.refusal.has_value())
+    access = listed.refusal->cause == io::ObjectError::Cause::no_key ? Access::no_key : Access::archived;
+  if (objects != all_segment_objects || is_damaged) access = Access::damaged;
+  const tiering::Located located = *locate(*segment, log->history);
+  if (recovery::LogPiece& last = found.pieces.back(); last.end == located.begin && last.access == access) {
+    last.end = located.end;
+  } else {
+    found.pieces.push_back({located.begin, located.end, access});
+  }
+  if (access == Access::readable) return true;
   const RemoteSegmentKey key = key_of(*segment);
+  if (access != Access::damaged) {
+    if (found.inaccessible++ > 0) return true;
+    const auto object = static_cast<SegmentObject>(std::countr_zero(listed.archived));
+    found.inaccessible_example = listed.refusal.has_value()
+                                     ? listed.refusal->text
+                                     : shared_.storage.object_name(key, object) + " is in an archive class";
+    return true;
+  }
   const std::optional<Leading> leader = leading();
   const bool uploads = leader.has_value() && !leader->partition.store().settings().remote_copy_disabled;
   // After the fence, reads prefer the segments that overlap it.
@@ -256,10 +319,31 @@ io::Task<bool> TieredPartition::sees_replacement(Uuid id) {
   }
 }
 
+// Offsets without a segment are left to update_leader(), which follows them without delay.
+void TieredPartition::note_unreadable(Comparison& found) {
+  const std::optional<tiering::LeaderLog> log = replica_log();
+  if (!log.has_value()) return;
+  findings_.is_unreadable = findings_.is_inaccessible = false;
+  const recovery::CheckedLog checked{
+      .start = log->start, .end = log->history.log_end, .pieces = std::move(found.pieces)};
+  for (const recovery::LogPiece& range : find_unreadable(checked)) {
+    if (range.access == Access::damaged) findings_.is_unreadable = true;
+    if (range.access == Access::archived || range.access == Access::no_key) findings_.is_inaccessible = true;
+  }
+}
+
+void TieredPartition::note_inaccessible(const Comparison& found) {
+  const std::uint64_t before = std::exchange(findings_.inaccessible_segments, found.inaccessible);
+  if (found.inaccessible == 0 && before > 0) shared_.logger.info("The remote segments of {} can be read again", label_);
+  if (found.inaccessible == 0 || (before > 0 && shared_.reactor.now() < next_reminder_)) return;
+  next_reminder_ = shared_.reactor.now() + reminder_interval;
+  shared_.logger.error("This broker cannot read at least {} remote segment(s) of {}: {}", found.inaccessible, label_,
+                       found.inaccessible_example);
+}
+
 void TieredPartition::note_missing(const Comparison& found) {
   const std::uint64_t before = std::exchange(findings_.missing_segments, found.missing);
   findings_.awaits_replacement = found.awaits_replacement;
-  findings_.is_unreadable = found.unreadable > 0;
   findings_.sees_no_segment = found.missing > 0 && !found.sees_any;
   if (found.missing == 0 && before > 0) shared_.logger.info("The store has all remote segments of {} again", label_);
   if (found.missing == 0 || (before > 0 && shared_.reactor.now() < next_reminder_)) return;

@@ -106,8 +106,8 @@ io::Task<Result<TieredPartition::Inspection>> TieredPartition::inspect() {
       read_bytes += reads ? size : 0;
       continue;
     }
-    if (is_lost(checked.error())) {
-      inspection.incomplete.emplace(segment.id, checked.error().text);
+    if (is_lost(checked.error()) || is_inaccessible(checked.error())) {
+      inspection.failed.emplace(segment.id, checked.error());
       break;
     }
     if (shared_.reactor.now() - began >= shared_.settings.store.call_timeout) ++shared_.hung_checks;
@@ -124,7 +124,7 @@ io::Task<Result<Offset>> TieredPartition::find_confirmed_end() {
   const Result<Inspection> inspection = co_await inspect();
   if (!inspection.has_value()) co_return std::unexpected(inspection.error());
   const std::set<Uuid>& seen = inspection->seen;
-  const auto& incomplete = inspection->incomplete;
+  const auto& failed = inspection->failed;
   const Result<void> looked = co_await shared_.claims.look();
   if (!looked.has_value()) co_return std::unexpected(looked.error());
   if (shared_.claims.has_finding()) co_return no_offset;
@@ -134,15 +134,19 @@ io::Task<Result<Offset>> TieredPartition::find_confirmed_end() {
 
   const Unconfirmed first = first_unconfirmed(seen);
   std::string problem;
+  bool is_refused = false;
   if (first.segment.has_value() && first.segment->may_vanish()) {
     // The leader uploads in order, so it is still at work unless the last segment is sound.
     if (!(*index().finished().rbegin())->may_vanish())
       problem = fmt::format("{} may be deleted at any time, and the leader has not replaced it",
                             shared_.storage.object_name(key_of(*first.segment), SegmentObject::log));
-  } else if (first.segment.has_value() && incomplete.has_value() && incomplete->first == first.segment->id) {
-    problem = incomplete->second;
+  } else if (first.segment.has_value() && failed.has_value() && failed->first == first.segment->id) {
+    problem = failed->second.text;
+    is_refused = is_inaccessible(failed->second);
   }
-  if (problem.empty() || role_.kind == TieringRole::Kind::follower) {
+  // Another upload would be archived too, or replace the one that the other brokers can decrypt.
+  if (problem.empty() || is_refused || role_.kind == TieringRole::Kind::follower) {
+    findings_.keeps_inaccessible = is_refused;
     note_kept(first.offset, problem);
     co_return first.offset;
   }
@@ -161,6 +165,9 @@ void TieredPartition::note_kept(Offset from, const std::string& problem) {
   if (is_new) next_audit_ = {};  // it tells whether the whole store is another one
   if (is_new || shared_.reactor.now() >= next_reminder_) {
     next_reminder_ = shared_.reactor.now() + reminder_interval;
+    if (findings_.keeps_inaccessible)
+      return shared_.logger.error("{} keeps its local records from offset {} on, because it cannot read their copy: {}",
+                                  label_, from, problem);
     shared_.logger.error(
         "{} keeps its local records from offset {} on, which may be their last copy: {}. Check that all brokers use "
         "the same store. If objects are lost, restore them, or make this broker the leader, which uploads them again",

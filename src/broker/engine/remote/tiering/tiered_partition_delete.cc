@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/engine/remote/storage/saved_state.h"
+#include "broker/engine/remote/storage/saved_versions.h"
 #include "broker/engine/remote/tiering/tiered_partition.h"
 #include "common/foundation/base/planted.h"
 
@@ -84,7 +85,7 @@ TieredPartition::Step TieredPartition::raise_start() {
 
 TieredPartition::Step TieredPartition::delete_due() {
   const std::optional<Leading> leader = leading();
-  if (!leader.has_value() || is_deletion_stopped()) co_return false;
+  if (!leader.has_value() || !may_begin_deletion()) co_return false;
   std::vector<Uuid> ids = find_due(*leader, segments_per_deletion, tiering::Count::first).first;
   for (; ids.size() < segments_per_deletion && !replaced_.empty(); replaced_.pop_back()) {
     const tiering::RemoteSegment* segment = leader->index.find(replaced_.back());
@@ -129,7 +130,7 @@ TieredPartition::Step TieredPartition::settle_abandoned() {
 // Without the barrier, a leader that has been replaced could delete its successor's upload. Without the fence, a late
 // record could finish a copy, and a replica could rely on it, before the record of its deletion arrives.
 TieredPartition::Step TieredPartition::give_up_abandoned() {
-  if (is_deletion_stopped() || abandoned_with(Need::none).empty()) co_return false;
+  if (!may_begin_deletion() || abandoned_with(Need::none).empty()) co_return false;
   Result<void> done = co_await shared_.barrier.wait();
   if (done.has_value()) done = co_await fence(abandoned_with(Need::none), tiering::Standing::given_up);
   if (!done.has_value()) co_return std::unexpected(done.error());
@@ -234,14 +235,19 @@ TieredPartition::Step TieredPartition::holds_claim() {
 // A copy of this cluster has the same records of older segments, and may need their objects.
 TieredPartition::Step TieredPartition::may_delete() {
   Result<bool> may = co_await holds_claim();
-  if (may.value_or(false) && shared_.reactor.now() >= listing_expires_) {
-    const Result<Folder> folder = co_await list_folder();
+  if (may.value_or(false)) {
+    const Result<Folder> folder = co_await list_folder(Listing::recent);
     if (!folder.has_value()) may = std::unexpected(folder.error());
   }
   if (may.has_value()) co_return *may&& findings_.foreign_segments == 0;
   ++stats_.delete_errors;
   ++shared_.counters.delete_errors;
   co_return may;
+}
+
+void TieredPartition::note_locked(const std::string& text) {
+  if (std::exchange(locked_until_, shared_.reactor.now() + shared_.settings.task_interval * audit_period) == Instant())
+    shared_.logger.warn("Objects of {} are deleted only when the store's retention policy allows it: {}", label_, text);
 }
 
 // False if there is nothing to delete, or a second writer. A segment whose objects cannot be removed does not hold up
@@ -254,7 +260,7 @@ TieredPartition::Step TieredPartition::delete_segments(std::vector<Uuid> ids) {
   // Otherwise a restore would bring the topic back.
   if (role_.kind != TieringRole::Kind::leader && !has_removed_settings_) {
     std::string key = shared_.settings.format.key_prefix + saved_partition_key(name_.id);
-    const auto removed = co_await shared_.storage.store().remove_finished(std::move(key));
+    const auto removed = co_await remove_saved_object(shared_.storage.store(), std::move(key));
     if (!removed.has_value()) co_return failure(removed.error().text);
     has_removed_settings_ = true;
   }
@@ -271,12 +277,18 @@ TieredPartition::Step TieredPartition::delete_segments(std::vector<Uuid> ids) {
   if (!written.has_value()) co_return std::unexpected(written.error());
 
   changes.clear();
+  std::string locked;
   for (const tiering::RemoteSegment& segment : segments) {
     const RemoteSegmentKey key = key_of(segment);
     ++stats_.delete_requests;
     ++shared_.counters.delete_requests;
     const auto upload = index().was_discarded(segment.id) ? Upload::unknown : Upload::finished;
     const auto removed = co_await shared_.storage.remove(key, upload);
+    if (!removed.has_value() && removed.error().cause == io::ObjectError::Cause::locked &&
+        role_.kind == TieringRole::Kind::leader) {
+      locked = removed.error().text;
+      continue;
+    }
     if (!removed.has_value()) {
       ++stats_.delete_errors;
       ++shared_.counters.delete_errors;
@@ -287,6 +299,7 @@ TieredPartition::Step TieredPartition::delete_segments(std::vector<Uuid> ids) {
     shared_.logger.info("Deleted {}", shared_.storage.object_name(key, SegmentObject::log));
     changes.emplace_back(update_of(segment, SegmentState::delete_finished));
   }
+  if (changes.empty() && !locked.empty()) note_locked(locked);
   if (changes.empty()) co_return done;
   if (role_.kind == TieringRole::Kind::deleted) shared_.counters.collected_segments += changes.size();
   written = co_await shared_.metadata.write(name_, std::move(changes));

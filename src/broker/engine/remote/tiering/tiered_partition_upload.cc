@@ -6,6 +6,7 @@
 
 #include "broker/engine/log/storage/disk_budget.h"
 #include "broker/engine/log/storage/tiered_log.h"
+#include "broker/engine/remote/tiering/segment_upload.h"
 #include "broker/engine/remote/tiering/tiered_partition.h"
 #include "broker/engine/replication/partition/hosted_partitions.h"
 #include "broker/machines/controller/random_id.h"
@@ -23,26 +24,6 @@ tiering::CopyLag copy_lag_of(LogStore& store) {
   const tiering::CopyLag lag{settings.remote_copy_lag_ms, settings.remote_copy_lag_bytes};
   const tiering::CopyLag local = lag.within(TieredLog(store).local_retention());
   return settings.cleanup_delete ? local.within({settings.retention_ms, settings.retention_bytes}) : local;
-}
-
-tiering::RemoteSegment describe(const UploadSource& source) {
-  tiering::RemoteSegment segment;
-  segment.base_offset = source.span.base;
-  segment.last_offset = source.span.end - 1;
-  segment.max_timestamp_ms = source.max_timestamp_ms;
-  segment.size_bytes = static_cast<std::int32_t>(source.span.size_bytes);
-  segment.is_txn_index_empty = !source.transaction_index.has_value();
-  segment.epochs = source.epochs;
-  return segment;
-}
-
-SegmentUpload upload_of(RemoteSegmentKey key, const UploadSource& source) {
-  SegmentUpload upload{std::move(key),           source.span.end - 1,  source.log.get(),
-                       source.span.size_bytes,   source.offset_index,  source.time_index,
-                       source.producer_snapshot, source.leader_epochs, source.transaction_index};
-  upload.max_timestamp_ms = source.max_timestamp_ms;
-  for (const log::EpochEntry& entry : source.epochs) upload.epochs.emplace_back(entry.epoch, entry.start_offset);
-  return upload;
 }
 
 }  // namespace
@@ -142,14 +123,14 @@ io::Task<Result<void>> TieredPartition::upload(Offset offset) {
   shared_.upload_quota.record(store.closed_segment_at(offset)->size_bytes, shared_.reactor.now());
   const Result<UploadSource> source = co_await shared_.sources.prepare(name_.id, offset);
   if (!source.has_value()) co_return std::unexpected(source.error());
-  tiering::RemoteSegment segment = describe(*source);
+  tiering::RemoteSegment segment = segment_of(*source);
   segment.id = controller::random_id(shared_.reactor.random());
   segment.broker = shared_.barrier.broker;
   segment.event_timestamp_ms = shared_.reactor.wall_now().ms;
   const Result<void> started = co_await record(segment);
   if (!started.has_value()) co_return started;
 
-  const auto stored = co_await shared_.storage.upload(upload_of(key_of(segment), *source));
+  const auto stored = co_await shared_.storage.upload(objects_of(key_of(segment), *source));
   if (!stored.has_value() && !HW_PLANTED("finished_after_failed_upload")) {
     const bool is_local = stored.error().kind == io::ObjectError::Kind::source_error;
     if (is_local) shared_.replicas.hosted().report_suspect(name_.id, segment.base_offset);

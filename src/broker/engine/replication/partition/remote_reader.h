@@ -34,6 +34,8 @@ class RemoteReader {
   virtual io::Future<OffsetResult> find_by_time(OffsetQuery query, Isolation isolation) = 0;
   // Of the partition's finished segments. Nothing until its metadata is loaded.
   virtual std::optional<std::uint64_t> remote_bytes(const TopicPartition& partition) const = 0;
+  // Whether a read has failed, and has not succeeded since.
+  virtual bool has_failed_read(const TopicPartition& partition) const = 0;
   // remote.fetch.max.wait.ms
   virtual Duration fetch_max_wait() const = 0;
 

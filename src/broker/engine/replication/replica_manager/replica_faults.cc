@@ -8,6 +8,7 @@
 #include "broker/engine/replication/partition/hosted_partitions.h"
 #include "broker/engine/replication/partition/remote_copies.h"
 #include "broker/engine/replication/partition/remote_guard.h"
+#include "broker/engine/replication/partition/remote_reader.h"
 #include "broker/engine/replication/replica_manager/partition_router.h"
 #include "broker/engine/replication/replica_manager/replica_manager.h"
 
@@ -26,6 +27,15 @@ ReplicaFault replica_fault(const HostedPartition& hosted) {
   const auto lacks_copy = [](const auto& segment) { return segment.second == Integrity::Damage::no_good_copy; };
   if (std::ranges::any_of(damaged, lacks_copy)) return ReplicaFault::no_good_copy;
   return damaged.empty() ? ReplicaFault::none : ReplicaFault::under_repair;
+}
+
+ReplicaFault remote_fault(const HostedPartitions& partitions, const RemoteGuard& guard, const HostedPartition& hosted) {
+  const TopicPartition& id = hosted.assignment.partition;
+  const ReplicaFault found = guard.fault_of(id);
+  const RemoteReader* const reader = partitions.remote_reader();
+  if (found == ReplicaFault::remote_unreadable || reader == nullptr || !reader->has_failed_read(id)) return found;
+  if (hosted.partition != nullptr && hosted.partition->leads()) return ReplicaFault::remote_read_fails;
+  return found != ReplicaFault::none ? found : ReplicaFault::objects_inaccessible;
 }
 
 DirectoryFault directory_fault(ReplicaManager& manager, std::size_t directory) {
@@ -50,7 +60,7 @@ Faults faults_of_core(ReplicaManager& manager) {
     }
     if (hosted.partition == nullptr) continue;
     ReplicaFault fault = replica_fault(hosted);
-    if (fault == ReplicaFault::none && guard != nullptr) fault = guard->fault_of(id);
+    if (fault == ReplicaFault::none && guard != nullptr) fault = remote_fault(manager.hosted(), *guard, hosted);
     if (fault != ReplicaFault::none)
       faults.replicas.push_back({hosted.partition->identity().directory, hosted.assignment.topic, id.index, fault});
   }
