@@ -204,9 +204,14 @@ void add_accept_loss(CLI::App& app, AcceptLossArguments& arguments, Verb& verb) 
   accept->add_flag("--all", arguments.all, "All partitions that are marked as suspect");
   accept->add_flag("--dry-run", arguments.is_dry_run,
                    "Only print what comes from where and what is lost, or how far the metadata log is sound");
+  accept
+      ->add_option("--backup", arguments.backups,
+                   "First put back what this backup has of the lost records; can be repeated")
+      ->option_text("DIR")
+      ->allow_extra_args(false);
   accept->add_option("--from", arguments.other_copy, "Another copy of the metadata log, used if it has more")
       ->option_text("DIR");
-  accept->callback([&] { verb = [&arguments] { return run_accept_loss(arguments, open_remote_store); }; });
+  accept->callback([&] { verb = [&arguments] { return run_accept_loss_with_backups(arguments, open_remote_store); }; });
 }
 
 void add_journal(CLI::App& app, JournalReplayArguments& arguments, Verb& verb) {

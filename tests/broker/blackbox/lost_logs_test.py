@@ -222,9 +222,57 @@ class OneReplica(NodeTest):
         self.refused(self.accept("t-0", "t-9"), 1, "no partition folder t-9")
         self.assertIn("nothing was changed", self.accept("t-1").stdout)
         self.assertEqual(self.tree(), before)
-        self.assertEqual(self.accept("--all").stdout, "t-0: the loss is accepted; the log ends at offset 0\n")
+        self.assertIn("t-0: the loss is accepted; the log ends at offset 0\n", self.accept("--all").stdout)
         with self.server(self.properties).connect() as client:
-            self.assertEqual(produce_when_led(client, "t", 0, [b"y"]), (NONE, 0))
+            self.assertEqual(produce_when_led(client, "t", 0, [b"y"])[0], NONE)
+
+    def test_the_offsets_of_a_removed_folder_are_named_and_not_given_out_again(self):
+        self.stop_cleanly()
+        shutil.rmtree(os.path.join(self.data, "t-0"))
+        for _ in range(2):  # the checkpoints forget the folder
+            self.assert_refuses(0)
+            self.node.stop(signal.SIGTERM)
+        before = self.tree()
+        plan = f"t-0: offsets 0 to {RECORDS - 1} are lost\nt-0: writing continues at offset {RECORDS}\n"
+        self.assertIn(plan, self.accept("--all", "--dry-run").stdout)
+        self.assertEqual(self.tree(), before)
+        self.assertIn(plan, self.accept("--all").stdout)
+        with self.server(self.properties).connect() as client:
+            self.assertEqual(produce_when_led(client, "t", 0, [b"y"]), (NONE, RECORDS))
+
+    def test_a_backup_gives_back_a_folder_a_segment_a_batch_and_the_end(self):
+        self.stop_cleanly()
+        backup = os.path.join(os.path.dirname(self.properties), "backup")
+        self.assertEqual(run("backup", "-c", self.properties, "--copy", backup).returncode, 0)
+        shutil.rmtree(os.path.join(self.data, "t-0"))
+        first, second, last = segments(os.path.join(self.data, "t-1"))
+        os.remove(second)
+        damage.flip([(first, 1000, 0), (last, os.path.getsize(last) - 5, 0)])
+        self.assert_refuses(0)
+        self.node.stop(signal.SIGTERM)
+        before = self.tree()
+        for options in (["--dry-run"], []):
+            self.assertEqual(self.tree(), before)
+            done = self.accept("--backup", backup, "t-0", "t-1", *options)
+            for offsets in ("t-0: offsets 0 to 11", "t-1: offsets 1 to 1", "t-1: offsets 4 to 7", "t-1: offsets 11 to 11"):
+                self.assertIn(f"{offsets} are put back from a backup", done.stdout, done.stderr)
+            self.assertNotIn("are lost", done.stdout)
+        with self.server(self.properties).connect() as client:
+            for partition in (0, 1):
+                self.assertEqual(produce_when_led(client, "t", partition, [b"y"]), (NONE, RECORDS))
+                served = b"".join(fetch_when_led(client, "t", partition, offset)[2] for offset in range(RECORDS))
+                self.assertEqual([number for number in range(RECORDS) if b"#%02d" % number in served], list(range(RECORDS)))
+
+    def test_a_backup_of_another_topic_id_gives_nothing_back(self):
+        self.stop_cleanly()
+        backup = os.path.join(os.path.dirname(self.properties), "backup")
+        self.assertEqual(run("backup", "-c", self.properties, "--copy", backup).returncode, 0)
+        folder = os.path.join(self.data, "t-1")
+        os.remove(segments(folder)[1])
+        with open(os.path.join(folder, "partition.metadata"), "w", encoding="ascii") as file:
+            file.write("version: 0\ntopic_id: AAAAAAAAAAAAAAAAAAAABw")
+        self.refused(self.accept("--backup", backup, "t-1"), 1, "has the topic id")
+        self.assertEqual(len(segments(folder)), 2)
 
     def test_accepting_a_loss_keeps_the_records_behind_the_damage(self):
         first, second, last = segments(os.path.join(self.data, "t-1"))

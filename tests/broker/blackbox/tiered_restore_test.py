@@ -498,12 +498,19 @@ class Restore(StoreTest):
         self.assertEqual(self.node.stop(), 0)
         copy = shutil.copytree(self.data, self.data + "-copy")
         self.start()
-        self.write(6, lambda number: value(number + 500))
-        self.wait_saved(30)
-        original, saved = self.node, saved_objects(self.root, "topics")
+        self.write(1, lambda number: value(number + 500))
+        original, first = self.node, self.log
         self.start(f"log.dirs={copy}")
+        self.write(1)  # later it would see the original's records in the bucket, and refuse
+        second, self.node, self.log = (self.node, self.log), original, first
+        self.write(5, lambda number: value(number + 500))
+        until(PATIENCE, "the original's upload", lambda: self.log.offset(LAST_UPLOADED) == 29)
+        self.node, self.log = second
+        self.node.wait_for("second writer")
+        original.wait_for("second writer")
+        saved = saved_objects(self.root, "topics")
         self.log.configure({"retention.ms": 86_400_000 * 365 * 100})
-        self.write(6)
+        self.write(5)
         until(PATIENCE, "the copy's upload", lambda: self.log.offset(LAST_UPLOADED) == 29)
         self.not_restored("is not recorded, because another segment has other records")
         self.not_restored("a copy of this cluster is running", "--take-over")

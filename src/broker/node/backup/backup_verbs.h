@@ -4,6 +4,7 @@
 #include <string>
 
 #include "broker/node/exit_status.h"
+#include "broker/node/format/accept_loss_verb.h"
 #include "broker/node/format/log_planner.h"
 
 namespace highwater::node {
@@ -24,5 +25,8 @@ struct RestoreArguments {
   bool is_dry_run = false;
 };
 ExitStatus run_restore(const RestoreArguments& arguments, StoreOpener open_store);
+
+// run_accept_loss() with the backups of the arguments, if there are any.
+ExitStatus run_accept_loss_with_backups(const AcceptLossArguments& arguments, StoreOpener open_store);
 
 }  // namespace highwater::node

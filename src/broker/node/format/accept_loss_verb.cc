@@ -52,11 +52,12 @@ struct Log {
 class AcceptLoss {
  public:
   AcceptLoss(io::Reactor& reactor, const AcceptLossArguments& arguments, std::vector<std::string> roots,
-             LogPlanner& planner)
+             LogPlanner& planner, LogRefill* refill)
       : reactor_(reactor),
         files_(reactor.files()),
         arguments_(arguments),
         planner_(planner),
+        refill_(refill),
         roots_(std::move(roots)) {}
 
   io::Task<Result<void>> run() {
@@ -157,7 +158,7 @@ class AcceptLoss {
     co_return ends.empty() ? end : std::ranges::max(ends);
   }
 
-  io::Task<Result<void>> print_plan(const Log& log, const engine::AcceptedLoss& loss, Offset former_end) {
+  io::Task<restore::Copy> read_copy(const Log& log, const engine::AcceptedLoss& loss) {
     const std::string folder = engine::join_path(log.root, log.name);
     const auto name = engine::parse_partition_directory(log.name);
     engine::OffsetsByName starts =
@@ -168,15 +169,54 @@ class AcceptLoss {
     files.local_start = co_await read_text(folder, engine::local_start_name);
     restore::Copy copy = copy_of(files);
     copy.name = "this replica";
-    copy.known_end = former_end;
     // The lost ranges take the place of the segments' borders.
     Offset at = loss.bases.empty() ? loss.end : loss.bases.front();
     copy.extents.clear();
     for (const engine::AcceptedLoss::Range& range : loss.lost)
       if (range.past != no_offset) copy.extents.push_back({std::exchange(at, range.past), range.first});
     copy.extents.push_back({at, loss.end});
-    auto plan = co_await planner_.print(log.name, std::move(copy), loss.end);
-    co_return plan;
+    co_return copy;
+  }
+
+  // Returns the offsets that have come back, or in a dry run would.
+  io::Task<Result<std::vector<restore::Extent>>> refill(const Log& log, engine::DamagedLog damaged) {
+    damaged.is_dry_run = true;
+    auto found = co_await engine::accept_loss(reactor_, damaged);
+    if (!found.has_value()) co_return std::unexpected(found.error());
+    restore::Copy copy = co_await read_copy(log, *found);
+    const auto refilled = refill_->plan({log.root, log.name, *found, std::move(copy), damaged.is_compacted});
+    if (!refilled.has_value() || refilled->empty() || arguments_.is_dry_run) co_return refilled;
+    // The next start makes the indexes, snapshots and epochs of what lies above the recovery point.
+    const auto name = engine::parse_partition_directory(log.name);
+    const std::pair key{name->topic, name->index};
+    const Offset former_end = co_await find_former_end(log, key, found->end);
+    Result<void> done = co_await write_resume_note(log, former_end);
+    if (done.has_value()) done = co_await void_clean_stop(log.root);
+    if (!done.has_value()) co_return std::unexpected(done.error());
+    const auto lowered = co_await lower_checkpoints(log.root, key, std::min(refilled->front().begin, found->end));
+    done = lowered.has_value() ? refill_->put_back() : std::unexpected(lowered.error());
+    if (!done.has_value()) co_return std::unexpected(done.error());
+    co_return refilled;
+  }
+
+  // Before the other evidence of the former end goes.
+  io::Task<Result<void>> write_resume_note(const Log& log, Offset former_end) {
+    const std::string note = engine::join_path(engine::join_path(log.root, log.name), engine::resume_note_name);
+    Slice text = Slice::copy_of(as_bytes(engine::next_offset_line(former_end) + "\n"));
+    const auto written = co_await files_.replace_file(note, std::move(text));
+    if (!written.has_value()) co_return std::unexpected(broken(note, written.error()));
+    co_return Result<void>{};
+  }
+
+  io::Task<Result<void>> print_plan(const Log& log, const engine::AcceptedLoss& loss, Offset former_end,
+                                    const std::vector<restore::Extent>& refilled) {
+    restore::Copy copy = co_await read_copy(log, loss);
+    copy.known_end = former_end;
+    if (!refilled.empty()) copy.name += " once it is refilled";
+    if (arguments_.is_dry_run) copy.extents.insert(copy.extents.end(), refilled.begin(), refilled.end());
+    const Offset end = std::max(loss.end, refilled.empty() ? 0 : refilled.back().end);
+    auto printed = co_await planner_.print(log.name, std::move(copy), end);
+    co_return printed;
   }
 
   // Returns whether one was above `end`.
@@ -258,20 +298,19 @@ class AcceptLoss {
     if (!forgotten.has_value() && forgotten.error() != io::IoError::not_found)
       co_return std::unexpected(broken(extents, forgotten.error()));
     const engine::DamagedLog damaged{folder, compacted.contains(key), log.was_refused, arguments_.is_dry_run};
+    Result<std::vector<restore::Extent>> refilled;
+    if (refill_ != nullptr) refilled = co_await refill(log, damaged);
+    if (!refilled.has_value()) co_return std::unexpected(refilled.error());
     const auto loss = co_await engine::accept_loss(reactor_, damaged);
     if (!loss.has_value()) co_return std::unexpected(loss.error());
     print_damage(log.name, *loss);
     const Offset former_end = co_await find_former_end(log, key, loss->end);
-    const bool has_loss = log.is_marked || log.was_refused || !loss->lost.empty() || former_end > loss->end;
+    const bool has_loss =
+        log.is_marked || log.was_refused || !loss->lost.empty() || former_end > loss->end || !refilled->empty();
     if (has_loss || arguments_.is_dry_run) {
-      const auto plan = co_await print_plan(log, *loss, former_end);
-      if (!plan.has_value()) co_return std::unexpected(plan.error());
-      if (arguments_.is_dry_run) co_return Result<void>{};
-      // Before the other evidence of the former end goes.
-      const std::string note = engine::join_path(folder, engine::resume_note_name);
-      Slice text = Slice::copy_of(as_bytes(engine::next_offset_line(former_end) + "\n"));
-      const auto written = co_await files_.replace_file(note, std::move(text));
-      if (!written.has_value()) co_return std::unexpected(broken(note, written.error()));
+      Result<void> done = co_await print_plan(log, *loss, former_end, *refilled);
+      if (done.has_value() && !arguments_.is_dry_run) done = co_await write_resume_note(log, former_end);
+      if (!done.has_value() || arguments_.is_dry_run) co_return done;
     }
     // The other logs of such a stop stay closed cleanly. It is void only while the checkpoints change.
     const bool keeps_stop = co_await engine::was_left_unopened(files_, log.root, log.name);
@@ -307,6 +346,7 @@ class AcceptLoss {
   io::FileSystem& files_;
   const AcceptLossArguments& arguments_;
   LogPlanner& planner_;
+  LogRefill* refill_;
   std::vector<std::string> roots_;
   DirectoryLocks locks_;
   std::vector<Log> logs_;
@@ -314,16 +354,17 @@ class AcceptLoss {
 };
 
 io::Task<Result<void>> accept_losses(io::Reactor& reactor, const AcceptLossArguments& arguments,
-                                     const configs::BrokerSettings& settings, StoreOpener open_store) {
+                                     const configs::BrokerSettings& settings, StoreOpener open_store,
+                                     LogRefill* refill) {
   LogPlanner planner(reactor, settings.text, open_store);
-  AcceptLoss command(reactor, arguments, settings.log_dirs, planner);
+  AcceptLoss command(reactor, arguments, settings.log_dirs, planner, refill);
   auto done = co_await command.run();
   co_return done;
 }
 
 }  // namespace
 
-ExitStatus run_accept_loss(const AcceptLossArguments& given, StoreOpener open_store) {
+ExitStatus run_accept_loss(const AcceptLossArguments& given, StoreOpener open_store, LogRefill* refill) {
   AcceptLossArguments arguments = given;
   // A shell completes the name of a folder with a slash.
   for (std::string& name : arguments.partitions)
@@ -337,6 +378,8 @@ ExitStatus run_accept_loss(const AcceptLossArguments& given, StoreOpener open_st
         fmt::format("Accept the loss of {} alone, before that of any partition", metadata_partition_name));
   if (!is_metadata && arguments.other_copy.has_value())
     return refuse_with(fmt::format("--from applies only to {}", metadata_partition_name));
+  if (is_metadata && !arguments.backups.empty())
+    return refuse_with(fmt::format("For {}, name its folder in the backup with --from", metadata_partition_name));
   const bool is_dev = is_dev_directory(arguments.config);
   if (is_dev && is_metadata)
     return refuse_with(fmt::format(
@@ -350,7 +393,7 @@ ExitStatus run_accept_loss(const AcceptLossArguments& given, StoreOpener open_st
   if (const auto allowed = check_broker_user(roots); !allowed) return refuse_with(allowed.error().text);
   return run_offline([&](io::Reactor& reactor) {
     return is_metadata ? accept_metadata_loss(reactor, loaded->settings, arguments)
-                       : accept_losses(reactor, arguments, loaded->settings, open_store);
+                       : accept_losses(reactor, arguments, loaded->settings, open_store, refill);
   });
 }
 

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/engine/log/integrity/accepted_loss.h"
 #include "broker/node/exit_status.h"
 #include "broker/node/format/log_planner.h"
 
@@ -18,9 +19,30 @@ struct AcceptLossArguments {
   std::vector<std::string> partitions;  // as TOPIC-PARTITION
   bool all = false;                     // also every log that is suspect
   bool is_dry_run = false;
+  std::vector<std::string> backups;
   std::optional<std::string> other_copy;  // only for the metadata log
 };
 
-ExitStatus run_accept_loss(const AcceptLossArguments& arguments, StoreOpener open_store);
+// Puts records that a log has lost back from the backups of the arguments, and prints their offsets.
+class LogRefill {
+ public:
+  struct Log {
+    std::string root;
+    std::string name;            // TOPIC-PARTITION
+    engine::AcceptedLoss found;  // by a dry run
+    restore::Copy copy;
+    bool is_compacted = false;
+  };
+  // Returns the offsets that put_back() would add; they rise. Fails for a backup of another topic id.
+  virtual Result<std::vector<restore::Extent>> plan(const Log& log) = 0;
+  // For the log of the last plan(). The segments have no indexes afterwards.
+  virtual Result<void> put_back() = 0;
+
+ protected:
+  ~LogRefill() = default;
+};
+
+// `refill` is null without backups.
+ExitStatus run_accept_loss(const AcceptLossArguments& arguments, StoreOpener open_store, LogRefill* refill);
 
 }  // namespace highwater::node

@@ -242,7 +242,8 @@ class Acceptance {
     });
     if (is_dry_run_)
       for (const DamagedRange& range : std::exchange(part.damage, {}))
-        result_.lost.push_back({path_of(part.base, suffix::log), "", range.first, range.past});
+        result_.lost.push_back(
+            {path_of(part.base, suffix::log), "", range.first, range.past, range.begin, range.end, part.size});
     if (part.damage.empty()) co_return io::IoStatus{};
     PooledFile file(files_, path_of(part.base, suffix::log));
     auto use = co_await file.use();

@@ -4,6 +4,7 @@
 // known (lost_markers.h). A changed segment is kept as `N.log.<time>.damaged`.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -21,6 +22,10 @@ struct AcceptedLoss {
     std::string kept_as;
     Offset first = 0;
     Offset past = 0;  // no_offset: the log now ends at `first`
+    // Only of a dry run: the bytes of the segment that take their place, and its size.
+    std::uint64_t begin = 0;
+    std::uint64_t end = 0;
+    std::uint64_t segment_bytes = 0;
   };
   std::vector<Range> lost;
   // Open at a lost range, with an unknown outcome: the producer's next marker decides.

@@ -1,0 +1,276 @@
+// `highwater accept-loss --backup`: copies the batches that the recovery plan takes from backups into a stopped log.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstddef>
+#include <optional>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "broker/engine/log/integrity/accepted_loss.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/node/backup/backup_verbs.h"
+#include "broker/node/backup/batch_reader.h"
+#include "broker/node/backup/command.h"
+#include "broker/node/backup/folder_copy.h"
+#include "common/foundation/base/try.h"
+
+namespace highwater::node::backup {
+
+namespace {
+
+using LostRange = engine::AcceptedLoss::Range;
+
+constexpr std::size_t refill_chunk_bytes = std::size_t{1} << 20;
+
+// A segment in the making. Its suffix makes a start remove it.
+class NewSegment {
+ public:
+  static Result<NewSegment> begin(std::string path) {
+    const std::string unfinished = path + std::string(engine::suffix::cleaned);
+    HW_ASSIGN(BlockingFile file, BlockingFile::open_to_write(unfinished));
+    HW_TRY(file.truncate(0));
+    return NewSegment(std::move(path), std::move(file));
+  }
+
+  Result<void> append(ByteView bytes) { return file_.write(std::exchange(size_, size_ + bytes.size()), bytes); }
+
+  Result<void> append_from(const BlockingFile& source, std::uint64_t position, std::uint64_t end) {
+    std::vector<std::uint8_t> buffer(refill_chunk_bytes);
+    while (position < end) {
+      const std::size_t length = std::min<std::uint64_t>(buffer.size(), end - position);
+      HW_ASSIGN(const ByteView bytes, source.read(position, MutableBytes(buffer).first(length)));
+      if (bytes.empty()) return failure(path_ + " has become shorter");
+      HW_TRY(append(bytes));
+      position += bytes.size();
+    }
+    return {};
+  }
+
+  // By way of `.swap`, so that a start finishes what a crash interrupts. A former file with content is kept.
+  Result<void> finish() {
+    const std::string stem = path_.substr(0, path_.size() - engine::suffix::log.size());
+    const std::string swap = path_ + std::string(engine::suffix::swap);
+    for (const std::string_view index : {engine::suffix::index, engine::suffix::time_index})
+      HW_TRY(remove_path(stem + std::string(index)));
+    HW_TRY(sync_file_system(parent_path(path_)));
+    HW_TRY(rename_path(path_ + std::string(engine::suffix::cleaned), swap));
+    HW_ASSIGN(const auto former, facts_at(path_));
+    if (former.has_value() && former->size > 0)
+      HW_TRY(rename_path(path_, fmt::format("{}.{}.damaged", path_, former->modified_ns / 1'000'000)));
+    HW_TRY(rename_path(swap, path_));
+    return sync_file_system(parent_path(path_));
+  }
+
+ private:
+  NewSegment(std::string path, BlockingFile file) : path_(std::move(path)), file_(std::move(file)) {}
+
+  std::string path_;
+  BlockingFile file_;
+  std::uint64_t size_ = 0;
+};
+
+class BackupRefill final : public LogRefill {
+ public:
+  explicit BackupRefill(std::vector<StoredBackup> backups) : backups_(std::move(backups)) {}
+
+  Result<std::vector<restore::Extent>> plan(const Log& log) override {
+    folder_ = engine::join_path(log.root, log.name);
+    patches_.clear();
+    whole_.reset();
+    HW_TRY(find_sources(log));
+    std::vector<restore::Copy> copies{log.copy};
+    for (const Source& source : sources_) copies.push_back(source.found.copy);
+    auto planned = restore::plan_history(copies);
+    if (!planned) return failure(fmt::format("{}: {}; nothing of it was changed", log.name, planned.error().text));
+    if (std::ranges::find(planned->diverged, 0U, &restore::Piece::copy) != planned->diverged.end())
+      return failure(
+          fmt::format("{}: a backup has the records of a later leader than this replica's. Remove the "
+                      "folder, start the broker once, and repeat the command",
+                      log.name));
+    const auto is_empty = [](const restore::Extent& extent) { return extent.begin >= extent.end; };
+    if (std::ranges::all_of(log.copy.extents, is_empty) && log.found.lost.empty()) {
+      if (!planned->pieces.empty()) plan_whole(planned->pieces.back().copy);
+    } else {
+      plan_patches(log, planned->pieces);
+    }
+    std::vector<restore::Extent> refilled;
+    for (const Patch& patch : patches_) {
+      refilled.push_back({patch.pieces.front().begin, patch.pieces.back().end});
+      fmt::print("{}: offsets {} to {} are put back from a backup\n", log.name, refilled.back().begin,
+                 refilled.back().end - 1);
+    }
+    return refilled;
+  }
+
+  Result<void> put_back() override {
+    if (whole_.has_value()) return copy_folder(sources_[*whole_]);
+    for (const Patch& patch : patches_)
+      for (const restore::Piece& piece : patch.pieces) {
+        const Source& source = sources_[piece.copy - 1];
+        HW_TRY(backups_[source.backup].read(source.found.segments[piece.extent], nullptr, progress_));
+      }
+    for (std::span<const Patch> rest = patches_; !rest.empty();) {
+      const auto is_other = [&rest](const Patch& one) { return one.range.segment != rest.front().range.segment; };
+      const auto count = static_cast<std::size_t>(std::ranges::find_if(rest, is_other) - rest.begin());
+      HW_TRY(patch_segment(rest.first(count)));
+      rest = rest.subspan(count);
+    }
+    return {};
+  }
+
+ private:
+  struct Source {
+    std::size_t backup = 0;
+    std::size_t directory = 0;
+    FolderCopy found;
+  };
+  // The pieces continue the log at range.first, without a gap. Piece::copy - 1 is the source.
+  struct Patch {
+    LostRange range;
+    std::vector<restore::Piece> pieces = {};
+
+    bool ends_segment() const { return range.end == range.segment_bytes; }
+  };
+
+  Result<void> find_sources(const Log& log) {
+    sources_.clear();
+    if (log.copy.topic_id.is_zero())
+      return failure(fmt::format("{}: its topic id is unknown, so no backup can be matched with it", log.name));
+    for (std::size_t i = 0; i < backups_.size(); ++i)
+      for (std::size_t directory = 0; directory < backups_[i].manifest().layout.log_dirs; ++directory) {
+        HW_ASSIGN(FolderCopy found, describe_folder(backups_[i], directory, log.name));
+        found.copy.name = describe(backups_[i].manifest());
+        if (!found.segments.empty() && !found.copy.topic_id.is_zero())
+          sources_.push_back({i, directory, std::move(found)});
+      }
+    if (sources_.empty()) fmt::print("{}: no backup has this partition\n", log.name);
+    return {};
+  }
+
+  // With its other files, since a tiered log needs its local start.
+  void plan_whole(std::size_t copy) {
+    whole_ = copy - 1;
+    const restore::Copy& found = sources_[*whole_].found.copy;
+    patches_.push_back({{}, {{std::max(found.log_start, found.extents.front().begin), found.known_end}}});
+  }
+
+  void plan_patches(const Log& log, std::span<const restore::Piece> pieces) {
+    std::vector<LostRange> ranges = log.found.lost;
+    if (ranges.empty() || ranges.back().past != no_offset) ranges.push_back({"", "", log.found.end, no_offset});
+    for (LostRange& range : ranges) {
+      Patch patch{std::move(range)};
+      const Offset past = patch.range.past;
+      Offset at = patch.range.first;
+      for (const restore::Piece& piece : pieces) {
+        if (piece.copy == 0 || piece.begin != at || (past != no_offset && piece.end > past)) continue;
+        patch.pieces.push_back(piece);
+        at = piece.end;
+      }
+      if (patch.pieces.empty()) continue;
+      // A later compaction may have removed the tombstones and abort markers of the backup's records.
+      const char* obstacle = log.is_compacted && past != no_offset ? "the log was compacted" : nullptr;
+      if (!patch.ends_segment() && at != past) obstacle = "the backups have only a part of the damaged range";
+      if (obstacle == nullptr) {
+        patches_.push_back(std::move(patch));
+      } else {
+        fmt::print("{}: offsets {} to {} stay in the backup, because {}; `highwater topic restore --to` copies them\n",
+                   log.name, patch.range.first, at - 1, obstacle);
+      }
+    }
+  }
+
+  // A piece behind the end of the segment gets a file of its own, so that no segment grows beyond its limit.
+  Result<void> patch_segment(std::span<const Patch> patches) {
+    const LostRange& last = patches.back().range;
+    if (patches.size() > 1 || last.begin < last.segment_bytes) {
+      HW_ASSIGN(const auto old, BlockingFile::open_to_read(last.segment));
+      if (!old.has_value()) return failure(last.segment + " is missing");
+      HW_ASSIGN(NewSegment segment, NewSegment::begin(last.segment));
+      std::uint64_t position = 0;
+      for (const Patch& patch : patches) {
+        HW_TRY(segment.append_from(*old, std::exchange(position, patch.range.end), patch.range.begin));
+        for (const restore::Piece& piece : patch.pieces)
+          if (!patch.ends_segment()) HW_TRY(copy_piece(piece, segment));
+      }
+      HW_TRY(segment.append_from(*old, position, last.segment_bytes));
+      HW_TRY(segment.finish());
+    }
+    if (!patches.back().ends_segment()) return {};
+    for (const restore::Piece& piece : patches.back().pieces) {
+      HW_ASSIGN(NewSegment segment, NewSegment::begin(engine::join_path(
+                                        folder_, engine::offset_file_name(piece.begin, engine::suffix::log))));
+      HW_TRY(copy_piece(piece, segment));
+      HW_TRY(segment.finish());
+    }
+    return {};
+  }
+
+  Result<void> copy_piece(const restore::Piece& piece, NewSegment& target) const {
+    const FolderCopy& found = sources_[piece.copy - 1].found;
+    HW_ASSIGN(const auto file, BlockingFile::open_to_read(found.segment_paths[piece.extent]));
+    if (!file.has_value()) return failure(found.segment_paths[piece.extent] + " is missing");
+    for (BatchReader reader(*file, 0, found.segments[piece.extent].size);;) {
+      HW_ASSIGN(const auto batch, reader.next());
+      if (!batch.has_value() || batch->first_field() >= piece.end) return {};
+      if (batch->first_field() >= piece.begin) HW_TRY(target.append(batch->bytes));
+    }
+  }
+
+  // The segments come last and in order, so an interrupted copy leaves a log that the next run continues.
+  Result<void> copy_folder(const Source& source) {
+    StoredBackup& stored = backups_[source.backup];
+    const std::string prefix = source.found.folder + "/";
+    std::vector<StoredFile> files;
+    for (const StoredFile& file : stored.manifest().files)
+      if (file.directory == source.directory && file.path.starts_with(prefix) &&
+          !file.path.ends_with(engine::suffix::log) && !file.path.ends_with(engine::suspect_marker_name))
+        files.push_back(file);
+    files.insert(files.end(), source.found.segments.begin(), source.found.segments.end());
+    for (const StoredFile& file : files) HW_TRY(stored.read(file, nullptr, progress_));
+    HW_ASSIGN(const auto entries, list_folder(folder_));
+    for (const io::DirectoryEntry& entry : entries.value_or(std::vector<io::DirectoryEntry>{}))
+      if (engine::parse_offset_file_name(entry.name).has_value() && !entry.name.ends_with(".damaged"))
+        HW_TRY(remove_path(engine::join_path(folder_, entry.name)));
+    for (const StoredFile& file : files) {
+      const std::string path = engine::join_path(folder_, file.path.substr(prefix.size()));
+      const std::string unfinished = path + std::string(engine::suffix::cleaned);
+      HW_TRY(remove_path(unfinished));
+      HW_ASSIGN(BlockingFile target, BlockingFile::open_to_write(unfinished));
+      HW_TRY(stored.read(file, &target, progress_));
+      HW_TRY(target.set_modified(file.modified_ns));
+      HW_TRY(rename_path(unfinished, path));
+    }
+    return sync_file_system(folder_);
+  }
+
+  std::vector<StoredBackup> backups_;
+  Progress progress_{"Read"};
+  // Of the last plan().
+  std::string folder_;
+  std::vector<Source> sources_;
+  std::vector<Patch> patches_;
+  std::optional<std::size_t> whole_;  // the log is empty, and gets this source's folder
+};
+
+}  // namespace
+
+}  // namespace highwater::node::backup
+
+namespace highwater::node {
+
+ExitStatus run_accept_loss_with_backups(const AcceptLossArguments& arguments, StoreOpener open_store) {
+  if (arguments.backups.empty()) return run_accept_loss(arguments, open_store, nullptr);
+  std::vector<backup::StoredBackup> backups;
+  for (const std::string& path : arguments.backups) {
+    auto stored = backup::StoredBackup::open(path);
+    if (!stored.has_value()) return refuse_with(stored.error().text);
+    backups.push_back(std::move(*stored));
+  }
+  backup::BackupRefill refill(std::move(backups));
+  return run_accept_loss(arguments, open_store, &refill);
+}
+
+}  // namespace highwater::node
