@@ -103,10 +103,10 @@ TEST_CASE("a role is assumed in the broker's region, unless the entry names anot
   FakeAws aws;
   CHECK(aws.find("awsDebugCreds=true").value().key_id == "OWN");
   CHECK(aws.find(R"(awsRoleArn="r")").value().key_id == "ROLE");
-  CHECK(aws.url == "https://sts.eu-west-1.amazonaws.com/");
+  CHECK(aws.url == "https://sts.eu-west-1.amazonaws.com:443/");
   CHECK(aws.body.contains("RoleSessionName=aws-msk-iam-auth"));
   CHECK(aws.find(R"(awsRoleArn="r" awsStsRegion="us-east-2" awsShouldUseFips=true awsRoleExternalId="e")").has_value());
-  CHECK(aws.url == "https://sts-fips.us-east-2.amazonaws.com/");
+  CHECK(aws.url == "https://sts-fips.us-east-2.amazonaws.com:443/");
   CHECK(aws.body.contains("ExternalId=e"));
 }
 
