@@ -6,7 +6,7 @@ to one          a request for one partition, another each time
 to a consumer   the same, with the fetch of a consumer that waits on all partitions
 to followers    the same with three replicas, with the fetches of both followers; the counts are the leader's
 
-messages        between cores (highwater_core_messages_total)
+messages        between cores (highwater_core_messages_total), less those of an equally long time without requests
 syncs           of journals and segments
 system calls    of all threads; needs `perf` and the right to trace"""
 
@@ -16,6 +16,7 @@ import shutil
 import signal
 import subprocess
 import tempfile
+import time
 from collections.abc import Callable
 from functools import partial
 
@@ -44,9 +45,14 @@ def measure(name: str, leader: CountedLeader, reactors: int, load: Callable[[int
     assert leader.node.process is not None
     load(requests // 2)
     before = [leader.messages(), leader.syncs()]
+    began = time.monotonic()
     calls = system_calls(leader.node.process.process.pid, partial(load, requests))
     after = [leader.messages(), leader.syncs()]
+    time.sleep(time.monotonic() - began)
+    idle = leader.messages()
     counts = [None if first is None or last is None else last - first for first, last in zip(before, after, strict=True)]
+    if counts[0] is not None and after[0] is not None and idle is not None:
+        counts[0] -= idle - after[0]
     print(f"{name:14}{reactors:9}" + "".join(f"{'NOT RUN':>14}" if count is None else f"{count / requests:14.1f}" for count in (*counts, calls)), flush=True)
 
 
