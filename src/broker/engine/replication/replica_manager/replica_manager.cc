@@ -12,6 +12,8 @@
 #include "broker/engine/log/integrity/file_reads.h"
 #include "broker/engine/log/journal/journal_group.h"
 #include "broker/engine/log/journal/journal_spares.h"
+#include "broker/engine/replication/partition/remote_copies.h"
+#include "broker/engine/replication/partition/remote_guard.h"
 #include "broker/engine/replication/partition/schema_validator.h"
 #include "broker/engine/replication/replica_manager/append_processor.h"
 #include "broker/engine/replication/replica_manager/deferred_logs.h"
@@ -114,6 +116,13 @@ struct ReplicaManager::Impl final : PartitionEvents, ReplicaRemover::Listener {
   void on_following(Partition& partition) override {
     partitions.note_changed(partition);  // a truncation lowers the high watermark
     if (following != nullptr) following->on_following(partition);
+  }
+  bool checks_end(const Partition& partition) const override {
+    const RemoteGuard* guard = partitions.remote_copies() != nullptr ? partitions.remote_copies()->guard() : nullptr;
+    return guard != nullptr && partition.store().is_tiered() && guard->is_tiered(partition.identity().id.topic_id);
+  }
+  void on_end_unchecked(Partition& partition) override {
+    partitions.remote_copies()->guard()->check_end(partition.identity().id);
   }
   void on_reassigned(Assignment assignment, configs::TopicSettings settings) override {
     assign(std::move(assignment), settings);
