@@ -9,6 +9,9 @@
 #include "common/machines/configs/alter_op.h"
 #include "common/machines/configs/config_table.h"
 #include "common/machines/configs/java_order.h"
+#include "common/machines/metadata/features.h"
+#include "common/protocol/api/mirror.h"
+#include "common/protocol/api/mirror_truncation.h"
 #include "common/protocol/messages/alter_configs_request.h"
 #include "common/protocol/messages/alter_configs_response.h"
 #include "common/protocol/messages/incremental_alter_configs_request.h"
@@ -76,6 +79,32 @@ void tell(const Resource& resource, ErrorCode error, std::optional<std::string> 
   if (why) result.error_message = *why;
   result.resource_type = resource.resource_type;
   result.resource_name = resource.resource_name.owned();
+}
+
+// A mirror's truncation gets a leader epoch of its own, by which the followers find it.
+void renew_epochs_as_needed(const metadata::MetadataImage& image, metadata::Records& records) {
+  metadata::Records changes;
+  for (const metadata::MetadataRecord& record : records) {
+    const auto* config = std::get_if<messages::ConfigRecord>(&record.value);
+    if (config == nullptr || config->name != api::mirror_topic_key ||
+        static_cast<ResourceType>(config->resource_type) != ResourceType::topic)
+      continue;
+    const metadata::ConfigValues& values = image.configs(ResourceType::topic, config->resource_name.view());
+    const auto before = values.find(api::mirror_topic_key);
+    if (!(before != values.end() && api::is_truncating_mirror(before->second)) &&
+        !(config->value && api::is_truncating_mirror(config->value->view())))
+      continue;
+    const metadata::TopicImage& topic = *image.find_topic(config->resource_name.view());
+    for (std::int32_t index = 0; topic.find_partition(index) != nullptr; ++index) {
+      messages::PartitionChangeRecord change;
+      change.topic_id = topic.id;
+      change.partition_id = index;
+      change.leader = topic.find_partition(index)->leader;
+      if (change.leader != no_node)
+        changes.push_back({std::move(change), metadata::partition_change_record_version(image.metadata_version())});
+    }
+  }
+  for (metadata::MetadataRecord& change : changes) records.push_back(std::move(change));
 }
 
 template <class Request, class Response>
@@ -184,6 +213,7 @@ Decision<IncrementalAlterConfigsResponse> Controller::alter_configs(
          decision.answer);
   }
   clear_elr_as_needed(decision.records);
+  renew_epochs_as_needed(*image_, decision.records);
   finish(request, decision);
   return decision;
 }
@@ -204,6 +234,7 @@ Decision<AlterConfigsResponse> Controller::alter_configs(const AlterConfigsReque
          decision.answer);
   }
   clear_elr_as_needed(decision.records);
+  renew_epochs_as_needed(*image_, decision.records);
   finish(request, decision);
   return decision;
 }

@@ -5,6 +5,7 @@
 #include "broker/engine/log/storage/disk_budget.h"
 #include "broker/engine/replication/partition/partition.h"
 #include "broker/machines/log/mirror_batches.h"
+#include "common/protocol/api/mirror_truncation.h"
 #include "common/protocol/records/batch_patch.h"
 
 namespace highwater::engine {
@@ -38,6 +39,8 @@ void Partition::append_mirrored(AppendJob& job) {
 // A client may add a read-only partition to its transaction. The marker would take an offset of the source.
 bool Partition::skips_marker(const log::BatchFacts& batch) const {
   if (batch.kind != log::BatchKind::control || store_.settings().mirror.empty()) return false;
+  // Open transactions are cut off. A marker could end an earlier one, whose own marker is gone with the tail.
+  if (api::is_truncating_mirror(store_.settings().mirror)) return true;
   const log::ProducerEntry* const producer = store_.admission().producers().find(batch.producer_id);
   return producer == nullptr || !producer->has_open_transaction();
 }

@@ -63,7 +63,23 @@ LogTruncator::LogTruncator(io::Reactor& reactor, Logger logger, HostedPartitions
       tasks_(reactor.ready()) {}
 
 void LogTruncator::truncate(const TopicPartition& partition, Offset end, Reply<ErrorCode> reply) {
+  if (const auto serving = partitions_.serving(partition); serving.has_value() && (*serving)->is_online()) {
+    // A leader refuses a mirror's truncation into what it has compacted, but each replica compacts by itself.
+    const Partition& follower = *(*serving)->partition;
+    const LogStore& store = follower.store();
+    if (!store.settings().mirror.empty() && follower.compacted_to > end && end > store.start())
+      return copy_again(partition, store.start(), std::move(reply));
+  }
   request(partition, {end}, std::move(reply));
+}
+
+void LogTruncator::truncate_leader(const TopicPartition& partition, Offset end, Reply<ErrorCode> reply) {
+  if (const auto serving = partitions_.serving(partition); serving.has_value()) {
+    Assignment leaderless = (*serving)->assignment;
+    leaderless.leader = no_node;
+    (*serving)->partition->assign(leaderless);
+  }
+  begin(partition, {end}, std::move(reply));
 }
 
 void LogTruncator::restart(const TopicPartition& partition, Offset start, Reply<ErrorCode> reply) {

@@ -21,6 +21,8 @@ class LogTruncator {
   // Both first set committed records aside, and reply KAFKA_STORAGE_ERROR while that is not done: call again later.
   // On success the log ends at or before `end`. An assignment that arrives meanwhile is applied afterwards.
   void truncate(const TopicPartition& partition, Offset end, Reply<ErrorCode> reply);
+  // The same for a leader, which has set its records aside. It leads again afterwards, in the same epoch.
+  void truncate_leader(const TopicPartition& partition, Offset end, Reply<ErrorCode> reply);
   // Empties the log and restarts it at `start`. A compacted log that restarts below its end is copied again: it is
   // suspect until it is back in the ISR.
   void restart(const TopicPartition& partition, Offset start, Reply<ErrorCode> reply);

@@ -154,6 +154,13 @@ io::Task<void> SetAside::run(HostedPartition& hosted, Copy& copy) {
                  written ? fmt::format("set aside in {}", path) : "not set aside: " + written.error().text);
     co_return;
   }
+  if (copy.reason == Reason::mirrored) {
+    if (!written) copy.state = Copy::State::failed;
+    logger_.warn("A mirror replaces {}. {}", records,
+                 written ? fmt::format("They are set aside in {} for {} ms", path, options_.retention.ms())
+                         : "It waits until they can be set aside: " + written.error().text);
+    co_return;
+  }
   const bool may_drop = copy.is_optional || partition.store().settings().unclean_leader_election;
   if (copy.reason == Reason::outdated && (written || may_drop)) {
     logger_.warn("The leader's compacted log replaces {}. They may include deleted keys, and are {}", records,

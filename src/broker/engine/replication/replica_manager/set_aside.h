@@ -24,10 +24,12 @@ class SetAside {
   };
   // diverged: the leader lacks the records. deleted: they lie below its log start offset, which is usually no loss.
   // outdated: a compacted log is copied again, which is a loss only if the leader's log turns out to be damaged.
-  enum class Reason : std::uint8_t { diverged, deleted, outdated };
+  // mirrored: a mirror continues the leader's log from before them.
+  enum class Reason : std::uint8_t { diverged, deleted, outdated, mirrored };
 
   SetAside(io::Reactor& reactor, Logger logger, HostedPartitions& partitions, Options options);
 
+  bool is_enabled() const { return options_.retention > Duration{}; }
   // Whether dropping the records from `from` on would drop committed ones of a follower.
   bool is_needed(const Partition& partition, Offset from) const;
   // True if the records from `from` to the log end may be dropped now, still in that epoch. False if the copy takes
