@@ -7,16 +7,17 @@ highwater_module(mirror/cli COLD
   DEPS cli/commands cli/comparison cli/framework cli/queries cli/service_client cli/verify client/internal common/auth/bearer common/http common/io/linux
     common/io/tls common/link common/machines/sasl common/program common/protocol/api common/protocol/messages common/protocol/records connect/api
     mirror/clusters mirror/inventory serde/datetime)
-highwater_module(mirror/copier DEPS client/internal common/foundation/json common/link common/protocol/messages common/protocol/records)
+highwater_module(mirror/machine DEPS client/internal common/foundation/json TEST_DEPS mirror/inventory)
+highwater_module(mirror/copier DEPS client/internal common/link common/protocol/messages common/protocol/records mirror/machine)
 highwater_module(mirror/connector CONNECTORS offset_mirror
   DEPS client/internal common/auth/bearer common/http common/io/linux common/protocol/api common/protocol/messages
-    connect/api connect/connectors/web/client mirror/clusters mirror/copier mirror/inventory)
+    connect/api connect/connectors/web/client common/protocol/records mirror/clusters mirror/copier mirror/inventory mirror/machine)
 highwater_module(mirror/mirror_maker/command COLD
   DEPS common/auth/providers common/foundation/regex common/http connect/api connect/runtime/cluster connect/runtime/config service/host
     service/main)
 highwater_module(mirror/mirror_maker/connectors PARSER CONNECTORS mirror_maker
   DEPS client/internal common/foundation/crypto common/foundation/wire common/http common/io/linux common/protocol/api connect/api
-    mirror/clusters mirror/copier)
+    mirror/clusters mirror/copier mirror/machine)
 
 highwater_subcommand(command mirror mirror/cli)
 highwater_subcommand(command mirror-maker mirror/mirror_maker/command)

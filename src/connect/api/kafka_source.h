@@ -99,6 +99,12 @@ struct Receipt {
   std::int64_t offset = 0;  // in the worker's cluster
 };
 
+struct Undelivered {
+  std::uint32_t stream = 0;
+  std::int64_t source_offset = 0;
+  std::string reason;
+};
+
 // Its records go through converters and transforms as values of the type BYTES. With ByteArrayConverter and without
 // transforms, they go straight to the producer.
 class CopyingSourceTask : public SourceTask {
@@ -107,6 +113,14 @@ class CopyingSourceTask : public SourceTask {
   virtual std::span<const CopiedRecord> records() const = 0;
   // These records were acknowledged, and their transaction was committed. In the order of each partition.
   virtual void on_receipts(std::span<const Receipt> receipts) = 0;
+
+  // As in the stream's SourceOffset.
+  virtual Json partition_of(std::uint32_t stream) const = 0;
+  // The stream goes back to that record, and the rest of its records in records() are dropped. Returns the position
+  // that replaces those returned so far, or nothing if the stream has gone back that far already.
+  virtual std::optional<SourceOffset> rewind(const Undelivered& record) = 0;
+  // That record has aborted a transaction of an earlier task. It is not to be sent again before the delay is over.
+  virtual void hold_back(const Json& partition, const Undelivered& record, Milliseconds delay) = 0;
 };
 
 }  // namespace highwater::connect

@@ -1,14 +1,19 @@
 // `create` and `failback`: builds a connector's configuration, and waits until its task has accepted the topics.
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
+#include <chrono>
 #include <cstdlib>
+#include <set>
 #include <utility>
 
 #include "common/foundation/base/try.h"
+#include "common/http/url.h"
 #include "connect/api/config.h"
+#include "mirror/cli/listing.h"
 #include "mirror/cli/mirror.h"
 #include "mirror/cli/output.h"
+#include "mirror/cli/reverse_options.h"
 #include "mirror/cli/source_file.h"
 #include "mirror/clusters/filters.h"
 
@@ -51,22 +56,54 @@ Result<void> add_filters(const Endpoint& worker, const Arguments& arguments, Pro
   return {};
 }
 
-Result<void> add_options(const Endpoint& worker, const Arguments& arguments, Properties& config) {
+// The URL is as the other worker reached it.
+bool is_on_other_machine(const std::string& registry, const Properties& config) {
+  const auto is_loopback = [](const std::string& urls) {
+    const auto url = http::Url::parse(connect::trim(urls.substr(0, urls.find(','))));
+    return url && url->is_loopback();
+  };
+  const std::string servers(connect::trimmed_value(config, "source.cluster.bootstrap.servers"));
+  return is_loopback(registry) && !is_loopback("http://" + servers);
+}
+
+// The file and the options take precedence over what a forward mirror knew. A login stays with its registry.
+Result<void> add_registries(const Arguments& arguments, const SourceFile& source, const ReverseOptions& reverse,
+                            Properties& config) {
+  const auto known = reverse.source_registry.find("source.schema.registry.url");
+  const bool is_known = known != reverse.source_registry.end() && !known->second.empty();
+  for (const auto& [key, value] : source.registry) config["source." + key] = value;
+  if (source.registry.empty() && is_known && !is_on_other_machine(known->second, config)) {
+    config.insert(reverse.source_registry.begin(), reverse.source_registry.end());
+  } else if (source.registry.empty()) {
+    if (arguments.has("--target-registry"))
+      return failure("--target-registry needs schema.registry.url in the file of --source.");
+    if (is_known)
+      print_warnings(
+          {"Schemas are not copied back: the old mirror reached their registry on its own machine. Add "
+           "schema.registry.url to the file of --source, and repeat the command with --replace."});
+    return {};
+  }
+  const char* variable = std::getenv("HIGHWATER_REGISTRY_URL");
+  const std::string usual = variable != nullptr && *variable != '\0' ? variable : "http://localhost:8081";
+  if (is_known && !arguments.has("--target-registry"))
+    config.insert(reverse.target_registry.begin(), reverse.target_registry.end());
+  config.emplace("target.schema.registry.url", arguments.text("--target-registry").value_or(usual));
+  return {};
+}
+
+// For keys that the task applies once for each value.
+std::string new_token() { return std::to_string(std::chrono::system_clock::now().time_since_epoch().count()); }
+
+Result<void> add_options(const Endpoint& worker, const Arguments& arguments, const ReverseOptions& reverse,
+                         Properties& config) {
   config["connector.class"] = mirror_class;
   HW_TRY(add_filters(worker, arguments, config));
   HW_ASSIGN(const SourceFile source,
             read_source_file(arguments.text("--source").value_or(""), arguments.text("--source-server")));
   print_warnings(source.warnings);
   for (const auto& [key, value] : source.cluster) config["source.cluster." + key] = value;
-  for (const auto& [key, value] : source.registry) config["source." + key] = value;
-  if (!source.registry.empty()) {
-    const char* variable = std::getenv("HIGHWATER_REGISTRY_URL");
-    config["target.schema.registry.url"] =
-        arguments.text("--target-registry")
-            .value_or(variable != nullptr && *variable != '\0' ? variable : "http://localhost:8081");
-  } else if (arguments.has("--target-registry")) {
-    return failure("--target-registry needs schema.registry.url in the file of --source.");
-  }
+  HW_TRY(add_registries(arguments, source, reverse, config));
+  if (arguments.has("--set-aside")) config["mirror.set.aside"] = new_token();
   if (arguments.has("--acls")) config["sync.topic.acls.enabled"] = "true";
   for (const std::string& setting : arguments.values("--set")) {
     const std::size_t equals = setting.find('=');
@@ -74,6 +111,43 @@ Result<void> add_options(const Endpoint& worker, const Arguments& arguments, Pro
     config[setting.substr(0, equals)] = setting.substr(equals + 1);
   }
   return {};
+}
+
+// Of the topics that have ended, for mirror.continue.at.
+Json recorded_ends(const Json& report) {
+  Json ends = Json::object();
+  for (const Json& topic : report["topics"].items()) {
+    if (!has_ended(topic)) continue;
+    Json& of_topic = ends.add(topic["topic"].text(), Json::array());
+    for (const Json& partition : topic["partitions"].items()) of_topic.push(partition["end"]);
+  }
+  return ends;
+}
+
+// For mirror.continue.acls: the old source has them too, and must lose those that were revoked since.
+Result<std::string> copied_acls(const Invocation& call) {
+  HW_ASSIGN(const Json stored, call.worker.call("GET", "/connectors/" + http::escape(call.name) + "/offsets"));
+  Json acls = Json::array();
+  for (const Json& entry : stored["offsets"].items())
+    if (auto acl = Json::parse(entry["partition"]["acl"].text()); acl && acl->is_array()) acls.push(std::move(*acl));
+  return acls.dump();
+}
+
+void tell_set_aside(const Json& earlier, const Json& report) {
+  std::set<std::string> known;
+  for (const Json& topic : earlier["topics"].items())
+    for (const Json& partition : topic["partitions"].items())
+      known.insert(partition_name(topic, partition) + partition["set_aside"].dump());
+  for (const Json& topic : report["topics"].items()) {
+    for (const Json& partition : topic["partitions"].items()) {
+      const Json& range = partition["set_aside"];
+      const std::string name = partition_name(topic, partition);
+      if (range.is_null() || known.contains(name + range.dump())) continue;
+      print_warnings(
+          {fmt::format("{0}: offsets {1} to {2} are set aside in *.{0}.*.set-aside.log, in its leader's log directory.",
+                       name, range.at(0).text(), range.at(1).as_int().value_or(0) - 1)});
+    }
+  }
 }
 
 void print_worker_warnings(const Invocation& call, const Properties& config) {
@@ -88,7 +162,8 @@ void print_worker_warnings(const Invocation& call, const Properties& config) {
 
 // Returns the report of a task that has accepted the configuration.
 Result<Json> await_start(const Invocation& call, const Mirror& mirror, const Properties& config) {
-  HW_ASSIGN(auto view, mirror.wait(call.arguments, [](const Json& report) {
+  HW_ASSIGN(auto view, mirror.wait(call.arguments, [&](const Json& report) {
+    if (has_ended(report) && config.contains("mirror.restart")) return false;
     return report["state"].text() != "checking" && report["checked"].as_bool() != false;
   }));
   if (!view)
@@ -108,11 +183,19 @@ Result<Json> await_start(const Invocation& call, const Mirror& mirror, const Pro
   return std::move(view->report);
 }
 
-Result<int> start(const Invocation& call, const Properties& config) {
+Result<int> start(const Invocation& call, Properties config) {
   Mirror mirror(call.worker, call.name);
   const Result<Mirror> existing = Mirror::open(call.worker, call.name);
   if (existing && !call.arguments.has("--replace"))
     return failure(fmt::format("Mirror '{}' already exists. Use --replace to change it.", call.name));
+  const Json earlier = existing ? existing->view().value_or(MirrorView()).report : Json();
+  if (has_ended(earlier)) {
+    config["mirror.restart"] = new_token();
+    // A failback knows later ends.
+    if (call.arguments.command() == "create") config["mirror.continue.at"] = recorded_ends(earlier).dump();
+    config.erase("mirror.state");
+    config.erase("mirror.state.topics");
+  }
   HW_TRY(existing ? mirror.replace(config) : mirror.create(config));
   print_worker_warnings(call, config);
   Result<Json> report = await_start(call, mirror, config);
@@ -135,7 +218,10 @@ Result<int> start(const Invocation& call, const Properties& config) {
       refusals += fmt::format("{}: {}\n", topic["topic"].text(), topic["error"].text());
     }
   }
-  const int status = tell_done(call, existing ? "Updated" : "Created", " with " + counted(accepted, "topic"));
+  tell_set_aside(earlier, *report);
+  const char* const changed = has_ended(earlier) ? "Restarted" : "Updated";
+  const int status = tell_done(call, existing ? changed : "Created", " with " + counted(accepted, "topic"));
+  tell_left_out(mirror);
   if (!refusals.empty()) return failure(refusals);
   return status;
 }
@@ -166,29 +252,34 @@ Result<int> create_mirror(const Invocation& call) {
     if (const Result<Mirror> existing = Mirror::open(call.worker, call.name))
       for (const char* key : {"mirror.state", "mirror.state.topics", "mirror.accept.loss", "mirror.continue.at"})
         if (existing->config().contains(key)) config[key] = existing->config()[key].text();
-  HW_TRY(add_options(call.worker, call.arguments, config));
+  HW_TRY(add_options(call.worker, call.arguments, {}, config));
   return start(call, config);
 }
 
 Result<int> fail_back(const Invocation& call) {
   HW_ASSIGN(const Mirror forward, Mirror::open(call.worker, call.name));
   HW_ASSIGN(const Json report, forward.report());
-  Json ends = Json::object();
+  const Json ends = recorded_ends(report);
   std::vector<std::string> ended;
-  for (const Json& topic : report["topics"].items()) {
-    if (!has_ended(topic)) continue;
-    Json& of_topic = ends.add(ended.emplace_back(topic["topic"].text()), Json::array());
-    for (const Json& partition : topic["partitions"].items()) of_topic.push(partition["end"]);
-  }
+  for (const auto& [topic, offsets] : ends.members()) ended.push_back(topic);
   if (ended.empty())
     return failure(
         fmt::format("Mirror '{}' is neither promoted nor failed over, so there is nothing to bring back.", call.name));
-  Properties config{{"mirror.continue.at", ends.dump()}};
-  for (const char* key : {"topics", "topics.exclude", "groups", "groups.exclude", "config.properties.exclude"})
-    if (forward.config().contains(key)) config[key] = forward.config()[key].text();
+  ReverseOptions reverse = reverse_options(properties_of(forward.config()));
+  Properties config = reverse.kept;
+  config["mirror.continue.at"] = ends.dump();
+  if (config.contains("sync.topic.acls.enabled")) {
+    HW_ASSIGN(config["mirror.continue.acls"], copied_acls(call));
+  }
   // The pattern also brings back topics that were created since, but must not reach those that are still mirrored.
   if (!has_ended(report)) config["topics"] = topics_pattern(ended);
-  HW_TRY(add_options(call.worker, call.arguments, config));
+  HW_TRY(add_options(call.worker, call.arguments, reverse, config));
+  std::erase_if(reverse.dropped, [&](const std::string& key) { return config.contains(key); });
+  if (!reverse.dropped.empty())
+    print_warnings(
+        {fmt::format("These keys describe one cluster, and are not carried over: {}. Use --set for those "
+                     "that the way back needs.",
+                     fmt::join(reverse.dropped, ", "))});
   HW_ASSIGN(const Endpoint worker, open_other_worker(call.arguments));
   return start({worker, call.arguments, call.arguments.text("--name").value_or(call.name + "-back")}, config);
 }

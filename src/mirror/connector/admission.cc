@@ -9,6 +9,7 @@
 #include "common/foundation/base/try.h"
 #include "common/protocol/api/error_code.h"
 #include "common/protocol/api/mirror.h"
+#include "common/protocol/api/mirror_truncation.h"
 #include "mirror/connector/topic_requests.h"
 
 namespace highwater::connect::offset_mirror {
@@ -20,10 +21,16 @@ using Verdicts = std::map<std::string, Result<Admitted>>;
 
 constexpr std::size_t topics_per_request = 200;
 
+bool is_compacted(const kafka::Settings& settings) {
+  const auto policy = settings.find("cleanup.policy");
+  return policy != settings.end() && policy->second.value.value_or("").contains("compact");
+}
+
 class Admission {
  public:
-  Admission(mirroring::Clusters& clusters, const Candidates& candidates, const Ends& continue_at)
-      : clusters_(clusters), candidates_(candidates), continue_at_(continue_at) {}
+  Admission(mirroring::Clusters& clusters, mirror::CopierThread& copier, const Candidates& candidates,
+            const Ends& continue_at)
+      : clusters_(clusters), copier_(copier), candidates_(candidates), continue_at_(continue_at) {}
 
   TaskResult<> judge(const Names& names, Verdicts& verdicts) {
     HW_TRY(read_source(names));
@@ -32,10 +39,13 @@ class Admission {
     for (const std::string& name : names) {
       const bool exists = candidates_.target.contains(name);
       const auto& settings = target_settings.at(name);
+      Admitted admitted{.source = candidates_.source.at(name), .exists = exists};
       if (!settings && mirroring::is_denied(settings.error())) deny(name, "DESCRIBE_CONFIGS", Side::target);
       if (!refusals_.contains(name)) {
-        if (exists && !settings) return mirroring::cluster_error(Side::target, settings.error());
-        HW_TRY(exists ? check_existing(name, *settings) : check_creation(name));
+        if (exists && !settings)
+          HW_TRY(postpone(name, mirroring::cluster_error(Side::target, settings.error()).error()));
+        if (exists && settings) HW_TRY(check_existing(name, *settings, admitted));
+        if (!exists) HW_TRY(check_creation(name));
       }
       if (auto refusal = refusals_.extract(name)) {
         verdicts.emplace(name, failure(std::move(refusal.mapped())));
@@ -44,7 +54,8 @@ class Admission {
       kafka::Settings& own = source_settings_.at(name);
       pin_defaults(own);
       std::erase_if(own, [](const auto& entry) { return entry.second.is_default; });
-      verdicts.emplace(name, Admitted{candidates_.source.at(name), std::move(own), exists});
+      admitted.settings = std::move(own);
+      verdicts.emplace(name, std::move(admitted));
     }
     source_settings_.clear();
     return {};
@@ -54,6 +65,18 @@ class Admission {
   void deny(const std::string& name, std::string_view right, Side side) {
     refusals_.emplace(name, fmt::format("The mirror's user on the {} needs the right {} on topic {}",
                                         side == Side::source ? "source" : "target", right, name));
+  }
+
+  // The other topics need not wait. The next discovery looks at this one again.
+  TaskResult<> postpone(const std::string& name, TaskError error) {
+    if (candidates_.is_first) return std::unexpected(std::move(error));
+    refusals_.emplace(name, fmt::format("Topic {} cannot be checked yet. {}", name, error.text));
+    return {};
+  }
+
+  TaskResult<> refuse(const std::string& name, std::string sentence) {
+    refusals_.emplace(name, std::move(sentence));
+    return {};
   }
 
   TaskResult<> deny_all(const kafka::Result<Names>& denied, std::string_view right, Side side) {
@@ -70,7 +93,7 @@ class Admission {
       } else if (mirroring::is_denied(settings.error())) {
         deny(name, "DESCRIBE_CONFIGS", Side::source);
       } else {
-        return mirroring::cluster_error(Side::source, settings.error());
+        HW_TRY(postpone(name, mirroring::cluster_error(Side::source, settings.error()).error()));
       }
     }
     return {};
@@ -108,49 +131,81 @@ class Admission {
     return refuse_by(name, valid.error());
   }
 
-  TaskResult<> check_existing(const std::string& name, const kafka::Settings& settings) {
+  TaskResult<> check_existing(const std::string& name, const kafka::Settings& settings, Admitted& admitted) {
     const std::string owner = owner_of(settings), upstream = owner_of(source_settings_.at(name));
     const std::int32_t count = candidates_.target.at(name).partitions;
-    const auto refuse = [&](std::string sentence) {
-      refusals_.emplace(name, std::move(sentence));
-      return TaskResult<>();
-    };
-    if (owner == candidates_.owner) return {};
-    if (!upstream.empty())
-      return refuse(fmt::format(
-          "Topic {} exists on the target, and on the source it is itself a mirror ({}), so this could be a loop of "
-          "mirrors. Promote that mirror first, or delete the target topic",
-          name, upstream));
-    if (!owner.empty())
+    const bool is_being_cut = owner == candidates_.owner + std::string(api::mirror_truncating_suffix);
+    const bool is_own = is_being_cut || owner == candidates_.owner;
+    if (owner == candidates_.owner && !candidates_.diverged.contains(name)) return {};
+    if (!is_own && !upstream.empty())
       return refuse(
-          fmt::format("The target topic {} belongs to another mirror ({}). Delete or exclude it", name, owner));
-    if (count > candidates_.source.at(name).partitions)
+          name,
+          fmt::format(
+              "Topic {} exists on the target, and on the source it is itself a mirror ({}), so this could be a loop of "
+              "mirrors. Promote that mirror first, or delete the target topic",
+              name, upstream));
+    if (!is_own && !owner.empty())
       return refuse(
-          fmt::format("The target topic {} has {} partitions, more than the source's {}. Delete or exclude it", name,
-                      count, candidates_.source.at(name).partitions));
-    const auto recorded = continue_at_.find(name);
-    std::vector<std::int64_t> expected =
-        recorded == continue_at_.end() ? std::vector<std::int64_t>() : recorded->second;
-    expected.resize(static_cast<std::size_t>(count));
+          name, fmt::format("The target topic {} belongs to another mirror ({}). Delete or exclude it", name, owner));
+    if (count > admitted.source.partitions)
+      return refuse(
+          name, fmt::format("The target topic {} has {} partitions, more than the source's {}. Delete or exclude it",
+                            name, count, admitted.source.partitions));
     kafka::Partitions partitions;
     for (std::int32_t index = 0; index < count; ++index) partitions.insert({name, index});
-    for (const auto& [partition, end] : clusters_.target.list_offsets(partitions, kafka::latest)) {
-      if (!end) return mirroring::cluster_error(Side::target, end.error());
-      const std::int64_t wanted = expected[static_cast<std::size_t>(partition.index)];
-      if (*end == wanted) continue;
-      if (recorded == continue_at_.end())
-        return refuse(
-            fmt::format("The target topic {0} holds other data: {0}-{1} ends at offset {2}. Delete or exclude it", name,
-                        partition.index, *end));
-      return refuse(fmt::format(
-          "The target topic {0} cannot be continued: {0}-{1} ends at offset {2}, but the former mirror ended at offset "
-          "{3}. Export the records behind that, and delete the topic",
-          name, partition.index, *end, wanted));
+    kafka::Admin target = clusters_.target.with({.waits_for_leaders = candidates_.is_first});
+    for (const auto& [partition, end] : target.list_offsets(partitions, kafka::latest)) {
+      if (!end) return postpone(name, mirroring::cluster_error(Side::target, end.error()).error());
+      admitted.is_continued |= *end > 0 || is_being_cut;
     }
-    return {};
+    if (!admitted.is_continued) return {};
+    DivergedTail tail{Uuid::from_text(candidates_.target.at(name).id).value_or(Uuid()),
+                      {count, is_compacted(settings) || is_compacted(source_settings_.at(name))}};
+    if (const auto recorded = continue_at_.find(name);
+        recorded != continue_at_.end() && !candidates_.diverged.contains(name))
+      tail.query.recorded_ends = recorded->second;
+    if (is_being_cut) {
+      admitted.tail = std::move(tail);
+      return {};
+    }
+    const auto prefixes = copier_.find_prefixes({{name, tail.query}}).at(name);
+    if (!prefixes) return postpone(name, retriable(prefixes.error().text).error());
+    if (std::ranges::any_of(*prefixes, &mirror::PartitionPrefix::has_tail)) admitted.tail = tail;
+    return check_prefixes(name, *prefixes, is_own || tail.query.recorded_ends);
+  }
+
+  // A tail of aborted records and markers is cut without a question.
+  TaskResult<> check_prefixes(const std::string& name, const std::vector<mirror::PartitionPrefix>& prefixes,
+                              bool is_known_copy) {
+    using Prefix = mirror::PartitionPrefix;
+    const auto index_of = [&](auto found) { return found - prefixes.begin(); };
+    const bool is_related =
+        is_known_copy || std::ranges::any_of(prefixes, [](const Prefix& one) { return one.prefix.has_common_record; });
+    const auto used = std::ranges::find_if(prefixes, [](const Prefix& one) { return one.copy_end > 0; });
+    if (!is_related && used != prefixes.end())
+      return refuse(
+          name, fmt::format("The target topic {0} holds other data: {0}-{1} ends at offset {2}. Delete or exclude it",
+                            name, index_of(used), used->copy_end));
+    const auto apart = std::ranges::find_if(prefixes, [](const Prefix& one) { return !one.prefix.end; });
+    if (apart != prefixes.end())
+      return refuse(
+          name,
+          fmt::format("The target topic {0} cannot be continued: {0}-{1} has differed from the source since before "
+                      "its start. Save its records and delete it, or exclude it",
+                      name, index_of(apart)));
+    const auto own = std::ranges::find_if(prefixes, &Prefix::has_own_records);
+    if (own == prefixes.end() || candidates_.may_set_aside) return {};
+    const auto others = std::ranges::count_if(prefixes, &Prefix::has_own_records) - 1;
+    return refuse(
+        name,
+        fmt::format("The target topic {0} has records that the source lacks: offsets {2} to {3} of {0}-{1}{4}. Repeat "
+                    "the command with --set-aside, which saves them and cuts them off, or exclude the topic",
+                    name, index_of(own), *own->prefix.end, own->copy_end - 1,
+                    others > 0 ? fmt::format(", and the tails of {} more partitions", others) : ""));
   }
 
   mirroring::Clusters& clusters_;
+  mirror::CopierThread& copier_;
   const Candidates& candidates_;
   const Ends& continue_at_;
   std::map<std::string, kafka::Settings> source_settings_;
@@ -159,8 +214,9 @@ class Admission {
 
 }  // namespace
 
-TaskResult<Verdicts> admit(mirroring::Clusters& clusters, const Candidates& candidates, const Ends& continue_at) {
-  Admission admission(clusters, candidates, continue_at);
+TaskResult<Verdicts> admit(mirroring::Clusters& clusters, mirror::CopierThread& copier, const Candidates& candidates,
+                           const Ends& continue_at) {
+  Admission admission(clusters, copier, candidates, continue_at);
   Verdicts verdicts;
   Names names;
   for (const auto& entry : candidates.source) {
@@ -171,14 +227,8 @@ TaskResult<Verdicts> admit(mirroring::Clusters& clusters, const Candidates& cand
   return verdicts;
 }
 
-bool is_local_setting(const std::string& key) {
-  return key.starts_with("remote.") || key.starts_with("local.retention.") || key.ends_with(".throttled.replicas") ||
-         key == "min.insync.replicas" || key == "unclean.leader.election.enable";
-}
-
 void pin_defaults(kafka::Settings& source) {
-  for (const char* key : {"cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms",
-                          "min.compaction.lag.ms", "max.message.bytes", "message.timestamp.type"}) {
+  for (const char* key : mirroring::pinned_settings) {
     const auto found = source.find(key);
     if (found == source.end()) continue;
     found->second.is_default = found->second.is_read_only = false;

@@ -111,7 +111,9 @@ class MirrorTask final : public SelfWritingSourceTask {
 
   // task_topics.cc
   TaskResult<> find_own_topics();
+  TaskResult<> start_again();
   TaskResult<> discover();
+  void add_candidates(const mirroring::FoundTopics& source, Candidates& candidates);
   TaskResult<> check_source_cluster(std::string& id);
   TaskResult<> check_first_start(const std::map<std::string, Result<Admitted>>& verdicts,
                                  const mirroring::FoundTopics& found);
@@ -119,6 +121,8 @@ class MirrorTask final : public SelfWritingSourceTask {
   void follow_topic(const std::string& name, const mirroring::FoundTopics& source,
                     const mirroring::FoundTopics& target);
   void forget_topic(const std::string& name);
+  // Returns whether the tail is still there.
+  Result<bool> advance_cut(const std::string& name, Admitted& admitted);
   TaskResult<> create_topics();
   kafka::Result<void> prepare_topic(const std::string& name, const Admitted& admitted);
   void hand_to_copier();

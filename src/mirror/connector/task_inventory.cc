@@ -240,7 +240,7 @@ TaskResult<bool> MirrorTask::sync_schemas() {
   HW_ASSIGN(const bool is_done, schemas_->sync(store_, topic_scope(), inventory_.inventory()));
   if (!is_done) return false;
   schemas_synced_at_ = now;
-  if (schemas_->plan()->held.empty()) copier_->with([](mirror::Copier& copier) { copier.release(); });
+  copier_->with([this](mirror::Copier& copier) { copier.release(schemas_->plan()->held); });
   return true;
 }
 

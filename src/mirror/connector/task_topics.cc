@@ -37,10 +37,26 @@ std::optional<std::string> source_named_by(std::string_view value, const std::st
   return std::string(value.substr(space + 1));
 }
 
+TaskResult<> nothing_written(const std::vector<std::string>& refusals) {
+  std::string text;
+  for (std::size_t i = 0; i < std::min(refusals.size(), refusals_shown); ++i) text += refusals[i] + ". ";
+  if (refusals.size() > refusals_shown)
+    text += fmt::format("{} more topics are refused. ", refusals.size() - refusals_shown);
+  return fatal(text + "Nothing was written");
+}
+
+bool has_diverged(const TopicState& topic) {
+  return std::ranges::any_of(topic.partitions, [](const mirror::Checkpoint& one) {
+    return one.fault && one.fault->kind == mirror::Fault::Kind::truncated;
+  });
+}
+
 }  // namespace
 
 // Topics whose state was never stored, or was deleted. Without the source, so that a failover includes them.
 TaskResult<> MirrorTask::find_own_topics() {
+  if (const std::string& request = config_.text("mirror.restart"); !request.empty() && request != state().restarted)
+    HW_TRY(start_again());
   // A new mirror checks them like any other topic.
   if (state().source_cluster_id || options_.wanted == Wanted::failover) {
     const auto found = mirroring::find_topics(clusters_.target, [this](const std::string& name) {
@@ -65,7 +81,39 @@ TaskResult<> MirrorTask::find_own_topics() {
       store_.save_soon();
     }
   }
+  if (groups_)
+    copier_->with([this](mirror::Copier& copier) {
+      copier.set_group_filter([filter = mirroring::NameFilter(config_, "groups")](const std::string& group) {
+        return filter.matches(group);
+      });
+    });
   has_own_topics_ = true;
+  return {};
+}
+
+// After a drill. The recorded ends, which a failback needs, stay unless every topic can be continued.
+TaskResult<> MirrorTask::start_again() {
+  const bool is_over = has_ended(state().phase) && options_.wanted == Wanted::mirror &&
+                       std::ranges::all_of(state().topics, [](const auto& one) { return has_ended(one.second.phase); });
+  if (is_over) {
+    const MirrorState ended = state();
+    state().phase = Phase::mirroring;
+    state().topics.clear();
+    TaskResult<> discovered = discover();
+    if (discovered && !refused_.empty()) {
+      std::vector<std::string> refusals;
+      for (const auto& entry : refused_) refusals.push_back(entry.second);
+      discovered = nothing_written(refusals);
+    }
+    if (!discovered) {
+      state() = ended;
+      admitted_.clear();
+      return discovered;
+    }
+    notes_.clear();
+  }
+  state().restarted = config_.text("mirror.restart");
+  store_.save_soon();
   return {};
 }
 
@@ -99,25 +147,23 @@ TaskResult<> MirrorTask::discover() {
   HW_TRY(follow_topics(*source, *target));
 
   Candidates candidates{.target = std::move(*target), .owner = context_.connector_name() + " " + cluster_id};
-  if (const std::int64_t replicas = config_.integer("replication.factor"); replicas > 0)
-    candidates.replicas = static_cast<std::int16_t>(replicas);
-  for (const auto& entry : *source) {
-    const auto known = state().topics.find(entry.first);
-    if (known == state().topics.end() ? options_.wanted_of(entry.first) != Wanted::failover
-                                      : known->second.phase == Phase::mirroring && !known->second.source_id)
-      candidates.source.insert(entry);
-  }
-  HW_ASSIGN(auto verdicts, admit(clusters_, candidates, options_.continue_at));
-  const bool is_first = !state().source_cluster_id;
+  add_candidates(*source, candidates);
+  HW_ASSIGN(auto verdicts, admit(clusters_, *copier_, candidates, options_.continue_at));
+  const bool is_first = candidates.is_first;
   if (is_first) {
     HW_TRY(check_first_start(verdicts, *source));
     state().source_cluster_id = cluster_id;
-    store_.save_soon();
+    const Json acls = Json::parse(config_.text("mirror.continue.acls")).value_or(Json());
+    for (const Json& acl : acls.items()) state().acls.emplace(acl.dump(), read_acl(acl.dump()));
   }
+  // The consent is for the tails of today.
+  if (candidates.may_set_aside) state().set_aside = config_.text("mirror.set.aside");
+  if (is_first || candidates.may_set_aside) store_.save_soon();
   const auto known_refusals = std::exchange(refused_, {});
   for (auto& [name, verdict] : verdicts) {
     if (verdict) {
       verdict->is_initial = is_first;
+      if (candidates.diverged.contains(name)) forget_topic(name);
       if (known_refusals.contains(name)) refused_[name] = known_refusals.at(name);  // until it is created
       admitted_.emplace(name, std::move(*verdict));
       continue;
@@ -127,6 +173,24 @@ TaskResult<> MirrorTask::discover() {
   }
   has_discovered_ = true;
   return {};
+}
+
+void MirrorTask::add_candidates(const FoundTopics& source, Candidates& candidates) {
+  if (const std::int64_t replicas = config_.integer("replication.factor"); replicas > 0)
+    candidates.replicas = static_cast<std::int16_t>(replicas);
+  candidates.is_first = !state().source_cluster_id;
+  const std::string& consent = config_.text("mirror.set.aside");
+  candidates.may_set_aside = !consent.empty() && consent != state().set_aside;
+  for (const auto& [name, original] : source) {
+    const auto known = state().topics.find(name);
+    const bool is_mirrored = known != state().topics.end() && known->second.phase == Phase::mirroring;
+    if (is_mirrored && candidates.may_set_aside && has_diverged(known->second) &&
+        known->second.source_id == original.id)
+      candidates.diverged.insert(name);
+    if (known == state().topics.end() ? options_.wanted_of(name) != Wanted::failover
+                                      : (is_mirrored && !known->second.source_id) || candidates.diverged.contains(name))
+      candidates.source.emplace(name, original);
+  }
 }
 
 // A new mirror writes nothing unless it can do all that it is asked to.
@@ -147,13 +211,7 @@ TaskResult<> MirrorTask::check_first_start(const std::map<std::string, Result<Ad
         !offsets && mirroring::is_denied(offsets.error()))
       refusals.push_back("The mirror's user on the source needs the right DESCRIBE on group " + name);
   }
-  if (!refusals.empty()) {
-    std::string text;
-    for (std::size_t i = 0; i < std::min(refusals.size(), refusals_shown); ++i) text += refusals[i] + ". ";
-    if (refusals.size() > refusals_shown)
-      text += fmt::format("{} more topics are refused. ", refusals.size() - refusals_shown);
-    return fatal(text + "Nothing was written");
-  }
+  if (!refusals.empty()) return nothing_written(refusals);
   if (config_.flag("sync.topic.acls.enabled")) {
     const auto acls = clusters_.source.list_acls();
     if (!acls && acls.error().code != api::wire_code(api::ErrorCode::security_disabled))
@@ -198,10 +256,18 @@ void MirrorTask::follow_topic(const std::string& name, const FoundTopics& source
   const auto original = source.find(name), copy = target.find(name);
   const bool is_missing = copy == target.end() || copy->second.id != topic.target_id;
   // Twice, because a broker may not know a new topic yet.
-  if (std::exchange(notes.was_missing, is_missing) && is_missing) return forget_topic(name);
+  if (std::exchange(notes.was_missing, is_missing) && is_missing) {
+    context_.log().warn("The target topic {} was deleted. It is copied again if the source has it", name);
+    return forget_topic(name);
+  }
   if (is_missing || original == source.end() || !topic.source_id) return;
   const std::int32_t count = original->second.partitions;
-  if (!topic.source_id->empty() && original->second.id != *topic.source_id) return;
+  if (!topic.source_id->empty() && original->second.id != *topic.source_id) {
+    const auto is_unused = [](const mirror::Checkpoint& one) { return one.point && !one.has_begun() && !one.fault; };
+    if (std::cmp_less(count, topic.partitions.size()) || !std::ranges::all_of(topic.partitions, is_unused)) return;
+    context_.log().info("The source topic {} was recreated before anything of it was copied", name);
+    return forget_topic(name);
+  }
   if (std::cmp_less_equal(count, topic.partitions.size())) return;
   const auto added =
       copy->second.partitions < count ? clusters_.target.add_partitions(name, count) : kafka::Result<void>();
@@ -213,12 +279,30 @@ void MirrorTask::follow_topic(const std::string& name, const FoundTopics& source
 }
 
 void MirrorTask::forget_topic(const std::string& name) {
-  context_.log().warn("The target topic {} was deleted. It is copied again if the source has it", name);
   copier_->with([&](mirror::Copier& copier) { copier.remove_topic(name); });
   state().topics.erase(name);
   notes_.erase(name);
+  cuts_.clear();
+  if (groups_) groups_->withdraw_offers();
   if (groups_) groups_->start_over();
   store_.save_soon();
+}
+
+Result<bool> MirrorTask::advance_cut(const std::string& name, Admitted& admitted) {
+  if (!admitted.tail || admitted.is_cut) return false;
+  HW_ASSIGN(admitted.is_cut, cut_tail(clusters_.target, *copier_, owner(), name, *admitted.tail));
+  if (!admitted.is_cut) return true;
+  for (const auto& [index, range] : admitted.tail->set_aside)
+    context_.log().warn("Offsets {} to {} of {}-{} differed from the source, and are set aside on its brokers",
+                        range.first, range.second - 1, name, index);
+  const auto left = rewind_groups(clusters_.target, admitted.tail->ends);
+  if (!left) return failure(cluster_error(Side::target, left.error()).error().text);
+  for (const std::string& group : *left)
+    context_.report_error(
+        fmt::format("Group {} has members on the target or may not be changed, so it may be beyond "
+                    "the end of topic {}",
+                    group, name));
+  return false;
 }
 
 kafka::Result<void> MirrorTask::prepare_topic(const std::string& name, const Admitted& admitted) {
@@ -241,14 +325,21 @@ TaskResult<> MirrorTask::create_topics() {
   const Instant deadline = io::read_monotonic() + creation_time;
   for (auto entry = admitted_.begin(); entry != admitted_.end() && io::read_monotonic() < deadline;) {
     const std::string& name = entry->first;
-    const auto prepared = prepared_.contains(name) ? kafka::Result<void>() : prepare_topic(name, entry->second);
-    if (prepared) {
+    const Result<bool> has_tail = advance_cut(name, entry->second);
+    if (has_tail.value_or(false)) {
+      ++entry;
+      continue;
+    }
+    const auto prepared =
+        !has_tail || prepared_.contains(name) ? kafka::Result<void>() : prepare_topic(name, entry->second);
+    if (has_tail && prepared) {
       prepared_.insert(name);
       refused_.erase(name);
       ++entry;
       continue;
     }
-    const std::string reason = cluster_error(Side::target, prepared.error()).error().text;
+    const std::string reason =
+        has_tail ? cluster_error(Side::target, prepared.error()).error().text : has_tail.error().text;
     if (std::exchange(refused_[name], reason) != reason) context_.report_error(reason);
     entry = admitted_.erase(entry);
   }
@@ -265,8 +356,12 @@ TaskResult<> MirrorTask::create_topics() {
       TopicState& topic =
           state().topics[name] = {.source_id = admitted.source.id,
                                   .target_id = facts->id,
-                                  .initial_partitions = admitted.is_initial ? admitted.source.partitions : 0};
+                                  .initial_partitions = admitted.is_initial ? admitted.source.partitions : 0,
+                                  .is_continued = admitted.is_continued};
       topic.partitions.resize(static_cast<std::size_t>(admitted.source.partitions));
+      const DivergedTail tail = admitted.tail.value_or(DivergedTail());
+      for (const auto& [index, range] : tail.set_aside)
+        topic.partitions[static_cast<std::size_t>(index)].set_aside = range;
       notes_[name] = {};
       note_skipped_settings(name, admitted.settings);
       context_.log().info("Mirroring topic {} with {} partitions", name, admitted.source.partitions);
@@ -289,6 +384,7 @@ void MirrorTask::hand_to_copier() {
         continue;
       mirror::TopicPlan plan{name, uuid_of(*topic.source_id), uuid_of(topic.target_id), options_.start,
                              is_paused(name)};
+      if (topic.is_continued) plan.start = kafka::earliest;
       if (plan.start == kafka::latest) {
         // Partitions that come later are copied whole.
         const auto initial = std::min<std::ptrdiff_t>(topic.initial_partitions, std::ssize(topic.partitions));
@@ -336,10 +432,11 @@ void MirrorTask::note_skipped_settings(const std::string& name, const kafka::Set
   const auto excluded = mirroring::NameFilter::all_but(config_, "config.properties.exclude");
   auto& skipped = notes_.at(name).skipped_settings;
   skipped.clear();
+  notes_.at(name).has_settings = true;
   for (const auto& [key, setting] : source) {
     if (setting.source != kafka::SettingSource::topic || key == api::mirror_topic_key) continue;
     const auto refused = settings_.refused().lower_bound(key + "=");
-    if (is_local_setting(key)) {
+    if (mirroring::is_local_setting(key)) {
       skipped[key] = "It belongs to the source's brokers or storage";
     } else if (!excluded.matches(key)) {
       skipped[key] = "config.properties.exclude names it";

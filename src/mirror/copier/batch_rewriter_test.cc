@@ -231,26 +231,10 @@ TEST_CASE("batches that go back, or have impossible offsets or counts, are refus
     CHECK(rewrite({.position = 5, .batches = {first, bad}}, {5, 5}).error() == 6);
 }
 
-TEST_CASE("digests differ with the content, and an audit finds only keys without a later record") {
+TEST_CASE("digests differ with the content") {
   const auto digest = [](const Bytes& batch) { return digest_records(batch)->at(0); };
   CHECK(digest(one_record(1)).content == digest(one_record(2)).content);
   CHECK(digest(one_record(1)).content != digest(one_record(1, "w")).content);
-  TombstoneAudit audit(0, 1);
-  for (const RecordDigest& record : {RecordDigest{1, 10}, {2, 20}, {3, 30}, {4, 10, 0, true}, {5, 30}})
-    CHECK(audit.on_only_in_copy(record));
-  audit.on_later_record({6, 20});
-  CHECK(audit.first_stale() == 5);
-  audit.on_later_record({7, 30});
-  CHECK(!audit.first_stale());
-}
-
-TEST_CASE("a checkpoint is read back as it was written, and an accepted loss is remembered") {
-  Checkpoint checkpoint{CopyPoint{5, 7, 3}, 20, 100, 90, 95, true, 2, Fault{Fault::Kind::overtaken, 12}, {{1, 3}}};
-  CHECK(Checkpoint::from_json(checkpoint.to_json()) == checkpoint);
-  checkpoint.accept_fault();
-  CHECK((!checkpoint.fault && checkpoint.point == CopyPoint{5, 12, no_epoch}));
-  CHECK(checkpoint.lost.back() == std::pair<Offset, Offset>(7, 12));
-  CHECK(Checkpoint::from_json(Json::object()) == Checkpoint());
 }
 
 TEST_CASE("lag is unknown while the source's end is old, and never negative") {

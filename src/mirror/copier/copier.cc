@@ -72,12 +72,13 @@ void Copier::add_topic(const TopicPlan& plan, const std::vector<Checkpoint>& par
     auto partition = std::make_shared<Partition>();
     partition->name = {plan.name, static_cast<std::int32_t>(known.size())};
     partition->topic = topic;
-    static_cast<Checkpoint&>(partition->progress) = partitions[known.size()];
-    if (partition->progress.fault) {
-      fail(*partition, *partition->progress.fault);
-    } else {
-      check_again(*partition, "");
-    }
+    partition->machine = PartitionMachine(partitions[known.size()]);
+    partition->machine.set_source({!plan.source_id.is_zero(), is_repartition_topic(plan.name)});
+    const std::optional<Fault> fault = partition->checkpoint().fault;
+    if (fault) halt(*partition);
+    // The application's group may not have been visible then.
+    const bool may_be_purge = fault && fault->kind == Fault::Kind::overtaken && is_repartition_topic(plan.name);
+    if (!fault || (may_be_purge && partition->checkpoint().fault)) check_again(*partition, "");
     known.push_back(std::move(partition));
   }
 }
@@ -87,7 +88,7 @@ void Copier::remove_topic(const std::string& topic) {
   if (!removed) return;
   for (const PartitionPtr& partition : removed.mapped()) {
     stop(*partition);
-    partition->progress.state = State::ended;
+    partition->state = State::ended;
   }
 }
 
@@ -95,7 +96,7 @@ void Copier::pause() {
   if (std::exchange(is_paused_, true)) return;
   for (const auto& topic : topics_)
     for (const PartitionPtr& partition : topic.second)
-      if (partition->progress.state == State::copying) check_again(*partition, "");
+      if (partition->is_copying()) check_again(*partition, "");
 }
 
 void Copier::resume() {
@@ -104,11 +105,12 @@ void Copier::resume() {
 
 void Copier::mark() {
   for (const auto& topic : topics_)
-    for (const PartitionPtr& partition : topic.second) partition->marked = partition->progress.source_end;
+    for (const PartitionPtr& partition : topic.second) partition->marked = partition->checkpoint().source_end;
 }
 
-void Copier::release() {
+void Copier::release(const std::set<std::string>& except) {
   for (const auto& topic : topics_) {
+    if (except.contains(topic.first)) continue;
     for (const PartitionPtr& partition : topic.second) {
       if (partition->marked <= partition->released) continue;
       partition->released = partition->marked;
@@ -119,7 +121,8 @@ void Copier::release() {
 
 bool Copier::awaits_release() const {
   return std::ranges::any_of(topics_, [](const auto& topic) {
-    return std::ranges::any_of(topic.second, [](const auto& one) { return one->progress.source_end > one->released; });
+    return std::ranges::any_of(topic.second,
+                               [](const auto& one) { return one->checkpoint().source_end > one->released; });
   });
 }
 
@@ -129,7 +132,8 @@ TopicProgress Copier::progress() const {
     std::vector<Progress>& list = all.try_emplace(all.end(), topic)->second;
     list.reserve(partitions.size());
     for (const PartitionPtr& partition : partitions) {
-      list.push_back(partition->progress);
+      list.push_back({partition->checkpoint(), partition->state, partition->obstacle, partition->log_start,
+                      partition->last_timestamp});
       if (is_paused_ && list.back().state != State::failed) list.back().state = State::paused;
     }
   }
@@ -149,15 +153,9 @@ bool Copier::is_unchanged(const Partition& partition) const {
   return id.is_zero() || partition.topic->source_id.is_zero() || id == partition.topic->source_id;
 }
 
-// A tombstone stays for delete.retention.ms after the records that it deletes are gone. Half of that allows for clocks.
-bool Copier::may_miss_tombstones(const Partition& partition) const {
-  const auto retention_ms = partition.delete_retention_ms;
-  return retention_ms && wall_ms() - partition.progress.safe_ms >= *retention_ms / 2;
-}
-
 void Copier::stop(Partition& partition) {
   ++partition.generation;
-  if (partition.progress.state == State::copying) fetcher_.unassign(partition.name.topic, partition.name.index);
+  if (partition.is_copying()) fetcher_.unassign(partition.name.topic, partition.name.index);
   for (const Rewritten& entry : partition.queue) queued_bytes_ -= entry.batches.size();
   if (!partition.queue.empty()) fetcher_.wake();
   partition.queue.clear();
@@ -166,8 +164,8 @@ void Copier::stop(Partition& partition) {
 
 void Copier::check_again(Partition& partition, std::string obstacle) {
   stop(partition);
-  partition.progress.state = partition.progress.fault ? State::failed : State::waiting;
-  partition.progress.obstacle = std::move(obstacle);
+  partition.state = partition.checkpoint().fault ? State::failed : State::waiting;
+  partition.obstacle = std::move(obstacle);
   partition.needs_check = has_checks_ = true;
   partition.check_at = now();
   if (partition.failed_checks > 0)
@@ -177,22 +175,18 @@ void Copier::check_again(Partition& partition, std::string obstacle) {
 }
 
 void Copier::fail(Partition& partition, Fault fault) {
-  partition.progress.fault = fault;
-  if (fault.is_acceptable() &&
-      accepted_losses_.contains(acceptance_of(partition.name.topic, partition.name.index, fault)))
-    partition.progress.accept_fault();
-  if (!partition.progress.fault || fault.is_checked_again()) return check_again(partition, "");
-  stop(partition);
-  partition.progress.state = State::failed;
+  partition.machine.stop(fault);
+  halt(partition);
 }
 
-void Copier::advance(Partition& partition, CopyPoint point) {
-  Progress& progress = partition.progress;
-  progress.point = point;
-  auto& ends = partition.source_ends;
-  for (; !ends.empty() && ends.front().second <= point.position; ends.pop_front())
-    progress.complete_ms = ends.front().first;
-  progress.safe_ms = std::max(progress.safe_ms, progress.complete_ms);
+void Copier::halt(Partition& partition) {
+  const Fault fault = *partition.checkpoint().fault;
+  const bool is_accepted = fault.is_acceptable() &&
+                           accepted_losses_.contains(acceptance_of(partition.name.topic, partition.name.index, fault));
+  if (is_accepted) partition.machine.accept_fault(partition.point().end, wall_ms());
+  if (is_accepted || fault.is_checked_again()) return check_again(partition, "");
+  stop(partition);
+  partition.state = State::failed;
 }
 
 // -- From the source --
@@ -207,8 +201,7 @@ io::Task<void> Copier::fetch_loop() {
     if (result.has_response && now() - std::exchange(last_response, now()) > longest_unwatched_time)
       for (const auto& topic : topics_)
         for (const PartitionPtr& partition : topic.second)
-          if (partition->progress.state == State::copying && partition->topic->source_id.is_zero())
-            check_again(*partition, "");
+          if (partition->is_copying() && partition->topic->source_id.is_zero()) check_again(*partition, "");
     for (const client::FetchedBatches& fetched : result.fetched) on_fetched(fetched);
     for (const client::FetchProblem& problem : result.problems) on_problem(problem);
   }
@@ -217,7 +210,7 @@ io::Task<void> Copier::fetch_loop() {
 void Copier::on_problem(const client::FetchProblem& problem) {
   const std::string obstacle = kafka::failed(problem.error, "Fetching from the source").text;
   if (const PartitionPtr partition = find(problem.partition)) {
-    if (partition->progress.state != State::copying) return;
+    if (!partition->is_copying()) return;
     if (problem.kind != client::FetchProblem::Kind::corrupt) return check_again(*partition, obstacle);
     // The batches before it are appended first.
     if (partition->queue.empty()) fail(*partition, {Fault::Kind::corrupt, problem.offset});
@@ -228,7 +221,7 @@ void Copier::on_problem(const client::FetchProblem& problem) {
   const bool is_refusal = problem.kind == client::FetchProblem::Kind::failed;
   for (const auto& [topic, partitions] : topics_) {
     for (const PartitionPtr& partition : partitions) {
-      if (partition->progress.state != State::copying) continue;
+      if (!partition->is_copying()) continue;
       const auto leader = source_->leader(topic, partition->name.index);
       if (is_refusal || !leader || !source_->open_channel(leader->node) || partition->topic->source_id.is_zero())
         check_again(*partition, obstacle);
@@ -238,20 +231,17 @@ void Copier::on_problem(const client::FetchProblem& problem) {
 
 void Copier::on_fetched(const client::FetchedBatches& fetched) {
   const PartitionPtr partition = find({fetched.topic, fetched.partition});
-  if (!partition || partition->progress.state != State::copying) return;
+  if (!partition || !partition->is_copying()) return;
   if (!is_unchanged(*partition) || fetched.position != partition->fetched.position) return check_again(*partition, "");
-  Progress& progress = partition->progress;
-  if (fetched.high_watermark > progress.source_end) {
-    progress.source_end = fetched.high_watermark;
-    progress.source_end_ms = wall_ms();
-  }
+  PartitionMachine& machine = partition->machine;
+  machine.on_high_watermark(fetched.high_watermark, wall_ms());
   if (partition->queue.empty() && fetched.batches.empty()) partition->failed_checks = 0;
   if (fetched.batches.empty()) return;
   auto rewritten = rewrite(fetched, partition->fetched, waits_for_release_ ? partition->released : INT64_MAX);
   if (!rewritten) return fail(*partition, {Fault::Kind::corrupt, rewritten.error()});
-  if (!partition->has_records && rewritten->first_offset > partition->fetched.end) {
+  if (!machine.has_records() && rewritten->first_offset > partition->fetched.end) {
     // Some clients cannot read a log that begins with an empty batch, so the check moves the log's start first.
-    progress.point = CopyPoint{partition->fetched.end, rewritten->first_offset, no_epoch};
+    machine.on_copied({partition->fetched.end, rewritten->first_offset, no_epoch});
     partition->failed_checks = 0;
     return check_again(*partition, "");
   }
@@ -262,14 +252,8 @@ void Copier::on_fetched(const client::FetchedBatches& fetched) {
     partition->is_held = true;
   }
   if (rewritten->next == partition->fetched) return;
-  if (!partition->has_records) progress.safe_ms = wall_ms();
-  if (rewritten->has_removed_records && partition->has_records && may_miss_tombstones(*partition)) {
-    progress.needs_audit = true;
-    partition->audit_after_ms = wall_ms();
-    ++partition->gaps;
-  }
+  if (!machine.on_fetched({rewritten->records > 0, rewritten->has_removed_records}, wall_ms())) return halt(*partition);
   partition->fetched = rewritten->next;
-  partition->has_records |= rewritten->records > 0;
   queued_bytes_ += rewritten->batches.size();
   partition->queue.push_back(std::move(*rewritten));
   enqueue(partition);
@@ -326,12 +310,12 @@ void Copier::on_appended(const PartitionPtr& partition, std::size_t count, const
     queued_bytes_ -= entry.batches.size();
     totals_.bytes += static_cast<std::int64_t>(entry.batches.size());
     totals_.records += entry.records;
-    if (entry.records > 0) partition->progress.last_timestamp = entry.max_timestamp;
+    if (entry.records > 0) partition->last_timestamp = entry.max_timestamp;
   }
-  partition->progress.log_start = result->log_start;
+  partition->log_start = result->log_start;
   partition->failed_checks = 0;
   partition->is_sending = false;
-  advance(*partition, point);
+  partition->machine.on_copied(point);
   enqueue(partition);
 }
 

@@ -1,11 +1,13 @@
 // Copies partitions from the source to the target at the same offsets. A partition is first checked against its copy,
-// and again after any error or change of leader; only then are its batches fetched and appended. A fault stops only its
-// partition. Everything runs on one reactor, which also destroys the object.
+// and again after any error or change of leader; only then are its batches fetched and appended. Its
+// PartitionMachine decides what is a fault, which stops only that partition. Everything runs on one reactor, which also
+// destroys the object.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -16,7 +18,9 @@
 #include "client/internal/admin.h"
 #include "client/internal/fetch.h"
 #include "mirror/copier/log_comparison.h"
+#include "mirror/copier/prefix_check.h"
 #include "mirror/copier/progress.h"
+#include "mirror/machine/partition_machine.h"
 
 namespace highwater::mirror {
 
@@ -56,6 +60,8 @@ class Copier {
 
   // The value of the target topics' highwater.mirror. Set it before the first topic.
   void set_owner(std::string owner) { owner_ = std::move(owner); }
+  // Whether the mirror copies a group's offsets. A repartition topic keeps what its group still needs on the target.
+  void set_group_filter(std::function<bool(const std::string&)> filter) { copies_group_ = std::move(filter); }
   // Adds a topic, or the partitions that it lacks so far. Another target id replaces the topic.
   void add_topic(const TopicPlan& plan, const std::vector<Checkpoint>& partitions);
   // Appends that are under way may still succeed.
@@ -66,12 +72,15 @@ class Copier {
   // With CopierOptions::waits_for_release, records are copied only if the source had them at a mark() that a release()
   // has followed.
   void mark();
-  void release();
+  void release(const std::set<std::string>& except = {});
   bool awaits_release() const;
 
   // Asks the source for its topics and their ends now. Afterwards, a partition that is `copying` or `paused` and has a
   // new source_end_ms was still the one that was copied.
   io::Task<bool> confirm();
+  io::Task<TopicPrefixes> find_prefixes(PrefixQueries queries) {
+    return mirror::find_prefixes(*source_, target_, std::move(queries));
+  }
 
   TopicProgress progress() const;
   CopierTotals totals() const { return totals_; }
@@ -83,8 +92,11 @@ class Copier {
   struct Partition {
     Name name;
     std::shared_ptr<TopicPlan> topic;
-    Progress progress;
-    std::optional<std::int64_t> delete_retention_ms;  // of a compacted source
+    PartitionMachine machine;
+    Progress::State state = Progress::State::waiting;
+    std::string obstacle;  // why it waits
+    Offset log_start = 0;  // of the copy
+    std::int64_t last_timestamp = records::no_timestamp;
     // Grows whenever the partition stops, so that work that was under way has no effect.
     std::uint64_t generation = 0;
 
@@ -97,19 +109,15 @@ class Copier {
     // While it is copied. `fetched` follows the last entry of `queue`, whose first ones may be on their way.
     Epoch leader_epoch = no_epoch;  // of the source, when the check began
     CopyPoint fetched;
-    bool has_records = false;  // in the copy or in the queue
     std::deque<Rewritten> queue;
     bool is_sending = false;  // or in line for it
     Offset marked = 0, released = 0;
     bool is_held = false;  // it has reached `released`
 
-    std::deque<std::pair<std::int64_t, Offset>> source_ends;  // above the position, with their times
-    std::int64_t audit_after_ms = 0;                          // the copy must have been complete since
-    std::uint64_t gaps = 0;                                   // that called for an audit
-
-    bool is_checked() const {
-      return progress.state == Progress::State::copying || progress.state == Progress::State::paused;
-    }
+    const Checkpoint& checkpoint() const { return machine.state(); }
+    CopyPoint point() const { return checkpoint().point.value_or(CopyPoint()); }
+    bool is_copying() const { return state == Progress::State::copying; }
+    bool is_checked() const { return is_copying() || state == Progress::State::paused; }
   };
   using PartitionPtr = std::shared_ptr<Partition>;
   using Partitions = std::vector<PartitionPtr>;
@@ -119,15 +127,10 @@ class Copier {
     bool is_running = false;
   };
   // What a round of checks has learned of a partition.
-  struct Check {
+  struct Check : CheckEvidence {
     PartitionPtr partition;
     std::uint64_t generation = 0;
-    Epoch leader_epoch = no_epoch;
-    Offset source_start = 0, source_end = 0;
     std::int64_t asked_ms = 0;  // for source_end
-    Offset first_offset = 0;    // that TopicPlan::start selects
-    Offset log_start = 0, log_end = 0;
-    bool has_records = false;  // in the copy
 
     bool is_void() const { return partition->generation != generation; }
   };
@@ -135,17 +138,15 @@ class Copier {
   Instant now() const { return source_->reactor().now(); }
   std::int64_t wall_ms() const { return source_->reactor().wall_now().ms; }
   client::admin::Client target_client();
-  LogPair logs_of(const Partition& partition) {
-    return {source_, &target_, partition.name, partition.delete_retention_ms.has_value()};
-  }
+  LogPair logs_of(const Partition& partition) { return {source_, &target_, partition.name}; }
   PartitionPtr find(const Name& name) const;
   // Whether the source's metadata still describes what the partition's check has seen.
   bool is_unchanged(const Partition& partition) const;
-  bool may_miss_tombstones(const Partition& partition) const;
   void stop(Partition& partition);
   void check_again(Partition& partition, std::string obstacle);
   void fail(Partition& partition, Fault fault);
-  void advance(Partition& partition, CopyPoint point);
+  // After the machine has found a fault.
+  void halt(Partition& partition);
 
   // copier.cc
   io::Task<void> fetch_loop();
@@ -164,9 +165,10 @@ class Copier {
                            Offset Check::* field);
   io::Task<void> check_each(std::vector<Check>& checks, std::size_t& next);
   io::Task<Result<void>> check(Check& check);
-  io::Task<Result<std::optional<CopyPoint>>> find_point(Check& check);
+  io::Task<Result<void>> gather(Check& check, CheckStep step);
   io::Task<Result<void>> move_log_start(Check& check, Offset start);
-  void start_copying(Check& check, CopyPoint point);
+  void start_copying(Check& check, Content copy);
+  void on_recreated(Check& check);
   // For causes that stale metadata can feign.
   void fail_if_persistent(Partition& partition, Fault::Kind kind, std::string obstacle);
 
@@ -176,9 +178,11 @@ class Copier {
   io::Task<bool> refresh_source();
   // Returns the errors by topic.
   io::Task<std::map<std::string, std::string>> read_compaction(std::vector<std::string> topics);
-  io::Task<void> watch_leader(NodeId leader, Partitions partitions);
+  io::Task<void> watch_leader(NodeId leader, Partitions partitions, Instant round_at);
   io::Task<void> read_source_ends(Partitions partitions);
   io::Task<void> follow_deletions(Partitions partitions);
+  // Lowers the offsets of a repartition topic to those that may be purged in its copy.
+  io::Task<void> limit_purge(std::string topic, std::map<Name, Offset>& below);
   io::Task<void> target_watch_loop();
   io::Task<void> audit_loop();
   io::Task<Result<std::optional<Offset>>> audit(PartitionPtr partition);
@@ -189,6 +193,7 @@ class Copier {
   std::int32_t response_bytes_max_;
   std::set<std::string> accepted_losses_;
   std::string owner_;
+  std::function<bool(const std::string&)> copies_group_;
   client::Fetcher fetcher_;
   std::map<std::string, Partitions> topics_;
   std::map<NodeId, Sender> senders_;
@@ -196,6 +201,7 @@ class Copier {
   bool is_paused_ = false;
   bool has_checks_ = false;  // some partition may have needs_check
   bool needs_metadata_ = false;
+  Instant purged_at_;         // the last round that has looked at repartition topics
   std::set<NodeId> watched_;  // leaders that are being asked for their ends
   CopierTotals totals_;
   client::Notifier checks_wanted_;

@@ -1,4 +1,4 @@
-// Finds where a partition continues, and checks that the source still has what was copied up to there.
+// Gathers the evidence from which a partition's machine decides where it continues.
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -6,6 +6,7 @@
 
 #include "client/internal/admin.h"
 #include "mirror/copier/copier.h"
+#include "mirror/copier/purger.h"
 
 namespace highwater::mirror {
 namespace {
@@ -16,7 +17,6 @@ constexpr std::size_t partitions_per_round = 2000;
 constexpr std::size_t concurrent_checks = 8;  // each holds up to two responses
 constexpr Duration round_interval = Duration::from_ms(20);
 constexpr Duration idle_round_interval = Duration::from_ms(100);
-constexpr Offset comparison_growth = 64;
 constexpr std::int32_t persistent_failures = 6;  // about three seconds
 
 }  // namespace
@@ -31,7 +31,7 @@ io::Task<void> Copier::check_loop() {
       for (const PartitionPtr& partition : topic.second) {
         has_checks_ |= partition->needs_check;
         if (partition->needs_check && partition->check_at <= now())
-          checks.push_back({partition, partition->generation});
+          checks.push_back({{}, partition, partition->generation});
       }
     }
     if (checks.size() > partitions_per_round) {
@@ -55,9 +55,16 @@ io::Task<void> Copier::check_round(std::vector<Check> checks) {
   co_await running.drained();
 }
 
+void Copier::on_recreated(Check& one) {
+  Partition& partition = *one.partition;
+  if (one.copy_end != partition.point().end) partition.machine.on_copied({one.copy_end, one.copy_end, no_epoch});
+  if (partition.machine.on_other_source()) return check_again(partition, "The source topic has another id");
+  halt(partition);
+}
+
 void Copier::fail_if_persistent(Partition& partition, Fault::Kind kind, std::string obstacle) {
   if (partition.failed_checks < persistent_failures) return check_again(partition, std::move(obstacle));
-  fail(partition, {kind, partition.progress.point.value_or(CopyPoint()).end});
+  fail(partition, {kind, partition.point().end});
 }
 
 io::Task<void> Copier::probe_target(std::vector<Check>& checks) {
@@ -77,8 +84,8 @@ io::Task<void> Copier::probe_target(std::vector<Check>& checks) {
     } else if (result->outcome != Outcome::committed) {
       fail_if_persistent(partition, Fault::Kind::target_changed, "");
     } else {
-      one.log_start = result->log_start;
-      one.log_end = result->log_end;
+      one.copy_start = result->log_start;
+      one.copy_end = result->log_end;
     }
   }
 }
@@ -106,7 +113,12 @@ io::Task<void> Copier::look_up_source(std::vector<Check>& checks) {
     if (!refreshed) {
       check_again(partition, kafka::failed(refreshed.error(), "Asking the source").text);
     } else if (topic != nullptr && !id.is_zero() && !topic->id.is_zero() && topic->id != id) {
-      fail_if_persistent(partition, Fault::Kind::recreated, "The source topic has another id");
+      // Stale metadata can feign it. If nothing was copied, the task adopts the new topic.
+      if (partition.failed_checks < persistent_failures) {
+        check_again(partition, "The source topic has another id");
+      } else {
+        on_recreated(one);
+      }
     } else if (!leader) {
       const api::ErrorCode code = client::missing_leader_error(*source_, partition.name);
       std::string obstacle = kafka::refused(code, "Asking the source").text;
@@ -119,9 +131,10 @@ io::Task<void> Copier::look_up_source(std::vector<Check>& checks) {
       check_again(partition, errors.at(partition.name.topic));
     } else {
       one.leader_epoch = leader->epoch;
+      one.is_settled = partition.failed_checks >= persistent_failures;
       one.asked_ms = wall_ms();
       found.push_back(&one);
-      if (partition.topic->start != client::earliest_timestamp && !partition.progress.point && one.log_end == 0)
+      if (partition.topic->start != client::earliest_timestamp && !partition.checkpoint().point && one.copy_end == 0)
         by_start[partition.topic->start].push_back(&one);
     }
   }
@@ -167,102 +180,52 @@ io::Task<void> Copier::check_each(std::vector<Check>& checks, std::size_t& next)
 
 io::Task<Result<void>> Copier::check(Check& one) {
   Partition& partition = *one.partition;
-  const auto found = co_await find_point(one);
-  if (!found) co_return std::unexpected(found.error());
-  if (!*found || one.is_void()) co_return Result<void>();
-  CopyPoint point = **found;
-  partition.progress.source_end = one.source_end;
-  partition.progress.source_end_ms = wall_ms();
-  // The target has lost records, so it is not known when it was last complete.
-  if (point.end < partition.progress.point.value_or(CopyPoint()).end)
-    partition.progress.complete_ms = partition.progress.safe_ms = 0;
-  // What was copied since the checkpoint may have had gaps.
-  if (point.end > partition.progress.point.value_or(CopyPoint()).end && may_miss_tombstones(partition)) {
-    partition.progress.needs_audit = true;
-    ++partition.gaps;
+  for (;;) {
+    const CheckStep step = partition.machine.check(one, wall_ms());
+    if (step.kind == CheckStep::Kind::copy) break;
+    if (step.kind == CheckStep::Kind::stop) {
+      halt(partition);
+      co_return Result<void>();
+    }
+    const Result<void> gathered = co_await gather(one, step);
+    if (!gathered || one.is_void()) co_return gathered;
   }
-  partition.progress.point = point;
-  if (point.position < one.source_start) {
-    fail(partition, {Fault::Kind::overtaken, one.source_start});
-    co_return Result<void>();
-  }
-  const Result<bool> has_records = co_await copy_has_records(logs_of(partition), one.log_start, one.log_end);
+  const Offset position = partition.point().position;
+  const Result<bool> has_records = co_await copy_has_records(logs_of(partition), one.copy_start, one.copy_end);
   if (!has_records) co_return std::unexpected(has_records.error());
-  one.has_records = *has_records;
-  if (!one.has_records && one.log_start < point.position && !one.is_void()) {
-    const Result<void> moved = co_await move_log_start(one, point.position);
+  if (!*has_records && one.copy_start < position && !one.is_void()) {
+    const Result<void> moved = co_await move_log_start(one, position);
     if (!moved) co_return moved;
-    point.end = point.position;
   }
-  if (!one.is_void()) start_copying(one, point);
+  if (!one.is_void()) start_copying(one, *has_records ? Content::records : Content::empty);
   co_return Result<void>();
 }
 
-// Nothing if the partition has failed.
-io::Task<Result<std::optional<CopyPoint>>> Copier::find_point(Check& one) {
-  Partition& partition = *one.partition;
-  const Offset end = one.log_end;
-  const std::optional<CopyPoint> stored = partition.progress.point;
-  if (!stored && end == 0) co_return CopyPoint{0, std::max(one.source_start, one.first_offset), no_epoch};
-  const auto truncated = [&](Offset offset) {
-    if (one.is_void()) return std::nullopt;
-    partition.progress.point = CopyPoint{end, end, no_epoch};
-    fail(partition, {Fault::Kind::truncated, offset});
-    return std::nullopt;
-  };
-
-  // The source has the same records up to the end of the stored epoch. The last one is compared in any case, because
-  // epochs repeat in a topic that was recreated without an id, or restored from a backup.
-  CopyPoint point = stored && stored->end == end ? *stored : CopyPoint{end, end, no_epoch};
-  Offset compare_from = end - 1;
-  if (stored && stored->epoch != no_epoch) {
-    const auto epoch_end = co_await find_epoch_end(logs_of(partition), stored->epoch);
+io::Task<Result<void>> Copier::gather(Check& one, CheckStep step) {
+  const LogPair logs = logs_of(*one.partition);
+  if (step.kind == CheckStep::Kind::find_epoch_end) {
+    const auto epoch_end = co_await find_epoch_end(logs, step.epoch);
     if (!epoch_end) co_return std::unexpected(epoch_end.error());
-    const Offset same_below = epoch_end->value_or(INT64_MAX);
-    if (same_below < std::min(stored->end, end)) co_return truncated(same_below);
-    compare_from = std::min(compare_from, same_below);
-    if (same_below < point.position) point = {end, std::max(end, same_below), no_epoch};
-  }
-  // An old broker that has just become the leader may report a high watermark that is too low.
-  if (one.source_end < point.position && partition.failed_checks < persistent_failures)
-    co_return failure(fmt::format("The source ends at offset {}, before the copy", one.source_end));
-  const Offset first = std::max(one.source_start, one.log_start), compare_to = std::min(end, one.source_end);
-  compare_from = std::max(compare_from, first);
-  Comparison comparison;
-  // If compaction has removed the last record, earlier ones must show that this is the same log.
-  while (compare_from < compare_to) {
-    const auto compared = co_await compare_logs(logs_of(partition), compare_from, compare_to);
+    one.epoch_end = epoch_end->value_or(INT64_MAX);
+  } else if (step.kind == CheckStep::Kind::compare) {
+    const auto compared = co_await compare_logs(logs, step.range);
     if (!compared) co_return std::unexpected(compared.error());
-    comparison = *compared;
-    if (comparison.difference) co_return truncated(*comparison.difference);
-    if (comparison.has_common_record || compare_from == first || !partition.delete_retention_ms) break;
-    compare_from = std::max(first, compare_to - (compare_to - compare_from) * comparison_growth);
+    one.compared = {step.range, *compared};
+  } else if (step.kind == CheckStep::Kind::find_consumed) {
+    const auto purger = co_await find_purger(*source_, logs.partition.topic);
+    if (!purger) co_return std::unexpected(purger.error());
+    one.consumed = purger->offset_of(logs.partition.index);
+  } else {
+    co_return failure(fmt::format("The source ends at offset {}, before the copy", one.source_end));
   }
-  if (point.epoch == no_epoch && point.position == end) point.epoch = comparison.last_epoch;
-  if (!comparison.has_common_record && one.log_start < end && one.source_end >= end) {
-    if (comparison.unexplained) co_return truncated(*comparison.unexplained);
-    if (stored && one.leader_epoch != no_epoch && one.leader_epoch < stored->epoch) co_return truncated(end - 1);
-    if (partition.topic->source_id.is_zero() && !one.is_void()) {
-      const auto& fault = partition.progress.fault;
-      if (fault && fault->kind == Fault::Kind::deleted) co_return truncated(end - 1);
-      // In the same log, each key of the copy has a later record.
-      if (partition.delete_retention_ms) {
-        partition.progress.needs_audit = true;
-        partition.audit_after_ms = wall_ms();
-        ++partition.gaps;
-      }
-    }
-  }
-  if (one.source_end < end) co_return truncated(one.source_end);
-  if (one.source_end < point.position) point = {end, end, no_epoch};
-  co_return point;
+  co_return Result<void>();
 }
 
 // For a copy without records: fills it up to `start`, and deletes that part.
 io::Task<Result<void>> Copier::move_log_start(Check& one, Offset start) {
   const Name name = one.partition->name;
   const std::string what = fmt::format("Moving the start of the target to offset {}", start);
-  for (Offset end = one.log_end; end < start; end += gap_max) {
+  for (Offset end = one.copy_end; end < start; end += gap_max) {
     std::map<Name, client::admin::MirrorAppend> fill{
         {name, {one.partition->topic->target_id, gap_batches(end, start)}}};
     const auto filled = co_await client::admin::append_to_mirror(target_client(), owner_, std::move(fill));
@@ -273,25 +236,20 @@ io::Task<Result<void>> Copier::move_log_start(Check& one, Offset start) {
   const std::map<Name, Offset> below{{name, start}};
   const auto deleted = co_await client::admin::delete_records(target_client(), below, client::admin::Leaderless::fail);
   if (!deleted.at(name)) co_return failure(kafka::admin_error(deleted.at(name).error(), what).error().text);
-  one.log_start = start;
+  one.copy_start = one.copy_end = start;
   co_return Result<void>();
 }
 
-void Copier::start_copying(Check& one, CopyPoint point) {
+void Copier::start_copying(Check& one, Content copy) {
   Partition& partition = *one.partition;
-  Progress& progress = partition.progress;
+  partition.machine.on_started(one.copy_end, copy);
+  partition.machine.await_end(one.source_end, one.asked_ms);
+  const CopyPoint point = partition.fetched = partition.point();
   partition.needs_check = false;
   partition.leader_epoch = one.leader_epoch;
-  partition.fetched = point;
-  partition.has_records = one.has_records;
-  progress.fault.reset();
-  progress.obstacle.clear();
-  progress.log_start = one.log_start;
-  progress.state = partition.topic->is_paused ? Progress::State::paused : Progress::State::copying;
-  if (!one.has_records) progress.needs_audit = false;
-  // The next look at the source's end may come after new records.
-  if (one.source_end <= point.position) progress.complete_ms = std::max(progress.complete_ms, one.asked_ms);
-  advance(partition, point);
+  partition.obstacle.clear();
+  partition.log_start = one.copy_start;
+  partition.state = partition.topic->is_paused ? Progress::State::paused : Progress::State::copying;
   // A change of leader leads to a new check, so the fetcher need not validate the epoch.
   if (!partition.topic->is_paused)
     fetcher_.assign(partition.name, {point.position, no_epoch, partition.topic->source_id},

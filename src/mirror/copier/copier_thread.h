@@ -8,6 +8,7 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <utility>
 
 #include "client/internal/loop.h"
 #include "mirror/copier/copier.h"
@@ -31,6 +32,8 @@ class CopierThread {
   void with(const std::function<void(Copier&)>& work);
   // Copier::confirm(). Not beside stop().
   bool confirm() { return loop_->wait(copier_->confirm()); }
+  // Likewise.
+  TopicPrefixes find_prefixes(PrefixQueries queries) { return loop_->wait(copier_->find_prefixes(std::move(queries))); }
   void stop();
 
  private:

@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "client/internal/admin.h"
-#include "common/foundation/base/whole_number.h"
 #include "mirror/copier/copier.h"
+#include "mirror/copier/purger.h"
 
 namespace highwater::mirror {
 namespace {
@@ -13,17 +13,7 @@ constexpr Duration watch_interval = Duration::from_seconds(1);
 constexpr Duration target_interval = Duration::from_seconds(5);
 constexpr Duration metadata_interval = Duration::from_seconds(10);
 constexpr Duration compaction_interval = Duration::from_seconds(60);
-constexpr std::size_t source_ends_max = 16;
-
-// Nothing unless the topic is compacted; 0 if the time is not told.
-std::optional<std::int64_t> delete_retention_of(const client::admin::ConfigEntries& settings) {
-  const auto value_of = [&](std::string_view key) {
-    const auto found = std::ranges::find(settings, key, &client::admin::ConfigEntry::name);
-    return found == settings.end() ? "" : found->value.value_or("");
-  };
-  if (!value_of("cleanup.policy").contains("compact")) return std::nullopt;
-  return whole_number<std::int64_t>(value_of("delete.retention.ms")).value_or(0);
-}
+constexpr Duration purge_interval = Duration::from_seconds(5);
 
 }  // namespace
 
@@ -43,8 +33,10 @@ io::Task<void> Copier::watch_loop() {
       for (const PartitionPtr& partition : partitions)
         if (const auto leader = source_->leader(topic, partition->name.index))
           by_leader[leader->node].push_back(partition);
+    const Instant round_at = now();
+    if (round_at >= purged_at_ + purge_interval) purged_at_ = round_at;
     for (auto& [leader, partitions] : by_leader)
-      if (watched_.insert(leader).second) tasks_.spawn(watch_leader(leader, std::move(partitions)));
+      if (watched_.insert(leader).second) tasks_.spawn(watch_leader(leader, std::move(partitions), round_at));
   }
 }
 
@@ -65,8 +57,15 @@ io::Task<std::map<std::string, std::string>> Copier::read_compaction(std::vector
     if (!settings) {
       errors[resource.name] = kafka::admin_error(settings.error(), "Asking the source for settings").error().text;
     } else if (const auto topic = topics_.find(resource.name); topic != topics_.end()) {
-      const auto retention_ms = delete_retention_of(*settings);
-      for (const PartitionPtr& partition : topic->second) partition->delete_retention_ms = retention_ms;
+      const auto compaction = compaction_of([&entries = *settings](const std::string& key) {
+        const auto found = std::ranges::find(entries, key, &client::admin::ConfigEntry::name);
+        return found == entries.end() ? "" : found->value.value_or("");
+      });
+      for (const PartitionPtr& partition : topic->second) {
+        SourceFacts facts = partition->machine.source();
+        facts.compaction = compaction;
+        partition->machine.set_source(facts);
+      }
     }
   }
   co_return errors;
@@ -89,9 +88,12 @@ io::Task<bool> Copier::confirm() {
   co_return is_refreshed;
 }
 
-io::Task<void> Copier::watch_leader(NodeId leader, Partitions partitions) {
+io::Task<void> Copier::watch_leader(NodeId leader, Partitions partitions, Instant round_at) {
   co_await read_source_ends(partitions);
-  if (follows_deletions_ && !is_paused_) co_await follow_deletions(std::move(partitions));
+  std::erase_if(partitions, [&](const PartitionPtr& partition) {
+    return partition->machine.source().is_repartition ? round_at != purged_at_ : !follows_deletions_;
+  });
+  if (!partitions.empty() && !is_paused_) co_await follow_deletions(std::move(partitions));
   watched_.erase(leader);
 }
 
@@ -100,33 +102,28 @@ io::Task<void> Copier::read_source_ends(Partitions partitions) {
   std::vector<Offset> positions;
   for (const PartitionPtr& partition : partitions) {
     names.insert(partition->name);
-    positions.push_back(partition->progress.point.value_or(CopyPoint()).position);
+    positions.push_back(partition->point().position);
   }
   const std::int64_t asked_ms = wall_ms();
   const client::ListedOffsets ends = co_await client::list_offsets(*source_, std::move(names), client::latest_timestamp,
                                                                    client::Isolation::read_uncommitted);
   for (std::size_t i = 0; i < partitions.size(); ++i) {
     Partition& partition = *partitions[i];
-    Progress& progress = partition.progress;
     const auto& end = ends.at(partition.name);
     needs_metadata_ |= !end;
-    if (progress.state == Progress::State::paused) {
+    if (partition.state == Progress::State::paused) {
       // No fetch shows whether its source works.
       partition.failed_checks = 0;
       if (!end) check_again(partition, kafka::failed(end.error(), "Asking the source for offsets").text);
     }
-    if (!end || *end < 0 || (progress.fault && !progress.fault->is_acceptable())) continue;
+    const std::optional<Fault>& fault = partition.checkpoint().fault;
+    if (!end || *end < 0 || (fault && !fault->is_acceptable())) continue;
     if (partition.is_checked() && *end < positions[i]) {
       check_again(partition, "");
       continue;
     }
-    // A fetch may have told a later end meanwhile.
-    progress.source_end = progress.source_end_ms >= asked_ms ? std::max(progress.source_end, *end) : *end;
-    progress.source_end_ms = std::max(progress.source_end_ms, asked_ms);
-    if (!partition.is_checked()) continue;
-    if (partition.source_ends.size() == source_ends_max) partition.source_ends.pop_back();
-    partition.source_ends.emplace_back(asked_ms, *end);
-    advance(partition, *progress.point);
+    partition.machine.on_source_end(*end, asked_ms);
+    if (partition.is_checked()) partition.machine.await_end(*end, asked_ms);
   }
 }
 
@@ -136,24 +133,47 @@ io::Task<void> Copier::follow_deletions(Partitions partitions) {
   const client::ListedOffsets starts = co_await client::list_offsets(
       *source_, std::move(names), client::earliest_timestamp, client::Isolation::read_uncommitted);
   std::map<Name, Offset> below;
+  std::set<std::string> repartition_topics;
   for (const PartitionPtr& partition : partitions) {
-    if (partition->progress.state != Progress::State::copying) continue;
-    const Offset start = std::min(starts.at(partition->name).value_or(0), partition->progress.point->end);
-    if (start > partition->progress.log_start) below[partition->name] = start;
+    if (!partition->is_copying()) continue;
+    const Offset start = std::min(starts.at(partition->name).value_or(0), partition->point().end);
+    if (start <= partition->log_start) continue;
+    below[partition->name] = start;
+    if (partition->machine.source().is_repartition) repartition_topics.insert(partition->name.topic);
   }
+  for (const std::string& topic : repartition_topics) co_await limit_purge(topic, below);
   if (below.empty()) co_return;
   // ListOffsets goes by name, so the start may be that of another topic.
   const bool is_refreshed = co_await refresh_source();
   if (!is_refreshed) co_return;
   for (const PartitionPtr& partition : partitions)
-    if (partition->progress.state != Progress::State::copying) below.erase(partition->name);
+    if (!partition->is_copying()) below.erase(partition->name);
   const auto deleted = co_await client::admin::delete_records(target_client(), below, client::admin::Leaderless::fail);
   for (const PartitionPtr& partition : partitions) {
     const auto result = deleted.find(partition->name);
     if (result == deleted.end()) continue;
-    Progress& progress = partition->progress;
-    progress.log_start = result->second.value_or(progress.log_start);
-    progress.obstacle = result->second ? "" : kafka::failed(result->second.error().cause, "Following a deletion").text;
+    partition->log_start = result->second.value_or(partition->log_start);
+    partition->obstacle =
+        result->second ? "" : kafka::failed(result->second.error().cause, "Following a deletion").text;
+  }
+}
+
+// After an error, the next round tries again.
+io::Task<void> Copier::limit_purge(std::string topic, std::map<Name, Offset>& below) {
+  const Result<Purger> purger = co_await find_purger(*source_, topic);
+  if (purger && purger->group.empty() && follows_deletions_) co_return;
+  Result<Purger> on_target = purger;
+  if (purger && !purger->group.empty()) on_target = co_await read_purger(target_, topic, purger->group);
+  for (auto entry = below.lower_bound({topic, 0}); entry != below.end() && entry->first.topic == topic;) {
+    const PartitionPtr partition = find(entry->first);
+    const std::int32_t index = entry->first.index;
+    if (partition && on_target) {
+      const bool is_needed = on_target->offsets.contains(index) || (copies_group_ && copies_group_(purger->group));
+      entry->second =
+          partition->machine.purge_limit(entry->second, purger->offset_of(index),
+                                         is_needed ? std::optional(on_target->offset_of(index)) : std::nullopt);
+    }
+    entry = partition && on_target && entry->second > partition->log_start ? std::next(entry) : below.erase(entry);
   }
 }
 
@@ -173,7 +193,7 @@ io::Task<void> Copier::target_watch_loop() {
       for (const PartitionPtr& partition : topic.second) {
         if (!partition->is_checked() || !partition->queue.empty()) continue;
         probes[partition->name] = {partition->topic->target_id, Slice()};
-        probed.push_back({partition, partition->generation, partition->progress.point->end});
+        probed.push_back({partition, partition->generation, partition->point().end});
       }
     }
     if (probed.empty()) continue;
@@ -187,37 +207,33 @@ io::Task<void> Copier::target_watch_loop() {
   }
 }
 
-// One partition at a time, once it has caught up: only then does every record of the copy have its successor.
+// One partition at a time.
 io::Task<void> Copier::audit_loop() {
   for (;;) {
     co_await source_->reactor().sleep_until(now() + watch_interval);
     Partitions due;
     for (const auto& topic : topics_)
       for (const PartitionPtr& partition : topic.second)
-        if (partition->progress.needs_audit && partition->progress.complete_ms > partition->audit_after_ms)
-          due.push_back(partition);
+        if (partition->machine.is_audit_due()) due.push_back(partition);
     for (const PartitionPtr& partition : due) {
-      if (partition->progress.state != Progress::State::copying || is_paused_) continue;
-      const std::uint64_t generation = partition->generation, gaps = partition->gaps;
+      if (!partition->is_copying() || is_paused_) continue;
+      const std::uint64_t generation = partition->generation;
+      partition->machine.begin_audit();
       const auto stale = co_await audit(partition);
       // A tombstone may have been on its way, or the target may have compacted the key during the audit.
       auto again = stale;
       if (stale && *stale) again = co_await audit(partition);
       if (partition->generation != generation) continue;
-      partition->progress.obstacle = again ? "" : again.error().text;
-      if (!stale || !again) continue;
-      if (!*again) {
-        partition->progress.needs_audit = partition->gaps != gaps;
-      } else if (*again == *stale) {
-        fail(*partition, {Fault::Kind::tombstones, **again});
-      }
+      partition->obstacle = again ? "" : again.error().text;
+      if (!stale || !again || (*again && *again != *stale)) continue;
+      if (!partition->machine.on_audited(*again)) halt(*partition);
     }
   }
 }
 
 io::Task<Result<std::optional<Offset>>> Copier::audit(PartitionPtr partition) {
   const client::GroupPartitions names{partition->name};
-  Offset from = partition->progress.audit_from;
+  Offset from = partition->checkpoint().audit_from;
   for (client::Cluster* const cluster : {source_, &target_}) {
     const client::ListedOffsets starts =
         co_await client::list_offsets(*cluster, names, client::earliest_timestamp, client::Isolation::read_uncommitted);
@@ -225,7 +241,7 @@ io::Task<Result<std::optional<Offset>>> Copier::audit(PartitionPtr partition) {
     if (!start) co_return failure(kafka::failed(start.error(), "Looking for missed tombstones").text);
     from = std::max(from, *start);
   }
-  const Offset to = partition->progress.point->end;
+  const Offset to = partition->point().end;
   if (from >= to) co_return std::nullopt;
   auto stale = co_await find_missed_tombstone(logs_of(*partition), from, to);
   co_return stale;

@@ -17,6 +17,7 @@
 #include "common/protocol/records/legacy.h"
 #include "mirror/copier/batch_rewriter.h"
 #include "mirror/copier/record_digest.h"
+#include "mirror/machine/tombstone_audit.h"
 
 namespace highwater::mirror {
 namespace {
@@ -135,8 +136,7 @@ io::Task<Result<void>> fill_both(LogReader& first, LogReader& second) {
   co_return filled;
 }
 
-// Returns false if the audit has too many keys.
-io::Task<Result<bool>> run_audit(LogPair logs, Offset from, Offset to, TombstoneAudit& audit) {
+io::Task<Result<void>> run_audit_pass(LogPair logs, Offset from, Offset to, TombstoneAudit& audit) {
   LogReader source(*logs.source, "source", logs.partition, from, LogReader::open_end);
   LogReader copy(*logs.target, "target", logs.partition, from, to);
   for (;;) {
@@ -148,7 +148,7 @@ io::Task<Result<bool>> run_audit(LogPair logs, Offset from, Offset to, Tombstone
     const RecordDigest* const copied = copy.front();
     if (original == nullptr && copied == nullptr) break;
     if (original == nullptr || (copied != nullptr && copied->offset < original->offset)) {
-      if (!audit.on_only_in_copy(*copied)) co_return false;
+      audit.on_copied_record(*copied);
       copy.pop();
       continue;
     }
@@ -162,7 +162,7 @@ io::Task<Result<bool>> run_audit(LogPair logs, Offset from, Offset to, Tombstone
       const Result<void> filled = co_await rest.fill();
       if (!filled) co_return std::unexpected(filled.error());
     }
-    if (rest.front() == nullptr) co_return true;
+    if (rest.front() == nullptr) co_return Result<void>();
     audit.on_later_record(*rest.front());
   }
 }
@@ -225,48 +225,34 @@ io::Task<Result<bool>> has_removed_records(client::Cluster& source, client::Grou
   }
 }
 
-io::Task<Result<Comparison>> compare_logs(LogPair logs, Offset from, Offset to) {
-  LogReader source(*logs.source, "source", logs.partition, from, to);
-  LogReader copy(*logs.target, "target", logs.partition, from, to);
-  Comparison result;
-  std::optional<Offset> only_in_source;
-  for (;;) {
+io::Task<Result<Comparison>> compare_logs(LogPair logs, ComparedRange range) {
+  LogReader source(*logs.source, "source", logs.partition, range.from, range.to);
+  LogReader copy(*logs.target, "target", logs.partition, range.from, range.to);
+  for (LogComparer comparer(range);;) {
     if (source.needs_fill() || copy.needs_fill()) {
       const Result<void> filled = co_await fill_both(copy, source);
       if (!filled) co_return std::unexpected(filled.error());
     }
-    const Offset in_source = source.front() != nullptr ? source.front()->offset : to;
-    const Offset in_copy = copy.front() != nullptr ? copy.front()->offset : to;
-    const Offset offset = std::min(in_source, in_copy);
-    if (in_copy < in_source) result.unexplained = only_in_source;
-    if (offset == to || (in_source == to && logs.is_compacted)) {
+    const std::optional<Offset> passed = comparer.take(source.front(), copy.front());
+    if (!passed) {
+      Comparison result = comparer.result();
       result.last_epoch = source.last_epoch();
       co_return result;
     }
-    if (in_source == in_copy ? source.front()->content != copy.front()->content : !logs.is_compacted)
-      co_return Comparison{.difference = offset};
-    result.has_common_record |= in_source == in_copy;
-    if (in_source < in_copy && !only_in_source && !source.front()->is_tombstone) only_in_source = offset;
-    if (in_source == offset) source.pop();
-    if (in_copy == offset) copy.pop();
+    for (LogReader* const reader : {&source, &copy})
+      if (reader->front() != nullptr && reader->front()->offset == *passed) reader->pop();
   }
 }
 
+// A reader fails if the source's start passes it, so each pass has the same one.
 io::Task<Result<std::optional<Offset>>> find_missed_tombstone(LogPair logs, Offset from, Offset to) {
-  std::optional<Offset> first;
-  for (std::uint64_t shard = 0, shards = 1; shard < shards;) {
-    TombstoneAudit audit(shard, shards);
-    const Result<bool> fits = co_await run_audit(logs, from, to, audit);
-    if (!fits) co_return std::unexpected(fits.error());
-    if (!*fits) {
-      shard = 0;
-      shards *= 4;
-      continue;
-    }
-    if (const auto stale = audit.first_stale()) first = std::min(first.value_or(*stale), *stale);
-    ++shard;
-  }
-  co_return first;
+  TombstoneAudit audit(TombstoneAudit::Limits{});
+  do {
+    audit.begin_pass(from);
+    const Result<void> passed = co_await run_audit_pass(logs, from, to, audit);
+    if (!passed) co_return std::unexpected(passed.error());
+  } while (!audit.end_pass(from));
+  co_return audit.stale_offset();
 }
 
 }  // namespace highwater::mirror

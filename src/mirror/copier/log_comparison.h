@@ -7,6 +7,7 @@
 
 #include "client/internal/fetch.h"
 #include "common/foundation/base/result.h"
+#include "mirror/machine/log_comparer.h"
 
 namespace highwater::mirror {
 
@@ -14,7 +15,6 @@ struct LogPair {
   client::Cluster* source = nullptr;
   client::Cluster* target = nullptr;
   client::GroupPartition partition;
-  bool is_compacted = false;
 };
 
 // Where the source's leader has the end of that epoch; nothing if it cannot tell.
@@ -27,15 +27,8 @@ io::Task<Result<bool>> copy_has_records(LogPair logs, Offset from, Offset to);
 io::Task<Result<bool>> has_removed_records(client::Cluster& source, client::GroupPartition partition, Offset from,
                                            Offset to);
 
-struct Comparison {
-  std::optional<Offset> difference;  // the first one
-  Epoch last_epoch = no_epoch;       // the source's, of the last offset
-  bool has_common_record = false;
-  // A record that only the source has, though it lacks a later one of the copy. Compaction removes older ones first.
-  std::optional<Offset> unexplained;
-};
-// Of [from, to), which both sides have. After compaction, a record that only one side has is no difference.
-io::Task<Result<Comparison>> compare_logs(LogPair logs, Offset from, Offset to);
+// Of a range that both sides have.
+io::Task<Result<Comparison>> compare_logs(LogPair logs, ComparedRange range);
 
 // The first record in [from, to) of the copy whose key the source has deleted, and whose tombstone the copy lacks.
 io::Task<Result<std::optional<Offset>>> find_missed_tombstone(LogPair logs, Offset from, Offset to);

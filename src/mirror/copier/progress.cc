@@ -3,73 +3,17 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <array>
+
+#include "mirror/machine/source_topic.h"
 
 namespace highwater::mirror {
 namespace {
 
-constexpr std::array<std::string_view, 7> fault_names{"truncated", "overtaken", "tombstones",    "corrupt",
-                                                      "recreated", "deleted",   "target_changed"};
 constexpr std::int64_t source_end_age_max_ms = 5000;
+constexpr std::string_view purge_hint =
+    "If its application has purged them, let the mirror's user describe that group, and resume the mirror. ";
 
 }  // namespace
-
-std::string_view Fault::name() const { return fault_names.at(static_cast<std::size_t>(kind)); }
-
-Json Checkpoint::to_json() const {
-  Json json = Json::object();
-  if (point) json = Json::object({{"end", point->end}, {"position", point->position}, {"epoch", point->epoch}});
-  json.add("source_end", source_end);
-  json.add("source_end_ms", source_end_ms);
-  json.add("complete_ms", complete_ms);
-  json.add("safe_ms", safe_ms);
-  if (needs_audit) json.add("needs_audit", true);
-  if (audit_from > 0) json.add("audit_from", audit_from);
-  if (fault && fault->is_stored()) {
-    json.add("fault", fault->name());
-    json.add("fault_offset", fault->offset);
-  }
-  Json ranges = Json::array();
-  for (const auto& [from, to] : lost) ranges.push(Json::array({from, to}));
-  if (!lost.empty()) json.add("lost", ranges.dump());
-  return json;
-}
-
-Checkpoint Checkpoint::from_json(const Json& json) {
-  const auto number = [](const Json& value, std::int64_t lowest) {
-    return std::clamp(value.as_int().value_or(lowest), lowest, offset_max);
-  };
-  Checkpoint read{.source_end = number(json["source_end"], no_offset),
-                  .source_end_ms = number(json["source_end_ms"], 0),
-                  .complete_ms = number(json["complete_ms"], 0),
-                  .safe_ms = number(json["safe_ms"], 0),
-                  .needs_audit = json["needs_audit"].as_bool().value_or(false),
-                  .audit_from = number(json["audit_from"], 0)};
-  if (const Offset end = number(json["end"], no_offset); end != no_offset)
-    read.point = CopyPoint{end, number(json["position"], end), static_cast<Epoch>(number(json["epoch"], no_epoch))};
-  const auto* const name = std::ranges::find(fault_names, std::string_view(json["fault"].text()));
-  if (name != fault_names.end() && read.point)
-    read.fault = Fault{static_cast<Fault::Kind>(name - fault_names.begin()), number(json["fault_offset"], 0)};
-  const Json ranges = Json::parse(json["lost"].text()).value_or(Json());
-  for (const Json& range : ranges.items()) read.lost.emplace_back(number(range.at(0), 0), number(range.at(1), 0));
-  return read;
-}
-
-void Checkpoint::accept_fault() {
-  if (!fault || !fault->is_acceptable() || !point) return;
-  if (fault->kind == Fault::Kind::tombstones) {
-    audit_from = point->end;
-    needs_audit = false;
-  } else if (fault->offset > point->position) {
-    lost.emplace_back(point->position, fault->offset);
-    if (lost.size() > lost_ranges_max) {
-      lost[1].first = lost[0].first;
-      lost.erase(lost.begin());
-    }
-    point = CopyPoint{point->end, fault->offset, no_epoch};
-  }
-  fault.reset();
-}
 
 std::optional<std::int64_t> Progress::lag(std::int64_t now_ms) const {
   if (!point || source_end == no_offset) return std::nullopt;
@@ -103,11 +47,13 @@ std::string describe_fault(std::string_view topic, std::int32_t partition, const
     case Fault::Kind::truncated:
       return fmt::format(
           "The source's log of {} was truncated or replaced: it differs from the copy at offset {}, and the copy ends "
-          "at offset {}. {}",
-          name, fault.offset, point.end, copy_or_keep);
+          "at offset {}. To follow the source, repeat highwater mirror create with --replace --set-aside. Or fail the "
+          "topic over to keep the copy",
+          name, fault.offset, point.end);
     case Fault::Kind::overtaken:
-      return fmt::format("The source deleted offsets {} to {} of {} before they were copied. To go on without them, {}",
-                         point.position, fault.offset - 1, name, accept);
+      return fmt::format(
+          "The source deleted offsets {} to {} of {} before they were copied. {}To go on without them, {}",
+          point.position, fault.offset - 1, name, is_repartition_topic(topic) ? purge_hint : "", accept);
     case Fault::Kind::tombstones:
       return fmt::format(
           "The source removed tombstones of {} before they were copied, so the copy keeps deleted keys, the first at "

@@ -3,7 +3,9 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <deque>
 #include <map>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -23,6 +25,7 @@ constexpr Milliseconds wait_step{1000};
 constexpr std::int64_t stall_ms = 3000;  // without an acknowledgement, before the status says so
 constexpr Duration longest_stall_delay = Duration::from_seconds(10);
 constexpr std::int64_t transaction_margin_ms = 60'000;
+constexpr std::int64_t aborting_record_delay_ms = 30'000;
 
 bool matches_any(const std::vector<Regex>& patterns, std::string_view topic) {
   return std::ranges::any_of(patterns, [&](const Regex& pattern) { return pattern.matches(topic).value_or(false); });
@@ -35,6 +38,12 @@ bool blames_record(const kafka::Error& error) {
                                       invalid_topic_exception};
   return (error.kind == kafka::Error::Kind::config && error.code == 0) ||
          std::ranges::count(codes, error.code, [](api::ErrorCode code) { return api::wire_code(code); }) > 0;
+}
+
+bool blames_topic(const kafka::Error& error) {
+  using enum api::ErrorCode;
+  constexpr api::ErrorCode codes[] = {topic_authorization_failed, policy_violation, unsupported_compression_type};
+  return std::ranges::count(codes, error.code, [](api::ErrorCode code) { return api::wire_code(code); }) > 0;
 }
 
 kafka::Error with_remedy(kafka::Error error) {
@@ -134,6 +143,21 @@ class SourceRunner final : public TaskRunner, public KafkaSourceContext {
   // False if Kafka has not taken the records in time, and the call must be repeated.
   using Done = TaskResult<bool>;
 
+  struct DeliveryFailure {
+    kafka::Error error;
+    std::optional<Undelivered> copied;
+  };
+  // With it, the callback of a copied record is small enough for std::function not to allocate.
+  struct StreamHandle {
+    SourceRunner* runner;
+    std::uint32_t stream;
+  };
+  struct AbortingRecord {
+    Json partition;
+    Undelivered record;
+    std::int64_t retry_at_ms = 0;
+  };
+
   // Without the right to describe the settings, they stay unknown.
   void warn_of_other_settings(const kafka::NewTopic& topic) {
     auto admin = open_task_admin(config().admin, environment_.runtime, probe_timeout);
@@ -165,6 +189,8 @@ class SourceRunner final : public TaskRunner, public KafkaSourceContext {
     if (!offsets) return store_error("Reading the offsets", offsets.error());
     start_offsets_ = std::move(*offsets);
     HW_ASSIGN(task_, config().type->start_source(config().own, *this));
+    for (const auto& [id, aborting] : aborting_records_)
+      copying_task()->hold_back(aborting.partition, aborting.record, time_until(aborting.retry_at_ms));
     commit_at_ms_ = monotonic_ms() + commit_interval_ms();
     started_ms_ = progress_ms_ = monotonic_ms();
     return {};
@@ -176,6 +202,8 @@ class SourceRunner final : public TaskRunner, public KafkaSourceContext {
   }
 
   TaskResult<> release() override {
+    if (has_lost_records_ && producer_ && copying_task() != nullptr && !is_transactional_ && !has_transforms())
+      keep_acknowledged_positions();
     // A batch was sent completely before its offsets became pending, so they are valid even after an error.
     if (is_broken()) blocking([this] { task_.reset(); });
     const bool has_whole_batches = !is_broken() && !has_batch_ && boundary_ != "connector";
@@ -306,9 +334,10 @@ class SourceRunner final : public TaskRunner, public KafkaSourceContext {
     batch_.records.clear();
     batch_ = {.records = std::move(batch_.records)};
     copied_ = {};
+    rewound_.clear();
     if (!is_transactional_) pass_receipts();
     HW_TRY(blocking([this] { return task_->poll(batch_); }));
-    if (const auto* copying = dynamic_cast<const CopyingSourceTask*>(task_.get())) copied_ = copying->records();
+    if (const auto* copying = copying_task()) copied_ = copying->records();
     if (!passes_bytes_)
       for (const CopiedRecord& copied : copied_) batch_.records.push_back(to_record(copied.record));
     counters_.read += static_cast<std::int64_t>(batch_size());
@@ -321,6 +350,7 @@ class SourceRunner final : public TaskRunner, public KafkaSourceContext {
     return {};
   }
 
+  CopyingSourceTask* copying_task() const { return dynamic_cast<CopyingSourceTask*>(task_.get()); }
   std::size_t batch_size() const { return std::max(batch_.records.size(), copied_.size()); }
 
   void pass_receipts() {
@@ -328,7 +358,7 @@ class SourceRunner final : public TaskRunner, public KafkaSourceContext {
     const std::vector<Receipt> receipts = std::exchange(receipts_, {});
     lock.unlock();
     if (receipts.empty()) return;
-    if (auto* copying = dynamic_cast<CopyingSourceTask*>(task_.get())) copying->on_receipts(receipts);
+    if (auto* copying = copying_task()) copying->on_receipts(receipts);
   }
 
   bool ends_commit_period() const {
@@ -393,6 +423,7 @@ class SourceRunner final : public TaskRunner, public KafkaSourceContext {
     std::optional<kafka::BlockingScope> scope;
     if (pipeline_.may_block()) scope.emplace();
     for (; sent_ < batch_size(); ++sent_, is_transformed_ = false) {
+      if (!rewound_.empty() && rewound_.contains(copied_[sent_].stream)) continue;
       HW_ASSIGN(const bool is_sent,
                 batch_.records.empty() ? write_record(copied_[sent_].record) : process(batch_.records[sent_]));
       if (!is_sent) return false;
@@ -421,18 +452,20 @@ class SourceRunner final : public TaskRunner, public KafkaSourceContext {
   Done write_record(const kafka::Record& record) {
     if (current_topic_ != record.topic) HW_TRY(prepare_topic(std::string(record.topic)));
     HW_TRY(begin_transaction());
-    const auto sent = !copied_.empty() && copied_[sent_].wants_receipt ? send_for_receipt(record) : send(record);
+    const auto sent = copied_.empty() ? send(record) : send_copied(record);
     if (sent) {
       ++counters_.written;
       return true;
     }
     HW_TRY(check_deliveries());
     const auto error = kafka_error(fmt::format("Writing to topic {}", record.topic), with_remedy(sent.error()));
-    if (blames_record(sent.error())) {
-      if (sent.error().code == api::wire_code(api::ErrorCode::invalid_topic_exception))
-        topic_ids_.erase(std::string(record.topic));
-      return skip(record.topic, error.error().text);
+    if (sent.error().code == api::wire_code(api::ErrorCode::invalid_topic_exception))
+      topic_ids_.erase(std::string(record.topic));
+    if (!copied_.empty() && stops_stream(sent.error())) {
+      rewind({copied_[sent_].stream, copied_[sent_].source_offset, error.error().text});
+      return true;
     }
+    if (blames_record(sent.error())) return skip(record.topic, error.error().text);
     if (!sent.error().is_transient() || sent.error().kind == kafka::Error::Kind::fenced) return error;
     if (is_transactional_ && sent.error().kind != kafka::Error::Kind::timed_out) return error;
     send_error_ = error.error().text;
@@ -488,28 +521,83 @@ class SourceRunner final : public TaskRunner, public KafkaSourceContext {
     return producer_->send(record, [this](const auto& result) { on_delivery(result); });
   }
 
-  kafka::Result<void> send_for_receipt(const kafka::Record& record) {
+  kafka::Result<void> send_copied(const kafka::Record& record) {
     const CopiedRecord& copied = copied_[sent_];
-    return producer_->send(record, [this, stream = copied.stream, origin = copied.source_offset](const auto& result) {
-      on_delivery(result);
+    while (handles_.size() <= copied.stream) handles_.push_back({this, static_cast<std::uint32_t>(handles_.size())});
+    const StreamHandle* const handle = &handles_[copied.stream];
+    const std::int64_t origin = copied.source_offset;
+    if (!copied.wants_receipt)
+      return producer_->send(
+          record, [handle, origin](const auto& result) { handle->runner->on_delivery(result, handle, origin); });
+    return producer_->send(record, [handle, origin](const auto& result) {
+      SourceRunner& runner = *handle->runner;
+      runner.on_delivery(result, handle, origin);
       if (!result || result->offset < 0) return;
-      const std::lock_guard lock(failures_mutex_);
-      receipts_.push_back({stream, origin, result->offset});
+      const std::lock_guard lock(runner.failures_mutex_);
+      runner.receipts_.push_back({handle->stream, origin, result->offset});
     });
   }
 
   // On the producer's event loop.
-  void on_delivery(const kafka::Result<kafka::Delivered>& result) {
+  void on_delivery(const kafka::Result<kafka::Delivered>& result, const StreamHandle* handle = nullptr,
+                   std::int64_t origin = 0) {
     if (result)
       return acknowledged_.store(acknowledged_.load(std::memory_order_relaxed) + 1, std::memory_order_relaxed);
     const std::lock_guard lock(failures_mutex_);
-    failures_.push_back(result.error());
+    failures_.push_back({result.error()});
+    if (handle != nullptr) failures_.back().copied = Undelivered{handle->stream, origin};
+  }
+
+  // -- Copied records that Kafka refuses: they hold back only their streams --
+
+  bool skips_record(const kafka::Error& error) const {
+    return blames_record(error) && config().common.text("errors.tolerance") == "all";
+  }
+  bool stops_stream(const kafka::Error& error) const {
+    return (blames_record(error) || blames_topic(error)) && !skips_record(error);
+  }
+
+  void rewind(const Undelivered& record) {
+    const std::optional<SourceOffset> position = copying_task()->rewind(record);
+    if (!position) return;
+    rewound_.insert(record.stream);
+    std::erase_if(batch_.offsets, [&](const SourceOffset& later) { return later.partition == position->partition; });
+    pending_[partition_id(position->partition)] = *position;
+  }
+
+  // Returns the errors that concern the whole task.
+  TaskResult<std::vector<kafka::Error>> take_failures() {
+    std::unique_lock lock(failures_mutex_);
+    std::vector<DeliveryFailure> failures = std::exchange(failures_, {});
+    lock.unlock();
+    std::vector<kafka::Error> errors;
+    std::map<std::uint32_t, Undelivered> aborting;
+    for (auto& [error, copied] : failures) {
+      if (copied) copied->reason = with_remedy(error).text;
+      const bool has_task = copied && task_;
+      if (has_task && is_transactional_ && (blames_record(error) || blames_topic(error)))
+        aborting.try_emplace(copied->stream, *copied);
+      if (has_task && !is_transactional_ && !skips_record(error)) rewind(*copied);
+      if (!has_task || is_transactional_ || !stops_stream(error)) errors.push_back(std::move(error));
+    }
+    if (aborting.empty()) return errors;
+    for (const auto& [stream, record] : aborting) {
+      const Json partition = copying_task()->partition_of(stream);
+      aborting_records_[partition_id(partition)] = {partition, record, monotonic_ms() + aborting_record_delay_ms};
+    }
+    has_lost_records_ = true;
+    return retriable("A record has aborted its transaction. " + aborting.begin()->second.reason);
+  }
+
+  // Closing fails all records that are not acknowledged, which takes their streams back.
+  void keep_acknowledged_positions() {
+    producer_->close(Milliseconds());
+    static_cast<void>(take_failures());
+    has_lost_records_ = false;
   }
 
   TaskResult<> check_deliveries() {
-    std::unique_lock lock(failures_mutex_);
-    const std::vector<kafka::Error> failures = std::exchange(failures_, {});
-    lock.unlock();
+    HW_ASSIGN(const std::vector<kafka::Error> failures, take_failures());
     // The first errors of a failed transaction may only be consequences.
     const auto cause = std::ranges::find_if(
         failures, [](const kafka::Error& error) { return !error.is_transient() && !blames_record(error); });
@@ -535,11 +623,11 @@ class SourceRunner final : public TaskRunner, public KafkaSourceContext {
   Done commit() {
     is_committing_ = true;
     if (!has_lost_records_ && (!pending_.empty() || is_in_transaction_)) {
-      std::vector<SourceOffset> offsets;
-      for (const auto& entry : pending_) offsets.push_back(entry.second);
       // The records come first: an open transaction in the offset topic holds up all its readers.
       if (!producer_->flush(wait_step)) return false;
       HW_TRY(check_deliveries());
+      std::vector<SourceOffset> offsets;
+      for (const auto& entry : pending_) offsets.push_back(entry.second);
       if (is_transactional_ && !std::exchange(has_sent_offsets_, true)) {
         HW_TRY(send_offsets(offsets));
         if (!producer_->flush(wait_step)) return false;
@@ -613,8 +701,11 @@ class SourceRunner final : public TaskRunner, public KafkaSourceContext {
   std::int64_t seen_acknowledged_ = 0;
   std::atomic<std::int64_t> acknowledged_ = 0;
   std::mutex failures_mutex_;  // guards the next two
-  std::vector<kafka::Error> failures_;
+  std::vector<DeliveryFailure> failures_;
   std::vector<Receipt> receipts_;
+  std::deque<StreamHandle> handles_;
+  std::set<std::uint32_t> rewound_;                         // streams, since the last poll
+  std::map<std::string, AbortingRecord> aborting_records_;  // by partition_id(); they outlast the task
   std::unique_ptr<SourceTask> task_;
   std::optional<kafka::Producer> producer_;
 };

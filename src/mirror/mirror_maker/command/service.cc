@@ -169,7 +169,10 @@ class RunningFlow {
     worker_->jobs().for_each([&](const JobId& id, const JobStatus& status, const TaskCounters*) {
       if (status.state == JobState::failed) failed.push_back(id);
     });
-    for (const JobId& id : failed) HW_TRY(worker_->restart_task(id));
+    for (const JobId& id : failed) {
+      log_.info("Restarting {}, as every failed task every {} seconds", id.text(), restart_interval_ms / 1000);
+      HW_TRY(worker_->restart_task(id));
+    }
     return {};
   }
 

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "common/foundation/base/try.h"
-#include "common/foundation/base/whole_number.h"
 #include "common/protocol/api/error_code.h"
 
 namespace highwater::connect::mirror_maker {
@@ -18,14 +17,10 @@ constexpr std::size_t topics_per_step = 200;
 
 bool is_error(const kafka::Error& error, api::ErrorCode code) { return error.code == api::wire_code(code); }
 
-std::optional<Compaction> compaction_of(const kafka::Result<kafka::Settings>& settings) {
-  const auto value = [&](const std::string& key) {
+std::optional<mirror::Compaction> compaction_of(const kafka::Result<kafka::Settings>& settings) {
+  return mirror::compaction_of([&](const std::string& key) {
     return settings && settings->contains(key) ? settings->at(key).value.value_or("") : "";
-  };
-  const auto number = [&](const std::string& key) { return whole_number<std::int64_t>(value(key)).value_or(-1); };
-  if (!value("cleanup.policy").contains("compact")) return std::nullopt;
-  return Compaction{number("delete.retention.ms"), value("cleanup.policy").contains("delete"), number("retention.ms"),
-                    number("retention.bytes") >= 0};
+  });
 }
 
 // What a prefixed or wildcard denial takes from a permission, as a denial for the permission's topic.
@@ -166,7 +161,7 @@ TaskResult<> Copies::prepare_some() {
     topics.insert(*name);
     if (std::string copy = policy_.copy_of(*name); copies_.contains(copy)) existing.insert(std::move(copy));
   }
-  auto originals = clusters_.source.describe_settings_of(kafka::Owner::topic, topics);
+  const auto originals = clusters_.source.describe_settings_of(kafka::Owner::topic, topics);
   kafka::Results<std::string, kafka::Settings> current;
   if (!existing.empty()) current = clusters_.target.describe_settings_of(kafka::Owner::topic, existing);
   const std::int64_t deadline_ms = now_ms() + step_ms;
@@ -177,17 +172,13 @@ TaskResult<> Copies::prepare_some() {
     const auto copy = current.find(policy_.copy_of(topic));
     HW_ASSIGN(const bool is_usable, copy == current.end() ? create(topic, originals.at(topic))
                                                           : adjust(topic, originals.at(topic), copy->second));
-    // If the original's settings are hidden, the copy's tell whether it is compacted.
-    if (SettingsResult& original = originals.at(topic);
-        !original && mirroring::is_denied(original.error()) && copy != current.end())
-      original = copy->second;
     done.push_back(topic);
     if (is_usable) usable.insert(topic);
     if (!is_usable) set_ready(topic, std::nullopt);
   }
   for (const std::string& setting : settings_.take_newly_refused())
     context_.log().warn("The target refuses the topic setting {}, so it is not copied", setting);
-  HW_TRY(admit(usable, originals));
+  HW_TRY(admit(usable, originals, current));
   // A new copy stays pending, so that the target's defaults are compared with its original at once.
   for (const std::string& topic : done)
     if (current.contains(policy_.copy_of(topic)) || !ready_.contains(topic)) pending_.erase(topic);
@@ -269,7 +260,8 @@ bool Copies::judge_unsynced(const std::string& topic, const mirroring::LossySett
 }
 
 TaskResult<> Copies::admit(const std::set<std::string>& topics,
-                           const kafka::Results<std::string, kafka::Settings>& settings) {
+                           const kafka::Results<std::string, kafka::Settings>& originals,
+                           const kafka::Results<std::string, kafka::Settings>& copies) {
   if (topics.empty()) return {};
   std::set<std::string> names;
   for (const std::string& topic : topics) names.insert(policy_.copy_of(topic));
@@ -282,9 +274,14 @@ TaskResult<> Copies::admit(const std::set<std::string>& topics,
     if (copy.partitions < original.partitions && !problems_.contains(topic)) check_within(propagation_ms);
     if (!facts) continue;
     copies_[facts->name] = copy;
-    const bool keeps_compaction = !settings.at(topic) && ready_.contains(topic);
-    set_ready(topic, ReadyTopic{original.id, copy.id, std::min(original.partitions, copy.partitions),
-                                keeps_compaction ? ready_.at(topic).compaction : compaction_of(settings.at(topic))});
+    const SettingsResult& own = originals.at(topic);
+    // If the original's settings are hidden, the copy's tell whether it is compacted.
+    const bool uses_copy = !own && mirroring::is_denied(own.error()) && copies.contains(facts->name);
+    const SettingsResult& settings = uses_copy ? copies.at(facts->name) : own;
+    ReadyTopic ready{original.id, copy.id, std::min(original.partitions, copy.partitions), compaction_of(settings)};
+    ready.keeps_all = own && !ready.compaction;
+    if (!settings && ready_.contains(topic)) ready.compaction = ready_.at(topic).compaction;
+    set_ready(topic, std::move(ready));
   }
   return {};
 }

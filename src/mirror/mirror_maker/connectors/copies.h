@@ -8,7 +8,7 @@
 #include <string>
 
 #include "mirror/clusters/topics.h"
-#include "mirror/mirror_maker/connectors/deletion_audit.h"
+#include "mirror/machine/source_topic.h"
 #include "mirror/mirror_maker/connectors/tasks.h"
 
 namespace highwater::connect::mirror_maker {
@@ -16,7 +16,8 @@ namespace highwater::connect::mirror_maker {
 struct ReadyTopic {
   std::string id, copy_id;
   std::int32_t partitions = 0;  // that both have
-  std::optional<Compaction> compaction;
+  std::optional<mirror::Compaction> compaction;
+  bool keeps_all = false;  // the original's own settings say that it is not compacted
 
   bool operator==(const ReadyTopic&) const = default;
 };
@@ -52,7 +53,8 @@ class Copies {
   TaskResult<bool> create(const std::string& topic, const SettingsResult& original);
   TaskResult<bool> adjust(const std::string& topic, const SettingsResult& original, const SettingsResult& current);
   bool judge_unsynced(const std::string& topic, const mirroring::LossySetting& loss);
-  TaskResult<> admit(const std::set<std::string>& topics, const kafka::Results<std::string, kafka::Settings>& settings);
+  TaskResult<> admit(const std::set<std::string>& topics, const kafka::Results<std::string, kafka::Settings>& originals,
+                     const kafka::Results<std::string, kafka::Settings>& copies);
   TaskResult<> note_problem(const std::string& topic, Side side, const kafka::Error& error);
   void set_ready(const std::string& topic, std::optional<ReadyTopic> ready);
   void warn_once(const std::string& topic, const std::string& text);

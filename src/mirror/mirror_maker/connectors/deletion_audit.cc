@@ -11,9 +11,6 @@
 namespace highwater::connect::mirror_maker {
 namespace {
 
-constexpr std::size_t keys_max = std::size_t{4} << 20;
-constexpr std::size_t suspects_max = 250'000;
-
 TaskResult<kafka::Consumer> open_reader(const Config& config, KafkaSourceContext& context, Side side) {
   kafka::Config settings = mirroring::client_settings(config, context, side, ClientKind::consumer, "deletions");
   settings["auto.offset.reset"] = "earliest";
@@ -67,6 +64,7 @@ TaskResult<DeletionAudit::Progress> DeletionAudit::advance() {
 TaskResult<> DeletionAudit::begin_step(Log& log) {
   if (step_ == Step::source || step_ == Step::copy) {
     HW_ASSIGN(log.start, log.offset_at(kafka::earliest));
+    if (step_ == Step::source) audit_.begin_pass(log.start);
     auto sought = log.consumer.assign({log.partition});
     if (sought) sought = log.consumer.seek(log.partition, std::max(log.start, step_ == Step::copy ? subject_.from : 0));
     if (!sought) return mirroring::cluster_error(log.side, sought.error());
@@ -76,82 +74,35 @@ TaskResult<> DeletionAudit::begin_step(Log& log) {
 }
 
 void DeletionAudit::take(const kafka::Received& record) {
-  const Compaction& compaction = subject_.compaction;
-  // Unless compaction explains why no earlier record is left, they were deleted.
-  if (step_ == Step::source && !std::exchange(has_records_, true) && source_.start > 0 && compaction.has_retention &&
-      (record.offset == source_.start || compaction.has_size_limit))
-    expired_ms_ = std::max(expired_ms_, record.timestamp);
-  if (!record.key) return;
-  const std::uint64_t key = std::hash<std::string_view>()(*record.key);
-  if (key < lowest_ || key > highest_) return;
+  const mirror::RecordDigest digest{.offset = record.offset,
+                                    .key = record.key ? std::hash<std::string_view>()(*record.key) : 0,
+                                    .is_tombstone = !record.value,
+                                    .timestamp = record.timestamp};
   if (step_ == Step::source) {
-    keys_.push_back(key);
-    if (keys_.size() < keys_max) return;
-    sort_keys();
-    while (keys_.size() > keys_max * 3 / 4) narrow();
+    audit_.on_source_record(digest, subject_.compaction);
   } else if (step_ == Step::copy) {
-    take_from_copy(key, record);
+    audit_.on_copied_record(digest);
   } else {
-    suspects_.erase(key);
+    audit_.on_later_record(digest);
   }
-}
-
-void DeletionAudit::take_from_copy(std::uint64_t key, const kafka::Received& record) {
-  if (!record.value || record.timestamp <= expired_ms_) {
-    suspects_.erase(key);
-  } else if (!std::ranges::binary_search(keys_, key)) {
-    suspects_[key] = record.offset;
-    while (suspects_.size() > suspects_max) narrow();
-  }
-}
-
-void DeletionAudit::sort_keys() {
-  std::ranges::sort(keys_);
-  keys_.erase(std::ranges::unique(keys_).begin(), keys_.end());
-}
-
-// Leaves half of the keys to a later pass. keys_ is sorted.
-void DeletionAudit::narrow() {
-  highest_ = lowest_ + ((highest_ - lowest_) / 2);
-  keys_.erase(std::ranges::upper_bound(keys_, highest_), keys_.end());
-  std::erase_if(suspects_, [this](const auto& entry) { return entry.first > highest_; });
 }
 
 TaskResult<bool> DeletionAudit::end_step() {
-  const Compaction& compaction = subject_.compaction;
   if (step_ == Step::source) {
     if (source_.start == source_.end) return true;
-    sort_keys();
-    if (source_.start > 0 && compaction.has_retention && compaction.retention_ms >= 0)
-      expired_ms_ = std::max(expired_ms_, io::read_wall().ms - compaction.retention_ms);
+    audit_.end_source(subject_.compaction, io::read_wall().ms);
     step_ = Step::copy;
     return false;
   }
-  if (step_ != Step::copy_rest && !suspects_.empty()) {
+  if (step_ != Step::copy_rest && audit_.has_suspects()) {
     // The tombstone of a key that is deleted meanwhile may still be on its way to the copy.
     if (step_ == Step::source_rest) awaited_ = source_.end;
     step_ = step_ == Step::copy ? Step::source_rest : Step::copy_rest;
     return false;
   }
-  if (!suspects_.empty()) {
-    HW_ASSIGN(const std::int64_t start, source_.offset_at(kafka::earliest));
-    if (start == source_.start) {
-      for (const auto& entry : suspects_) stale_offset_ = std::min(stale_offset_.value_or(entry.second), entry.second);
-      return true;
-    }
-    // Retention may have removed them during the pass, which is therefore repeated.
-  } else if (highest_ == UINT64_MAX) {
-    return true;
-  } else {
-    const std::uint64_t width = highest_ - lowest_;
-    lowest_ = highest_ + 1;
-    highest_ = lowest_ + std::min(width, UINT64_MAX - lowest_);
-  }
-  keys_.clear();
-  suspects_.clear();
-  has_records_ = false;
   step_ = Step::source;
-  return false;
+  HW_ASSIGN(const std::int64_t start, source_.offset_at(kafka::earliest));
+  return audit_.end_pass(start);
 }
 
 TaskResult<bool> was_compacted(kafka::Admin& source, const kafka::Partition& partition, std::int64_t from,

@@ -1,0 +1,33 @@
+// Has the target's brokers set aside the records by which a topic differs from its source, so that a mirror can
+// continue it. The topic's highwater.mirror says that this is under way, so a later task completes it. All calls block.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+
+#include "mirror/clusters/clusters.h"
+#include "mirror/copier/copier_thread.h"
+
+namespace highwater::connect::offset_mirror {
+
+struct DivergedTail {
+  Uuid topic_id;  // of the target
+  mirror::PrefixQuery query;
+  Instant give_up_at = Instant::never();
+  std::string obstacle;                                   // of the last step
+  std::map<std::int32_t, mirror::OffsetRange> set_aside;  // by partition
+  kafka::Offsets ends;                                    // of the cut logs
+};
+
+// Takes one step, and returns whether no tail is left. `owner` is the mirror's value of highwater.mirror. The error is
+// the reason to refuse the topic.
+Result<bool> cut_tail(kafka::Admin& target, mirror::CopierThread& copier, const std::string& owner,
+                      const std::string& topic, DivergedTail& tail);
+
+// Moves back the groups that have read beyond these ends, and would skip the source's records. Returns those that it
+// may not move, or that have members.
+kafka::Result<std::set<std::string>> rewind_groups(kafka::Admin& target, const kafka::Offsets& ends);
+
+}  // namespace highwater::connect::offset_mirror
