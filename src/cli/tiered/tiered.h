@@ -1,4 +1,4 @@
-// `highwater tiered verify` and `highwater tiered restore` (docs/tiered-recovery.md).
+// `highwater tiered verify` and `highwater tiered restore` (docs/recovery.md).
 #pragma once
 
 #include <span>

@@ -1,11 +1,10 @@
-"""Backups of running nodes, their restores, and every command block of docs/backups.md."""
+"""Backups of running nodes, their restores, and their command blocks of docs/recovery.md."""
 
 import contextlib
 import fcntl
 import glob
 import itertools
 import os
-import re
 import shutil
 import signal
 import subprocess
@@ -13,6 +12,7 @@ import unittest
 from pathlib import Path
 
 from tests.broker.support.backup_load import Load, command, create, fetch_when_ready, node_in, read_all
+from tests.broker.support.recovery_page import ACCEPT_ALL, ACCEPT_METADATA, BACK_UP, DEV_SETTINGS, FROM_SNAPSHOT, RESTORE, RESTORE_ALL, RESTORE_TIERED
 from tests.harness.cases.doc_runner import DocTest
 from tests.harness.cases.node_case import run
 from tests.harness.clusters import Cluster, placement_of
@@ -20,13 +20,11 @@ from tests.harness.faults import damage
 from tests.harness.faults.power_cut import Disk, is_available
 from tests.harness.faults.small_disks import MIB, occupy
 from tests.harness.node import BOTH, JOURNAL, Node
-from tests.harness.paths import BINARY, DOCS
+from tests.harness.paths import BINARY
 from tests.harness.storage.tiering import TIERED_TOPIC, Partition, intervals, objects_in
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.kafka_wire import Connection, delete_records, produce_when_led, record_batch
 
-PAGE = (DOCS / "backups.md").read_text(encoding="utf-8")
-BACK_UP, RESTORE, ACCEPT_ALL, RESTORE_ALL, RESTORE_TIERED, FROM_SNAPSHOT, ACCEPT_METADATA = re.findall(r"(?s)```sh\n(.*?)```", PAGE)
 NOBODY = 65534
 
 
@@ -269,8 +267,7 @@ class OneNode(DocTest):
 
 class Dev(DocTest):
     def test_the_data_of_highwater_dev_is_backed_up_and_restored(self):
-        (settings,) = re.findall(r"(?s)```properties\n(.*?)```", PAGE)
-        Path(self.folder, "server.properties").write_text(settings.replace("highwater-data", self.data), encoding="utf-8")
+        Path(self.folder, "server.properties").write_text(DEV_SETTINGS.replace("highwater-data", self.data), encoding="utf-8")
         node = self.dev()
         with Connection(node.port) as client:
             create(client, "orders")

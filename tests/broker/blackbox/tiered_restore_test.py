@@ -1,8 +1,7 @@
-"""`highwater tiered verify` and `restore` on single nodes and a directory, and every command block of docs/tiered-recovery.md."""
+"""`highwater tiered verify` and `restore` on single nodes and a directory, and their command blocks of docs/recovery.md."""
 
 import base64
 import json
-import re
 import shutil
 import signal
 import subprocess
@@ -12,10 +11,11 @@ from contextlib import closing
 from pathlib import Path
 from typing import Any
 
+from tests.broker.support.recovery_page import FROM_BUCKET, REBUILD, TAKE_OVER, VERIFY
 from tests.harness.cases.doc_runner import DocTest
 from tests.harness.cases.node_case import run
 from tests.harness.node import SINGLE_NODE, random_id
-from tests.harness.paths import BINARY, DOCS
+from tests.harness.paths import BINARY
 from tests.harness.servers import free_port
 from tests.harness.storage.tiered_restore import SKIPPED, committed_offset, rows_of, saved_objects, shown, tiered
 from tests.harness.storage.tiering import (
@@ -40,8 +40,6 @@ TOPIC, METADATA = "history", "__remote_log_metadata"
 SMALL_SEGMENTS = TIERED_TOPIC | {"internal.segment.bytes": 4000}
 INTERVAL = "highwater.remote.upload.interval.ms=200"
 PARTIAL = "--accept-partial-transactions"
-PAGE = (DOCS / "tiered-recovery.md").read_text(encoding="utf-8")
-VERIFY, REBUILD, RESTORE, TAKE_OVER = re.findall(r"(?s)```sh\n(.*?)```", PAGE)
 
 
 def value(number: int) -> bytes:
@@ -474,7 +472,7 @@ class Restore(StoreTest):
         self.fill()
         original = self.data, self.cluster_id
         self.new_cluster()
-        self.assertIn("restored", self.run_block(RESTORE))
+        self.assertIn("restored", self.run_block(FROM_BUCKET))
         self.assertIn("are taken over", self.run_block(TAKE_OVER))
         (owner,) = self.root.glob("highwater/topics/*/owner")
         self.new_cluster()

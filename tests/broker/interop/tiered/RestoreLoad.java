@@ -37,6 +37,7 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
  *   <li>{@code write END}: writes the entries up to END, and ends all transactions.
  *   <li>{@code consume}: the group reads to the end and commits. Answers with its offsets.
  *   <li>{@code restored LAST...}: the log of each partition now ends with that offset.
+ *   <li>{@code copied}: the topic now has only the records that the last check has shown.
  *   <li>{@code check}: reads everything with both isolation levels.
  *   <li>{@code lag}: with each isolation level, a new group must reach the end offsets, and then have no lag.
  *   <li>{@code gaps}: fails if the group has not read a record that check has shown.
@@ -103,6 +104,7 @@ public final class RestoreLoad {
                 return consume();
             }
             case "restored" -> IntStream.range(0, logs.size()).forEach(index -> cut(logs.get(index), Long.parseLong(words[index + 1])));
+            case "copied" -> logs.forEach(log -> log.written.keySet().retainAll(log.shown));
             case "check" -> {
                 return check();
             }
@@ -126,7 +128,7 @@ public final class RestoreLoad {
         producers.forEach(producer -> producer.close(Duration.ZERO));
         producers.clear();
         for (String name : List.of("first", "second")) {
-            producers.add(new KafkaProducer<>(Map.of("bootstrap.servers", servers, "transactional.id", name, "transaction.timeout.ms", 600_000),
+            producers.add(new KafkaProducer<>(Map.of("bootstrap.servers", servers, "transactional.id", topic + "-" + name, "transaction.timeout.ms", 600_000),
                     new ByteArraySerializer(), new ByteArraySerializer()));
             producers.get(producers.size() - 1).initTransactions();
         }

@@ -26,6 +26,7 @@ python3 -m tests.broker.interop.tiered.wrong_settings_test
 python3 -m tests.broker.interop.tiered.kills "${common[@]}"
 python3 -m tests.broker.interop.tiered.fences "${common[@]}" --plug-in "$plug_in"
 python3 -m tests.broker.interop.tiered.restore_cluster "${common[@]}"
+python3 -m tests.broker.interop.tiered.restore_backups "${common[@]}"
 python3 -m tests.broker.interop.tiered.restore_apache "${common[@]}" --plug-in "$plug_in"
 python3 -m tests.broker.interop.tiered.both_servers "${common[@]}" --plug-in "$plug_in"
 python3 -m tests.broker.interop.tiered.both_servers "${common[@]}" --plug-in "$plug_in" --transformed

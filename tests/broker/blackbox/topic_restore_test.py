@@ -1,0 +1,250 @@
+"""`highwater topic restore` on a node that runs alone, and the other commands of docs/recovery.md that bring a partition back."""
+
+import json
+import shutil
+import subprocess
+import time
+import unittest
+from contextlib import closing
+from pathlib import Path
+from typing import Any
+
+from tests.broker.support import recovery_page as page
+from tests.harness.cases.doc_runner import DocTest
+from tests.harness.cases.node_case import run
+from tests.harness.faults import damage
+from tests.harness.node import Node
+from tests.harness.paths import BINARY
+from tests.harness.storage.tiered_restore import committed_offset, rows_of, saved_objects, shown
+from tests.harness.storage.tiering import EARLIEST, LATEST, TIERED_TOPIC, Partition, intervals
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.group_client import ClassicMember, Speaker, commit, gather
+from tests.harness.wire.kafka_wire import Connection, delete_records, record_batch
+from tests.harness.wire.txn_client import Producer
+
+TOPIC, POLICY_VIOLATION = "orders", 44
+SMALL_SEGMENTS = {"internal.segment.bytes": 4000}
+HOUR_MS = 3_600_000
+
+
+def value(number: int) -> bytes:
+    """Six fill a segment."""
+    return b"%05d" % number * 114
+
+
+def records(*numbers: range) -> list[tuple[int, bytes]]:
+    return [(number, value(number)) for some in numbers for number in some]
+
+
+class RestoreTest(DocTest):
+    def setUp(self) -> None:
+        super().setUp()
+        self.backup = str(Path(self.folder, "backups", "monday"))
+        self.node = self.start(self.folder)
+
+    def settings(self) -> dict[str, object]:
+        return {}
+
+    def start(self, folder: str) -> Node:
+        node = Node(folder, BINARY, {"highwater.cores": 1, "offsets.topic.num.partitions": 2, "transaction.state.log.num.partitions": 1,
+                                     "group.initial.rebalance.delay.ms": 0, **damage.QUICK_CHECKPOINTS, **self.settings()})
+        self.addCleanup(node.kill)
+        node.format()
+        node.start()
+        return node
+
+    def log(self, index: int = 0, topic: str = TOPIC) -> Partition:
+        return Partition(self.node.port, topic, index)
+
+    def write(self, count: int, index: int = 0, time_ms: int | None = None) -> None:
+        first = self.log(index).offset(LATEST)
+        with Connection(self.node.port) as client:
+            for number in range(first, first + count):
+                self.assertEqual(client.produce_batch(TOPIC, index, record_batch([value(number)], time_ms)), (0, number))
+
+    def back_up(self, name: str = "monday") -> str:
+        path = str(Path(self.folder, "backups", name))
+        done = run("backup", "-c", self.node.config, "--copy", path)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        return path
+
+    def delete_topic(self) -> None:
+        with Connection(self.node.port) as client:
+            self.assertEqual(client.delete_topic(TOPIC), 0)
+
+    def run_block(self, block: str) -> str:
+        return str(self.shell(block.replace("localhost:9092", self.node.bootstrap)))
+
+    def tool(self, *options: str) -> subprocess.CompletedProcess[str]:
+        done: subprocess.CompletedProcess[str] = run("topic", "restore", TOPIC, "-b", self.node.bootstrap, "-o", "json", *options)
+        return done
+
+    def restore(self, *options: str) -> list[tuple[str, int | None, int | None]]:
+        self.rows = rows_of(self.tool(*options))
+        return [(row["result"], row["first_offset"], row["last_offset"]) for row in self.rows]
+
+    def not_restored(self, words: str, *options: str) -> None:
+        done = self.tool(*options)
+        self.assertEqual(done.returncode, 1, done.stdout + done.stderr)
+        self.assertIn(words, done.stderr)
+
+    def shown_topic(self, topic: str = TOPIC) -> Any:
+        done = run("topic", "show", topic, "-b", self.node.bootstrap, "-o", "json")
+        return json.loads(done.stdout) if done.returncode == 0 else None
+
+
+class FromBackups(RestoreTest):
+    def test_a_deleted_topic_returns_with_its_settings_its_committed_records_and_its_groups(self) -> None:
+        self.log().create(SMALL_SEGMENTS | {"retention.ms": 99 * HOUR_MS}, [[1], [1]])
+        self.write(3, 1, int(time.time() * 1000) - 3 * HOUR_MS)
+        self.write(2, 1)
+        with closing(Speaker(self.node.port)) as speaker, Connection(self.node.port) as client:
+            self.assertEqual(delete_records(client, TOPIC, 1, 1), (0, 1))
+            a, b = (Producer(speaker, name, joins=True) for name in "ab")
+            self.assertEqual([a.begin(), b.begin(), a.put(TOPIC, 0, [value(0)])], [0, 0, 0])
+            self.assertEqual({b.put(TOPIC, 0, [value(number)]) for number in range(1, 14)}, {0})
+            self.assertEqual([b.put_offset("copiers", TOPIC, 0, 5, find=True), a.put_offset("copiers", TOPIC, 0, 9), a.end(False), b.end(True)], [0] * 4)
+            until(PATIENCE, "both markers", lambda: self.log().offset(LATEST) == 16)
+            until(PATIENCE, "the offset of the transaction", lambda: committed_offset(self.log(), "copiers")[0] == 5)
+            self.assertEqual(a.put(TOPIC, 0, [value(16)]), 0)
+            commit(speaker, "readers", {TOPIC: {0: 7, 1: 0}}, "kept")
+        self.write(1)
+        self.back_up()
+        self.delete_topic()
+
+        member = ClassicMember(self.node.port, "readers", "client", ["other"])
+        with closing(member.speaker):
+            gather([member], [{}])
+            self.not_restored("have members", "--backup", self.backup)
+            member.leave()
+        self.assertIsNone(self.shown_topic())
+        printed = self.run_block(page.RESTORE_TOPIC)
+        self.assertIn("offsets 0 to 17 come from the backup backups/monday", printed)
+        self.assertIn("from offset 16 on, with 1 records, is left out", printed)
+        self.write(1)
+        self.assertEqual(list(shown(self.log())), records(range(1, 14), range(17, 19)))
+        self.assertEqual((self.log(1).offset(EARLIEST), list(shown(self.log(1), 1))), (1, records(range(1, 5))))
+        self.assertEqual([committed_offset(self.log(), "readers"), committed_offset(self.log(1), "readers"), committed_offset(self.log(), "copiers")],
+                         [(7, "kept"), (1, ""), (5, "")])
+        self.assertIn(str(99 * HOUR_MS), json.dumps(self.shown_topic()))
+        self.assertEqual(self.restore("--backup", self.backup), [("unchanged", 0, 17), ("unchanged", 1, 4)])
+
+        self.run_block(page.RESTORE_EARLIER.replace("--partition 0", "--partition 1"))
+        self.assertEqual(list(shown(self.log(1, "orders-before"), 1)), records(range(1, 3)))
+        ends = [self.log(index, "orders-before").offset(which) for index in (0, 1) for which in (EARLIEST, LATEST)]
+        self.assertEqual(ends, [18, 18, 1, 5])
+
+    def test_an_interrupted_restore_keeps_producers_away_and_continues(self) -> None:
+        self.log().create({})
+        self.log().offset(LATEST)
+        small, large = record_batch([b"s" * 100_000]), record_batch([b"l" * 200_000])
+        with Connection(self.node.port) as client:
+            self.assertEqual({client.produce_batch(TOPIC, 0, batch)[0] for batch in [small] * 45 + [large]}, {0})
+            options = ("--backup", self.back_up(), "--set", "internal.segment.bytes=150000")
+            self.delete_topic()
+            self.not_restored("run the command again", *options)
+            self.assertIn(self.log().offset(LATEST), range(1, 45))
+            self.assertEqual(client.produce_batch(TOPIC, 0, small)[0], POLICY_VIOLATION)
+            self.not_restored("not the same as then", *options, "--until", "1h")
+            self.log().configure({"internal.segment.bytes": 1 << 20})
+            until(PATIENCE, "the larger segments", lambda: str(1 << 20) in json.dumps(self.shown_topic()))
+            self.assertEqual(self.restore(*options), [("restored", 0, 45)])
+            self.assertEqual(client.produce_batch(TOPIC, 0, small), (0, 46))
+        self.assertEqual([len(stored or b"") for _, stored in shown(self.log())], [100_000] * 45 + [200_000, 100_000])
+
+    def test_copies_fill_each_others_damage_but_other_topics_and_clusters_are_never_mixed(self) -> None:
+        self.log().create(SMALL_SEGMENTS)
+        self.write(10)
+        older = self.back_up("older")
+        self.write(10)
+        damage.flip([(str(Path(self.back_up(), "dir-0", "orders-0", f"{6:020}.log")), 800, 0)])
+        self.delete_topic()
+        self.not_restored("no copy has offsets 7 to 7", "--backup", self.backup)
+        self.assertEqual(self.restore("--backup", self.backup, "--accept-loss", "--to", "rest"), [("restored", 0, 19)])
+        self.assertEqual(list(shown(self.log(0, "rest"))), records(range(7), range(8, 20)))
+        self.restore("--backup", self.backup, "--backup", older, "--to", "whole")
+        self.assertEqual(list(shown(self.log(0, "whole"))), records(range(20)))
+
+        self.log().create({})
+        self.write(12, time_ms=int(time.time() * 1000) - HOUR_MS)
+        self.not_restored("another topic 'orders'", "--backup", older)
+        self.not_restored("Choose one with --topic-id", "--backup", older, "--backup", self.back_up("newer"), "--to", "mixed")
+        self.assertEqual(self.node.stop(), 0)
+        self.node = self.start(str(Path(self.folder, "other")))
+        self.not_restored("backups of one cluster", "--backup", older, "--backup", self.back_up("other"))
+        self.assertEqual(self.restore("--backup", older), [("restored", 0, 9)])
+
+    def test_a_partition_of_a_live_topic_is_only_appended_to(self) -> None:
+        self.log().create(SMALL_SEGMENTS, [[1]] * 2)
+        for index in (0, 1):
+            self.write(4, index)
+        self.assertEqual(self.node.stop(), 0)
+        shutil.copytree(self.data, self.data + ".early", ignore=shutil.ignore_patterns("highwater-journal"))
+        self.node.start()
+        for index in (0, 1):
+            self.write(10, index)
+        self.back_up()
+        self.assertEqual(self.node.stop(), 0)
+        shutil.rmtree(self.data)
+        shutil.move(self.data + ".early", self.data)
+        self.node.start()
+        self.write(1, 1, int(time.time() * 1000) - HOUR_MS)
+        self.not_restored("orders-1 does not have the copy's record at offset 4", "--backup", self.backup)
+        self.assertEqual(self.restore("--backup", self.backup, "--partition", "0"), [("restored", 0, 13)])
+        self.write(1)
+        self.write(1, 1)
+        self.assertEqual([list(shown(self.log(index))) for index in (0, 1)], [records(range(15)), records(range(6))])
+
+    def test_a_lost_partition_is_filled_from_the_backup_or_given_up(self) -> None:
+        self.log().create(SMALL_SEGMENTS, [[1]] * 4)
+        self.write(20, 3)
+        self.back_up()
+        for block, expected in [(page.FILL_FROM_BACKUP, records(range(20))), (page.ACCEPT_LOSS, records(range(6), range(12, 20)))]:
+            self.assertEqual(self.node.stop(), 0)
+            Path(damage.segments(self.node, "orders-3")[1]).write_bytes(b"")
+            self.shell(block)
+            self.node.start()
+            self.assertEqual(list(shown(self.log(3))), expected)
+
+
+class FromBackupsAndBucket(RestoreTest):
+    def settings(self) -> dict[str, object]:
+        self.root = Path(self.folder, "store")
+        self.root.mkdir()
+        return {"highwater.remote.storage.url": f"file://{self.root}", "rlmm.config.remote.log.metadata.topic.num.partitions": 1, **intervals(20)}
+
+    def test_the_bucket_adds_what_was_uploaded_before_and_after_the_backup(self) -> None:
+        self.log().create(TIERED_TOPIC | SMALL_SEGMENTS)
+        self.write(14)
+        self.log().wait_tiered(11)
+        self.back_up()
+        self.write(12)
+        until(PATIENCE, "the saved state", lambda: any(saved["uploadedEndOffset"] >= 24 for saved in saved_objects(self.root, "topics")))
+        self.log().configure({"local.retention.bytes": -2, "remote.log.copy.disable": "true"})
+        options = ("--backup", self.backup, "--to", "copy", "--set", "remote.storage.enable=false")
+        self.not_restored("no copy has offsets 0 to 11", *options)
+        ((result, first, last),) = self.restore(*options, "-c", self.node.config)
+        self.assertEqual((result, first), ("restored", 0))
+        self.assertIn(last, (23, 25))  # local retention may have closed the last segment
+        self.assertEqual(self.rows[0]["notes"][:2], ["offsets 0 to 11 come from the bucket", f"offsets 12 to 13 come from the backup {self.backup}"])
+        self.assertEqual(list(shown(self.log(0, "copy"))), records(range((last or 0) + 1)))
+
+    def test_a_restored_node_gets_the_later_uploads_and_the_later_topics(self) -> None:
+        self.log().create(TIERED_TOPIC | SMALL_SEGMENTS)
+        self.write(4)
+        self.back_up()
+        self.write(10)
+        self.log(0, "later").create(TIERED_TOPIC)
+        until(PATIENCE, "the saved state", lambda: {saved["topic"]: saved["uploadedEndOffset"] >= 12 for saved in saved_objects(self.root, "topics")}
+              == {TOPIC: True, "later": False})
+        self.node.kill()
+        shutil.rmtree(self.data)
+        self.shell(page.RESTORE_TIERED)
+        self.node.start()
+        self.run_block(page.TAKE_OVER_ALL)
+        self.assertEqual(list(shown(self.log()))[:12], records(range(12)))
+        self.assertIsNotNone(self.shown_topic("later"))
+
+
+if __name__ == "__main__":
+    unittest.main()
