@@ -148,7 +148,8 @@ class ObjectVerification {
     for (const kafka::GroupName& name : names) {
       ComparedGroup& group =
           groups.emplace_back(ComparedGroup{.name = name.id, .item = verified_.item(ItemKind::group, name.id)});
-      if (!existing.contains(name.id)) continue;
+      // The target does not list a group that the user may not describe.
+      if (!existing.contains(name.id) && group.item == nullptr) continue;
       auto offsets = mirroring::read_positions(target_.admin, name);
       if (!offsets && group.item != nullptr) return target_.failed(offsets.error());
       group.target = std::move(offsets).value_or(mirroring::GroupOffsets());

@@ -87,6 +87,7 @@ TaskResult<> GroupCopier::list_groups() {
 
 void GroupCopier::read_group(Group& group, const mirroring::TopicScope& scope, const kafka::Offsets& earlier_ends) {
   auto offsets = mirroring::read_positions(clusters_->source, group.name, earlier_ends);
+  const bool can_compare = has_read_ && (group.offsets || !group.read_failure);
   group.read_failure.reset();
   if (!offsets) {
     if (!group.is_excluded) group.read_failure = group_failure(group.name.id, Side::source, offsets.error());
@@ -100,7 +101,7 @@ void GroupCopier::read_group(Group& group, const mirroring::TopicScope& scope, c
   std::erase_if(*offsets, is_other);
   if (group.applied) std::erase_if(*group.applied, is_other);
   for (const auto& [partition, entry] : *offsets) {
-    if (!has_read_) break;
+    if (!can_compare) break;
     const bool is_known = group.offsets && group.offsets->contains(partition);
     if (!is_known || group.offsets->at(partition).offset != entry.offset) group.moved.insert(partition.topic);
   }

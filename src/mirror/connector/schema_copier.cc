@@ -247,10 +247,15 @@ TaskResult<> SchemaCopier::delete_version(const VersionKey& key) {
     if (original && !original->is_null()) deletions_[key] = {AttemptOutcome::accepted, hash, ""};
     if (deletions_.contains(key)) return {};
   }
-  HW_TRY(begin_import(key.first));
-  HW_ASSIGN(const http::Response response, target_.send("DELETE", version_path(key)));
-  if (!response.ok() && response.status != 404)
-    deletions_[key] = {AttemptOutcome::refused, hash, target_.describe(response)};
+  // The mode IMPORT also lifts READONLY. If it is refused, the deletion may work all the same.
+  if (const TaskResult<> begun = begin_import(key.first); !begun) {
+    if (begun.error().is_retriable()) return begun;
+    importing_.erase(key.first);
+  }
+  const auto response = target_.send("DELETE", version_path(key));
+  if (!response && response.error().is_retriable()) return std::unexpected(response.error());
+  if (!response || (!response->ok() && response->status != 404))
+    deletions_[key] = {AttemptOutcome::refused, hash, response ? target_.describe(*response) : response.error().text};
   return {};
 }
 

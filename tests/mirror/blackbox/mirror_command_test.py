@@ -277,7 +277,9 @@ class Commands(MirrorTest):
         self.assertNotIn("taken.not", self.target.tool("topic", "list"))
 
         produce(self.source.bootstrap, "_schemas", ["excluded by default"])
-        self.assertIn("with 1 topic", self.mirror(*refused, "taken.*|_schemas", "--exclude-topics", "taken"))
+        self.addCleanup(self.source.tool, "topic", "delete", "_schemas")
+        self.assertRegex(self.mirror(*refused, "taken.*|_schemas", "--exclude-topics", "taken"),
+                         r"with 1 topic.\ntopics: _schemas, taken are not copied: .*\nschemas: None is copied without schema.registry.url")
         self.assertEqual([part["name"] for part in self.partitions_of("refused")], ["taken.not-0"])
         self.addCleanup(self.mirror, "delete", "refused", "--yes")
         self.assertIn("already exists", self.mirror(*refused, "taken", status=1))
