@@ -6,7 +6,7 @@ highwater_module(mirror/inventory COLD DEPS common/foundation/crypto common/foun
 highwater_module(mirror/cli COLD
   DEPS cli/commands cli/comparison cli/framework cli/queries cli/service_client cli/verify client/internal common/auth/bearer common/http common/io/linux
     common/io/tls common/link common/machines/sasl common/program common/protocol/api common/protocol/messages common/protocol/records connect/api
-    mirror/clusters mirror/inventory serde/datetime)
+    mirror/clusters mirror/inventory mirror/machine serde/datetime)
 highwater_module(mirror/machine DEPS client/internal common/foundation/json TEST_DEPS mirror/inventory)
 highwater_module(mirror/copier DEPS client/internal common/link common/protocol/messages common/protocol/records mirror/machine)
 highwater_module(mirror/connector CONNECTORS offset_mirror

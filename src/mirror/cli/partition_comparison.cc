@@ -80,8 +80,8 @@ class PartitionComparison {
     if (facts_.copied_end > facts_.source_end)
       part_.add(Verdict::different, fmt::format("{}: copied, but the source now ends before that",
                                                 offsets_text(facts_.source_end, facts_.copied_end - 1)));
-    // A mirror that has not begun will begin at the source's start.
-    if (facts_.copied_end > 0 && facts_.source_start > facts_.copied_end)
+    // A mirror that has not begun will begin at the source's start. One that runs goes on behind a purge.
+    if (facts_.copied_end > 0 && (facts_.is_final || !facts_.is_purged) && facts_.source_start > facts_.copied_end)
       part_.add(Verdict::different, fmt::format("{}: removed from the source, and never copied",
                                                 offsets_text(facts_.copied_end, facts_.source_start - 1)));
     if (!facts_.is_final)

@@ -23,6 +23,7 @@ struct PartitionFacts {
   bool is_final = false;         // promoted or failed over: what the source has beyond `copied_end` is missing
   bool has_own_records = false;  // the copy was written to since
   bool is_compacted = false;     // on either side
+  bool is_purged = false;        // by a Kafka Streams application, on the side where that runs
   std::int64_t expired_up_to = INT64_MIN;       // below its start, the copy may lack records up to this timestamp
   std::size_t compacted_keys_max = 10'000'000;  // that only one side has at a time
 };

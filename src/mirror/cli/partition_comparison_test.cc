@@ -89,6 +89,10 @@ TEST_CASE("a source that was shortened or has overtaken the mirror differs") {
         Findings{"offsets 5 to 7: copied, but the source now ends before that"});
   CHECK(compare({.source_start = 6, .copied_end = 3, .source_end = 8}, values(6, 8), values(0, 3)).findings ==
         Findings{"offsets 3 to 5: removed from the source, and never copied"});
+  CHECK(compare({.source_start = 6, .copied_end = 3, .source_end = 8, .is_purged = true}, values(6, 8), values(0, 3))
+            .lag == 2);
+  CHECK(compare({.source_start = 6, .copied_end = 3, .source_end = 8, .is_purged = true}, values(6, 8), values(0, 3))
+            .findings.empty());
   CHECK(compare({.source_start = 6, .source_end = 8}, values(6, 8), {}).lag == 2);
 }
 

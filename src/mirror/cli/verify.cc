@@ -19,6 +19,7 @@
 #include "mirror/cli/partition_reader.h"
 #include "mirror/cli/verify_objects.h"
 #include "mirror/clusters/filters.h"
+#include "mirror/machine/source_topic.h"
 
 namespace highwater::mirror_cli {
 namespace {
@@ -216,9 +217,11 @@ class Verification {
     HW_ASSIGN(const std::string retention_bytes, copy_.setting(topic, "retention.bytes"));
     HW_ASSIGN(const std::string retention_ms, copy_.setting(topic, "retention.ms"));
     facts.is_compacted = policy.contains("compact") || source_policy.contains("compact");
+    facts.is_purged = mirror::is_repartition_topic(topic);
     const std::string_view start = connect::trim(config_["mirror.start"].text());
     if (start == "latest") facts.expired_up_to = INT64_MAX;
     if (const auto ms = whole_number<std::int64_t>(start); ms > 0) facts.expired_up_to = *ms - 1;
+    if (facts.is_purged) facts.expired_up_to = INT64_MAX;
     if (!policy.contains("delete")) return {};
     const std::int64_t now_ms = copy_.cluster().session.reactor().wall_now().ms;
     // A record without a timestamp expires by the time of its file.

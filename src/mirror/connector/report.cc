@@ -125,6 +125,7 @@ Json Report::describe_partition(const std::string& topic, std::int32_t index, co
        {"lag", number(progress.lag(now_ms))},
        {"lag_ms", number(progress.lag_ms(now_ms))},
        {"checks_tombstones", progress.needs_audit},
+       {"purged_below", progress.purged_below},
        {"set_aside",
         progress.set_aside ? Json::array({progress.set_aside->first, progress.set_aside->second}) : Json()},
        {"lost", std::move(lost)}});

@@ -9,6 +9,7 @@
 #include "mirror/connector/acl_copier.h"
 #include "mirror/connector/group_settings.h"
 #include "mirror/connector/task.h"
+#include "mirror/machine/source_topic.h"
 
 namespace highwater::connect::offset_mirror {
 namespace {
@@ -33,6 +34,17 @@ TaskResult<bool> in_one_step(const TaskResult<>& outcome) {
 // Nothing more can be copied of it, so no offset waits for it.
 bool is_deleted_on_source(const Progress& partition) {
   return partition.fault && partition.fault->kind == mirror::Fault::Kind::deleted;
+}
+
+// The application has since consumed and purged records that were never copied. Their output lies beyond this cut.
+bool is_before_purge(const std::string& group, const mirroring::GroupOffsets& offsets,
+                     const mirror::TopicProgress& progress) {
+  return std::ranges::any_of(offsets, [&](const auto& entry) {
+    const auto topic = progress.find(entry.first.topic);
+    const auto index = static_cast<std::size_t>(entry.first.index);
+    return topic != progress.end() && index < topic->second.size() &&
+           entry.second.offset < topic->second[index].purged_below && mirror::is_purged_by(topic->first, group);
+  });
 }
 
 }  // namespace
@@ -184,6 +196,8 @@ void MirrorTask::advance_cuts() {
     cut_obstacle_ =
         fmt::format("{}-{}{}", obstacle->partition.topic, index, is_cut_stopped_ ? ", which has stopped" : "");
   }
+  std::erase_if(reached.groups,
+                [&](const auto& group) { return is_before_purge(group.first, group.second, progress); });
   groups_->offer(std::move(reached.groups));
   if (groups_->has_offers()) {
     CopiedRanges ranges = ranges_of(progress);
