@@ -7,6 +7,7 @@ import struct
 import tempfile
 import time
 import unittest
+from pathlib import Path
 
 from tests.harness.cases.node_case import run
 from tests.harness.cases.tiered_case import OneNodeTest
@@ -23,7 +24,7 @@ from tests.harness.wire.kafka_wire import Connection, delete_records, record_bat
 from tests.harness.wire.keyed_records import Record, batch_of, offset_after, records_in, whole_batches
 from tests.harness.wire.mirror_appends import KEY, WIDEST_GAP, append, append_all, at, create_topic, gap, gaps, sealed
 
-OUT_OF_RANGE, CORRUPT, TIMED_OUT, TOO_LARGE, DENIED, INVALID_CONFIG, POLICY, INVALID_RECORD = 1, 2, 7, 18, 29, 40, 44, 87
+OUT_OF_RANGE, CORRUPT, TIMED_OUT, TOO_LARGE, DENIED, INVALID_CONFIG, INVALID_REQUEST, POLICY, INVALID_RECORD = 1, 2, 7, 18, 29, 40, 42, 44, 87
 SETTINGS = {"highwater.cores": 2, "offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1,
             "transaction.state.log.replication.factor": 1, "transaction.state.log.min.isr": 1, "log.cleaner.backoff.ms": 50,
             "highwater.scrub.interval.ms": 200, **damage.QUICK_CHECKPOINTS}
@@ -221,6 +222,39 @@ class Replicas(MirrorTest):
         damage.wait_in_sync(self.cluster, self.topic)
         self.assertEqual(self.append(b""), (0, end))
         self.assertNotIn("is copied again", self.cluster.nodes[2].process.output)
+
+    def test_a_tail_is_set_aside_and_cut_also_on_a_follower_that_was_away(self):
+        def truncate(end):
+            return self.append(struct.pack(">q", end), "m (truncating)")
+
+        self.create([[1, 2]])
+        self.assertEqual(self.append(one(0) + at(1, record_batch([b"tail", b"tail"])) + one(3, b"last")), (0, 4))
+        self.cluster.end(2)
+        self.assertEqual((truncate(2)[0], self.set_key("m (truncating)")), (POLICY, 0))
+        until(PATIENCE, "the new value", lambda: self.append(b"", "m (truncating)") == (0, 4))
+        self.assertEqual((self.append(one(4))[0], self.append(one(4), "m (truncating)")[0]), (POLICY, INVALID_REQUEST))
+        self.assertEqual((truncate(2), truncate(2)), ((0, 1), (0, 1)))
+        (saved,) = Path(self.cluster.nodes[1].data).glob("*.set-aside.log")
+        self.assertEqual([record.value for record in records_in(saved.read_bytes())], [b"tail", b"tail", b"last"])
+        self.set_key("m")
+        until(PATIENCE, "the usual value", lambda: self.append(b"") == (0, 1))
+        self.assertEqual((self.append(b"".join(one(offset, b"new") for offset in range(1, 6))), truncate(1)[0]), ((0, 6), POLICY))
+        self.cluster.kill(1)
+        self.cluster.start([1, 2])
+        self.assert_replicas_agree()
+        self.assertNotIn(b"tail", self.log(2))
+
+    def test_a_truncation_waits_for_the_in_sync_follower_and_spares_a_compacted_log(self):
+        self.create([[1, 2]], cleanup_policy="compact", segment_ms="1", min_cleanable_dirty_ratio="0")
+        for offset in range(3):
+            self.append(at(offset, batch_of([Record(b"key", b"value %d" % offset, 1000 * (offset + 1))])))
+        for node in self.cluster.brokers():
+            until(PATIENCE, "the compaction", lambda node=node: "cleaned log" in node.process.output and b"value 0" not in self.log(node.number))
+        self.set_key("m (truncating)")
+        until(PATIENCE, "the new value", lambda: self.append(b"", "m (truncating)") == (0, 3))
+        self.assertEqual(self.append(struct.pack(">q", 1), "m (truncating)"), (INVALID_REQUEST, 3))
+        self.assertEqual(self.append(struct.pack(">q", 2), "m (truncating)"), (0, 2))
+        self.assertNotIn(b"value 2", self.log(1) + self.log(2))
 
     def test_one_response_never_spans_more_offsets_than_a_segment(self):
         self.create([[1]])

@@ -195,7 +195,7 @@ class SingleNodes(MirrorTest):
             self.source.write("times", "a", timestamp=timestamp)
         self.mirror("times").wait_for("times", end=3)
         self.assertEqual(self.target.records("times"), self.source.records("times"))
-        wait_for_task(self.worker, self.mirror_maker("times"), lambda task: "imestamp" in task.get("trace", ""))
+        wait_for_task(self.worker, self.mirror_maker("times"), lambda task: "imestamp" in task.get("last_error", ""))
 
     def test_a_topic_that_the_source_hides_is_reported_until_it_is_back(self) -> None:
         self.source.create("hidden")

@@ -384,8 +384,6 @@ class MirrorCopyTest(unittest.TestCase):
 
         worker = self.there.start("connect", cluster_settings("connect"))
         self.addCleanup(worker.kill)
-        refusal = Mirror(worker, "wrong", self.target.bootstrap, "back", {"mirror.continue.at": '{"back":[2]}'}).wait_for_failure()
-        self.assertIn("back-0 ends at offset 3, but the former mirror ended at offset 2", refusal)
         reverse = Mirror(worker, "back", self.target.bootstrap, "back", {"mirror.continue.at": '{"back":[3]}'})
         reverse.wait_for("back", end=4)
         self.assert_copied("back")

@@ -181,6 +181,41 @@ class Faults(TwoSites):
         self.b.wait_for(self.copy, numbered(0, 20))
         self.assertNotRegex(process.output, "WARN|ERROR")
 
+    def test_a_refused_record_holds_back_only_its_partition_until_the_copy_takes_it(self):
+        for topic, settings in ((self.topic, {}), (f"{self.topic}once", {"B.exactly.once.source.support": "enabled"})):
+            with self.subTest(topic):
+                large, copy = os.urandom(3000), f"{self.alias}.{topic}"
+                self.a.create(topic, 2)
+                self.b.create(copy, 2, "max.message.bytes=2000")
+                self.a.write(topic, [b"before", large])
+                self.a.write(topic, numbered(0, 3), 1)
+                process = self.start({"topics": topic, "sync.topic.configs.enabled": "false"} | settings)
+                process.wait_for_trouble(f"{topic}-0 waits at offset 1")
+                self.a.write(topic, [b"after"])
+                self.a.write(topic, numbered(3, 6), 1)
+                self.b.wait_for(copy, numbered(0, 6), 1)
+                self.b.wait_for(copy, [b"before"])
+                self.b.tool("configs", "--alter", "--topic", copy, "--delete-config", "max.message.bytes")
+                if settings:  # or it would wait for half a minute
+                    self.assertEqual(process.stop(), 0)
+                    process = self.start({"topics": topic, "sync.topic.configs.enabled": "false"} | settings)
+                self.b.wait_for(copy, [b"before", large, b"after"])
+                self.assertEqual((self.b.values(copy, 1), process.stop()), (numbered(0, 6), 0))
+
+    def test_what_an_application_has_purged_is_no_loss_and_is_purged_in_the_copy(self):
+        group, self.topic = self.topic, f"{self.topic}-by-key-repartition"
+        self.copy = f"{self.alias}.{self.topic}"
+        self.copy_once(numbered(0, 10))
+        self.a.write(self.topic, numbered(10, 30))
+        self.a.commit(group, self.topic, 20)
+        delete_records(self.a.connection, self.topic, 0, 20)
+        process = self.start()
+        self.b.wait_for(self.copy, numbered(0, 10) + numbered(20, 30))
+        self.a.commit(group, self.topic, 30)
+        delete_records(self.a.connection, self.topic, 0, 30)
+        until(PATIENCE, "the purge of the copy", lambda: mirrors.Site(self.b.node.port).range(self.copy) == (20, 20))
+        self.assertNotRegex(process.output, "WARN|ERROR")
+
     def test_a_recreated_source_is_not_mixed_into_the_copy(self):
         self.copy_once(numbered(0, 10))
         self.a.delete(self.topic)
