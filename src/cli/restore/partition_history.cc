@@ -3,6 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
+#include <functional>
+#include <iterator>
+#include <map>
 #include <optional>
 #include <utility>
 
@@ -58,6 +62,55 @@ class SegmentBatches {
 // `accept-loss` writes such a batch for the offsets that it gives up.
 bool is_given_up(const records::RawBatch& batch) {
   return batch.is_current() && batch.view().record_count() == 0 && batch.view().leader_epoch() == no_epoch;
+}
+
+struct SharedOffset {
+  Offset offset = no_offset;
+  std::array<std::size_t, 2> extents = {};
+};
+
+// The highest offset that both copies hold.
+SharedOffset last_shared(const restore::Copy& one, const restore::Copy& other) {
+  const auto by_end = [](const restore::Copy& copy) {
+    std::multimap<Offset, std::size_t, std::greater<>> order;
+    for (std::size_t i = 0; i < copy.extents.size(); ++i) order.emplace(copy.extents[i].end, i);
+    return order;
+  };
+  const auto ones = by_end(one);
+  const auto others = by_end(other);
+  for (auto a = ones.begin(), b = others.begin(); a != ones.end() && b != others.end();) {
+    const Offset last = std::min(a->first, b->first) - 1;
+    if (last < std::max(one.log_start, other.log_start)) break;
+    if (one.extents[a->second].begin > last) {
+      ++a;
+    } else if (other.extents[b->second].begin > last) {
+      ++b;
+    } else {
+      return {last, {a->second, b->second}};
+    }
+  }
+  return {};
+}
+
+struct BatchMark {
+  Epoch epoch = no_epoch;
+  Offset base = 0;
+  std::uint32_t checksum = 0;
+
+  bool operator==(const BatchMark&) const = default;
+};
+
+// Nothing unless the batch with that offset is sound, and as its producer wrote it.
+Result<std::optional<BatchMark>> mark_at(const StoredSegment& segment, Offset offset) {
+  for (SegmentBatches batches(segment);;) {
+    HW_ASSIGN(const auto batch, batches.next());
+    if (!batch.has_value()) return std::nullopt;
+    if (!batch->has_header() || batch->view().last_offset() < offset) continue;
+    const records::BatchView view = batch->view();
+    const bool is_original = view.record_count() > view.last_offset_delta() && !view.has_delete_horizon();
+    if (view.base_offset() > offset || !is_original || !view.crc_ok()) return std::nullopt;
+    return BatchMark{view.leader_epoch(), view.base_offset(), view.crc()};
+  }
 }
 
 }  // namespace
@@ -178,6 +231,26 @@ Result<bool> PartitionHistory::read_with(Offset from, const Reader& reader) {
   for (auto hole = reading.holes.rbegin(); hole != reading.holes.rend(); ++hole) remove(*hole);
   HW_TRY(make_plan());
   return false;
+}
+
+Result<void> PartitionHistory::compare_copies() const {
+  std::set<std::size_t> used;
+  for (const restore::Piece& piece : plan_.pieces) used.insert(piece.copy);
+  for (auto one = used.begin(); one != used.end(); ++one)
+    for (auto other = std::next(one); other != used.end(); ++other) {
+      const SharedOffset shared = last_shared(copies_[*one], copies_[*other]);
+      if (shared.offset == no_offset) continue;
+      const StoredSegment& first = sources_[source_of_[*one][shared.extents[0]]].segment;
+      const StoredSegment& second = sources_[source_of_[*other][shared.extents[1]]].segment;
+      HW_ASSIGN(const auto a, mark_at(first, shared.offset));
+      HW_ASSIGN(const auto b, mark_at(second, shared.offset));
+      if (a.has_value() && b.has_value() && a->epoch == b->epoch && a != b)
+        return failure(fmt::format(
+            "{} and {} have different records at offset {}, so two clusters have written them. Leave out one of these "
+            "copies",
+            first.name, second.name, shared.offset));
+    }
+  return {};
 }
 
 bool PartitionHistory::is_held_elsewhere(std::size_t copy, Offset begin, Offset end) const {

@@ -57,6 +57,10 @@ class PartitionHistory {
     return read_with(from, Calls(on_batch, on_gap));
   }
 
+  // Two clusters that began from one copy have the same ids and leader epochs. So this compares the last batch that
+  // two copies share, for each pair from which the plan takes records, and fails if it differs.
+  Result<void> compare_copies() const;
+
   const restore::HistoryPlan& plan() const { return plan_; }
   const std::vector<restore::Copy>& copies() const { return copies_; }
   const std::vector<std::string>& damage() const { return damage_; }  // the first few

@@ -136,7 +136,7 @@ class TopicCopy {
       selection = RecordSelection(options_.until_ms);
       HW_ASSIGN(is_whole, partition.history.read(0, add, [&selection] { selection.add_gap(); }));
     }
-    return {};
+    return partition.history.compare_copies();
   }
 
   void tell(std::string_view activity, const records::RawBatch& batch, const PartitionWork& partition) {
@@ -256,6 +256,8 @@ class TopicCopy {
     return {};
   }
 
+  // Members that read the original do not read a topic with another name.
+  bool skips_active_groups() const { return options_.skips_active_groups || options_.target != options_.topic; }
   bool writes_any() const { return std::ranges::any_of(partitions_, &PartitionWork::is_written); }
   Offset next_offset(const PartitionWork& partition) const {
     return partition.history.plan().next_offset + options_.skipped_offsets;
@@ -285,8 +287,7 @@ class TopicCopy {
         }
         partition.findings.notes.push_back(std::move(note));
       }
-    // Members that read the original do not read a topic with another name.
-    if (!active.empty() && options_.target == options_.topic && !options_.skips_active_groups)
+    if (!active.empty() && !skips_active_groups())
       refusal_ = fmt::format(
           "these groups have members, which would start as their auto.offset.reset says: {}. Stop them, or add "
           "--skip-active-groups",
@@ -393,8 +394,13 @@ class TopicCopy {
       const bool is_early =
           code == api::ErrorCode::unknown_topic_or_partition || code == api::ErrorCode::unknown_topic_id;
       if (is_early && attempts.again()) continue;
+      const bool has_members = code == api::ErrorCode::unknown_member_id;
+      if (has_members && skips_active_groups()) {
+        original_.findings.notes.push_back(fmt::format("group {} has members, so its offsets are not set", group));
+        return {};
+      }
       return failure(fmt::format("the offsets of group {} cannot be set{}: {}", group,
-                                 code == api::ErrorCode::unknown_member_id ? " while it has members" : "",
+                                 has_members ? " while it has members; stop them, or add --skip-active-groups" : "",
                                  tiered::failure_of(done.error()).text));
     }
   }

@@ -174,6 +174,21 @@ TEST_CASE("a batch that is damaged, misplaced, cut off or given up in one copy c
   CHECK_FALSE(both.plan().has_loss());
 }
 
+TEST_CASE("copies with different records in one leader epoch are not joined") {
+  WrittenLog log;
+  WrittenLog other;
+  for (int i = 0; i < 6; ++i) log.write(2);
+  for (int i = 0; i < 5; ++i) other.write(i < 4 ? 2 : 1);
+  for (const WrittenLog* first : {&log, &other}) {
+    WrittenLog prefix{{first->batches.begin(), first->batches.begin() + 5}, first == &log ? 10 : 9};
+    PartitionHistory history(Compaction::none);
+    add_copy(history, prefix.batches, prefix);
+    add_copy(history, log.batches, log);
+    REQUIRE(history.make_plan().has_value());
+    CHECK(history.compare_copies().has_value() == (first == &log));
+  }
+}
+
 TEST_CASE("whatever two copies have lost, no aborted record is restored, and all is if they have it between them") {
   for (std::uint64_t seed = 0; seed < 300; ++seed) {
     CAPTURE(seed);
