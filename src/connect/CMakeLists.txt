@@ -12,7 +12,7 @@ highwater_module(connect/runtime/config COLD
     connect/runtime/transforms service/host service/topic_log)
 highwater_module(connect/runtime/storage PARSER DEPS common/foundation/json common/io/linux connect/api service/topic_log)
 highwater_module(connect/runtime/tasks
-  DEPS common/http common/io/linux common/machines/supervisor common/protocol/api connect/api connect/runtime/config
+  DEPS client/internal common/http common/io/linux common/machines/supervisor common/protocol/api connect/api connect/runtime/config
     connect/runtime/storage)
 highwater_module(connect/runtime/cluster COLD
   DEPS common/foundation/metrics common/http common/protocol/api connect/api connect/runtime/config connect/runtime/storage

@@ -21,6 +21,7 @@
 #include "client/library/loop.h"
 #include "client/library/partitions.h"
 #include "client/library/settings.h"
+#include "client/producer/producer_settings.h"
 #include "common/foundation/base/try.h"
 #include "common/io/linux/clock.h"
 
@@ -324,7 +325,10 @@ void ProducerBody::destroy_core() {
 }
 
 Result<std::unique_ptr<ProducerBody>> ProducerBody::open(const Config& config, const Runtime* runtime) {
-  HW_ASSIGN(ProducerSettings settings, read_producer_settings(config));
+  Config known = config;
+  const bool compresses_refused = known.erase(std::string(client::compress_refused_key)) > 0;
+  HW_ASSIGN(ProducerSettings settings, read_producer_settings(known));
+  settings.producer.compresses_refused = compresses_refused && settings.producer.codec == records::Codec::none;
   HW_ASSIGN(auto loop, Loop::attach(std::move(settings.cluster), runtime));
   return std::make_unique<ProducerBody>(std::move(settings.producer), std::move(loop));
 }

@@ -40,4 +40,15 @@ std::array<BatchPtr, 2> ProducerBatch::split() {
   return {part(0, count() / 2, memory_bytes / 2), part(count() / 2, count(), memory_bytes - memory_bytes / 2)};
 }
 
+bool ProducerBatch::recompress(const records::BatchOptions& options) {
+  if (std::exchange(recompressed, true)) return false;
+  const Slice bytes = records.seal({});
+  records::RecordReader reader(records::BatchView(bytes.view()), {.record_max = INT32_MAX});
+  records::GrowingBatch compressed(uncompressed_bytes);
+  copy_records(reader, count(), compressed);
+  static_cast<void>(compressed.seal(options));  // the first codec stays
+  records = std::move(compressed);
+  return true;
+}
+
 }  // namespace highwater::client

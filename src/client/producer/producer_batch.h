@@ -65,12 +65,15 @@ struct ProducerBatch {
   bool in_flight = false;
   bool in_doubt = false;  // an earlier attempt may have been written
   bool reported = false;  // it expired in flight: the response only decides about sequences
+  bool recompressed = false;
   api::ErrorCode last_code = api::ErrorCode::none;
   std::optional<std::int32_t> base_sequence;
 
   std::int32_t count() const { return records.count(); }
   // Two halves in which every record keeps its sequence and its deadline. Needs at least two records.
   std::array<BatchPtr, 2> split();
+  // Returns false if that was done before.
+  bool recompress(const records::BatchOptions& options);
 };
 
 }  // namespace highwater::client

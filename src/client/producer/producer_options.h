@@ -16,6 +16,7 @@ struct ProducerOptions {
   std::int16_t acks = -1;  // 0, 1, or -1 for all in-sync replicas; idempotence needs -1
   Idempotence idempotence = Idempotence::on;
   records::Codec codec = records::Codec::none;
+  bool compresses_refused = false;  // without a codec: a record that is too large is sent again with zstd
   compress::Levels levels = {};
   BatchLimits limits;
   Partitioning partitioning = Partitioning::by_key;

@@ -239,6 +239,9 @@ void Sender::handle_error(PartitionQueue& queue, const BatchPtr& batch, const Cl
   const ErrorAction action = classify(ApiKey::produce, error);
   if (action == ErrorAction::none) return queue.delivered(batch, Certainty::written, no_offset);
   if (action == ErrorAction::split_batch && batch->count() > 1) return queue.split(batch);
+  if (action == ErrorAction::split_batch && options_->compresses_refused &&
+      batch->recompress({.codec = records::Codec::zstd, .levels = options_->levels, .shelf = &shelf_}))
+    return queue.retry(batch, now());
   // Not this batch's failure: an earlier one is undecided or has left a gap.
   if (action == ErrorAction::reset_sequence && (&queue.oldest() != batch.get() || queue.awaits_epoch_bump()))
     return queue.retry(batch, now());

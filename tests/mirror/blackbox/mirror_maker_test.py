@@ -114,6 +114,16 @@ class Records(TwoSites):
         self.start(settings)
         self.b.wait_for(self.topic, numbered(0, 70))
 
+    def test_a_record_that_fits_only_when_it_is_compressed_is_copied_in_its_order(self):
+        values = ["before", "x" * 1_500_000, "after"]
+        self.a.create(self.topic)
+        for value in values:
+            produce(self.a.bootstrap, self.topic, [value], "-z", "zstd", "-X", "message.max.bytes=2000000")
+        process = self.start()
+        until(PATIENCE, "the copy", lambda: self.b.partitions(self.copy) and mirrors.Site(self.b.node.port).range(self.copy) == (0, 3))
+        self.assertEqual([one["payload"] for one in consume(self.b.bootstrap, self.copy)], values)
+        self.assertNotRegex(process.output, "WARN|ERROR")
+
     def test_a_changed_file_applies_in_a_rolling_restart(self):
         for topic in (self.topic, f"{self.topic}2"):
             self.a.create(topic)

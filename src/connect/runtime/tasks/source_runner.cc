@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/internal/settings.h"
 #include "common/foundation/base/backoff.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/whole_number.h"
@@ -250,6 +251,7 @@ class SourceRunner final : public TaskRunner, public KafkaSourceContext {
     if (names_clusters(*config().type) && !has_transforms()) settings["allow.auto.create.topics"] = "false";
     // The copy's max.message.bytes, which follows the original's, limits a mirror's records.
     if (names_clusters(*config().type)) settings.emplace("max.request.size", "8388608");
+    if (names_clusters(*config().type)) settings.emplace(client::compress_refused_key, "true");
     if (is_transactional_) {
       settings["transactional.id"] = transactional_id(worker(), spec_.id);
       settings.emplace("transaction.timeout.ms",
