@@ -195,16 +195,20 @@ class FromBackups(RestoreTest):
         self.write(1, 1)
         self.assertEqual([list(shown(self.log(index))) for index in (0, 1)], [records(range(15)), records(range(6))])
 
-    def test_a_lost_partition_is_filled_from_the_backup_or_given_up(self) -> None:
-        self.log().create(SMALL_SEGMENTS, [[1]] * 4)
-        self.write(20, 3)
+    def test_a_segment_of_another_partition_is_replaced_from_the_backup_or_given_up(self) -> None:
+        self.log().create(SMALL_SEGMENTS | {"index.interval.bytes": 100}, [[1]] * 4)
+        now = int(time.time() * 1000)
+        for number in range(20):
+            self.write(1, 2, now + 2 * number + 1)
+            self.write(1, 3, now + 2 * number)
         self.back_up()
         for block, expected in [(page.FILL_FROM_BACKUP, records(range(20))), (page.ACCEPT_LOSS, records(range(6), range(12, 20)))]:
             self.assertEqual(self.node.stop(), 0)
-            Path(damage.segments(self.node, "orders-3")[1]).write_bytes(b"")
+            shutil.copy(*(damage.segments(self.node, partition)[1] for partition in ("orders-2", "orders-3")))
             self.shell(block)
             self.node.start()
             self.assertEqual(list(shown(self.log(3))), expected)
+            self.assertEqual(self.log(3).offset(now + 13), 7 if block == page.FILL_FROM_BACKUP else 12)
 
 
 class FromBackupsAndBucket(RestoreTest):

@@ -115,8 +115,8 @@ io::Task<bool> is_foreign_segment(io::Reactor& reactor, OpenFiles& files, Segmen
 
 std::string foreign_segment_text(const Segment& segment) {
   return fmt::format(
-      "{} has other records than the segment that was written there; it may be a copy from another partition. Put the "
-      "right file back, or remove this one. If it is the right one, remove {}",
+      "{} has other records than the segment that was written there; it may be a copy from another partition. "
+      "It counts as damaged. If it is the right one, remove {}",
       segment.log.path(), segment.path(suffix::time_index));
 }
 
