@@ -22,6 +22,7 @@
 #include "broker/engine/replication/replica_manager/log_flusher.h"
 #include "broker/engine/replication/replica_manager/log_start_updater.h"
 #include "broker/engine/replication/replica_manager/log_truncator.h"
+#include "broker/engine/replication/replica_manager/mirror_truncator.h"
 #include "broker/engine/replication/replica_manager/query_processor.h"
 #include "broker/engine/replication/replica_manager/read_processor.h"
 #include "broker/engine/replication/replica_manager/replica_mover.h"
@@ -73,7 +74,8 @@ struct ReplicaManager::Impl final : PartitionEvents, ReplicaRemover::Listener {
         sweeps_directories(deps.self == 0),
         log_dirs(deps.cores, deps.self, deps.directories),
         file_reads(reactor, store.files, store_counters, deps.cores.count()),
-        cleaner(reactor, logger, partitions, log_dirs, {deps.cores, deps.self, deps.cleaner_slots}) {
+        cleaner(reactor, logger, partitions, log_dirs, {deps.cores, deps.self, deps.cleaner_slots}),
+        mirror_truncator({deps.cores, deps.self, partitions, set_aside, truncator, cleaner}) {
     tasks.spawn(close_idle_files());
     store.producer_expiration_ms = options.producer_expiration_ms;
     store.large_write_bytes = options.large_write_bytes;
@@ -202,6 +204,7 @@ struct ReplicaManager::Impl final : PartitionEvents, ReplicaRemover::Listener {
   DeferredLogs deferred{reactor, logger, options.node_id, partitions, health, opener};
   QueryProcessor queries{reactor, logger, partitions, log_dirs, lease, deferred};
   LogTruncator truncator{reactor, logger, partitions, folders, set_aside, opener.suspects()};
+  MirrorTruncator mirror_truncator;
   ReplicaMover mover{reactor, logger, partitions, log_dirs, health, folders, appends, reads, opener, cleaner};
   LogCloser closer{reactor, logger, partitions, health, log_dirs};
   io::TaskGroup tasks{reactor.ready()};
@@ -442,6 +445,10 @@ Partition* ReplicaManager::find(const TopicPartition& partition) {
 
 void ReplicaManager::append(std::vector<AppendPart> parts, AppendOptions options,
                             Reply<std::vector<AppendOutcome>> reply) {
+  if (MirrorTruncator::is_asked_by(options))
+    return impl_->when_opened(std::move(parts), [this, options, reply = std::move(reply)](auto opened) mutable {
+      impl_->mirror_truncator.truncate(std::move(opened), options, std::move(reply));
+    });
   DeferredLogs& deferred = impl_->deferred;
   bool must_wait = false;
   for (std::size_t i = 0; i < parts.size() && deferred.has_any(); ++i)
@@ -456,6 +463,7 @@ void ReplicaManager::append(std::vector<AppendPart> parts, AppendOptions options
 }
 
 bool ReplicaManager::append_here(AppendCall& call) {
+  if (MirrorTruncator::is_asked_by(call.options)) return false;
   const auto is_held = [this](const AppendCall::Part& part) { return impl_->deferred.holds(part.id); };
   if (impl_->deferred.has_any() && std::ranges::any_of(call.parts, is_held)) return false;
   return impl_->appends.append_here(call);
