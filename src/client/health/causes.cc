@@ -24,8 +24,8 @@ CauseText text_of(Cause cause) {
       return {"log_dir_offline", "The log directory has failed", "Repair or replace the disk, and restart the broker."};
     case Cause::suspect_log:
       return {"suspect_log", "The log is damaged or has lost records",
-              "If another replica has the records, it recovers from that one. Otherwise restore it from a backup, or "
-              "stop the broker and run: highwater accept-loss -c CONFIG TOPIC-N (or --all)"};
+              "If another replica has the records, it recovers from that one. Otherwise stop the broker and run, "
+              "with --backup DIR if you have one: highwater accept-loss -c CONFIG TOPIC-N (or --all)"};
     case Cause::disk_stalled:
       return {"disk_stalled", "The disk completes no writes", "Check the disk. Writes resume when it responds."};
     case Cause::disk_full:
@@ -36,7 +36,7 @@ CauseText text_of(Cause cause) {
       return {"log_offline", "The broker cannot use the log", "Search the broker's log for the partition's name."};
     case Cause::no_good_copy:
       return {"no_good_copy", "A segment is damaged, and no replica that runs has a good copy",
-              "Start the other replicas, restore the file from a backup, or stop the broker and run: highwater "
+              "Start the other replicas, or stop the broker and run, with --backup DIR if you have one: highwater "
               "accept-loss -c CONFIG TOPIC-N"};
     case Cause::under_repair:
       return {"under_repair", "A segment is damaged and is being repaired",
