@@ -115,7 +115,7 @@ groups:
           summary: "{{ $labels.instance }} has damaged segments that it has not repaired."
           description: >-
             Its log names each file and why the repair fails. Start the other replicas, free disk space for one segment, or
-            restore the file from a backup. Then run `highwater verify` on the topic and check the disk.
+            use `highwater accept-loss --backup`. Then run `highwater verify` on the topic and check the disk.
       - alert: HighwaterRecordsSetAside
         # A broker often sets records aside before its first scrape.
         expr: >-

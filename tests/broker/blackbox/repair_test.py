@@ -253,7 +253,7 @@ class RepairTest(unittest.TestCase):
         self.start(scrub=False, brokers=2)
         now = int(time.time()) * 1000
         for number, topic in enumerate(("own", "other")):
-            damage.create(self.cluster, topic, [[1, 2]])
+            damage.create(self.cluster, topic, [[1, 2]], {"index.interval.bytes": "500"})
             stamped = [record_batch([value if topic == "own" else value[::-1]], timestamp_ms=now + 2 * offset + number)
                        for offset, value in enumerate(values(40))]
             damage.write(self.cluster, topic, 0, stamped)

@@ -1,4 +1,4 @@
-// `highwater backup` and `highwater restore` (docs/backups.md).
+// `highwater backup` and `highwater restore` (docs/recovery.md).
 #pragma once
 
 #include <string>

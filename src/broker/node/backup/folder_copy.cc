@@ -61,8 +61,12 @@ class StoredFolders {
     HW_ASSIGN(log.partition_metadata, content(files, engine::partition_metadata_name));
     HW_ASSIGN(log.epochs, content(files, engine::epoch_checkpoint_name));
     HW_ASSIGN(log.local_start, content(files, engine::local_start_name));
-    if (!log.bases.empty()) HW_TRY(read_last_segment(found.segments.back(), log));
+    bool is_whole = true;
+    if (!log.bases.empty()) {
+      HW_ASSIGN(is_whole, read_last_segment(found.segments.back(), log));
+    }
     found.copy = copy_of(log);
+    if (!is_whole) ++found.copy.known_end;  // at least one record is lost
     found.copy.name = "the backup";
     found.copy.cluster_id = cluster_id_;
     return found;
@@ -81,24 +85,24 @@ class StoredFolders {
     return std::move(text).value_or("");
   }
 
-  // The checkpoint may lack the epochs that began in that segment.
-  Result<void> read_last_segment(const StoredFile& file, LogFiles& log) const {
+  // The checkpoint may lack the epochs that began in that segment. False if the log ends early, at damage.
+  Result<bool> read_last_segment(const StoredFile& file, LogFiles& log) const {
     const std::string path = stored_.path_of(file);
     HW_ASSIGN(const auto source, BlockingFile::open_to_read(path));
     if (!source.has_value()) return failure(path + " is missing");
     log::EpochCache epochs = log::EpochCache::from_checkpoint_text(log.epochs).value_or(log::EpochCache());
     log.end = log.bases.back();
+    bool is_whole = true;
     for (BatchReader reader(*source, 0, file.size); reader.position() < file.size;) {
-      const std::uint64_t position = reader.position();
       HW_ASSIGN(const auto batch, reader.next());
-      if (!batch.has_value() || batch->first_field() < log.end || batch->first_field() > INT64_MAX / 2)
-        return failure(fmt::format("The backup is damaged: {} has no valid batch at byte {}", path, position));
+      is_whole = batch.has_value() && batch->first_field() >= log.end && batch->first_field() <= INT64_MAX / 2;
+      if (!is_whole) break;
       log.end = (batch->is_current() ? batch->view().last_offset() : batch->first_field()) + 1;
       if (batch->is_current() && batch->view().leader_epoch() > epochs.latest().value_or(log::EpochEntry()).epoch)
         epochs.assign(batch->view().leader_epoch(), batch->first_field());
     }
     log.epochs = epochs.checkpoint_text();
-    return {};
+    return is_whole;
   }
 
   const StoredBackup& stored_;

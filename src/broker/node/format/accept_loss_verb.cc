@@ -383,7 +383,7 @@ ExitStatus run_accept_loss(const AcceptLossArguments& given, StoreOpener open_st
   const bool is_dev = is_dev_directory(arguments.config);
   if (is_dev && is_metadata)
     return refuse_with(fmt::format(
-        "Accepting the loss of {} needs the node's server.properties; docs/backups.md has one for highwater dev",
+        "Accepting the loss of {} needs the node's server.properties; docs/recovery.md has one for highwater dev",
         metadata_partition_name));
   const auto loaded = load_config(is_dev ? ConfigSources{dev_preset(arguments.config, 0), "", {}}
                                          : ConfigSources{{}, arguments.config, {}});

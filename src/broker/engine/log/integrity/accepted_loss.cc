@@ -9,6 +9,7 @@
 
 #include "broker/engine/log/integrity/segment_scan.h"
 #include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/foreign_segment.h"
 #include "broker/engine/log/storage/segment_scanner.h"
 #include "broker/engine/log/storage/txn_index.h"
 #include "broker/machines/log/limits.h"
@@ -151,9 +152,27 @@ class Acceptance {
     rules.limit = part.base + std::min<Offset>(log::relative_offset_max, INT64_MAX - 1 - part.base) + 1;
     if (part.next != no_offset) rules.limit = std::min(rules.limit, part.next);
     if (part.next != no_offset && !is_compacted_) rules.gaps = Gaps::none;
+    const bool is_own = co_await has_own_records(part);
+    if (!is_own) co_return ScanReport{{{0, *size, part.base, rules.limit, no_epoch, Fault::foreign}}, part.base};
     const ScanExtent extent{.end = *size};
     auto report = co_await scan_segment(reactor_, file, extent, rules, observer);
     co_return report;
+  }
+
+  io::Task<bool> has_own_records(const Part& part) {
+    // After a crash, the last segment's index may be older than a truncation, which removes the later snapshots.
+    if (part.next == no_offset) {
+      const bool may_be_outdated = co_await has_held(part, snapshots_.empty() ? 0 : snapshots_.back());
+      if (may_be_outdated) co_return true;
+    }
+    const auto offsets = co_await files_.read_file(path_of(part.base, suffix::index), side_file_bytes_max);
+    const auto times = co_await files_.read_file(path_of(part.base, suffix::time_index), side_file_bytes_max);
+    IndexMemory memory(0);
+    Segment segment({files_, memory}, folder_, part.base, {});
+    segment.written = part.size;
+    SegmentWitnesses witnesses{folder_, offsets.value_or(Slice()), times.value_or(Slice()), is_compacted_};
+    const bool is_foreign = co_await is_foreign_segment(reactor_, files_, segment, std::move(witnesses));
+    co_return !is_foreign;
   }
 
   io::Task<io::IoStatus> examine(Part& part) {

@@ -263,7 +263,7 @@ class Repairer::Impl final : public DamageListener {
     if (!std::exchange(job.has_no_good_copy, true))
       logger_.error(
           "{} cannot be repaired for now ({}). The file stays as it is, and its readers get an error. Start the other "
-          "replicas, restore the file, or stop the broker and give up the records with `highwater accept-loss`",
+          "replicas, or stop the broker and run `highwater accept-loss`, with --backup DIR if you have one",
           target.path(), problem);
     HostedPartition* hosted = target.is_open() ? targets_.find_unchanged(target) : nullptr;
     if (hosted != nullptr) hosted->partition->integrity.damaged[target.rules.base] = Integrity::Damage::no_good_copy;
