@@ -91,13 +91,13 @@ class DamagedFiles(NodeTest):
     def segments(self) -> list[str]:
         return sorted(name[:-4] for name in os.listdir(os.path.join(self.data, LOG)) if name.endswith(".log"))
 
-    def read_all(self, node: Node) -> list[int]:
+    def read_all(self, node: Node, end: int = RECORDS) -> list[int]:
         """The numbers in the records, in their order."""
         values: list[int] = []
         with node.connect() as client:
             while len(values) < RECORDS:
                 error, watermark, batches = fetch_when_led(client, "kept", 0, len(values))
-                self.assertEqual((error, watermark), (OK, RECORDS))
+                self.assertEqual((error, watermark), (OK, end))
                 found = re.findall(rb"#(\d{5}):x{1000}", batches)
                 self.assertTrue(found)
                 values += map(int, found)
@@ -165,7 +165,9 @@ class DamagedFiles(NodeTest):
         node.stop(signal.SIGTERM)
         self.assertEqual(run("accept-loss", "-c", self.properties, LOG).returncode, 0)
         node = self.server(self.properties)
-        self.assertEqual(self.read_all(node), list(range(RECORDS)))
+        with node.connect() as client:
+            until(PATIENCE, "the skipped offset", lambda: fetch_when_led(client, "kept", 0, 0)[1] == RECORDS + 1)
+        self.assertEqual(self.read_all(node, RECORDS + 1), list(range(RECORDS)))
         node.stop(signal.SIGKILL)
 
 

@@ -154,7 +154,7 @@ class BackupRefill final : public LogRefill {
   void plan_whole(std::size_t copy) {
     whole_ = copy - 1;
     const restore::Copy& found = sources_[*whole_].found.copy;
-    patches_.push_back({{}, {{std::max(found.log_start, found.extents.front().begin), found.known_end}}});
+    patches_.push_back({{}, {{std::max(found.log_start, found.extents.front().begin), found.extents.back().end}}});
   }
 
   void plan_patches(const Log& log, std::span<const restore::Piece> pieces) {
