@@ -134,7 +134,7 @@ class InCloud(GuardTest):
         self.bucket.files |= {f"{folder}/{18:020}-{'C' * 21}A.{suffix}": b"of another writer" for suffix in ("log", "indexes", "rsm-manifest")}
         delete_before(self.node, 18)
         self.wait_status(2, {"second_writer"})
-        self.assertEqual(len(self.bucket.keys(f"{12:020}")), 3)
+        self.assertEqual(len(self.bucket.keys(f"{folder}/{12:020}")), 3)
 
     def test_init_names_the_permission_that_the_plug_in_never_needed(self) -> None:
         config = self.config(**plug_in(1, 1024), **{"rsm.config.storage.backend.class": "io.aiven.kafka.tieredstorage.storage.s3.S3Storage",
@@ -212,7 +212,7 @@ class WithOwnKeys(GuardTest):
         follower.process.wait_for("keeps its local records from offset 0 on, because it cannot read their copy")
         self.wait_status(2, {"objects_inaccessible"})
         self.assertEqual([self.log.offset(LOCAL_START), tiered(leader, "verify").returncode], [18, 0])
-        (row,) = map(json.loads, tiered(follower, "verify", "-o", "json").stdout.splitlines())
+        (row,) = json.loads(tiered(follower, "verify", "-o", "json").stdout)
         self.assertIn("does not decrypt its data key", row["findings"][0])
         first = Path(follower.data, f"{TOPIC}-0", f"{0:020}.log")
         self.assertTrue(first.exists())
