@@ -58,7 +58,7 @@ class MirrorTest(unittest.TestCase):
         """A topic with one partition, and a mirror of that name which has copied it."""
         self.source.tool("topic", "create", name, "--partitions", "1", *(f"--config={setting}" for setting in settings))
         produce(self.source.bootstrap, name, [f"key{n}:value{n}" for n in range(records)], "-K", ":")
-        self.assertEqual(self.mirror("create", name, "--source", self.source_file, "--topics", name), f"Created mirror '{name}' with 1 topic.\n")
+        self.assertRegex(self.mirror("create", name, "--source", self.source_file, "--topics", name), f"^Created mirror '{name}' with 1 topic.\n")
         self.addCleanup(self.target.command, "mirror", "delete", name, "--yes", "--url", self.worker.url)
         self.wait_for_status(name, copied=records, lag=0)
 

@@ -121,22 +121,24 @@ class MoveTest(unittest.TestCase):
         append(file, "a\nb\n")
         self.source.wait_for_offsets("connect-lines-sink", {0: 2})
         until(PATIENCE, "the source's offset", lambda: offsets(theirs, "lines") == [{"position": 4}])
+        wait_for_states(theirs, "lines", "RUNNING", "RUNNING")
+        until(PATIENCE, "its topic", lambda: theirs.get(path_of("lines", "topics")).json()["lines"]["topics"])
         self.source.commit("console-consumer-lines", "lines", {0: 1})
-        self.assertIn("groups: console-consumer-lines is not copied: Excluded by groups.exclude", self.create("lines"))
+        self.assertIn("groups: console-consumer-lines is not copied: Excluded by groups.exclude", self.create("line"))
 
-        unsafe = json.loads(self.mirror("promote", "lines", "--dry-run", "-o", "json", status=1))
+        unsafe = json.loads(self.mirror("promote", "line", "--dry-run", "-o", "json", status=1))
         self.assertEqual([one.get("connector") for one in unsafe["producers"]], ["lines"])
         self.assertEqual([one["group"] for one in unsafe["consumers"]], ["connect-lines-sink"])
         for name in "lines", "lines-sink":
             self.stop(theirs, name)
-        until(PATIENCE, "a safe moment", lambda: "It is safe" in self.run_mirror("promote", "lines", "--dry-run").stdout)
-        self.assertIn("console-consumer-lines is not copied", self.mirror("promote", "lines"))
+        until(PATIENCE, "a safe moment", lambda: "It is safe" in self.run_mirror("promote", "line", "--dry-run").stdout)
+        self.assertIn("console-consumer-lines is not copied", self.mirror("promote", "line"))
 
         append(self.file_source(self.worker, "lines"), "c\n")
         create(self.worker, "lines-sink", sink)
         self.addCleanup(self.worker.delete, path_of("lines-sink"))
         self.assertEqual(wait_for_lines(sink["file"], 3), [*"abc"])
-        self.assertEqual(self.findings("lines", status=0), {})
+        self.assertEqual(self.findings("line", status=0), {})
 
     def test_a_share_group_gets_what_the_source_would_deliver(self) -> None:
         self.source.create("jobs")
