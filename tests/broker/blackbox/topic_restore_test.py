@@ -101,7 +101,7 @@ class FromBackups(RestoreTest):
         with closing(Speaker(self.node.port)) as speaker, Connection(self.node.port) as client:
             self.assertEqual(delete_records(client, TOPIC, 1, 1), (0, 1))
             a, b = (Producer(speaker, name, joins=True) for name in "ab")
-            self.assertEqual([a.begin(), b.begin(), a.put(TOPIC, 0, [value(0)])], [0, 0, 0])
+            self.assertEqual([a.begin(900_000), b.begin(900_000), a.put(TOPIC, 0, [value(0)])], [0, 0, 0])
             self.assertEqual({b.put(TOPIC, 0, [value(number)]) for number in range(1, 14)}, {0})
             self.assertEqual([b.put_offset("copiers", TOPIC, 0, 5, find=True), a.put_offset("copiers", TOPIC, 0, 9), a.end(False), b.end(True)], [0] * 4)
             until(PATIENCE, "both markers", lambda: self.log().offset(LATEST) == 16)
