@@ -222,7 +222,7 @@ class CopiedFolders(NodeTest):
         self.refused(run("accept-loss", "-c", self.data, "__cluster_metadata-0"), 1, "server.properties")
         self.assertIn("t-0: the loss is accepted", run("accept-loss", "-c", self.data, "t-0").stdout)
         with self.dev().connect() as client:
-            self.assertEqual(produce_when_led(client, "t", 0, [b"new"]), (0, 0))
+            self.assertEqual(produce_when_led(client, "t", 0, [b"new"]), (0, 1))
 
     def test_a_snapshot_from_an_earlier_run_is_suspect(self):
         self.write_and_stop(signal.SIGKILL)

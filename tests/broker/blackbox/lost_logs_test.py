@@ -178,7 +178,9 @@ class ThreeReplicas(unittest.TestCase):
         self.nodes[3].stop()
         self.assertIn("offsets 23 to 23 are lost", run("accept-loss", "-c", self.nodes[3].config, "t-0").stdout)
         self.nodes[3].start()
-        self.written["t"] = self.written["t"][: -last.size]
+        kept = self.written["t"][: -last.size]
+        # An empty batch of 61 bytes has the lost offset.
+        self.written["t"] = until(PATIENCE, "the skipped offset", lambda: next((log for log in self.logs("t") if log[:-61] == kept), None))
         self.assert_nothing_is_lost()
 
 
@@ -320,7 +322,7 @@ class OneReplica(NodeTest):
         self.assertIn("No log is suspect", self.accept("--all").stdout)
         with self.server(self.properties).connect() as client:
             for partition in (0, 1):
-                self.assertEqual(produce_when_led(client, "t", partition, [b"y"]), (NONE, 9))
+                self.assertEqual(produce_when_led(client, "t", partition, [b"y"]), (NONE, RECORDS))
 
     def test_a_raised_offset_at_the_end_of_a_compacted_log_needs_the_operator(self):
         self.node = self.server(self.properties)
