@@ -273,8 +273,8 @@ class Restore(StoreTest):
         for segment_bytes in (4000, 12_000):
             self.node.stop(signal.SIGKILL)
             hidden |= self.hide(0, 6, 12)
-            for claim in list(self.root.rglob("*.claim")):
-                claim.unlink()
+            for path in [*self.root.rglob("*.claim"), *self.root.glob("highwater/topics/*/*.json")]:  # the leader would skip the saved offsets
+                path.unlink()
             shutil.rmtree(self.data)
             shutil.copytree(empty, self.data)
             self.start()
