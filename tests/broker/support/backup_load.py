@@ -170,6 +170,8 @@ class Load:
         """Returns what was acknowledged before."""
         before = copy.deepcopy(self.acknowledged)
         command(self.node, "backup", target)
+        verified = subprocess.run([self.node.binary, "backup", "--verify", target], capture_output=True, text=True, timeout=PATIENCE)
+        assert verified.returncode == 0, verified.stdout + verified.stderr
         return before
 
     def check_restore(self, backup: str, before: Acknowledged, folder: str) -> int:

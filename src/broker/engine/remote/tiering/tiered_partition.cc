@@ -218,8 +218,8 @@ void TieredPartition::note_unlogged(const Leading& leader) {
   if (std::exchange(findings_.lacks_uploaded, !found.empty()) || found.empty()) return;
   shared_.logger.warn(
       "The remote store has records of {} from offset {} to {} that are not in this leader's log, which ends at {}, "
-      "so consumers do not get them. A disk was lost, or an election was unclean. Restore them under another name "
-      "before retention deletes them",
+      "so consumers do not get them. A disk was lost, or an election was unclean. If this lasts, copy their "
+      "objects to another prefix, and run `highwater topic restore` with --from-prefix and --to",
       label_, found.front().begin, found.back().end - 1, log.history.log_end);
 }
 
