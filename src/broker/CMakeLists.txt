@@ -177,7 +177,8 @@ highwater_module(broker/node NO_EXCEPTIONS
     broker/engine/remote/catalog broker/engine/remote/copies broker/engine/remote/reads broker/engine/remote/storage
     broker/engine/remote/tiering broker/engine/replication/fetcher broker/engine/replication/in_sync broker/engine/replication/partition
     broker/engine/replication/repair broker/engine/replication/replica_manager broker/engine/routing broker/engine/share
-    broker/machines/group broker/machines/liveness broker/machines/quota broker/machines/replica broker/machines/schema broker/machines/txn
+    broker/machines/group broker/machines/liveness broker/machines/quota broker/machines/recovery
+    broker/machines/replica broker/machines/schema broker/machines/txn
     broker/server/handlers broker/server/network common/auth/bearer common/auth/client common/auth/providers common/foundation/crypto
     common/http common/http/client common/io common/io/linux/identity common/io/tls common/link common/machines/access
     common/machines/configs common/machines/metadata common/machines/sasl common/protocol/api common/protocol/messages
@@ -204,7 +205,8 @@ highwater_module(broker/node/monitoring
     common/protocol/api common/protocol/messages
   LIBRARIES PkgConfig::CRYPTO)
 highwater_module(broker/node/process COLD
-  DEPS broker/engine/quorum/metadata_log broker/engine/remote/storage broker/machines/raft broker/machines/recovery broker/node broker/node/config
+  DEPS broker/engine/log/dirs broker/engine/quorum/metadata_log broker/engine/remote/storage broker/machines/raft broker/machines/recovery
+    broker/node broker/node/config
     broker/node/format broker/node/monitoring broker/server/network common/foundation/crypto common/io common/io/linux
     common/io/linux/identity common/io/tls common/machines/configs common/object_store common/program common/program/daemon
     common/program/launcher

@@ -20,4 +20,16 @@ io::Task<void> watch_clock(io::Reactor& reactor, Logger log, std::int64_t doubte
   }
 }
 
+io::Task<void> record_clock(io::Reactor& reactor, engine::LogDirs& directories, recovery::ClockRecord record) {
+  constexpr Duration usual_interval = Duration::from_seconds(600);
+  constexpr Duration doubted_interval = Duration::from_seconds(20);  // so that short runs count towards its end
+  for (Instant last = reactor.now();;) {
+    record = recovery::continue_run(record, reactor.now() - last, reactor.wall_now(), reactor.expiry_now());
+    last = reactor.now();
+    directories.note_clock(recovery::clock_record_text(record));
+    const Duration interval = record.on_trial.ms == record.believed.ms ? usual_interval : doubted_interval;
+    co_await reactor.sleep_until(last + interval);
+  }
+}
+
 }  // namespace highwater::node

@@ -184,6 +184,7 @@ struct Node::Body {
   std::int32_t connections_max;
   Instant (*metrics_clock)();
   engine::RemoteStorageDeps remote_storage;
+  std::optional<recovery::ClockRecord> clock;
   bool listening = false;
   bool loaded = false;
   bool registered = false;
@@ -204,7 +205,8 @@ struct Node::Body {
         eager_logs_max(deps.eager_logs_max),
         connections_max(deps.connections_max),
         metrics_clock(deps.metrics_clock),
-        remote_storage(std::move(deps.remote_storage)) {
+        remote_storage(std::move(deps.remote_storage)),
+        clock(deps.clock) {
     incarnation = random_incarnation(reactor().random());
     if (deps.volume_calls.allocate_file != nullptr)
       reserves.emplace(reactor(), settings, deps.volume_calls,
@@ -709,6 +711,7 @@ io::Task<Result<void>> Node::start() {
   if (done && body.settings.is_broker) done = co_await body.start_broker();
   if (!done) co_return done;
   body.tasks->spawn(watch_clock(body.reactor(), body.log, doubted_ms));
+  if (body.clock && body.directories) body.tasks->spawn(record_clock(body.reactor(), *body.directories, *body.clock));
   if (body.settings.is_controller)
     body.tasks->spawn(engine::run_auto_balance(
         {body.reactor(), body.quorum->controller_events(), body.quorum->images(),

@@ -8,10 +8,12 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "broker/engine/remote/storage/remote_storage.h"
+#include "broker/machines/recovery/clock_record.h"
 #include "broker/node/reserve_file.h"
 #include "common/foundation/base/log.h"
 #include "common/foundation/base/result.h"
@@ -39,6 +41,7 @@ struct NodeDeps {
   Instant (*metrics_clock)() = nullptr;                    // null: requests are not measured
   engine::RemoteStorageDeps remote_storage = {};           // needed if the settings enable tiered storage
   VolumeCalls volume_calls = {};                           // needed for a disk reserve
+  std::optional<recovery::ClockRecord> clock = {};         // with which this run begins; without it none is kept
   std::size_t eager_logs_max = 2000;  // a start opens so many in a moment; more are opened lazily after a clean stop
 };
 

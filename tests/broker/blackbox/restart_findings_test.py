@@ -1,7 +1,7 @@
 """What a start does about intact batches behind a torn write, damage that was found before, and a clock that is far ahead."""
 
 import glob
-import os
+import re
 import time
 import unittest
 from pathlib import Path
@@ -12,7 +12,7 @@ from tests.harness.node import Node
 from tests.harness.paths import BINARY
 from tests.harness.storage.tiering import EARLIEST, FetchError, Partition
 from tests.harness.waiting import PATIENCE, until
-from tests.harness.wire.kafka_wire import Connection, leader_of, record_batch
+from tests.harness.wire.kafka_wire import Connection, crc32c, leader_of, record_batch
 
 DAY_MS = 86_400_000
 
@@ -82,16 +82,21 @@ class RestartFindings(NodeTest):
         self.start({"log.initial.task.delay.ms": 3_600_000}, {"internal.segment.bytes": 3000},
                    [record_batch([bytes(2000)], now - days * DAY_MS) for days in ages])
         self.node.stop()
-        clock = Path(self.data, "highwater-clock")
-        version, believed, on_trial, trial = map(int, clock.read_text(encoding="ascii").split())
-        clock.write_text(f"{version} {believed - 10 * DAY_MS} {on_trial - 10 * DAY_MS} {trial}\n", encoding="ascii")
+        manifest = Path(self.data, "highwater-replicas")
+        [believed] = re.findall(rb"(?m)^clock 1 (\d+) \d+ 0$", manifest.read_bytes())
+
+        def move_last_run(days):
+            line = b"clock 1 %d %d 0\n" % ((int(believed) - days * DAY_MS,) * 2)
+            manifest.write_bytes(manifest.read_bytes() + line + b"checksum %08x\n" % crc32c(line))
+
+        move_last_run(10)
         self.node.configure({"log.initial.task.delay.ms": 0, "log.retention.check.interval.ms": 50})
         for _ in range(2):
             self.restart()
             self.node.process.wait_for("hours ahead of this node's last run")
             self.assertEqual(until(PATIENCE, "a retention check", lambda: self.log.offset(EARLIEST)), 1)
         self.node.stop()
-        os.remove(clock)
+        move_last_run(0)
         self.restart()
         until(PATIENCE, "the expiry", lambda: self.log.offset(EARLIEST) == 2)
 

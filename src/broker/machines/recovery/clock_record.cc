@@ -37,7 +37,7 @@ ClockRecord continue_run(const ClockRecord& last, Duration elapsed, WallTime wal
 }
 
 std::string clock_record_text(const ClockRecord& record) {
-  return fmt::format("{} {} {} {}\n", clock_record_version, record.believed.ms, record.on_trial.ms, record.trial_ms);
+  return fmt::format("{} {} {} {}", clock_record_version, record.believed.ms, record.on_trial.ms, record.trial_ms);
 }
 
 std::optional<ClockRecord> parse_clock_record(std::string_view text) {
@@ -45,8 +45,8 @@ std::optional<ClockRecord> parse_clock_record(std::string_view text) {
   for (std::int64_t& field : fields) {
     const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), field);
     const auto length = static_cast<std::size_t>(end - text.data());
-    if (error != std::errc() || length == text.size() || field < 0 || field > recorded_ms_max) return std::nullopt;
-    text.remove_prefix(length + 1);
+    if (error != std::errc() || field < 0 || field > recorded_ms_max) return std::nullopt;
+    text.remove_prefix(std::min(length + 1, text.size()));
   }
   if (fields[0] != clock_record_version) return std::nullopt;
   return ClockRecord{{fields[1]}, {fields[2]}, fields[3]};

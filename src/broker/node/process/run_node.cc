@@ -14,12 +14,12 @@
 
 #include "broker/node/config/load.h"
 #include "broker/node/node.h"
-#include "broker/node/process/clock_file.h"
 #include "broker/node/process/core_count.h"
 #include "broker/node/process/dev_cluster.h"
 #include "broker/node/process/dev_services.h"
 #include "broker/node/process/dial_settings.h"
 #include "broker/node/process/first_start.h"
+#include "broker/node/process/last_clock.h"
 #include "broker/node/process/memory_budgets.h"
 #include "broker/node/process/monitoring_start.h"
 #include "broker/node/process/remote_store.h"
@@ -66,9 +66,8 @@ class NodeProcess final : public program::SignalListener {
   NodeProcess(const LoadedConfig& config, io::Cores& cores, program::LogWriter& log,
               const program::Supervisor& supervisor, std::size_t descriptors,
               std::shared_ptr<const NodeSecurity> security, Instant (*metrics_clock)(),
-              engine::RemoteStorageDeps remote_storage, ClockFile& clock)
+              engine::RemoteStorageDeps remote_storage, const StartClock& clock)
       : config_(config),
-        clock_(clock),
         cores_(cores),
         reactor_(cores.reactor(0)),
         writer_(log),
@@ -77,7 +76,7 @@ class NodeProcess final : public program::SignalListener {
         node_(config.settings,
               NodeDeps{reactors_of(cores), log, program::log_files_per_core(descriptors, cores.size()),
                        program::connections_max(descriptors), precise_now, std::move(security), metrics_clock,
-                       std::move(remote_storage), VolumeCalls{io::allocate_file, io::device_of}}),
+                       std::move(remote_storage), VolumeCalls{io::allocate_file, io::device_of}, clock.record}),
         begun_(reactor_.now()),
         tasks_(reactor_.ready()) {}
 
@@ -157,10 +156,6 @@ class NodeProcess final : public program::SignalListener {
     if (manner.formats_empty == FormatsEmpty::whole_cluster && is_whole_cluster(config_.settings))
       outcome = co_await format_on_first_start(reactor_, config_.settings, supervisor_.state_directory(), log);
     if (outcome) outcome = co_await node_.start();
-    if (outcome) {
-      co_await clock_.save(reactor_);
-      clock_task_.emplace(reactor_.ready()).spawn(clock_.keep(reactor_));
-    }
     started_.emplace(std::move(outcome));
   }
 
@@ -190,7 +185,6 @@ class NodeProcess final : public program::SignalListener {
 
   bool stop() {
     supervisor_.tell_stopping();
-    clock_task_.reset();
     if (monitoring_ != nullptr) monitoring_->on_stopping();
     tasks_.spawn(shut_down());
     while (!stopped_) reactor_.run_until([this] { return stopped_.has_value(); }, forever);
@@ -230,7 +224,6 @@ class NodeProcess final : public program::SignalListener {
   }
 
   const LoadedConfig& config_;
-  ClockFile& clock_;
   io::Cores& cores_;
   io::LinuxReactor& reactor_;
   program::LogWriter& writer_;
@@ -244,7 +237,6 @@ class NodeProcess final : public program::SignalListener {
   std::string failure_;
   bool stop_asked_ = false;
   int stop_signal_ = 0;
-  std::optional<io::TaskGroup> clock_task_;
   io::TaskGroup tasks_;  // last: its frames go first
 };
 
@@ -269,9 +261,8 @@ ExitStatus run(LoadedConfig& config, const program::LogOptions& log_options, con
     fmt::print(stderr, "highwater: {}\n", printable(remote_storage.error().text));
     return ExitStatus::bad_configuration;
   }
-  ClockFile clock(config.settings.metadata_log_dir);
-  clock.warn_if_doubted(logger);
-  auto cores = io::Cores::start(reactors, {.spin = {}, .doubted_ms = clock.doubted_ms()});
+  const StartClock clock = check_clock(config.settings, logger);
+  auto cores = io::Cores::start(reactors, {.spin = {}, .doubted_ms = clock.doubted_ms});
   if (!cores) {
     fmt::print(stderr, "highwater: {}\n", cores.error().text);
     return ExitStatus::error;

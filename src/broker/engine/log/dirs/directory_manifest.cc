@@ -14,6 +14,7 @@ namespace {
 
 constexpr std::string_view closed_key = "closed";
 constexpr std::string_view unopened_key = "unopened";
+constexpr std::string_view clock_key = "clock";
 constexpr std::string_view every_folder = "*";
 
 std::string_view key_of(OffsetCopy copy) { return copy == OffsetCopy::log_starts ? "start" : "compacted"; }
@@ -79,14 +80,35 @@ DirectoryManifest parse_directory_manifest(std::string_view text) {
   return manifest;
 }
 
-std::string directory_manifest_text(const ReplicaList& replicas, const OffsetCopies& copies) {
+std::string directory_manifest_text(const ReplicaList& replicas, const OffsetCopies& copies, std::string_view clock) {
   std::string text = replica_list_text(replicas);
+  if (!clock.empty()) text += clock_line(clock);
   for (const TopicPartition& partition : replicas.journaled) text += journaled_replica_line(partition);
   if (copies.log_starts.has_value()) text += copy_lines(OffsetCopy::log_starts, *copies.log_starts);
   if (copies.compacted.has_value()) text += copy_lines(OffsetCopy::compacted, *copies.compacted);
   text += block_checksum_line(text);
   return text;
 }
+
+// The first line of a manifest is the broker's epoch, so a line break precedes the others.
+std::string clock_of_manifest(std::string_view text) {
+  constexpr std::size_t none = std::string_view::npos;
+  const std::string clock_start = fmt::format("\n{} ", clock_key);
+  const std::string checksum_start = fmt::format("\n{}", block_checksum_prefix);
+  for (std::size_t at = text.rfind(clock_start); at != none; at = text.rfind(clock_start)) {
+    const std::size_t before = text.substr(0, at).rfind(checksum_start);
+    const std::size_t begin = before == none ? 0 : text.find('\n', before + 1) + 1;
+    const std::size_t end = text.find(checksum_start, at);
+    if (end != none && text.substr(end + 1).starts_with(block_checksum_line(text.substr(begin, end + 1 - begin)))) {
+      const std::string_view rest = text.substr(at + clock_start.size());
+      return std::string(rest.substr(0, rest.find('\n')));
+    }
+    text = text.substr(0, begin);
+  }
+  return "";
+}
+
+std::string clock_line(std::string_view clock) { return fmt::format("{} {}\n", clock_key, clock); }
 
 std::string copy_lines(OffsetCopy copy, const OffsetsByName& offsets) {
   return fmt::format("{} {}\n{}", key_of(copy), every_folder, change_lines(copy, {}, offsets));

@@ -36,7 +36,11 @@ struct DirectoryManifest {
 // likewise counts only for `replicas`.
 DirectoryManifest parse_directory_manifest(std::string_view text);
 // One block with its checksum, as a running broker has it: without the lines of a clean stop.
-std::string directory_manifest_text(const ReplicaList& replicas, const OffsetCopies& copies);
+std::string directory_manifest_text(const ReplicaList& replicas, const OffsetCopies& copies,
+                                    std::string_view clock = {});
+// The text of the last clock line whose block has a valid checksum, or none. It reads no other line.
+std::string clock_of_manifest(std::string_view text);
+std::string clock_line(std::string_view clock);
 
 // The lines that replace a copy, and those that turn `before` into `after`.
 std::string copy_lines(OffsetCopy copy, const OffsetsByName& offsets);

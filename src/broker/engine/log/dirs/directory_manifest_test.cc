@@ -47,6 +47,18 @@ TEST_CASE("a damaged or cut manifest names no closed log and no wrong start") {
   }
 }
 
+TEST_CASE("the last clock line with a valid checksum counts") {
+  const std::string first = directory_manifest_text({}, {}, "old");
+  const std::string text = first + clock_line("new") + block_checksum_line(clock_line("new"));
+  CHECK(clock_of_manifest(text) == "new");
+  CHECK(clock_of_manifest(directory_manifest_text({}, {})).empty());
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    CAPTURE(at);
+    CHECK(clock_of_manifest(text.substr(0, at)) == (at < first.size() ? "" : "old"));
+    if (at >= first.size()) CHECK(clock_of_manifest(std::string(text).replace(at, 1, "?")) == "old");
+  }
+}
+
 TEST_CASE("a list of replicas without checksums counts as before") {
   const DirectoryManifest manifest = parse_directory_manifest(replica_list_text({7, {{{"t", 0}, manifest_topic_id}}}));
   CHECK(manifest.replicas.find("t", 0) == manifest_topic_id);

@@ -118,6 +118,7 @@ LogDirs::LogDirs(io::Reactor& reactor, Logger logger, std::vector<Directory> all
       offline_(all_.size()),
       checkpoints_(reactor, logger_, paths_of(all_), manifests_, offline_),
       unopened_lines_(all_.size()),
+      clocks_(all_.size()),
       tasks_(reactor.ready()) {
   for (const Directory& directory : all_) manifests_.emplace_back(reactor, directory.path);
 }
@@ -173,6 +174,7 @@ io::Task<Result<std::optional<BrokerEpoch>>> LogDirs::examine_run(std::size_t nu
   DirectoryEvidence& evidence = lost_logs_.directories[number];
   const auto list = co_await files.read_file(join_path(root, replica_list_name), replica_list_bytes_max);
   DirectoryManifest manifest = list.has_value() ? parse_directory_manifest(as_text(list->view())) : DirectoryManifest{};
+  if (list.has_value()) clocks_[number] = clock_of_manifest(as_text(list->view()));
   evidence.replicas = std::move(manifest.replicas);
   evidence.is_blank = !list.has_value() && list.error() == IoError::not_found;
   const std::string path = join_path(root, clean_shutdown_name);
@@ -393,6 +395,10 @@ io::Task<void> LogDirs::end_start(BrokerEpoch epoch) {
   for (ManifestWriter& manifest : manifests_) manifest.release();
 }
 
+void LogDirs::note_clock(std::string_view clock) {
+  for (ManifestWriter& manifest : manifests_) (void)manifest.append(clock_line(clock));
+}
+
 // From here on, the next start takes the lack of one of these files for damage.
 io::Task<Result<void>> LogDirs::write_run_files(std::size_t number, const DirectoryEvidence& evidence,
                                                 ReplicaList list) {
@@ -406,7 +412,8 @@ io::Task<Result<void>> LogDirs::write_run_files(std::size_t number, const Direct
   // The sync that follows the list persists their names too.
   const auto restored = co_await checkpoints_.restore_ends(number);
   if (!restored.has_value()) co_return restored;
-  const auto replaced = co_await manifests_[number].replace(directory_manifest_text(list, checkpoints_.copies(number)));
+  std::string text = directory_manifest_text(list, checkpoints_.copies(number), clocks_[number]);
+  const auto replaced = co_await manifests_[number].replace(std::move(text));
   if (!replaced.has_value()) co_return std::unexpected(broken(join_path(root, replica_list_name), replaced.error()));
   for (const std::string_view name : {protected_starts_name, protected_compacted_name})
     (void)co_await reactor_.files().remove(join_path(root, name));

@@ -100,6 +100,8 @@ class LogDirs {
   // Call when every assigned replica is opened or deferred, and marked if it is suspect. Rewrites the lists of
   // replicas, and the checkpoints of the log ends that are missing or damaged.
   io::Task<void> end_start(BrokerEpoch epoch);
+  // Appends the node's recovery::ClockRecord to the manifests. Only after end_start().
+  void note_clock(std::string_view clock);
 
   // Serializes the use of a folder name, because topics with the same name and different ids may be created on
   // different cores. Hold the lock from checking the path until partition.metadata is written. Replies once locked.
@@ -145,6 +147,7 @@ class LogDirs {
   std::deque<ManifestWriter> manifests_;  // likewise
   OffsetCheckpoints checkpoints_;
   std::vector<std::string> unopened_lines_;  // by directory
+  std::vector<std::string> clocks_;          // likewise, as the last run has left them
   LostLogs lost_logs_;
   PreferredDirectories preferred_;
   std::vector<ReplicaList> present_;  // by directory, during the start: the logs that were found or created
