@@ -150,8 +150,8 @@ class LongestLogTest(DocTest):
         self.assertIn("offsets 5 to 5 are lost", run("accept-loss", "-c", self.nodes[1].config, "orders-0").stdout)
         self.nodes[1].start()
         wait_in_sync(self.cluster, "orders")
-        skipped = len(left) + 61  # an empty batch has the lost offset
-        until(PATIENCE, "the empty batch", lambda: {len(log_bytes(node, "orders-0")) for node in self.cluster.brokers()} == {skipped})
+        skipped = len(left) + 78  # a marker has the lost offset
+        until(PATIENCE, "the marker", lambda: {len(log_bytes(node, "orders-0")) for node in self.cluster.brokers()} == {skipped})
         self.assertEqual([log_bytes(node, "orders-0")[: len(left)] for node in self.cluster.brokers()], [left, left])
 
     def test_records_that_an_unclean_election_drops_come_back_as_documented(self):

@@ -179,8 +179,8 @@ class ThreeReplicas(unittest.TestCase):
         self.assertIn("offsets 23 to 23 are lost", run("accept-loss", "-c", self.nodes[3].config, "t-0").stdout)
         self.nodes[3].start()
         kept = self.written["t"][: -last.size]
-        # An empty batch of 61 bytes has the lost offset.
-        self.written["t"] = until(PATIENCE, "the skipped offset", lambda: next((log for log in self.logs("t") if log[:-61] == kept), None))
+        # A marker of 78 bytes has the lost offset.
+        self.written["t"] = until(PATIENCE, "the skipped offset", lambda: next((log for log in self.logs("t") if log[:-78] == kept), None))
         self.assert_nothing_is_lost()
 
 

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/engine/remote/restore/stored_log.h"
 #include "broker/engine/remote/tiering/resume_attempt.h"
 #include "common/foundation/base/backoff.h"
 
@@ -22,21 +21,27 @@ constexpr Duration first_resume_pause = Duration::from_ms(100);
 constexpr Duration longest_resume_pause = Duration::from_seconds(10);
 constexpr Duration resume_warning_interval = Duration::from_seconds(60);
 
-struct Look {
-  io::Promise<Result<Offset>> promise;
+constexpr Duration stall_tick = Duration::from_ms(250);
+constexpr std::int64_t operator_period = 10;  // in task intervals: a listing and the manifests are billed
 
-  void end(Result<Offset> found) {
-    if (promise.pending()) promise.complete(std::move(found));
+// Ends when `progress` has not changed for `limit`. A pause of the process counts as one tick.
+io::Task<void> stalled(io::Reactor& reactor, const std::uint64_t& progress, Duration limit) {
+  for (Duration idle; idle < limit;) {
+    const std::uint64_t before = progress;
+    co_await reactor.sleep_until(reactor.now() + stall_tick);
+    idle = progress == before ? idle + stall_tick : Duration();
   }
-  io::Task<void> ask(StoredLog& stored, Offset from) {
-    auto found = co_await stored.find_end(from);
-    end(std::move(found));
-  }
-  io::Task<void> time_out(io::Reactor& reactor) {
-    co_await reactor.sleep_until(reactor.now() + look_time_max);
-    end(failure("the store does not answer"));
-  }
-};
+}
+
+io::Task<void> time_out_look(io::Reactor& reactor, const std::uint64_t& progress, io::Promise<Result<Offset>>& found) {
+  co_await stalled(reactor, progress, look_time_max);
+  if (found.pending()) found.complete(failure("the store has not answered in time"));
+}
+
+void lead_without_appends(HostedPartition& hosted) {
+  hosted.partition->block_appends();
+  hosted.partition->assign(hosted.assignment);
+}
 
 bool awaits_check(const HostedPartition* hosted) {
   return hosted != nullptr && hosted->partition->end_check() != EndCheck::done &&
@@ -46,8 +51,9 @@ bool awaits_check(const HostedPartition* hosted) {
 }  // namespace
 
 LogResumer::LogResumer(TieringShared& shared)
-    : shared_(shared), slots_(shared.reactor), tasks_(shared.reactor.ready()) {
+    : shared_(shared), slots_(shared.reactor), looks_(shared.reactor), tasks_(shared.reactor.ready()) {
   slots_.set_count(resumptions_at_once);
+  looks_.set_count(resumptions_at_once);
 }
 
 void LogResumer::start(const TopicPartition& id) {
@@ -77,6 +83,8 @@ io::Task<void> LogResumer::run(TopicPartition id) {
   const Instant began = reactor.now();
   Instant next_error;
   std::set<Uuid> unreadable;
+  io::TaskGroup timer(reactor.ready());
+  timer.spawn(lead_when_stuck(id));
   for (std::int32_t failures = 0; awaits_check(find_elected(shared_, id));) {
     HostedPartition* hosted = find_elected(shared_, id);
     if (!hosted->partition->store().is_tiered()) {
@@ -90,16 +98,20 @@ io::Task<void> LogResumer::run(TopicPartition id) {
     WorkSlots::Slot slot = co_await slots_.take();
     const Result<void, ResumeFailure> done = co_await attempt_resumption(shared_, id, unreadable);
     slot.reset();
+    if (done.has_value()) ++resumptions_;
     hosted = find_elected(shared_, id);
     if (done.has_value() || !awaits_check(hosted)) continue;
     if (done.error().needs_operator || reactor.now() - began >= leaderless_time_max) {
-      hosted->partition->block_appends();
-      hosted->partition->assign(hosted->assignment);
+      lead_without_appends(*hosted);
       if (reactor.now() >= next_error) {
         next_error = reactor.now() + resume_warning_interval;
         shared_.logger.error("{}-{} takes no records, because remote storage may have its next offsets: {}",
                              hosted->assignment.topic, id.index, done.error().text);
       }
+    }
+    if (done.error().needs_operator) {
+      co_await wait_for_operator(id);
+      continue;
     }
     failures = std::min(failures + 1, 64);
     const Duration longest = std::min(longest_resume_pause, shared_.settings.task_interval * 10);
@@ -109,16 +121,49 @@ io::Task<void> LogResumer::run(TopicPartition id) {
   running_.erase(id);
 }
 
+// Attempts may hang, or wait for those that do.
+io::Task<void> LogResumer::lead_when_stuck(TopicPartition id) {
+  co_await stalled(shared_.reactor, resumptions_, leaderless_time_max);
+  HostedPartition* const hosted = find_elected(shared_, id);
+  if (hosted != nullptr && hosted->partition->end_check() == EndCheck::resuming) lead_without_appends(*hosted);
+}
+
+// `tiered restore` records segments, which ends the wait early.
+io::Task<void> LogResumer::wait_for_operator(TopicPartition id) {
+  const auto recorded = [this, id] {
+    const tiering::SegmentIndex* const index = shared_.metadata.find_index(id);
+    return index != nullptr ? index->finished().size() : 0;
+  };
+  const auto is_waiting = [this, id] {
+    const HostedPartition* const hosted = find_elected(shared_, id);
+    return awaits_check(hosted) && hosted->partition->store().is_tiered() &&
+           hosted->partition->end_check() == EndCheck::blocked;
+  };
+  io::Reactor& reactor = shared_.reactor;
+  const Duration interval = shared_.settings.task_interval;
+  const Instant end = reactor.now() + interval * operator_period;
+  const std::size_t before = recorded();
+  do {
+    co_await reactor.sleep_until(reactor.now() + std::min(interval, Duration::from_seconds(1)));
+  } while (reactor.now() < end && recorded() == before && is_waiting());
+}
+
+io::Task<void> LogResumer::find_end(StoredLog& stored, Offset from, io::Promise<Result<Offset>>& found) {
+  const WorkSlots::Slot slot = co_await looks_.take();
+  auto end = co_await stored.find_end(from);
+  if (end.has_value() && telling_looks_ > 0) ++telling_looks_;
+  if (found.pending()) found.complete(std::move(end));
+}
+
 io::Task<void> LogResumer::look_ahead(TopicPartition id) {
   const HostedPartition* const before = find_elected(shared_, id);
   const tiering::NamedPartition name{before->assignment.topic, id};
   const Epoch epoch = before->partition->leader_epoch();
   StoredLog stored(shared_.reactor, shared_.storage, shared_.settings.format.key_prefix, name);
   auto [promise, future] = shared_.reactor.make_future<Result<Offset>>();
-  Look look{std::move(promise)};
   io::TaskGroup race(shared_.reactor.ready());
-  race.spawn(look.ask(stored, before->partition->store().first_segment_base()));
-  race.spawn(look.time_out(shared_.reactor));
+  race.spawn(find_end(stored, before->partition->store().first_segment_base(), promise));
+  race.spawn(time_out_look(shared_.reactor, telling_looks_, promise));
   const Result<Offset> found = co_await std::move(future);
 
   HostedPartition* const hosted = find_elected(shared_, id);
@@ -128,8 +173,10 @@ io::Task<void> LogResumer::look_ahead(TopicPartition id) {
   Offset end = found.value_or(0);
   if (const tiering::SegmentIndex* index = shared_.metadata.find_index(id); index && !index->finished().empty())
     end = std::max(end, (*index->finished().rbegin())->last_offset + 1);
-  if (end > std::max(hosted->partition->store().end(), hosted->partition->compared_remote_end))
+  if (end > std::max(hosted->partition->store().end(), hosted->partition->compared_remote_end)) {
+    ++telling_looks_;
     co_return hosted->partition->begin_resuming();
+  }
   if (!found.has_value() && shared_.reactor.now() >= next_warning_) {
     next_warning_ = shared_.reactor.now() + resume_warning_interval;
     shared_.logger.warn("{}-{} takes records although its end could not be compared with remote storage: {}",

@@ -8,8 +8,10 @@
 //   segment ahead      └─► blocked: it waits for the operator, or keeps failing ─────────────┘
 #pragma once
 
+#include <cstdint>
 #include <set>
 
+#include "broker/engine/remote/restore/stored_log.h"
 #include "broker/engine/remote/tiering/tiered_partition.h"
 
 namespace highwater::engine {
@@ -27,10 +29,17 @@ class LogResumer {
 
  private:
   io::Task<void> run(TopicPartition id);
+  io::Task<void> lead_when_stuck(TopicPartition id);
+  io::Task<void> wait_for_operator(TopicPartition id);
   io::Task<void> look_ahead(TopicPartition id);
+  io::Task<void> find_end(StoredLog& stored, Offset from, io::Promise<Result<Offset>>& found);
 
   TieringShared& shared_;
   WorkSlots slots_;
+  WorkSlots looks_;
+  std::uint64_t resumptions_ = 0;  // that have succeeded
+  // The looks that the store has answered, from the first on that found a log behind it: the node is an old copy then.
+  std::uint64_t telling_looks_ = 0;
   std::set<TopicPartition> running_;
   Instant next_warning_;
   io::TaskGroup tasks_;

@@ -193,6 +193,7 @@ class ResumeAttempt {
     auto history = co_await fill(resumption.plan, chain);
     if (!history) co_return std::unexpected(history.error());
     if (current() == nullptr) co_return changed();
+    current()->partition->begin_resuming();  // it may have begun to serve reads meanwhile
     auto restarted = shared_.cores.call<ErrorCode>(shared_.self, shared_.self, [&](Reply<ErrorCode> reply) {
       shared_.replicas.restart(name_.id, *history, std::move(reply));
     });

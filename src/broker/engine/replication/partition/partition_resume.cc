@@ -2,6 +2,7 @@
 // (docs/decisions/0028-one-recovery-plan.md). engine/remote/tiering/log_resumer.h compares it with remote storage.
 #include <algorithm>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -9,6 +10,7 @@
 #include "broker/engine/log/storage/file_names.h"
 #include "broker/engine/replication/partition/partition.h"
 #include "common/protocol/records/batch_header.h"
+#include "common/protocol/records/control_records.h"
 
 namespace highwater::engine {
 
@@ -16,6 +18,20 @@ namespace {
 
 constexpr std::size_t resume_note_bytes_max = 4096;
 constexpr Offset offsets_per_empty_batch = Offset{1} << 30;
+
+// The first of the batches for [begin, end). kafka-go reads a log that ends in an empty batch again and again, so the
+// last offset gets a marker without a producer, except in the topics that brokers load.
+std::vector<std::uint8_t> skipping_batch(std::string_view topic, Offset begin, Offset end, Epoch epoch) {
+  const records::BatchOptions options{.base_offset = begin, .leader_epoch = epoch};
+  const Offset count = std::min(end - begin - (topic.starts_with("__") ? 0 : 1), offsets_per_empty_batch);
+  if (count == 0)
+    return records::control_batch(options, records::ControlType::commit, records::end_txn_value(0),
+                                  records::no_timestamp);
+  std::vector<std::uint8_t> batch(records::batch_header_size);
+  records::write_batch_header(batch, options,
+                              {static_cast<std::int32_t>(count - 1), 0, records::no_timestamp, records::no_timestamp});
+  return batch;
+}
 
 }  // namespace
 
@@ -66,7 +82,7 @@ void Partition::pass_end_check(Offset next_offset) {
   pump();
 }
 
-// The empty batches have this leader's epoch, so followers with records at those offsets set them aside. A mirror
+// The batches have this leader's epoch, so followers with records at those offsets set them aside. A mirror
 // copies the offsets from its source again.
 void Partition::skip_used_offsets() {
   if (!leader_.has_value() || !store_.ready() || end_check_ == EndCheck::blocked) return;
@@ -75,11 +91,7 @@ void Partition::skip_used_offsets() {
     logger_.warn("{} continues at offset {}, because offsets {} to {} were given out before; it has no records there",
                  name_, next_offset_, store_.end(), next_offset_ - 1);
   while (store_.end() < next_offset_) {
-    const Offset count = std::min(next_offset_ - store_.end(), offsets_per_empty_batch);
-    std::vector<std::uint8_t> batch(records::batch_header_size);
-    records::write_batch_header(
-        batch, {.base_offset = store_.end(), .leader_epoch = leader_epoch_},
-        {static_cast<std::int32_t>(count - 1), 0, records::no_timestamp, records::no_timestamp});
+    const std::vector<std::uint8_t> batch = skipping_batch(identity_.topic, store_.end(), next_offset_, leader_epoch_);
     store_.append(batch, log::facts_of({.bytes = batch, .position = 0, .magic = records::current_magic}));
     appended_bytes_ += batch.size();
     above_watermark_.push_back({store_.end(), appended_bytes_});
