@@ -162,7 +162,8 @@ class Acceptance {
   io::Task<bool> has_own_records(const Part& part) {
     // After a crash, the last segment's index may be older than a truncation, which removes the later snapshots.
     if (part.next == no_offset) {
-      const bool may_be_outdated = co_await has_held(part, snapshots_.empty() ? 0 : snapshots_.back());
+      const Offset snapshot = snapshots_.empty() ? 0 : snapshots_.back();
+      const bool may_be_outdated = co_await has_held(part, snapshot);
       if (may_be_outdated) co_return true;
     }
     const auto offsets = co_await files_.read_file(path_of(part.base, suffix::index), side_file_bytes_max);
