@@ -9,7 +9,7 @@ import struct
 import unittest
 
 from tests.harness.cases.node_case import NodeTest, run
-from tests.harness.faults.damage import content, flip
+from tests.harness.faults.damage import content, copy_running, flip
 from tests.harness.node import JOURNAL
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.kafka_wire import fetch_when_led, leader_of, produce_when_led, record_batch
@@ -44,7 +44,7 @@ class Journal(NodeTest):
             # The first writes sync their segment, until the journal's files exist.
             until(PATIENCE, "a journalled write", lambda: self.file_with(write()) or settings)
             self.synced = os.path.getsize(self.segment)
-            self.older = shutil.copytree(self.journal, os.path.join(self.folder, "older")) if not settings else ""
+            self.older = copy_running(self.journal, os.path.join(self.folder, "older")) if not settings else ""
             for _ in range(5):
                 write()
         self.refused(self.replay(), 1, f"{self.data} is in use")

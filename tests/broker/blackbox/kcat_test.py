@@ -6,7 +6,7 @@ import subprocess
 import unittest
 
 from tests.harness.cases.node_case import NodeTest
-from tests.harness.waiting import PATIENCE
+from tests.harness.waiting import PATIENCE, until
 
 
 def kcat(*arguments, data=None):
@@ -20,6 +20,8 @@ class Kcat(NodeTest):
         lines = b"".join(b"key%d:value %d\n" % (number, number) for number in range(1000))
         sent = kcat("-P", "-b", address, "-t", topic, "-K", ":", *options, data=lines)
         self.assertEqual(sent.returncode, 0, sent.stderr.decode() + node.output)
+        with node.connect() as client:  # with acks=0, the producer ends before its records are committed
+            until(PATIENCE, "the last record", lambda: client.fetch(topic, 0, 0)[1] >= 1000)
         read = kcat("-C", "-b", address, "-t", topic, "-o", "beginning", "-e", "-q", "-K", ":")
         self.assertEqual(read.returncode, 0, read.stderr.decode())
         self.assertEqual(read.stdout, lines)

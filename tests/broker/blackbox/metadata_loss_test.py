@@ -100,7 +100,7 @@ class OnlyVoter(NodeTest):
         self.refused(accept(self.node, "--from", backup + "-typo"), 1, "backup-typo holds no sound part")
         self.refused(accept(self.node, "--from", f"{self.data}/kept-0"), 1, "kept-0/00000000000000000000.log cannot be applied")
         self.refused(accept(self.node, "kept-0"), 1, "alone")
-        self.refused(run("accept-loss", "-c", self.node.config, "kept-0", "--dry-run"), 1, f"only to {METADATA}")
+        self.refused(run("accept-loss", "-c", self.node.config, "kept-0", "--from", backup), 1, f"only to {METADATA}")
         self.assertEqual(self.tree(), before)
         self.assertIn("the loss is accepted", accept(self.node, "--from", backup).stdout)
         with self.node.start().connect() as client:

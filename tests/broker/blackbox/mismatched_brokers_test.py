@@ -3,10 +3,10 @@ line in the log, and nothing overwritten on either side."""
 
 import os
 import re
-import shutil
 import unittest
 
 from tests.harness.cases.node_case import STARTED, NodeTest, run  # isort: skip  (it knows where the others are)
+from tests.harness.faults.damage import copy_running
 from tests.harness.servers import free_port
 from tests.harness.wire.group_client import Speaker
 from tests.harness.wire.kafka_wire import fetch_when_led, leader_of, produce_when_led
@@ -67,7 +67,7 @@ class MismatchedBrokers(NodeTest):
 
     def test_a_copied_directory_of_another_broker_is_refused(self) -> None:
         owner = self.server(self.broker(1))
-        shutil.copytree(os.path.join(self.folder, "node-1"), os.path.join(self.folder, "node-2"))
+        copy_running(os.path.join(self.folder, "node-1"), os.path.join(self.folder, "node-2"))
         config = self.member(2, self.at, initial_broker_registration_timeout_ms="5000")
         self.refused(run("server", config), 1, "meta.properties", "node id 2")
         path = os.path.join(self.folder, "node-2", "meta.properties")

@@ -23,6 +23,7 @@ from tests.harness.storage.tiering import (
     intervals,
     objects_in,
     plug_in,
+    wait_removed,
 )
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.group_client import Speaker
@@ -76,7 +77,7 @@ class Dev(NodeTest):
         self.log.create(SMALL_SEGMENTS)
         committed = self.write_transactions()
         self.log.wait_tiered(55)
-        self.assertGreater(min(int(path.stem) for path in Path(self.data).rglob(f"{TOPIC}-0/*.log")), 0)
+        wait_removed(self.data, TOPIC, 55)
         first = [path.suffix[1:] for path in objects_in(self.data + "-remote", TOPIC) if path.name.startswith("0" * 20)]
         self.assertEqual(first, list(SUFFIXES))
         kcat = subprocess.run(["kcat", "-C", "-b", self.node.bootstrap, "-t", TOPIC, "-e", "-q", "-X", "isolation.level=read_committed",

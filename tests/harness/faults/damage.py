@@ -3,6 +3,7 @@
 import contextlib
 import glob
 import os
+import shutil
 import struct
 import subprocess
 from dataclasses import dataclass
@@ -30,6 +31,17 @@ class Batch:
 def content(path):
     with open(path, "rb") as file:
         return file.read()
+
+
+def copy_running(source, target):
+    """A folder of a running node, as `cp -r` copies it: without the temporary files that vanish meanwhile."""
+    for folder, _, names in os.walk(source):
+        copy = os.path.normpath(os.path.join(target, os.path.relpath(folder, source)))
+        os.makedirs(copy)
+        for name in names:
+            with contextlib.suppress(FileNotFoundError):
+                shutil.copy2(os.path.join(folder, name), copy)
+    return target
 
 
 def segments(node, partition):

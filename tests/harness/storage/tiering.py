@@ -51,6 +51,12 @@ def objects_in(root: str | Path, topic: str) -> list[Path]:
     return sorted(path for path in found if path.suffix[1:] in SUFFIXES and path.parent.parent.name[:-23].endswith(topic))
 
 
+def wait_removed(data: str, topic: str, offset: int) -> None:
+    """Until partition 0 has no segment file with this offset in that log directory. The files outlast `wait_tiered`."""
+    until(PATIENCE, f"the removal of offset {offset} of {topic} from the disk",
+          lambda: all(int(path.stem) > offset for path in Path(data, f"{topic}-0").glob("*.log")))
+
+
 class FetchError(Exception):
     def __init__(self, offset: int, code: int) -> None:
         super().__init__(f"a fetch at offset {offset} failed with error {code}")
