@@ -87,7 +87,7 @@ Result<bool> replay_offsets(const OriginalTopic& original, const tiering::NamedP
       replay.add(batch);
       return true;
     };
-    HW_ASSIGN(const bool is_whole, history.read(0, add, [&replay] { replay.forget_transactions(); }));
+    HW_ASSIGN(const bool is_whole, history.read(0, add, [&replay](Interruption) { replay.forget_transactions(); }));
     if (!is_whole) continue;
     replay.add_to(found);
     return findings.losses.empty() && !history.plan().has_loss();

@@ -18,6 +18,7 @@
 #include "cli/tiered/found_segments.h"
 #include "common/foundation/base/try.h"
 #include "common/machines/configs/restore_keys.h"
+#include "common/machines/configs/values.h"
 #include "common/protocol/api/mirror.h"
 
 namespace highwater::tools::topic_restore {
@@ -25,16 +26,75 @@ namespace {
 
 namespace backup = node::backup;
 
-Result<Backup> open_backup(Session& session, const std::string& path) {
-  HW_ASSIGN(backup::StoredBackup stored, backup::StoredBackup::open(path));
-  const std::string root = fmt::format("{}/{}", path, backup::directory_name(stored.manifest().layout.metadata_dir));
-  HW_ASSIGN(const auto text, backup::read_whole(fmt::format("{}/{}", root, backup::meta_properties_name)));
-  HW_ASSIGN(const engine::MetaProperties properties, engine::parse_meta_properties(text.value_or("")));
-  const std::string folder = fmt::format("{}/{}", root, backup::metadata_folder_name);
+std::string path_in(const Backup& one, std::size_t directory, std::string_view file) {
+  return fmt::format("{}/{}/{}", one.path, backup::directory_name(directory), file);
+}
+
+Result<void> read_metadata(Session& session, Backup& opened) {
+  const std::size_t directory = opened.manifest.layout.metadata_dir;
+  for (const backup::StoredFile& file : opened.folders[std::string(backup::metadata_folder_name)]) {
+    const std::string path = path_in(opened, file.directory, file.path);
+    HW_ASSIGN(const auto facts, backup::facts_at(path));
+    if (!facts.has_value() || facts->size < file.size)
+      return failure(fmt::format("The backup is damaged: {} is missing or cut short. Use another backup", path));
+  }
+  const std::string properties_path = path_in(opened, directory, backup::meta_properties_name);
+  HW_ASSIGN(const auto text, backup::read_whole(properties_path));
+  const auto properties = engine::parse_meta_properties(text.value_or(""));
+  if (!properties || !properties->cluster_id.has_value())
+    return failure(fmt::format("The backup is damaged: {} names no cluster. Use another backup", properties_path));
+  const std::string folder = path_in(opened, directory, backup::metadata_folder_name);
   HW_ASSIGN(engine::SoundMetadata metadata, session.wait(engine::read_sound_prefix(session.reactor(), folder)));
   if (metadata.damage.has_value() && metadata.end.offset < metadata.former_end)
     return failure(fmt::format("The backup is damaged: {}. Use another backup", *metadata.damage));
-  return Backup{path, std::move(stored), properties.cluster_id.value_or(""), std::move(metadata.image)};
+  opened.cluster_id = *properties->cluster_id;
+  opened.image = std::move(metadata.image);
+  return {};
+}
+
+Result<Backup> open_backup(Session& session, const std::string& path) {
+  HW_ASSIGN(const auto text, backup::read_whole(fmt::format("{}/{}", path, backup::manifest_name)));
+  auto manifest = backup::parse_manifest(text.value_or(""));
+  if (!manifest) {
+    HW_TRY(backup::StoredBackup::open(path));  // which says why
+    return std::unexpected(manifest.error());
+  }
+  Backup opened{path, std::move(*manifest), {}, {}, {}};
+  for (backup::StoredFile& file : std::exchange(opened.manifest.files, {})) {
+    const std::size_t slash = file.path.find('/');
+    auto& files = slash == std::string::npos ? opened.manifest.files : opened.folders[file.path.substr(0, slash)];
+    files.push_back(std::move(file));
+  }
+  HW_TRY(read_metadata(session, opened));
+  return opened;
+}
+
+// A missing segment in the middle shows when it is read. Those at the end are left out, and their offsets are lost.
+Result<backup::FolderCopy> describe_partition(const Backup& one, std::size_t directory, const std::string& folder) {
+  backup::Manifest part = one.manifest;
+  std::map<Offset, const backup::StoredFile*> segments;
+  for (const backup::StoredFile& file : one.folders.at(folder)) {
+    if (file.directory != directory) continue;
+    const auto name = engine::parse_offset_file_name(std::string_view(file.path).substr(folder.size() + 1));
+    if (name.has_value() && name->suffix == engine::suffix::log) {
+      segments[name->offset] = &file;
+    } else {
+      part.files.push_back(file);
+    }
+  }
+  Offset known_end = 0;
+  while (!segments.empty()) {
+    const auto [base, file] = *segments.rbegin();
+    HW_ASSIGN(const auto facts, backup::facts_at(path_in(one, directory, file->path)));
+    if (facts.has_value()) break;
+    known_end = std::max(known_end, file->size > 0 ? base + 1 : base);
+    segments.erase(base);
+  }
+  for (const auto& [base, file] : segments) part.files.push_back(*file);
+  HW_ASSIGN(backup::FolderCopy found,
+            backup::describe_folder(backup::StoredBackup(one.path, std::move(part)), directory, folder));
+  found.copy.known_end = std::max(found.copy.known_end, known_end);
+  return found;
 }
 
 std::string place_in_bucket(const Sources& sources) { return sources.bucket->store().name_of(sources.prefix); }
@@ -95,7 +155,7 @@ Result<void> describe_from_bucket(const tiered::SavedTopic& topic, OriginalTopic
   if (newest != nullptr && newest->cluster_id != saved.cluster_id)
     return failure(fmt::format("{} is of the cluster {}, but the bucket has the topic from the cluster {}",
                                newest->path, newest->cluster_id, saved.cluster_id));
-  if (newest != nullptr && newest->stored.manifest().time.ms >= saved.saved_ms) return {};
+  if (newest != nullptr && newest->manifest.time.ms >= saved.saved_ms) return {};
   original.replication_factor = saved.replication_factor;
   original.settings = saved.settings;
   return {};
@@ -219,7 +279,7 @@ void check_brokers(const OriginalTopic& original, std::int32_t index, std::span<
                                : original.backups.front()->image->find_topic(original.id)->find_partition(index);
   if (partition == nullptr) return;
   const auto was_in_sync = [partition](const Backup* one) {
-    return std::ranges::count(partition->isr, one->stored.manifest().node_id) > 0;
+    return std::ranges::count(partition->isr, one->manifest.node_id) > 0;
   };
   if (holders.empty()) {
     (is_in_bucket ? findings.notes : findings.losses)
@@ -242,9 +302,8 @@ Result<std::vector<Backup>> open_backups(Session& session, std::span<const std::
                                  backups.front().path, backups.front().cluster_id, path, opened.cluster_id));
     backups.push_back(std::move(opened));
   }
-  std::ranges::sort(backups, std::greater(), [](const Backup& one) {
-    return std::pair(one.stored.manifest().time.ms, one.stored.manifest().node_id);
-  });
+  std::ranges::sort(backups, std::greater(),
+                    [](const Backup& one) { return std::pair(one.manifest.time.ms, one.manifest.node_id); });
   return backups;
 }
 
@@ -281,7 +340,8 @@ Result<OriginalTopic> find_original(const Sources& sources, const std::string& n
   if (!original.backups.empty()) describe_from_backup(*original.backups.front(), original);
   if (original.in_bucket.has_value()) HW_TRY(describe_from_bucket(*original.in_bucket, original));
   const auto tiered = original.settings.find("remote.storage.enable");
-  if (!original.in_bucket.has_value() && tiered != original.settings.end() && tiered->second == "true")
+  if (!original.in_bucket.has_value() && tiered != original.settings.end() &&
+      configs::parse_boolean(tiered->second) == true)
     original.findings.notes.push_back(
         sources.bucket == nullptr
             ? "it was tiered; add -c with a broker's file to restore its uploaded records too"
@@ -298,11 +358,12 @@ std::vector<const Backup*> add_backup_copies(std::span<const Backup* const> back
   std::multimap<Offset, backup::FolderCopy, std::greater<>> by_end;
   std::vector<const Backup*> holders;
   for (const Backup* one : backups) {
+    const auto files = one->folders.find(folder);
+    if (files == one->folders.end()) continue;
     std::set<std::size_t> directories;
-    for (const backup::StoredFile& file : one->stored.manifest().files)
-      if (file.path.starts_with(prefix)) directories.insert(file.directory);
+    for (const backup::StoredFile& file : files->second) directories.insert(file.directory);
     for (const std::size_t directory : directories) {
-      auto described = backup::describe_folder(one->stored, directory, folder);
+      auto described = describe_partition(*one, directory, folder);
       if (!described) findings.losses.push_back(described.error().text);
       if (!described) continue;
       if (const Uuid& id = described->copy.topic_id; !id.is_zero() && id != partition.id.topic_id) continue;

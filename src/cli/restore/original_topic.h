@@ -2,12 +2,13 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
 #include <vector>
 
-#include "broker/node/backup/stored_backup.h"
+#include "broker/node/backup/manifest.h"
 #include "cli/restore/partition_history.h"
 #include "cli/tiered/bucket.h"
 #include "cli/tiered/saved_topics.h"
@@ -17,11 +18,12 @@ namespace highwater::tools::topic_restore {
 
 struct Backup {
   std::string path;
-  node::backup::StoredBackup stored;
+  node::backup::Manifest manifest;  // with only the files in the roots of its directories
+  std::map<std::string, std::vector<node::backup::StoredFile>> folders;
   std::string cluster_id;
   metadata::ImageHandle image;
 };
-// Newest first. Fails if they are of different clusters.
+// Newest first. Fails if they are of different clusters. A partition's files are looked at only when it is read.
 Result<std::vector<Backup>> open_backups(Session& session, std::span<const std::string> paths);
 
 struct Sources {

@@ -218,9 +218,8 @@ Result<bool> PartitionHistory::read_with(Offset from, const Reader& reader) {
   PieceReading reading(*this, from, reader);
   const restore::Piece* before = nullptr;
   for (const restore::Piece& piece : plan_.pieces) {
-    // Each copy is compacted for itself, so one may have removed a marker whose records the other still has.
-    if (before != nullptr && (before->end < piece.begin || (is_compacted_ && before->copy != piece.copy)))
-      reader.on_gap();
+    if (before != nullptr && before->end < piece.begin) reader.on_gap(Interruption::gap);
+    if (before != nullptr && is_compacted_ && before->copy != piece.copy) reader.on_gap(Interruption::seam);
     before = &piece;
     if (piece.end <= from) continue;
     HW_ASSIGN(const bool wants_more, reading.read(piece));

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "broker/machines/restore/history_plan.h"
+#include "cli/restore/batch_records.h"
 #include "common/foundation/base/result.h"
 #include "common/protocol/records/batch_scan.h"
 
@@ -43,14 +44,14 @@ class PartitionHistory {
 
   // Passes the sound batches that end at or above `from`, in order. False if there was damage: then only a part was
   // passed, and the plan has changed.
-  // on_batch(const records::RawBatch&) returns Result<bool>, and false ends the reading. on_gap() is called where
-  // transaction markers may be missing.
+  // on_batch(const records::RawBatch&) returns Result<bool>, and false ends the reading. on_gap(Interruption) is called
+  // where transaction markers may be missing.
   template <class OnBatch, class OnGap>
   Result<bool> read(Offset from, const OnBatch& on_batch, const OnGap& on_gap) {
     struct Calls final : Reader {
       Calls(const OnBatch& first, const OnGap& second) : batch(first), gap(second) {}
       Result<bool> on_batch(const records::RawBatch& next) const override { return batch(next); }
-      void on_gap() const override { gap(); }
+      void on_gap(Interruption kind) const override { gap(kind); }
       const OnBatch& batch;
       const OnGap& gap;
     };
@@ -69,7 +70,7 @@ class PartitionHistory {
   struct Reader {
     virtual ~Reader() = default;
     virtual Result<bool> on_batch(const records::RawBatch& batch) const = 0;
-    virtual void on_gap() const = 0;
+    virtual void on_gap(Interruption kind) const = 0;
   };
   struct Source {
     StoredSegment segment;

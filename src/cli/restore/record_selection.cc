@@ -1,9 +1,9 @@
 #include "cli/restore/record_selection.h"
 
 #include <algorithm>
+#include <iterator>
 #include <optional>
 
-#include "cli/restore/batch_records.h"
 #include "common/protocol/records/batch_builder.h"
 
 namespace highwater::tools::topic_restore {
@@ -36,6 +36,7 @@ std::vector<std::uint8_t> records_below(const records::RawBatch& batch, Offset e
 bool RecordSelection::add(const records::RawBatch& batch) {
   if (has_no_records(batch)) return true;
   const log::BatchFacts facts = log::facts_of(batch);
+  if (std::exchange(next_, facts.last_offset + 1) < facts.base_offset) note_missing_offsets();
   const bool is_late = until_ms_ != INT64_MAX && facts.max_timestamp >= until_ms_;
   if (facts.kind != log::BatchKind::data) {
     if (is_late) end_ = facts.base_offset;
@@ -45,10 +46,14 @@ bool RecordSelection::add(const records::RawBatch& batch) {
   std::int64_t count = batch.is_current() ? batch.view().record_count() : 0;
   if (is_late || !batch.is_current()) {
     count = 0;
-    for_each_record(batch, [&](const records::Record& record) {
+    const bool is_decoded = for_each_record(batch, [&](const records::Record& record) {
       if (is_late && record.timestamp >= until_ms_) end_ = std::min(end_, record.offset);
       if (record.offset < end_) ++count;
     });
+    if (is_late && !is_decoded && end_ == INT64_MAX) {
+      end_ = facts.base_offset;
+      return false;
+    }
   }
   const Offset last = std::min(facts.last_offset, end_ - 1);
   if (first_timestamp_ < 0 && count > 0) first_timestamp_ = facts.max_timestamp;
@@ -83,19 +88,39 @@ void RecordSelection::leave_out(const Transaction& transaction) {
   left_out_[{transaction.id.first, transaction.last}] = transaction.first;
 }
 
-void RecordSelection::add_gap() {
-  for (const auto& [producer, transaction] : std::exchange(open_, {})) {
-    leave_out(transaction);
-    undecided_.push_back(transaction);
+void RecordSelection::give_up(const Transaction& transaction) {
+  leave_out(transaction);
+  undecided_.push_back(transaction);
+}
+
+void RecordSelection::interrupt(Interruption kind) {
+  for (auto& [producer, transaction] : open_) transaction.spans_seam = true;
+  has_seam_ = true;
+  if (kind == Interruption::gap) note_missing_offsets();
+}
+
+// As long as every offset behind a seam has its record, no marker was removed there.
+void RecordSelection::note_missing_offsets() {
+  if (!std::exchange(has_seam_, false)) return;
+  for (auto at = open_.begin(); at != open_.end();) {
+    const Transaction& transaction = at->second;
+    if (transaction.spans_seam) {
+      last_torn_ = std::max(last_torn_, transaction.last);
+      give_up(transaction);
+    }
+    at = transaction.spans_seam ? open_.erase(at) : std::next(at);
   }
 }
 
 std::set<TransactionId> RecordSelection::finish() {
   std::set<TransactionId> cut_short;
-  if (end_ == INT64_MAX) add_gap();
   for (const auto& [producer, transaction] : std::exchange(open_, {})) {
-    leave_out(transaction);
-    cut_short.insert(transaction.id);
+    if (end_ == INT64_MAX) {
+      give_up(transaction);
+    } else {
+      leave_out(transaction);
+      cut_short.insert(transaction.id);
+    }
   }
   return cut_short;
 }

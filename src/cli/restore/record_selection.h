@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "broker/machines/log/batch_facts.h"
+#include "cli/restore/batch_records.h"
 #include "common/protocol/records/batch_scan.h"
 
 namespace highwater::tools::topic_restore {
@@ -23,6 +24,7 @@ class RecordSelection {
     Offset first = 0;
     Offset last = 0;
     std::int64_t records = 0;
+    bool spans_seam = false;
   };
 
   // The selection ends before the first record or marker whose timestamp is not below `until_ms`.
@@ -30,8 +32,8 @@ class RecordSelection {
 
   // The next sound batch. False if the selection has ended.
   bool add(const records::RawBatch& batch);
-  // Markers may be missing here, so a later one says nothing about the transactions that are open.
-  void add_gap();
+  // Once a marker may be missing, a later one says nothing about the transactions that are open.
+  void interrupt(Interruption kind);
   // After the last batch. Returns the transactions that the time has cut short.
   std::set<TransactionId> finish();
   // After finish(), with its results for all partitions. Leaves those transactions out here too.
@@ -46,15 +48,22 @@ class RecordSelection {
   std::int64_t first_timestamp() const { return first_timestamp_; }  // -1 without one
   // Left out, although they may have been committed.
   const std::vector<Transaction>& undecided() const { return undecided_; }
+  // The last offset of one that a gap has interrupted, so that its later records may be restored; or no_offset.
+  Offset last_torn() const { return last_torn_; }
 
  private:
   void add_marker(const log::BatchFacts& marker);
+  void note_missing_offsets();
+  void give_up(const Transaction& transaction);
   void keep(Offset last, std::int64_t records);
   void leave_out(const Transaction& transaction);
 
   std::int64_t until_ms_;
   Offset end_ = INT64_MAX;
   Offset records_end_ = 0;
+  Offset last_torn_ = no_offset;
+  Offset next_ = 0;  // behind the last batch with records
+  bool has_seam_ = false;
   std::int64_t records_ = 0;
   std::int64_t first_timestamp_ = -1;
   std::map<ProducerId, Transaction> open_;

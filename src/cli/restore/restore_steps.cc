@@ -9,6 +9,7 @@
 #include <span>
 #include <utility>
 
+#include "cli/framework/console.h"
 #include "cli/restore/group_offsets.h"
 #include "cli/restore/live_partition.h"
 #include "cli/restore/record_selection.h"
@@ -134,7 +135,8 @@ class TopicCopy {
     };
     for (bool is_whole = false; !is_whole;) {
       selection = RecordSelection(options_.until_ms);
-      HW_ASSIGN(is_whole, partition.history.read(0, add, [&selection] { selection.add_gap(); }));
+      HW_ASSIGN(is_whole,
+                partition.history.read(0, add, [&selection](Interruption kind) { selection.interrupt(kind); }));
     }
     return partition.history.compare_copies();
   }
@@ -149,7 +151,7 @@ class TopicCopy {
     std::string text = fmt::format("{} {} {} {} {}", options_.partitions, options_.until_ms, options_.skipped_offsets,
                                    options_.replication_factor.value_or(0), options_.settings);
     for (const Backup* backup : original_.backups)
-      text += fmt::format(" {} {}", backup->stored.manifest().node_id, backup->stored.manifest().time.ms);
+      text += fmt::format(" {} {}", backup->manifest.node_id, backup->manifest.time.ms);
     return crypto::crc32c(as_bytes(text));
   }
 
@@ -171,7 +173,7 @@ class TopicCopy {
       }
       return log::facts_of(batch).last_offset + 1 < until;
     };
-    HW_ASSIGN(const bool is_whole, partition.history.read(from, pass, [] {}));
+    HW_ASSIGN(const bool is_whole, partition.history.read(from, pass, [](Interruption) {}));
     if (is_whole) return {};
     return failure(fmt::format("a copy of {}-{} was changed or removed while the command ran", original_.name,
                                partition.name.index));
@@ -186,8 +188,12 @@ class TopicCopy {
       // An append of the interrupted run may not be committed yet.
       if (!existing_->mirror.empty()) HW_TRY(LogAppender(live(partition), existing_->mirror).open());
     }
-    const auto leaderless = mode_ == Mode::extend ? admin::Leaderless::fail : admin::Leaderless::wait;
-    const tiered::LiveLogs logs = tiered::find_live_logs(session_, names, leaderless);
+    tiered::LiveLogs logs = tiered::find_live_logs(session_, names, admin::Leaderless::fail);
+    const auto unknown = std::ranges::find_if(logs, [](const auto& entry) { return !entry.second.has_value(); });
+    if (unknown != logs.end()) {
+      complain("Waiting for a leader of {}.\n", unknown->first.text());
+      logs = tiered::find_live_logs(session_, names, admin::Leaderless::wait);
+    }
     for (PartitionWork& partition : partitions_) {
       const Result<tiered::LiveLog>& log = logs.at(partition.name);
       if (!log) return unreadable(fmt::format("{}: {}", partition.name.text(), log.error().text));
@@ -209,6 +215,7 @@ class TopicCopy {
   Result<void> compare_with_existing() {
     HW_TRY(read_live_ends());
     bool has_equal_records = false;
+    bool is_empty = true;  // both are, and the offsets are those that a restore leaves
     for (PartitionWork& partition : partitions_) {
       const Offset wanted_end = existing_->mirror.empty() ? partition.selection.records_end() : next_offset(partition);
       if (mode_ != Mode::resume) partition.is_written = partition.live_end < wanted_end;
@@ -220,9 +227,10 @@ class TopicCopy {
       };
       HW_TRY(for_each_restored(partition, 0, partition.live_end, "Comparing", add));
       has_equal_records = has_equal_records || comparison.equal_records() > 0;
+      is_empty = is_empty && partition.selection.records() == 0 && partition.live_end == next_offset(partition);
       HW_TRY(judge(partition, comparison));
     }
-    if (mode_ == Mode::compare && !has_equal_records) return failure(name_is_taken());
+    if (mode_ == Mode::compare && !has_equal_records && !is_empty) return failure(name_is_taken());
     if (mode_ == Mode::extend && lacks_beginning_ && !writes_any() && !refusal_.has_value())
       refusal_ = fmt::format("the topic exists, and records cannot be put before its log start. {}", new_name_advice);
     return {};
@@ -306,6 +314,8 @@ class TopicCopy {
         if (gap.cause == restore::Gap::Cause::lost && gap.end > partition.live_end &&
             gap.begin < partition.selection.end())
           losses.push_back(fmt::format("{}: no copy has offsets {} to {}", name, gap.begin, gap.end - 1));
+      if (const Offset torn = partition.selection.last_torn(); torn >= partition.live_end)
+        losses.push_back(fmt::format("{}: the marker of the transaction at offset {} may be in no copy", name, torn));
     }
     if (!losses.empty())
       refusal_ = fmt::format("{}. Add other copies, or restore the rest with --accept-loss", losses.front());

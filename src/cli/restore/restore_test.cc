@@ -108,6 +108,24 @@ TEST_CASE("a transaction that the time cuts short in one partition is left out i
   CHECK(selected_of(second, late) == OffsetList{0});
 }
 
+TEST_CASE("a transaction that spans two copies of a compacted log is kept unless its marker may have been removed") {
+  for (const Offset removed : {0, 1}) {
+    WrittenLog log;
+    log.write(1, 7);
+    log.end += removed;
+    log.write(1, 7);
+    log.mark(7, ControlType::commit);
+    RecordSelection selection;
+    for (const Bytes& batch : log.batches) {
+      if (&batch == &log.batches[1]) selection.interrupt(Interruption::seam);
+      selection.add(raw_of(batch));
+    }
+    selection.settle(selection.finish());
+    CHECK(selected_of(selection, log) == (removed == 0 ? OffsetList{0, 1} : OffsetList{2}));
+    CHECK(selection.last_torn() == (removed == 0 ? no_offset : 0));
+  }
+}
+
 class MemoryContent final : public SegmentContent {
  public:
   explicit MemoryContent(Bytes file) : file_(std::move(file)) {}
@@ -144,14 +162,14 @@ OffsetList restore_all(PartitionHistory& history) {
   const auto add = [&selection](const records::RawBatch& batch) -> Result<bool> { return selection.add(batch); };
   do {
     selection = RecordSelection();
-  } while (!history.read(0, add, [&selection] { selection.add_gap(); }).value());
+  } while (!history.read(0, add, [&selection](Interruption kind) { selection.interrupt(kind); }).value());
   selection.settle(selection.finish());
   OffsetList offsets;
   const auto keep = [&](const records::RawBatch& batch) -> Result<bool> {
     add_selected(selection, batch, offsets);
     return true;
   };
-  REQUIRE(history.read(0, keep, [] {}).value());
+  REQUIRE(history.read(0, keep, [](Interruption) {}).value());
   return offsets;
 }
 

@@ -159,6 +159,7 @@ class FromBackups(RestoreTest):
         self.write(10)
         damage.flip([(str(Path(self.back_up(), "dir-0", "orders-0", f"{6:020}.log")), 800, 0)])
         self.delete_topic()
+        Path(older, "dir-0", "orders-0", f"{0:020}.log").unlink()
         self.not_restored("no copy has offsets 7 to 7", "--backup", self.backup)
         self.assertEqual(self.restore("--backup", self.backup, "--accept-loss", "--to", "rest"), [("restored", 0, 19)])
         self.assertEqual(list(shown(self.log(0, "rest"))), records(range(7), range(8, 20)))
@@ -172,7 +173,8 @@ class FromBackups(RestoreTest):
         self.assertEqual(self.node.stop(), 0)
         self.node = self.start(str(Path(self.folder, "other")))
         self.not_restored("backups of one cluster", "--backup", older, "--backup", self.back_up("other"))
-        self.assertEqual(self.restore("--backup", older), [("restored", 0, 9)])
+        self.not_restored("no copy has offsets 0 to 5", "--backup", older)
+        self.assertEqual(self.restore("--backup", older, "--accept-loss"), [("restored", 6, 9)])
 
     def test_a_partition_of_a_live_topic_is_only_appended_to(self) -> None:
         self.log().create(SMALL_SEGMENTS, [[1]] * 2)
@@ -220,7 +222,7 @@ class FromBackupsAndBucket(RestoreTest):
     def test_the_bucket_adds_what_was_uploaded_before_and_after_the_backup(self) -> None:
         self.log().create(TIERED_TOPIC | SMALL_SEGMENTS)
         self.write(14)
-        self.log().wait_tiered(11)
+        until(PATIENCE, "one local segment", lambda: [Path(path).stem for path in damage.segments(self.node, "orders-0")] == [f"{12:020}"])
         self.back_up()
         self.write(12)
         until(PATIENCE, "the saved state", lambda: any(saved["uploadedEndOffset"] >= 24 for saved in saved_objects(self.root, "topics")))

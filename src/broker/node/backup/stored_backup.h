@@ -16,6 +16,8 @@ class StoredBackup {
  public:
   // Fails unless the manifest is valid and each of its files is there, with its size.
   static Result<StoredBackup> open(std::string path);
+  // Checks nothing. The manifest may name only some of the files.
+  StoredBackup(std::string path, Manifest manifest) : path_(std::move(path)), manifest_(std::move(manifest)) {}
 
   const Manifest& manifest() const { return manifest_; }
   std::string path_of(const StoredFile& file) const;
@@ -23,8 +25,6 @@ class StoredBackup {
   Result<void> read(const StoredFile& file, BlockingFile* copy, Progress& progress);
 
  private:
-  StoredBackup(std::string path, Manifest manifest) : path_(std::move(path)), manifest_(std::move(manifest)) {}
-
   std::unexpected<Failure> damaged(const StoredFile& file, const std::string& how) const;
   Result<void> check_batches(const StoredFile& file, const BlockingFile& source) const;
 
