@@ -52,7 +52,13 @@ class LogReader {
       const link::CallOptions options{.highest_version = fetch_by_name};
       const auto response = co_await link::call<messages::FetchResponse>(*channel, std::move(request), options);
       if (!response) co_return error(ClientError::of(response.error()));
-      if (auto taken = take(response->value); !taken) co_return taken;
+      const Result<void> taken = take(response->value);
+      if (taken) continue;
+      // Mirror appends name no leader epoch, so nothing else shows that the target has a new one.
+      std::vector<std::string> topics{partition_.topic};
+      co_await cluster_->refresh_existing(std::move(topics));
+      const auto current = cluster_->leader(partition_.topic, partition_.index);
+      if (!current || current->epoch <= leader->epoch) co_return taken;
     }
     co_return Result<void>();
   }

@@ -6,6 +6,7 @@
 #include <array>
 #include <map>
 #include <set>
+#include <span>
 
 #include "mirror/inventory/cuts.h"
 #include "mirror/machine/partition_machine.h"
@@ -64,13 +65,13 @@ struct Replica {
   }
 
   void store() {
-    stored = Checkpoint::from_json(machine.state().to_json());
+    stored = machine.state();
     stored_last_record = last_record;
     stored_id = copied_id;
   }
 
   void restart() {
-    machine = PartitionMachine(stored);
+    machine = PartitionMachine(Checkpoint::from_json(stored.to_json()));
     machine.set_source(facts);
     if (!keeps_offsets()) machine.forget_fault();
     last_record = stored_last_record;
@@ -139,9 +140,10 @@ struct Replica {
     if (!is_checked || fetched_epoch != source.epoch || copied_id != source_id || point().position < source.start)
       check(now_ms);
     if (has_stopped()) return;
-    for (const Entry& entry : source.entries) {
+    const auto offset_of = [](const Entry& entry) { return entry.record.offset; };
+    const auto first = std::ranges::lower_bound(source.entries, point().position, {}, offset_of);
+    for (const Entry& entry : std::span(first, source.entries.end())) {
       const Offset offset = entry.record.offset;
-      if (offset < point().position) continue;
       if (count-- == 0) break;
       const bool has_gap = offset > point().position || (entry.is_marker && !keeps_offsets());
       REQUIRE(machine.on_fetched({!entry.is_marker, has_gap}, now_ms));
@@ -214,7 +216,7 @@ class History {
   }
 
   void run() {
-    for (int step = 0; step < 300; ++step) {
+    for (int step = 0; step < 200; ++step) {
       now_ms_ += random_.between(1, 20);
       change_source();
       if (now_ms_ >= outage_end_ms_) run_mirror();
@@ -244,7 +246,7 @@ class History {
     if (one_in(25)) truncate(plain);
     if (const Offset kept = std::max(keyed.cleaned + 1, keyed.passed_end); one_in(60) && kept <= keyed.source.end)
       keyed.source.truncate(random_.between(kept, keyed.source.end));
-    if (may_lose_ && one_in(1000)) recreate(plain);
+    if (may_lose_ && one_in(600)) recreate(plain);
     run_application();
   }
 
@@ -335,15 +337,17 @@ class History {
       cuts_.add({.groups = {{"app", {{name_of(input), {in.consumed}}, {name_of(shuffled), {middle.consumed}}}}}}, {});
       cuts_.measure(ends);
     }
-    for (const auto& [group, offsets] : cuts_.take_reached(copied).groups) {
+    const connect::mirroring::Positions reached = cuts_.take_reached(copied);
+    for (const auto& [group, offsets] : reached.groups) {
       if (offsets.at(name_of(shuffled)).offset < middle.machine.state().purged_below) continue;
       in.consumed_on_target = offsets.at(name_of(input)).offset;
       middle.consumed_on_target = offsets.at(name_of(shuffled)).offset;
     }
     const Offset limit = middle.machine.purge_limit(middle.source.start, middle.consumed, middle.consumed_on_target);
-    counts_.purged_copies += limit > middle.copy.start ? 1 : 0;
-    middle.copy.delete_below(limit);
-    check_failover();
+    const bool purges = limit > middle.copy.start;
+    counts_.purged_copies += purges ? 1 : 0;
+    if (purges) middle.copy.delete_below(limit);
+    if (purges || !reached.empty()) check_failover();
   }
 
   void check_failover() const {

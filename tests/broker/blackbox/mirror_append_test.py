@@ -249,12 +249,13 @@ class Replicas(MirrorTest):
         for offset in range(3):
             self.append(at(offset, batch_of([Record(b"key", b"value %d" % offset, 1000 * (offset + 1))])))
         for node in self.cluster.brokers():
-            until(PATIENCE, "the compaction", lambda node=node: "cleaned log" in node.process.output and b"value 0" not in self.log(node.number))
+            until(PATIENCE, "the compaction", lambda node=node: "cleaned log" in node.process.output and b"value 0" not in (self.log(node.number) or b"value 0"))
         self.set_key("m (truncating)")
         until(PATIENCE, "the new value", lambda: self.append(b"", "m (truncating)") == (0, 3))
         self.assertEqual(self.append(struct.pack(">q", 1), "m (truncating)"), (INVALID_REQUEST, 3))
         self.assertEqual(self.append(struct.pack(">q", 2), "m (truncating)"), (0, 2))
-        self.assertNotIn(b"value 2", self.log(1) + self.log(2))
+        for node in (1, 2):
+            self.assertNotIn(b"value 2", until(PATIENCE, "the log", lambda node=node: self.log(node)))
 
     def test_one_response_never_spans_more_offsets_than_a_segment(self):
         self.create([[1]])
