@@ -63,7 +63,9 @@ class Losses(NodeTest):
                                   (last, lambda: os.truncate(last, 300), "offsets 34 to 39 are missing")]:
             shutil.copy(path, f"{self.folder}/sound")
             spoil()
-            self.assert_named(self.back_up()[1], 1, text)
+            taken, verified = self.back_up()
+            self.assert_named(verified, 1, text)
+            self.assertEqual(taken.returncode, 0 if path == second else 2)  # it reads no closed segment
             shutil.copy(f"{self.folder}/sound", path)
         self.assertEqual([done.returncode for done in self.back_up()], [0, 0])
 

@@ -98,7 +98,7 @@ class InCloud(GuardTest):
         delete_before(self.node, 6)
         self.node.process.wait_for("retention policy allows it")
         self.log.configure({"retention.bytes": 10**9})
-        until(PATIENCE, "the new setting", lambda: any(b"1000000000" in self.bucket.files[key] for key in self.bucket.keys("/0/0000")
+        until(PATIENCE, "the new setting", lambda: any(b"1000000000" in self.bucket.files[key] for key in self.bucket.keys("/0/0922")
                                                        if key.endswith(".json")))
         foreign = self.bucket.keys(".marker")[0].rpartition("/")[0] + f"/{'C' * 21}A.claim"
         self.bucket.files[foreign] = b"of the original"

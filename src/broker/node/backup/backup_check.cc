@@ -234,11 +234,7 @@ class BackupCheck {
                                  .end = offset_in(roots_[log.directory].ends, name),
                                  .is_suspect = is_refused || log.others.contains(engine::suspect_marker_name)};
     std::map<Offset, std::string> faults;  // by where they end
-    if (depth_ == CheckDepth::content || log.others.contains(engine::damage_note_name)) {
-      HW_TRY(read_segments(name, log, checked, faults));
-    } else if (!log.segments.empty()) {
-      checked.pieces.push_back({start, checked.end});
-    }
+    HW_TRY(read_segments(name, log, checked, faults));
     HW_ASSIGN(const std::string reason, text_of(log, engine::suspect_marker_name));
     for (const recovery::LogPiece& range : find_unreadable(checked)) {
       std::string text = fmt::format("offsets {} to {} {}", range.begin, range.end - 1, access_text(range.access));
@@ -260,6 +256,11 @@ class BackupCheck {
       const auto& [base, file] = *at;
       const bool is_last = std::next(at) == log.segments.end();
       const Offset next = is_last ? INT64_MAX : std::next(at)->first;
+      // The last one was just copied, so reading it at most doubles the time of a backup.
+      if (!is_last && depth_ == CheckDepth::known && !log.others.contains(engine::damage_note_name)) {
+        checked.pieces.push_back({base, next});
+        continue;
+      }
       HW_ASSIGN(ScannedSegment scanned, scan(*file, {.base = base, .limit = next}));
       Offset end = scanned.end;
       if (!scanned.fault.empty()) {

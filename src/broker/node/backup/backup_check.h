@@ -18,8 +18,7 @@ struct BackupFindings {
   std::size_t tiered_partitions = 0;                       // with records that only the remote store has
 };
 
-// `known` finds the logs that are missing or that the node had found suspect, and reads only those in which it had
-// found damage.
+// `known` reads closed segments only in the logs in which the node had found damage.
 enum class CheckDepth : std::uint8_t { known, content };
 
 // `path` is that of `stored`. Fails if a file of the backup is not what was copied.

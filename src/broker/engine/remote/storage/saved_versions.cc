@@ -2,7 +2,9 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <cstddef>
+#include <deque>
 #include <utility>
 
 #include "broker/engine/remote/storage/saved_state.h"
@@ -13,6 +15,7 @@ namespace highwater::engine {
 namespace {
 
 constexpr std::string_view saved_suffix = ".json";
+constexpr std::size_t removed_versions_max = 1000;
 constexpr std::size_t version_digits = 20;
 constexpr std::size_t version_name_bytes = 1 + version_digits + saved_suffix.size();
 
@@ -23,20 +26,18 @@ std::string versions_folder(std::string_view key) {
 std::optional<std::int64_t> version_in(std::string_view key) {
   if (key.size() <= version_name_bytes || !key.ends_with(saved_suffix)) return std::nullopt;
   key.remove_prefix(key.size() - version_name_bytes);
-  const auto saved_ms = whole_number<std::int64_t>(key.substr(1, version_digits));
-  return key.front() == '/' && saved_ms > 0 && saved_ms < INT64_MAX / 2 ? saved_ms : std::nullopt;
+  const auto number = whole_number<std::int64_t>(key.substr(1, version_digits));
+  if (key.front() != '/' || !(number > INT64_MAX / 2 && number < INT64_MAX)) return std::nullopt;
+  return INT64_MAX - *number;
 }
 
 // 0 if there is none.
 io::Task<io::ObjectResult<std::int64_t>> newest_version(io::ObjectStore& store, std::string folder) {
-  std::int64_t newest = 0;
-  for (std::string after;;) {
-    const auto page = co_await store.list(folder, after);
-    if (!page) co_return std::unexpected(page.error());
-    for (const std::string& key : page->keys) newest = version_in(key).value_or(newest);
-    if (page->is_complete || page->keys.empty()) co_return newest;
-    after = page->keys.back();
-  }
+  const auto page = co_await store.list(std::move(folder), "");
+  if (!page) co_return std::unexpected(page.error());
+  for (const std::string& key : page->keys)
+    if (const auto version = version_in(key)) co_return *version;
+  co_return 0;
 }
 
 // Readers of the text report its damage.
@@ -46,25 +47,33 @@ std::int64_t saved_ms_in(std::string_view text) {
   return saved_ms > 0 && saved_ms < INT64_MAX / 2 ? saved_ms : 0;
 }
 
-// True if it has seen the whole folder.
-io::Task<io::ObjectResult<bool>> remove_version_page(io::ObjectStore& store, std::string folder,
-                                                     std::int64_t before_ms) {
-  const auto page = co_await store.list(std::move(folder), "");
-  if (!page) co_return std::unexpected(page.error());
-  bool has_removed = false;
-  for (const std::string& key : page->keys) {
-    if (version_in(key).value_or(INT64_MAX) >= before_ms) continue;
+// True if none from before `before_ms` is left.
+io::Task<io::ObjectResult<bool>> remove_oldest_versions(io::ObjectStore& store, std::string folder,
+                                                        std::int64_t before_ms) {
+  std::deque<std::string> oldest;
+  bool has_all = true;
+  for (std::string after;;) {
+    const auto page = co_await store.list(folder, after);
+    if (!page) co_return std::unexpected(page.error());
+    for (const std::string& key : page->keys)
+      if (version_in(key).value_or(INT64_MAX) < before_ms) oldest.push_front(key);
+    has_all = has_all && oldest.size() <= removed_versions_max;
+    oldest.resize(std::min(oldest.size(), removed_versions_max));
+    if (page->is_complete || page->keys.empty()) break;
+    after = page->keys.back();
+  }
+  for (const std::string& key : oldest) {
     const auto removed = co_await store.remove_finished(key);
     if (!removed) co_return std::unexpected(removed.error());
-    has_removed = true;
   }
-  co_return page->is_complete || !has_removed;
+  co_return has_all;
 }
 
 }  // namespace
 
+// The newest is listed first, so a reader needs one listing.
 std::string saved_version_key(std::string_view key, std::int64_t saved_ms) {
-  return fmt::format("{}{:0{}}{}", versions_folder(key), saved_ms, version_digits, saved_suffix);
+  return fmt::format("{}{:0{}}{}", versions_folder(key), INT64_MAX - saved_ms, version_digits, saved_suffix);
 }
 
 std::string without_saved_version(std::string_view key) {
@@ -91,7 +100,7 @@ io::Task<io::ObjectResult<std::optional<SavedObject>>> read_saved_object(io::Obj
 }
 
 io::Task<io::ObjectResult<>> remove_saved_versions(io::ObjectStore& store, std::string key, std::int64_t saved_ms) {
-  const auto removed = co_await remove_version_page(store, versions_folder(key), saved_ms);
+  const auto removed = co_await remove_oldest_versions(store, versions_folder(key), saved_ms);
   if (!removed) co_return std::unexpected(removed.error());
   co_return io::ObjectResult<>();
 }
@@ -99,7 +108,7 @@ io::Task<io::ObjectResult<>> remove_saved_versions(io::ObjectStore& store, std::
 io::Task<io::ObjectResult<>> remove_saved_object(io::ObjectStore& store, std::string key) {
   auto removed = co_await store.remove_finished(key);
   for (bool is_done = false; removed && !is_done;) {
-    const auto page = co_await remove_version_page(store, versions_folder(key), INT64_MAX);
+    const auto page = co_await remove_oldest_versions(store, versions_folder(key), INT64_MAX);
     if (!page) co_return std::unexpected(page.error());
     is_done = *page;
   }

@@ -36,7 +36,7 @@ std::optional<MetadataCompactor::Target> MetadataCompactor::find_target(std::int
     return std::nullopt;
   const std::string feature(metadata::fsync_feature);
   for (const auto& [id, broker] : shared_.barrier.image->brokers())
-    if (!broker.fenced && !broker.features.contains(feature)) return std::nullopt;
+    if (!broker.features.contains(feature)) return std::nullopt;
   return Target{{topic->id, index}, partition->leader_epoch};
 }
 

@@ -152,15 +152,13 @@ io::Task<Result<void>> TieredPartition::audit_once() {
   const WorkSlots::Slot slot = co_await shared_.audits.take();
   std::vector<Uuid> ids;
   for (const tiering::RemoteSegment* segment : index().finished()) ids.push_back(segment->id);
-  const std::optional<tiering::LeaderLog> log = replica_log();
-  if (!log.has_value()) co_return Result<void>();
-  Comparison found{.pieces = {{log->local_start, log->history.log_end}}};
   Result<Folder> folder = co_await list_folder();
   if (!folder.has_value()) co_return std::unexpected(folder.error());
   const Result<void> completed = co_await list_other_folders(ids, *folder);
   if (!completed.has_value()) co_return completed;
   Result<void> checked = co_await check_sizes(ids, *folder);
   if (checked.has_value()) checked = co_await check_keys(ids, *folder);
+  Comparison found;
   for (std::size_t i = 0; i < ids.size(); ++i) {
     if (i % segments_per_slice == segments_per_slice - 1) co_await shared_.reactor.sleep_until(shared_.reactor.now());
     if (!compare(ids[i], folder->segments[ids[i]], found)) co_return Result<void>();
@@ -270,8 +268,8 @@ bool TieredPartition::compare(const Uuid& id, const Folder::Listed& listed, Comp
     access = listed.refusal->cause == io::ObjectError::Cause::no_key ? Access::no_key : Access::archived;
   if (objects != all_segment_objects || is_damaged) access = Access::damaged;
   const tiering::Located located = *locate(*segment, log->history);
-  if (recovery::LogPiece& last = found.pieces.back(); last.end == located.begin && last.access == access) {
-    last.end = located.end;
+  if (!found.pieces.empty() && found.pieces.back().end == located.begin && found.pieces.back().access == access) {
+    found.pieces.back().end = located.end;
   } else {
     found.pieces.push_back({located.begin, located.end, access});
   }
@@ -324,6 +322,7 @@ void TieredPartition::note_unreadable(Comparison& found) {
   const std::optional<tiering::LeaderLog> log = replica_log();
   if (!log.has_value()) return;
   findings_.is_unreadable = findings_.is_inaccessible = false;
+  found.pieces.push_back({log->local_start, log->history.log_end});
   const recovery::CheckedLog checked{
       .start = log->start, .end = log->history.log_end, .pieces = std::move(found.pieces)};
   for (const recovery::LogPiece& range : find_unreadable(checked)) {
