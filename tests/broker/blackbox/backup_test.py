@@ -227,7 +227,7 @@ class OneNode(DocTest):
 
     def copy_early(self):
         for name in ("__cluster_metadata-0", "orders-0"):
-            shutil.copytree(f"{self.data}/{name}", f"{self.data}.copy/{name}")
+            damage.copy_running(f"{self.data}/{name}", f"{self.data}.copy/{name}")
 
     def copy_the_rest_and_open(self):
         """As the message of the refused start says."""

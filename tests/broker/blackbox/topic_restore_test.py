@@ -238,6 +238,7 @@ class FromBackupsAndBucket(RestoreTest):
     def test_a_restored_node_gets_the_later_uploads_and_the_later_topics(self) -> None:
         self.log().create(TIERED_TOPIC | SMALL_SEGMENTS)
         self.write(4)
+        until(PATIENCE, "the first use of the store", lambda: saved_objects(self.root, "topics"))  # so that the backup knows its marker
         self.back_up()
         self.write(10)
         self.log(0, "later").create(TIERED_TOPIC)
