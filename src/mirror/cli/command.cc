@@ -35,7 +35,8 @@ constexpr ArgumentRule shared_creation_rules[] = {
     {"--allow-empty", "", Takes::nothing, Need::none, "Create the mirror even if no topic matches yet."},
     {"--set-aside", "", Takes::nothing, Need::none,
      "Set aside the target's records that the source lacks, and continue from there."},
-    {"--replace", "", Takes::nothing, Need::none, "Change the mirror if it exists."},
+    {"--replace", "", Takes::nothing, Need::none, "Change the mirror if it exists. One that has ended goes on."},
+    yes_rule,
     timeout_rule};
 
 struct MirrorCommand {

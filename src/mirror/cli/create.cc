@@ -7,6 +7,7 @@
 #include <set>
 #include <utility>
 
+#include "cli/service_client/confirmation.h"
 #include "common/foundation/base/try.h"
 #include "common/http/url.h"
 #include "connect/api/config.h"
@@ -144,7 +145,8 @@ void tell_set_aside(const Json& earlier, const Json& report) {
       const std::string name = partition_name(topic, partition);
       if (range.is_null() || known.contains(name + range.dump())) continue;
       print_warnings(
-          {fmt::format("{0}: offsets {1} to {2} are set aside in *.{0}.*.set-aside.log, in its leader's log directory.",
+          {fmt::format("{0}: offsets {1} to {2} are set aside in *.{0}.*.set-aside.log, in its leader's log directory, "
+                       "for highwater.set.aside.retention.ms.",
                        name, range.at(0).text(), range.at(1).as_int().value_or(0) - 1)});
     }
   }
@@ -189,6 +191,9 @@ Result<int> start(const Invocation& call, Properties config) {
   if (existing && !call.arguments.has("--replace"))
     return failure(fmt::format("Mirror '{}' already exists. Use --replace to change it.", call.name));
   const Json earlier = existing ? existing->view().value_or(MirrorView()).report : Json();
+  if (earlier["state"].text() == "promoted" && call.arguments.command() == "create")
+    HW_TRY(services::confirm(call.arguments,
+                             "The mirror is promoted. It will go on, and make its topics read-only again."));
   if (has_ended(earlier)) {
     config["mirror.restart"] = new_token();
     // A failback knows later ends.

@@ -7,10 +7,12 @@
 #include <utility>
 
 #include "common/foundation/base/try.h"
+#include "common/io/linux/clock.h"
 #include "common/protocol/api/error_code.h"
 #include "common/protocol/api/mirror.h"
 #include "common/protocol/api/mirror_truncation.h"
 #include "mirror/connector/topic_requests.h"
+#include "mirror/machine/source_topic.h"
 
 namespace highwater::connect::offset_mirror {
 namespace {
@@ -18,8 +20,14 @@ namespace {
 using mirroring::Side;
 using Names = std::set<std::string>;
 using Verdicts = std::map<std::string, Result<Admitted>>;
+using Prefix = mirror::PartitionPrefix;
+using Prefixes = std::vector<Prefix>;
+
+// Whether a target topic is known to be a copy of the source's.
+enum class Origin : std::uint8_t { unknown, known };
 
 constexpr std::size_t topics_per_request = 200;
+constexpr Duration comparison_interval = Duration::from_seconds(600);
 
 bool is_compacted(const kafka::Settings& settings) {
   const auto policy = settings.find("cleanup.policy");
@@ -160,7 +168,8 @@ class Admission {
     }
     if (!admitted.is_continued) return {};
     DivergedTail tail{Uuid::from_text(candidates_.target.at(name).id).value_or(Uuid()),
-                      {count, is_compacted(settings) || is_compacted(source_settings_.at(name))}};
+                      {count, is_compacted(settings) || is_compacted(source_settings_.at(name))},
+                      candidates_.may_set_aside};
     if (const auto recorded = continue_at_.find(name);
         recorded != continue_at_.end() && !candidates_.diverged.contains(name))
       tail.query.recorded_ends = recorded->second;
@@ -168,21 +177,41 @@ class Admission {
       admitted.tail = std::move(tail);
       return {};
     }
-    const auto prefixes = copier_.find_prefixes({{name, tail.query}}).at(name);
+    const std::string& target_id = candidates_.target.at(name).id;
+    const auto known = candidates_.compared->find(name);
+    if (known != candidates_.compared->end() && known->second.source_id == admitted.source.id &&
+        known->second.target_id == target_id && io::read_monotonic() < known->second.until)
+      return refuse(name, known->second.refusal);
+    const Result<Prefixes> prefixes = compare(name, tail, is_own ? Origin::known : Origin::unknown);
     if (!prefixes) return postpone(name, retriable(prefixes.error().text).error());
-    if (std::ranges::any_of(*prefixes, &mirror::PartitionPrefix::has_tail)) admitted.tail = tail;
-    return check_prefixes(name, *prefixes, is_own || tail.query.recorded_ends);
+    if (tail.replaces_topic || std::ranges::any_of(*prefixes, &Prefix::has_tail)) admitted.tail = tail;
+    HW_TRY(check_prefixes(name, *prefixes, is_own || tail.replaces_topic ? Origin::known : Origin::unknown));
+    if (const auto refusal = refusals_.find(name); refusal != refusals_.end())
+      (*candidates_.compared)[name] = {admitted.source.id, target_id, refusal->second,
+                                       io::read_monotonic() + comparison_interval};
+    return {};
+  }
+
+  bool is_related(const std::string& name, const Prefixes& prefixes, Origin origin) const {
+    return origin == Origin::known || continue_at_.contains(name) ||
+           std::ranges::any_of(prefixes, [](const Prefix& one) { return one.prefix.has_common_record; });
+  }
+
+  Result<Prefixes> compare(const std::string& name, DivergedTail& tail, Origin origin) {
+    HW_ASSIGN(Prefixes prefixes, copier_.find_prefixes({{name, tail.query}}).at(name));
+    const bool is_continuable =
+        is_related(name, prefixes, origin) &&
+        std::ranges::all_of(prefixes, [](const Prefix& one) { return one.prefix.end.has_value(); });
+    if (is_continuable || !mirror::is_repartition_topic(name) || tail.query.is_compacted) return prefixes;
+    tail.replace_topic();
+    return copier_.find_prefixes({{name, tail.query}}).at(name);
   }
 
   // A tail of aborted records and markers is cut without a question.
-  TaskResult<> check_prefixes(const std::string& name, const std::vector<mirror::PartitionPrefix>& prefixes,
-                              bool is_known_copy) {
-    using Prefix = mirror::PartitionPrefix;
+  TaskResult<> check_prefixes(const std::string& name, const Prefixes& prefixes, Origin origin) {
     const auto index_of = [&](auto found) { return found - prefixes.begin(); };
-    const bool is_related =
-        is_known_copy || std::ranges::any_of(prefixes, [](const Prefix& one) { return one.prefix.has_common_record; });
     const auto used = std::ranges::find_if(prefixes, [](const Prefix& one) { return one.copy_end > 0; });
-    if (!is_related && used != prefixes.end())
+    if (!is_related(name, prefixes, origin) && used != prefixes.end())
       return refuse(
           name, fmt::format("The target topic {0} holds other data: {0}-{1} ends at offset {2}. Delete or exclude it",
                             name, index_of(used), used->copy_end));

@@ -25,6 +25,12 @@ struct Admitted {
   bool is_cut = false;  // that tail is gone
 };
 
+// The refusal of a topic whose records were compared, which is too costly to repeat at each discovery.
+struct ComparedTopic {
+  std::string source_id, target_id, refusal;
+  Instant until;
+};
+
 struct Candidates {
   mirroring::FoundTopics source;  // the topics in question
   mirroring::FoundTopics target;  // at least those of them that exist
@@ -32,7 +38,8 @@ struct Candidates {
   std::optional<std::int16_t> replicas;
   bool is_first = false;  // then a topic that cannot be compared now fails the call, and is not refused
   bool may_set_aside = false;
-  std::set<std::string> diverged;  // topics of this mirror that are compared again
+  std::set<std::string> diverged;                            // topics of this mirror that are compared again
+  std::map<std::string, ComparedTopic>* compared = nullptr;  // the caller keeps it between calls
 };
 
 // Each refusal is a sentence.

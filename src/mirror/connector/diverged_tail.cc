@@ -11,6 +11,7 @@
 #include "common/protocol/records/batch_patch.h"
 #include "mirror/clusters/groups.h"
 #include "mirror/connector/topic_requests.h"
+#include "mirror/machine/source_topic.h"
 
 namespace highwater::connect::offset_mirror {
 namespace {
@@ -43,6 +44,14 @@ Result<bool> send_truncations(kafka::Admin& target, const std::string& value, Mi
       return cannot_be_cut(partition.topic,
                            "The leader of " + partition.text() + " is Apache Kafka or an older version");
     if (result && result->outcome == Outcome::committed) continue;
+    if (result && result->outcome == Outcome::wrong_offset) {
+      if (!tail.has_consent)
+        return failure(
+            fmt::format("The tail of {} is compacted already. Repeat the command with --set-aside, which then "
+                        "saves the whole partition and copies it again",
+                        partition.text()));
+      tail.query.whole.insert(partition.index);
+    }
     tail.obstacle = result ? "Waiting for the leader of " + partition.text() : result.error().text;
     is_done = false;
   }
@@ -66,6 +75,10 @@ Result<bool> take_cut_step(kafka::Admin& target, mirror::CopierThread& copier, c
   }
   for (std::int32_t index = 0; index < tail.query.partitions; ++index) {
     const mirror::PartitionPrefix& found = (*prefixes)[static_cast<std::size_t>(index)];
+    if (!found.prefix.end && mirror::is_repartition_topic(topic) && !tail.replaces_topic) {
+      tail.replace_topic();
+      return false;
+    }
     if (!found.prefix.end) return cannot_be_cut(topic, fmt::format("{}-{} differs before its start", topic, index));
     tail.ends[{topic, index}] = found.copy_end;
     if (found.has_tail()) {
@@ -84,6 +97,11 @@ Result<bool> take_cut_step(kafka::Admin& target, mirror::CopierThread& copier, c
 
 }  // namespace
 
+void DivergedTail::replace_topic() {
+  replaces_topic = true;
+  for (std::int32_t index = 0; index < query.partitions; ++index) query.whole.insert(index);
+}
+
 Result<bool> cut_tail(kafka::Admin& target, mirror::CopierThread& copier, const std::string& owner,
                       const std::string& topic, DivergedTail& tail) {
   tail.give_up_at = std::min(tail.give_up_at, io::read_monotonic() + cut_time_max);
@@ -100,6 +118,7 @@ kafka::Result<std::set<std::string>> rewind_groups(kafka::Admin& target, const k
   for (const kafka::GroupName& group : groups) {
     if (!mirroring::has_offsets(group)) continue;
     const auto current = mirroring::read_positions(target, group);
+    if (!current && mirroring::is_denied(current.error())) continue;
     mirroring::GroupOffsets beyond;
     for (const auto& [partition, entry] : current.value_or(mirroring::GroupOffsets()))
       if (const auto end = ends.find(partition); end != ends.end() && entry.offset > end->second)

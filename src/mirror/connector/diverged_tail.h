@@ -15,10 +15,15 @@ namespace highwater::connect::offset_mirror {
 struct DivergedTail {
   Uuid topic_id;  // of the target
   mirror::PrefixQuery query;
+  bool has_consent = false;     // to set committed records aside
+  bool replaces_topic = false;  // it is emptied, deleted and created again
   Instant give_up_at = Instant::never();
   std::string obstacle;                                   // of the last step
   std::map<std::int32_t, mirror::OffsetRange> set_aside;  // by partition
   kafka::Offsets ends;                                    // of the cut logs
+
+  // For a repartition topic, whose application may have purged the offsets from which the logs differ.
+  void replace_topic();
 };
 
 // Takes one step, and returns whether no tail is left. `owner` is the mirror's value of highwater.mirror. The error is
@@ -27,7 +32,7 @@ Result<bool> cut_tail(kafka::Admin& target, mirror::CopierThread& copier, const 
                       const std::string& topic, DivergedTail& tail);
 
 // Moves back the groups that have read beyond these ends, and would skip the source's records. Returns those that it
-// may not move, or that have members.
+// may not move, or that have members. It omits those that the user may not describe.
 kafka::Result<std::set<std::string>> rewind_groups(kafka::Admin& target, const kafka::Offsets& ends);
 
 }  // namespace highwater::connect::offset_mirror

@@ -162,10 +162,11 @@ class MirrorTask final : public SelfWritingSourceTask {
   std::optional<ConnectorCopier> connectors_;  // if there is groups_
   std::optional<SchemaCopier> schemas_;
 
-  std::map<std::string, TopicNotes> notes_;          // of the topics in the state
-  std::map<std::string, Admitted> admitted_;         // but not yet in the state
-  Names prepared_;                                   // of those, the ones that the target has, as far as we know
-  std::map<std::string, std::string> refused_;       // with the reasons
+  std::map<std::string, TopicNotes> notes_;     // of the topics in the state
+  std::map<std::string, Admitted> admitted_;    // but not yet in the state
+  Names prepared_;                              // of those, the ones that the target has, as far as we know
+  std::map<std::string, std::string> refused_;  // with the reasons
+  std::map<std::string, ComparedTopic> compared_;
   bool has_own_topics_ = false;                      // find_own_topics() is done
   bool has_ended_import_ = false;                    // of an earlier task
   bool is_new_ = !store_.state().source_cluster_id;  // until the first inventory

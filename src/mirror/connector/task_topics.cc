@@ -178,6 +178,8 @@ TaskResult<> MirrorTask::discover() {
 void MirrorTask::add_candidates(const FoundTopics& source, Candidates& candidates) {
   if (const std::int64_t replicas = config_.integer("replication.factor"); replicas > 0)
     candidates.replicas = static_cast<std::int16_t>(replicas);
+  std::erase_if(compared_, [&](const auto& entry) { return !source.contains(entry.first); });
+  candidates.compared = &compared_;
   candidates.is_first = !state().source_cluster_id;
   const std::string& consent = config_.text("mirror.set.aside");
   candidates.may_set_aside = !consent.empty() && consent != state().set_aside;
@@ -295,6 +297,14 @@ Result<bool> MirrorTask::advance_cut(const std::string& name, Admitted& admitted
   for (const auto& [index, range] : admitted.tail->set_aside)
     context_.log().warn("Offsets {} to {} of {}-{} differed from the source, and are set aside on its brokers",
                         range.first, range.second - 1, name, index);
+  if (admitted.tail->replaces_topic) {
+    const auto deleted = clusters_.target.delete_topic(name);
+    if (!deleted) return failure(cluster_error(Side::target, deleted.error()).error().text);
+    context_.log().info("The repartition topic {} was purged beyond the source's records, so it is created again",
+                        name);
+    admitted.exists = false;
+    return false;
+  }
   const auto left = rewind_groups(clusters_.target, admitted.tail->ends);
   if (!left) return failure(cluster_error(Side::target, left.error()).error().text);
   for (const std::string& group : *left)
@@ -351,8 +361,9 @@ TaskResult<> MirrorTask::create_topics() {
     if (entry == admitted_.end()) continue;
     Admitted& admitted = entry->second;
     // Brokers learn of it later than the controller. If it is gone, the next discovery finds that.
-    if (!facts && ++admitted.lookups < lookups_max) continue;
-    if (facts) {
+    const bool is_known = facts && (admitted.exists || !admitted.tail || uuid_of(facts->id) != admitted.tail->topic_id);
+    if (!is_known && ++admitted.lookups < lookups_max) continue;
+    if (is_known) {
       TopicState& topic =
           state().topics[name] = {.source_id = admitted.source.id,
                                   .target_id = facts->id,

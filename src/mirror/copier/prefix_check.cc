@@ -71,6 +71,11 @@ io::Task<Prefixes> find_topic_prefix(client::Cluster& source, client::Cluster& t
   for (std::size_t i = 0; i < all.size(); ++i) {
     all[i].is_compacted = query.is_compacted;
     if (query.recorded_ends) all[i].recorded_end = (*query.recorded_ends)[i];
+    if (query.whole.contains(static_cast<std::int32_t>(i))) {
+      // As if the source ended there.
+      all[i].source_start = all[i].source_stable_end = all[i].copy_start;
+      all[i].recorded_end.reset();
+    }
     const LogPair logs{&source, &target, {topic, static_cast<std::int32_t>(i)}};
     const auto found = co_await find_partition_prefix(logs, all[i]);
     if (!found) co_return std::unexpected(found.error());

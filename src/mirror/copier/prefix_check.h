@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -18,6 +19,7 @@ struct PrefixQuery {
   std::int32_t partitions = 0;  // of the target
   bool is_compacted = false;
   std::optional<std::vector<Offset>> recorded_ends;  // of a former mirror; 0 for further partitions
+  std::set<std::int32_t> whole;                      // partitions whose whole log counts as the tail
 };
 
 struct PartitionPrefix {

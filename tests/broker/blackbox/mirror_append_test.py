@@ -59,7 +59,11 @@ class MirrorTest(unittest.TestCase):
             return incremental_alter(connection, [(TOPIC, topic or self.topic, [(KEY, DELETE if value is None else SET, value)])])[0][2]
 
     def log(self, node=1):
-        return damage.log_bytes(self.cluster.nodes[node], f"{self.topic}-0")
+        def read():
+            content = damage.log_bytes(self.cluster.nodes[node], f"{self.topic}-0")
+            return None if content is None else [content]
+
+        return until(PATIENCE, "the end of a compaction's renames", read)[0]
 
 
 class OneBroker(MirrorTest):
@@ -244,18 +248,18 @@ class Replicas(MirrorTest):
         self.assert_replicas_agree()
         self.assertNotIn(b"tail", self.log(2))
 
-    def test_a_truncation_waits_for_the_in_sync_follower_and_spares_a_compacted_log(self):
+    def test_a_truncation_waits_for_the_in_sync_follower_and_cuts_into_no_compacted_part(self):
         self.create([[1, 2]], cleanup_policy="compact", segment_ms="1", min_cleanable_dirty_ratio="0")
         for offset in range(3):
             self.append(at(offset, batch_of([Record(b"key", b"value %d" % offset, 1000 * (offset + 1))])))
         for node in self.cluster.brokers():
-            until(PATIENCE, "the compaction", lambda node=node: "cleaned log" in node.process.output and b"value 0" not in (self.log(node.number) or b"value 0"))
+            until(PATIENCE, "the compaction", lambda node=node: "cleaned log" in node.process.output and b"value 0" not in self.log(node.number))
         self.set_key("m (truncating)")
         until(PATIENCE, "the new value", lambda: self.append(b"", "m (truncating)") == (0, 3))
-        self.assertEqual(self.append(struct.pack(">q", 1), "m (truncating)"), (INVALID_REQUEST, 3))
+        self.assertEqual(self.append(struct.pack(">q", 1), "m (truncating)"), (OUT_OF_RANGE, 3))
         self.assertEqual(self.append(struct.pack(">q", 2), "m (truncating)"), (0, 2))
-        for node in (1, 2):
-            self.assertNotIn(b"value 2", until(PATIENCE, "the log", lambda node=node: self.log(node)))
+        self.assertNotIn(b"value 2", self.log(1) + self.log(2))
+        self.assertEqual(self.append(struct.pack(">q", 0), "m (truncating)"), (0, 0))
 
     def test_one_response_never_spans_more_offsets_than_a_segment(self):
         self.create([[1]])

@@ -5,6 +5,7 @@ import glob
 import json
 import os
 import subprocess
+import time
 import unittest
 
 from tests.harness import schema_registry
@@ -16,10 +17,11 @@ from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire import access_control
 from tests.harness.wire.access_control import CREATE_ACLS, DELETE_ACLS, Kind, Op, Right, fields
 from tests.harness.wire.group_client import Speaker
+from tests.harness.wire.keyed_records import Record, batch_of
 from tests.harness.wire.txn_client import Producer
 
 BROKER = {"highwater.cores": "1", "transaction.state.log.num.partitions": "1", "offsets.topic.num.partitions": "1", "auto.create.topics.enable": "false",
-          **access_control.SETTINGS}
+          "log.cleaner.backoff.ms": "50", **access_control.SETTINGS}
 QUICK = [f"--set={key}={value}" for key, value in FAST.items()]
 
 
@@ -65,7 +67,10 @@ class TwoSites(unittest.TestCase):
         self.wait_until_equal(name)
 
     def wait_until_equal(self, topic: str) -> None:
-        until(PATIENCE, f"equal copies of {topic}", lambda: self.a.records(topic) == self.b.records(topic))
+        try:
+            until(PATIENCE, f"equal copies of {topic}", lambda: self.a.records(topic) == self.b.records(topic))
+        except AssertionError as error:
+            raise AssertionError("\n".join([str(error), *(f"{site.records(topic)}\n{site.worker.output[-2000:]}" for site in (self.a, self.b))])) from None
 
     def producer(self, site: Site, name: str) -> Producer:
         producer = Producer(self.enterContext(contextlib.closing(Speaker(site.port))), name, False)
@@ -92,6 +97,36 @@ class TwoSites(unittest.TestCase):
         self.wait_until_equal("drill")
         self.assertEqual((self.b.values("drill"), self.b.offsets("drill-only")), ([*"abcde"], {0: 4}))
         self.assertRegex(self.b.set_aside("drill"), b"(?s)rehearsed.*too.*still writable")
+
+    def test_a_drill_may_purge_a_repartition_topic_and_compact_a_changelog(self) -> None:
+        purged, table = "app-by-key-repartition", "app-counts-changelog"
+
+        def put(site: Site, key: bytes, value: bytes) -> None:
+            site.append(table, batch_of([Record(key, value, int(time.time() * 1000))]))
+
+        def is_compacted() -> bool:
+            put(self.b, b"key", b"rehearsed")
+            return "first" not in self.b.values(table)
+
+        self.a.create(purged)
+        self.a.create(table, settings={"cleanup.policy": "compact", "segment.ms": "1", "min.cleanable.dirty.ratio": "0"})
+        self.a.write(purged, *"ab")
+        put(self.a, b"key", b"first")
+        self.create("app", "--topics", "app-.*")
+        self.addCleanup(self.b.worker.delete, path_of("app"))
+        for topic in (purged, table):
+            self.wait_until_equal(topic)
+        self.command(self.b, "failover", "app", "--yes")
+        for value in ("consumed", "unread"):
+            self.b.write(purged, value)
+        self.b.delete_records(purged, 3)
+        until(PATIENCE, "the compaction", is_compacted)
+        self.a.write(purged, "c")
+        self.create("app", "--topics", "app-.*", "--replace", "--set-aside")
+        for topic in (purged, table):
+            self.wait_until_equal(topic)
+        self.assertEqual((self.b.values(purged), self.b.values(table)), ([*"abc"], ["first"]))
+        self.assertIn(b"unread", self.b.set_aside(purged))
 
     def test_a_new_mirror_finds_the_common_prefix_by_itself(self) -> None:
         self.a.create("anew")
@@ -137,11 +172,11 @@ class TwoSites(unittest.TestCase):
         self.assertRegex(self.b.set_aside("open"), b"undecided")
 
     def test_a_failback_keeps_the_options_and_revokes_what_was_revoked(self) -> None:
-        def principals(site: Site) -> set[str]:
-            return set(fields(site.call(29, 3, access_control.ANY_ACL | {"ResourceNameFilter": "kept"}), "Principal"))
+        def hosts(site: Site) -> set[str]:
+            return set(fields(site.call(29, 3, access_control.ANY_ACL | {"ResourceNameFilter": "kept"}), "Host"))
 
-        def grant(site: Site, *users: str) -> None:
-            site.succeed(CREATE_ACLS, 3, {"Creations": [Right(Op.ALL, Kind.TOPIC, "kept").acl(user) for user in users]})
+        def grant(site: Site, *names: str) -> None:
+            site.succeed(CREATE_ACLS, 3, {"Creations": [Right(Op.ALL, Kind.TOPIC, "kept").acl(host) for host in names]})
 
         theirs, ours = self.a.platform.start("registry"), self.b.platform.start("registry")
         self.addCleanup(theirs.kill)
@@ -151,12 +186,13 @@ class TwoSites(unittest.TestCase):
         self.start("kept", "--acls", "--set=mirror.follow.deletions=true", "--set=replication.factor=1",
                    f"--set=source.schema.registry.url={theirs.url}", f"--set=target.schema.registry.url={ours.url}")
         self.command(self.b, "promote", "kept")
+        self.assertIn("Add --yes", self.create("kept", "--replace", status=1))
         grant(self.b, "granted")
-        self.b.succeed(DELETE_ACLS, 3, {"Filters": [access_control.ANY_ACL | {"PrincipalFilter": "User:revoked"}]})
+        self.b.succeed(DELETE_ACLS, 3, {"Filters": [access_control.ANY_ACL | {"HostFilter": "revoked"}]})
         schema = schema_registry.ok(schema_registry.register(ours, "kept-value", '"int"'))["id"]
         self.assertIn("not carried over: replication.factor.", self.fail_back("kept"))
         self.assertEqual(self.a.worker.get(path_of("kept-back", "config")).json()["mirror.follow.deletions"], "true")
-        until(PATIENCE, "the rights", lambda: principals(self.a) == {"User:*", "User:granted"})
+        until(PATIENCE, "the rights", lambda: hosts(self.a) == {"*", "granted"})
         until(PATIENCE, "the schema", lambda: theirs.get(f"/schemas/ids/{schema}").status == 200)
 
     def test_purged_records_are_no_loss_and_are_purged_in_the_copy_behind_its_group(self) -> None:

@@ -77,7 +77,11 @@ bool MirrorTruncator::may_cut(const Partition& partition, Offset end, AppendOutc
   if (end < store.start()) return refuse("it starts later");
   if (end < store.local_start() || (store.is_tiered() && store.uploaded_end() > end))
     return refuse("later records are in remote storage");
-  if (partition.compacted_to > end) return refuse("compaction has replaced earlier records by later ones");
+  // The tail may have replaced earlier records, so only the whole log can go.
+  if (partition.compacted_to > end && end > store.start()) {
+    outcome.error = ErrorCode::offset_out_of_range;
+    return false;
+  }
   if (store.admission().epochs().epoch_at(store.end() - 1) >= partition.leader_epoch())
     return wait("The controller has not begun a new leader epoch. It may be of an older version.");
   if (store.is_tiered() && !store.uploaded_end() && end < store.segment_base_of(store.end()))
