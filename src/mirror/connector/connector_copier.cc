@@ -59,6 +59,7 @@ void ConnectorCopier::leave_out_all(std::string reason) {
   if (!items_) items_ = items_of(*inventory_, mirroring::ItemKind::connector);
   std::erase_if(*items_, [](const auto& entry) { return entry.second.version.empty(); });
   differing_.clear();
+  remarks_.clear();
   if (!reason.empty()) (*items_)[mirroring::all_items] = {ItemState::left_out, std::move(reason)};
 }
 
@@ -71,6 +72,7 @@ SourceConnectors ConnectorCopier::select(SourceConnectors found, const mirroring
     if (found[name].topics.empty()) found[name].topics = item.topics;
   }
   items_.emplace();
+  remarks_.clear();
   differing_.clear();
   SourceConnectors differing;
   for (auto& [name, connector] : found) {
@@ -89,6 +91,7 @@ SourceConnectors ConnectorCopier::select(SourceConnectors found, const mirroring
       item = compared_.contains(name) && known != nullptr ? *known : Item{ItemState::pending};
     }
     item.topics = connector.topics;
+    remarks_[name] = mirroring::connector_remark(connector, scope);
     if (!filter_.matches(name) || !is_mirrored || (applied_.contains(name) && applied_.at(name) == connector.offsets))
       continue;
     differing_.insert(name);
@@ -139,6 +142,9 @@ std::optional<mirroring::Items> ConnectorCopier::items(const std::string& waitin
     if (item.state == ItemState::pending) item.reason = waiting;
     if (item.state == ItemState::copied) item.reason = overdue;
   }
+  for (const auto& [name, remark] : remarks_)
+    if (Item& item = items->at(name); item.state == ItemState::copied && !remark.empty())
+      item.reason += (item.reason.empty() ? "" : ". ") + remark;
   for (const std::string& topic : topics_.others)
     (*items)["those in topic " + topic] = {
         ItemState::left_out, "A mirror follows one Connect cluster; choose it with source.offset.storage.topic"};

@@ -53,6 +53,7 @@ class ConnectorCopier {
   std::set<std::string> differing_;  // and not committed yet
   std::set<std::string> compared_;   // with the target, by this task
   std::map<std::string, mirroring::ConnectorOffsets> applied_;
+  std::map<std::string, std::string> remarks_;
   bool must_read_again_ = false;  // the reader may be in the middle of an earlier round
 };
 

@@ -38,13 +38,21 @@ bool is_deleted_on_source(const Progress& partition) {
 
 // The application has since consumed and purged records that were never copied. Their output lies beyond this cut.
 bool is_before_purge(const std::string& group, const mirroring::GroupOffsets& offsets,
-                     const mirror::TopicProgress& progress) {
-  return std::ranges::any_of(offsets, [&](const auto& entry) {
-    const auto topic = progress.find(entry.first.topic);
-    const auto index = static_cast<std::size_t>(entry.first.index);
-    return topic != progress.end() && index < topic->second.size() &&
-           entry.second.offset < topic->second[index].purged_below && mirror::is_purged_by(topic->first, group);
-  });
+                     const mirror::TopicProgress& progress, const Items& groups) {
+  for (auto topic = progress.lower_bound(group); topic != progress.end() && topic->first.starts_with(group); ++topic) {
+    const std::string& name = topic->first;
+    if (!mirror::is_purged_by(name, group)) continue;
+    // The name of another group may begin the application's.
+    const bool is_anothers = std::ranges::any_of(mirror::purging_groups(name), [&](const std::string& other) {
+      return other != group && groups.contains(other) && groups.at(other).topics.contains(name);
+    });
+    for (std::size_t i = 0; i < topic->second.size(); ++i) {
+      const auto own = offsets.find({name, static_cast<std::int32_t>(i)});
+      if (own == offsets.end() && (is_anothers || offsets.empty())) continue;
+      if ((own == offsets.end() ? 0 : own->second.offset) < topic->second[i].purged_below) return true;
+    }
+  }
+  return false;
 }
 
 }  // namespace
@@ -54,6 +62,7 @@ mirroring::TopicScope MirrorTask::topic_scope() const {
   for (const auto& [name, topic] : store_.state().topics) {
     Names& names = topic.phase == Phase::mirroring && options_.topics.matches(name) ? scope.mirrored : scope.ended;
     names.insert(names.end(), name);
+    if (topic.is_continued) scope.continued.insert(name);
   }
   return scope;
 }
@@ -196,8 +205,9 @@ void MirrorTask::advance_cuts() {
     cut_obstacle_ =
         fmt::format("{}-{}{}", obstacle->partition.topic, index, is_cut_stopped_ ? ", which has stopped" : "");
   }
-  std::erase_if(reached.groups,
-                [&](const auto& group) { return is_before_purge(group.first, group.second, progress); });
+  std::erase_if(reached.groups, [&](const auto& group) {
+    return is_before_purge(group.first, group.second, progress, items_of(inventory_.inventory(), ItemKind::group));
+  });
   groups_->offer(std::move(reached.groups));
   if (groups_->has_offers()) {
     CopiedRanges ranges = ranges_of(progress);

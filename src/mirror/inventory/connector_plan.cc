@@ -18,6 +18,15 @@ bool may_write_to(const SourceConnector& connector, const TopicNames& topics) {
          std::ranges::any_of(connector.topics, [&](const std::string& topic) { return topics.contains(topic); });
 }
 
+std::string connector_remark(const SourceConnector& connector, const TopicScope& scope) {
+  if (connector.topics.empty())
+    return "Its offsets are copied, but its topics are unknown. Check that all are mirrored";
+  for (const std::string& topic : connector.topics)
+    if (!scope.has(topic))
+      return "Its offsets are copied, but it has also written to " + topic + ", which is not mirrored";
+  return "";
+}
+
 ConnectorPlan plan_connector(const ConnectorEvidence& connector, const TopicScope& scope) {
   const ConnectorOffsets &source = connector.source.offsets, &target = connector.target.offsets;
   ConnectorPlan plan;
@@ -33,7 +42,12 @@ ConnectorPlan plan_connector(const ConnectorEvidence& connector, const TopicScop
     if (connector.runs_on_target)
       return refuse("A connector of this name runs on the target. Stop it, or add it to connectors.exclude");
     const bool is_as_given = plan.item.version == offsets_checksum(target);
-    if (!is_as_given && !target.empty() && (source.empty() || !may_write_to(connector.target, scope.mirrored)))
+    // Connect forgets the topics of a deleted connector. A version may be older than the last write.
+    const bool is_same_connector = connector.target.topics.empty()
+                                       ? !plan.item.version.empty() || (!scope.continued.empty() &&
+                                                                        may_write_to(connector.source, scope.continued))
+                                       : may_write_to(connector.target, scope.mirrored);
+    if (!is_as_given && !target.empty() && (source.empty() || !is_same_connector))
       return refuse("The target has offsets of its own under this name. Reset them, or add it to connectors.exclude");
   }
   for (const auto& [id, entry] : source)

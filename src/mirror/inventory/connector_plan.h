@@ -15,6 +15,9 @@ std::string offsets_checksum(const ConnectorOffsets& offsets);
 // Whether it has written to one of the topics, or may have.
 bool may_write_to(const SourceConnector& connector, const TopicNames& topics);
 
+// Why its offsets may stand for records that the target lacks; empty if they do not.
+std::string connector_remark(const SourceConnector& connector, const TopicScope& scope);
+
 struct ConnectorEvidence {
   SourceConnector source, target;
   bool runs_on_target = false;

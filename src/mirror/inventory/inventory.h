@@ -55,7 +55,8 @@ Inventory read_inventory(const Json& list);
 // The topics that a mirror has, for the plans of the other kinds.
 struct TopicScope {
   TopicNames mirrored;
-  TopicNames ended;  // promoted, failed over, or no longer selected
+  TopicNames ended;      // promoted, failed over, or no longer selected
+  TopicNames continued;  // of both: the target had them before this mirror, as on the way back
 
   bool has(const std::string& topic) const { return mirrored.contains(topic) || ended.contains(topic); }
 };

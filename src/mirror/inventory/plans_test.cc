@@ -125,6 +125,12 @@ TEST_CASE("a connector's offsets replace old ones, but not those of another conn
     const ConnectorPlan plan = plan_connector(other, scope);
     CHECK((plan.changes.empty() && plan.item.state == ItemState::conflict));
   }
+  const ConnectorEvidence deleted{source, {file_at(3), {}}};
+  CHECK(plan_connector(deleted, scope).item.state == ItemState::conflict);
+  CHECK(plan_connector(deleted, {{"lines"}, {}, {"lines"}}).item.state == ItemState::copied);
+  CHECK(connector_remark(source, scope) == "");
+  CHECK(connector_remark({{}, {"lines", "other"}}, scope).contains("other, which is not mirrored"));
+  CHECK(connector_remark({}, scope).contains("unknown"));
   const Item given{.version = offsets_checksum(file_at(3))};
   CHECK(plan_connector({{{}, {"lines"}}, {file_at(3), {}}, false, &given}, scope).changes.at(0).offset.is_null());
 }
