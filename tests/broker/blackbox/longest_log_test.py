@@ -107,7 +107,7 @@ class LongestLogTest(DocTest):
         self.start(1, 2, 3, journal_bytes=0)  # a replay would add the late records to the old copy
         damage.write(self.cluster, "orders", 0, [record_batch([b"early"])] * 5)
         backup = os.path.join(self.folder, "backup")
-        shutil.copytree(f"{self.nodes[1].data}/orders-0", backup)
+        damage.copy_running(f"{self.nodes[1].data}/orders-0", backup)
         damage.write(self.cluster, "orders", 0, [record_batch([b"late"])] * 5)
         written = log_bytes(self.nodes[1], "orders-0")
         for number in (3, 2):

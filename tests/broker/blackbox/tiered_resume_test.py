@@ -13,7 +13,7 @@ from tests.harness.clusters import Cluster, placement_of
 from tests.harness.node import BOTH, Node
 from tests.harness.paths import BINARY, FIXTURES
 from tests.harness.storage.tiered_restore import rows_of, saved_objects, shown, tiered
-from tests.harness.storage.tiering import EARLIEST, LATEST, Partition, directory_store, plug_in
+from tests.harness.storage.tiering import EARLIEST, LATEST, Partition, directory_store, plug_in, wait_removed
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.group_client import Speaker
 from tests.harness.wire.kafka_wire import Connection, delete_records, produce_when_led
@@ -41,7 +41,7 @@ class OneNode(OneNodeTest):
         self.backup = f"{self.folder}/backup"
         self.start({"local.retention.bytes": 1})
         self.write(14)
-        self.log.wait_tiered(11)
+        wait_removed(self.node.data, TOPIC, 11)
 
     def back_up(self) -> None:
         succeed("backup", "-c", self.node.config, self.backup)

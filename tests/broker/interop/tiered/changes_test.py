@@ -303,7 +303,7 @@ class OneNode(Changes):
             until(PATIENCE, "the end of an upload", lambda: f"{TOPIC}-{self.log.index} is delayed" in self.node.process.output or self.starts())
         self.assertEqual(os.listdir(self.root), [])
 
-    def test_a_disk_that_is_restored_from_an_older_copy_serves_no_later_object(self):
+    def test_a_disk_that_is_restored_from_an_older_copy_gets_the_later_objects_by_a_takeover(self):
         self.start_with_history()
         self.assertEqual(self.node.stop(), 0)
         shutil.copytree(self.node.data, f"{self.folder}/older")
@@ -314,14 +314,13 @@ class OneNode(Changes):
         shutil.rmtree(self.node.data)
         os.rename(f"{self.folder}/older", self.node.data)
         self.node.start()
-        self.write(12)
-        del self.written[20:32]
         self.node.process.wait_for("is the claim of a second writer")
-        until(PATIENCE, "the uploads", lambda: self.log.offset(LAST_UPLOADED) == 29)
-        self.assertEqual(self.log.offset(LOCAL_START), 18)
-        (row,) = rows_of(tiered(BINARY, "restore", self.node.config, self.node.port, "--take-over"), 1)
-        self.assertEqual([row["segments"], ["has other records at its offsets" in note for note in row["notes"]]], [0, [True, True]])
-        self.log.wait_tiered(29)
+        self.assertEqual(self.log.values(), self.written[:20])
+        (row,) = rows_of(tiered(BINARY, "restore", self.node.config, self.node.port, "--take-over"))
+        self.assertEqual([row["segments"], row["last_offset"]], [2, 29])
+        del self.written[30:]
+        self.write(12)
+        self.log.wait_tiered(35)
         self.assertEqual(self.log.values(), self.written)
 
     def test_segments_of_every_earlier_format_stay_readable(self):

@@ -83,7 +83,7 @@ records::TopicRules rules_of(const configs::TopicSettings& settings, std::uint64
 }
 
 ErrorCode Partition::check_append(const AppendJob& job) const {
-  if (resigned_) return ErrorCode::not_leader_or_follower;
+  if (resigned_ || end_check_ == EndCheck::resuming) return ErrorCode::not_leader_or_follower;
   if (!online_ || is_suspect || !store_.ready()) return ErrorCode::kafka_storage_error;
   if (!leader_.has_value()) return ErrorCode::not_leader_or_follower;
   if (!may_write(job, store_.settings().mirror)) return ErrorCode::policy_violation;

@@ -55,6 +55,8 @@ void Partition::update_end_check(const Assignment& assignment, Epoch former_epoc
     events_.on_end_unchecked(*this);
   } else if (has_resume_note_ || leader_epoch_ == 0) {
     end_check_ = EndCheck::done;
+  } else if (is_unclean) {
+    begin_end_check();  // consumers must not have to wait for an append
   }
 }
 
