@@ -143,7 +143,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--bin", required=True)
     parser.add_argument("--jars", default="")
-    parser.add_argument("--plug-in", default="", help="what `tests/harness/apache/jars.sh tiered` prints")
+    parser.add_argument("--plug-in", default="", help="what `tests/harness/apache/jars.sh tiered` prints; it needs the --jars of 4.3")
     parser.add_argument("--megabytes", type=int, default=1024, help="of history")
     parser.add_argument("--segments", type=int, default=100_000, help="0 leaves that part out")
     parser.add_argument("--rounds", type=int, default=2, help="each is two windows of each server")

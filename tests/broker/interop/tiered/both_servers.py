@@ -10,7 +10,7 @@ import sys
 from contextlib import closing
 
 from tests.broker.interop.rolling_takeover import NODES, SETTINGS, Operator, replace
-from tests.broker.interop.tiered.tiered_fixture import CLUSTER, TOPIC, Lab, check_manifest
+from tests.broker.interop.tiered.tiered_fixture import CLUSTER, PLUG_IN_RELEASE, TOPIC, Lab, check_manifest
 from tests.harness.apache.interop_node import run_alone
 from tests.harness.clusters import Cluster, placements_of
 from tests.harness.node import BOTH
@@ -44,7 +44,7 @@ def run(binary: str, apache: Apache, folder: str, plug_in_jars: str, transformed
         settings |= encryption(os.path.join(folder, "key")) | {"rsm.config.compression.enabled": "true", "rsm.config.key.prefix": "cluster/a-",
                                                                "rsm.config.custom.metadata.fields.include": "REMOTE_SIZE,OBJECT_PREFIX,OBJECT_KEY"}
     steps = (None, *NODES, *NODES)
-    with Cluster(folder, binary, apache, dict.fromkeys(NODES, "apache"), settings, roles=BOTH) as cluster:
+    with Cluster(folder, binary, apache.of_release(PLUG_IN_RELEASE), dict.fromkeys(NODES, "apache"), settings, roles=BOTH) as cluster:
         with closing(Lab(cluster, apache, ASSIGNMENT, {"internal.segment.bytes": 200_000}, len(steps), ENTRIES)) as lab:
             for number in steps:
                 if number is not None:

@@ -6,6 +6,7 @@ import os
 import sys
 from pathlib import Path
 
+from tests.broker.interop.tiered.tiered_fixture import PLUG_IN_RELEASE
 from tests.harness.apache.interop_node import run_alone
 from tests.harness.cases.tiered_case import METADATA, SETTINGS
 from tests.harness.node import Node
@@ -30,10 +31,10 @@ def run(given: argparse.Namespace, apache: Apache, folder: str) -> str:
     root = os.path.join(folder, "store")
     os.mkdir(root)
     settings = plug_in(1, 1024) | directory_store(root) | SETTINGS | {"remote.log.storage.manager.class.path": f"{given.plug_in}/*"}
-    node = Node(os.path.join(folder, "node"), given.binary, settings, apache=apache.of_release("4.3"))  # the plug-in does not load in 4.4
+    node = Node(os.path.join(folder, "node"), given.binary, settings, apache=apache.of_release(PLUG_IN_RELEASE))
     kept, churned, metadata = (Partition(node.port, topic) for topic in ("kept", "churned", METADATA))
     try:
-        node.format(None, "--release-version", "4.3")  # for the earlier release
+        node.format(None, "--release-version", PLUG_IN_RELEASE)
         node.start()
         kept.create(SEGMENT_PER_RECORD)
         churned.create(SEGMENT_PER_RECORD | {"retention.bytes": 50_000})

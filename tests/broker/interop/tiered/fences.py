@@ -5,7 +5,7 @@ import argparse
 import sys
 from pathlib import Path
 
-from tests.broker.interop.tiered.tiered_fixture import TOPIC
+from tests.broker.interop.tiered.tiered_fixture import PLUG_IN_RELEASE, TOPIC
 from tests.harness.apache.interop_node import run_alone
 from tests.harness.node import Node
 from tests.harness.servers import Apache
@@ -18,7 +18,7 @@ def run(binary: str, apache: Apache, folder: str, plug_in_jars: str) -> str:
     root = Path(folder, "store")
     root.mkdir()
     settings = plug_in(1, 1024) | directory_store(root) | intervals(100) | {"remote.log.storage.manager.class.path": f"{plug_in_jars}/*"}
-    node = Node(f"{folder}/node", binary, settings, apache=apache)
+    node = Node(f"{folder}/node", binary, settings, apache=apache.of_release(PLUG_IN_RELEASE))
     log, written = Partition(node.port, TOPIC), list[bytes]()
 
     def write(count: int) -> None:
@@ -30,7 +30,7 @@ def run(binary: str, apache: Apache, folder: str, plug_in_jars: str) -> str:
                 assert client.produce_batch(TOPIC, 0, record_batch(written[-1:])) == (0, number)
 
     try:
-        node.format()
+        node.format(None, "--release-version", PLUG_IN_RELEASE)
         node.start()
         log.create(TIERED_TOPIC | {"internal.segment.bytes": 4000, "local.retention.bytes": -2})
         write(26)

@@ -6,7 +6,7 @@ import os
 import sys
 from contextlib import closing
 
-from tests.broker.interop.tiered.tiered_fixture import TOPIC
+from tests.broker.interop.tiered.tiered_fixture import PLUG_IN_RELEASE, TOPIC
 from tests.harness import corpus as corpora
 from tests.harness.apache.interop_node import Conversation, run_alone
 from tests.harness.node import Node
@@ -25,7 +25,8 @@ def run(binary: str, apache: Apache, folder: str, plug_in_jars: str) -> str:
     settings |= {"remote.log.storage.manager.class.path": f"{plug_in_jars}/*", "rsm.config.compression.enabled": "true", "rsm.config.key.prefix": "a/b-",
                  "offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1}
     corpus = corpora.build(folder, ENTRIES)
-    original, restored = (Node(os.path.join(folder, kind), binary, settings, apache=apache, kind=kind) for kind in ("apache", "highwater"))
+    server = apache.of_release(PLUG_IN_RELEASE)
+    original, restored = (Node(os.path.join(folder, kind), binary, settings, apache=server, kind=kind) for kind in ("apache", "highwater"))
     try:
         with closing(Conversation(apache, os.path.join(folder, "load.log"), "RestoreLoad", TOPIC, 1, corpus.path)) as load:
             original.format()
@@ -37,7 +38,7 @@ def run(binary: str, apache: Apache, folder: str, plug_in_jars: str) -> str:
             log.wait_tiered(ENTRIES // 2)
             original.kill()
 
-            restored.format()
+            restored.format(None, "--release-version", PLUG_IN_RELEASE)
             restored.start()
             (row,) = rows_of(tiered(binary, "restore", restored.config, restored.port, "--accept-loss",
                                     "--set", "internal.segment.bytes=200000", "--set", "local.retention.bytes=1"))

@@ -14,6 +14,8 @@ from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.access_control import succeed
 from tests.harness.wire.group_client import Speaker
 
+# Aiven's plug-in 1.0.0 needs a class that Apache Kafka 4.4 has moved.
+PLUG_IN_RELEASE = "4.3"
 TOPIC, GROUP_RESOURCE = "packages", 32
 # The objects of an interrupted upload are collected after two time-outs.
 SHORT_TIMEOUT = {"rsm.config.storage.s3.api.call.timeout": 5000}
