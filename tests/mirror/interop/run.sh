@@ -16,3 +16,6 @@ python3 -m tests.mirror.interop.apache_nodes_test
 python3 -m tests.mirror.interop.package_index
 javac -nowarn -cp "$APACHE_JARS/*" -d $APACHE_CLASSES $here/TranslateOffsets.java
 python3 -m tests.mirror.interop.mirror_maker_turns_test
+javac -nowarn -proc:none -cp "$APACHE_JARS/*" -d $APACHE_CLASSES $here/IndexApplication.java
+python3 -m tests.mirror.interop.application_move
+python3 -m tests.mirror.interop.upgrade_test

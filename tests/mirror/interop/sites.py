@@ -13,6 +13,7 @@ from tests.harness.clusters import Cluster
 from tests.harness.connect.connect_api import cluster_settings
 from tests.harness.faults import damage
 from tests.harness.node import Node
+from tests.harness.schema_registry import dump
 from tests.harness.security.certificates import RSA, Authority
 from tests.harness.servers import Apache, free_port
 from tests.harness.services import Service, write_properties
@@ -47,6 +48,11 @@ def run(*command: str) -> str:
 
 def addresses(cluster: Cluster) -> str:
     return ",".join(node.bootstrap for node in cluster.brokers() if node.process is not None)
+
+
+def schemas_of(registry: Service) -> list[dict[str, Any]]:
+    """Without the time at which this registry has stored each."""
+    return [{name: value for name, value in version.items() if name != "ts"} for version in dump(registry)["versions"]]
 
 
 def content(cluster: Cluster, topics: Iterable[str]) -> dict[Position, bytes]:
