@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "cli/commands/target.h"
+#include "cli/framework/console.h"
 #include "cli/service_client/output_format.h"
 #include "client/internal/admin.h"
 #include "client/internal/transactions.h"
@@ -29,6 +30,7 @@ using mirroring::ItemState;
 
 // A producer that writes rarely is not seen between the two looks.
 constexpr std::int64_t recent_write_ms = 300'000;
+constexpr int request_seconds_max = 15;
 
 struct SourceLook {
   kafka::Offsets ends;
@@ -50,6 +52,7 @@ class Rehearsal {
 
   Result<Json> run() {
     const auto cluster = source_.admin.describe_cluster();
+    if (!cluster && cluster.error().is_transient()) return source_.failed(cluster.error());
     if (cluster && !cluster->id.empty() && cluster->id != report_["source_cluster_id"].text())
       return failure(fmt::format("Cluster {} is not the mirror's source, which is {}. Check --source.", cluster->id,
                                  report_["source_cluster_id"].text()));
@@ -206,6 +209,12 @@ class Rehearsal {
     HW_ASSIGN(mirroring::GroupMembers members, source_.checked(mirroring::find_members(source_.admin, after.listed)));
     mirroring::CopiedRanges ranges;
     for (const auto& [partition, end] : after.ends) ranges[partition] = {0, end};
+    for (const kafka::GroupName& group : after.listed) {
+      if (!mirroring::is_share_group(group) || !mirroring::NameFilter(settings_, "groups").matches(group.id)) continue;
+      const std::string repeats = mirroring::describe_share_repeats(
+          mirroring::read_share_offsets(source_.admin, group.id).value_or(mirroring::ShareOffsets()), after.ends);
+      if (!repeats.empty()) notes_.push(fmt::format("groups: {}: {}", group.id, repeats));
+    }
     for (const auto& [name, offsets] : after.groups) {
       const auto reader = mirroring::find_source_reader(members[name], offsets, ranges);
       // Without members, a share group cannot move, but its position follows the end.
@@ -242,6 +251,9 @@ Result<int> rehearse_promotion(const Invocation& call, const Mirror& mirror, con
   HW_ASSIGN(const connect::Config settings, mirror_settings(call.worker, mirror));
   HW_ASSIGN(const tools::Connection connection, source_connection(call.arguments, mirror.config()));
   HW_ASSIGN(Site source, Site::open("source", connection));
+  const int seconds = std::min(call.arguments.integer("--timeout").value_or(request_seconds_max), request_seconds_max);
+  source.admin = source.admin.with({.timeout = kafka::Milliseconds(seconds * 1000)});
+  tools::complain("Watching the source for its clients.\n");
   HW_ASSIGN(Json result, Rehearsal(std::move(source), settings, view->report, selection).run());
   const bool is_safe = result["safe"].as_bool() == true;
   if (services::wants_json(call.arguments)) {

@@ -267,7 +267,8 @@ Result<int> verify_mirror(const Invocation& call) {
   std::vector<Part> parts = records.run(topics);
   parts.insert(parts.end(), objects.begin(), objects.end());
   progress.end();
-  for (const std::string& line : inventory_lines(report, {mirroring::ItemState::left_out}, selection))
+  for (const std::string& line :
+       inventory_lines(report, {mirroring::ItemState::copied, mirroring::ItemState::left_out}, selection))
     tools::complain("{}\n", printable(line));
   return tools::comparison::report(parts,
                                    services::wants_json(call.arguments) ? tools::Output::json : tools::Output::table);

@@ -50,10 +50,15 @@ class ObjectVerification {
   void add(std::string name, std::initializer_list<ItemKind> kinds, const std::function<Result<void>(Part&)>& compare) {
     Part part;
     part.name = std::move(name);
-    for (const ItemKind kind : kinds)
-      for (const auto& [item_name, item] : items_of(verified_.inventory, kind))
-        if (item.state == mirroring::ItemState::conflict && item.concerns(verified_.selection))
+    for (const ItemKind kind : kinds) {
+      for (const auto& [item_name, item] : items_of(verified_.inventory, kind)) {
+        if (!item.concerns(verified_.selection)) continue;
+        if (item.state == mirroring::ItemState::conflict)
           part.add(Verdict::different, fmt::format("{} is in conflict: {}", item_name, item.reason));
+        if (item.state == mirroring::ItemState::pending && has_ended(verified_.report))
+          part.add(Verdict::different, fmt::format("{} was not copied: {}", item_name, item.reason));
+      }
+    }
     if (const Result<void> compared = compare(part); !compared) part.add(Verdict::unknown, compared.error().text);
     if (part.checked > 0 || !part.findings.empty()) parts_.push_back(std::move(part));
   }
@@ -283,12 +288,14 @@ class ObjectVerification {
       ++part.checked;
       if (!of_target.contains(name)) part.add(Verdict::different, name + " is only on the source");
     }
-    // The target may grant more, for example to its worker.
+    // The target may have granted more from the start, for example to its worker. The inventory lists those.
     for (const kafka::Acl& acl : copies) {
       const std::string name = mirroring::acl_name(acl);
+      if (of_source.contains(name) || verified_.is_listed(ItemKind::acl, name)) continue;
+      const mirroring::Item* item = verified_.item(ItemKind::acl, name);
       const bool is_denial =
           acl.permission == kafka::Acl::Permission::deny && mirroring::acl_applies(acl, topics, groups_);
-      if (!of_source.contains(name) && (is_denial || verified_.item(ItemKind::acl, name) != nullptr))
+      if (is_denial || (item != nullptr && item->count > 0))
         part.add(Verdict::different, name + " is only on the target");
     }
     return {};

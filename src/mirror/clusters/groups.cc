@@ -128,6 +128,37 @@ kafka::Result<GroupOffsets> read_positions(kafka::Admin& admin, const kafka::Gro
   return share_positions(offsets, earlier_ends);
 }
 
+kafka::Result<GroupOffsets> read_positions(kafka::Admin& admin, const kafka::GroupName& group) {
+  if (!is_share_group(group)) return read_group_offsets(admin, group.id);
+  HW_ASSIGN(const ShareOffsets known, read_share_offsets(admin, group.id));
+  kafka::Partitions partitions;
+  for (const auto& entry : known) partitions.insert(entry.first);
+  if (partitions.empty()) return GroupOffsets();
+  // In this order, neither new records nor retention can feign acknowledgements.
+  kafka::Admin impatient = admin.with({.waits_for_leaders = false});
+  const auto ends = impatient.list_offsets(partitions, kafka::latest);
+  HW_ASSIGN(const ShareOffsets offsets, read_share_offsets(admin, group.id));
+  const auto starts = impatient.list_offsets(partitions, kafka::earliest);
+  GroupOffsets positions = share_positions(offsets, {});
+  for (const auto& [partition, offset] : offsets) {
+    if (!offset.lag || !partitions.contains(partition) || !ends.at(partition) || !starts.at(partition)) continue;
+    std::int64_t& position = positions[partition].offset;
+    if (const std::int64_t done = *ends.at(partition) - *offset.lag; done > std::max(position, *starts.at(partition)))
+      position = done;
+  }
+  return positions;
+}
+
+std::string describe_share_repeats(const ShareOffsets& offsets, const kafka::Offsets& ends) {
+  std::int64_t count = 0;
+  for (const auto& [partition, offset] : offsets)
+    if (offset.lag > 0 && ends.contains(partition))
+      count += std::max<std::int64_t>(0, ends.at(partition) - *offset.lag - offset.start.value_or(0));
+  if (count == 0) return "";
+  return fmt::format("The target delivers up to {} acknowledged records again, unless the group first reads to the end",
+                     count);
+}
+
 kafka::Result<GroupOutcome> commit_positions(kafka::Admin& admin, const kafka::GroupName& group,
                                              const GroupOffsets& offsets) {
   if (offsets.empty() || !is_share_group(group)) return commit_group_offsets(admin, group.id, offsets);

@@ -45,9 +45,16 @@ kafka::Result<ShareOffsets> read_share_offsets(kafka::Admin& admin, const std::s
 // end (KIP-1226). `earlier_ends` were read before the offsets.
 GroupOffsets share_positions(const ShareOffsets& offsets, const kafka::Offsets& earlier_ends);
 
+// Says how many records a copy of the group gets again, because they are acknowledged above its start offsets. Empty if
+// there are none.
+std::string describe_share_repeats(const ShareOffsets& offsets, const kafka::Offsets& ends);
+
 // These take a group of any kind that has offsets. A share group loses all offsets of the partitions' topics.
+// On the source: an offset below which all is done.
 kafka::Result<GroupOffsets> read_positions(kafka::Admin& admin, const kafka::GroupName& group,
-                                           const kafka::Offsets& earlier_ends = {});
+                                           const kafka::Offsets& earlier_ends);
+// On the target: how far it has come. For a share group, that includes what it has acknowledged above its start offset.
+kafka::Result<GroupOffsets> read_positions(kafka::Admin& admin, const kafka::GroupName& group);
 kafka::Result<GroupOutcome> commit_positions(kafka::Admin& admin, const kafka::GroupName& group,
                                              const GroupOffsets& offsets);
 kafka::Result<GroupOutcome> remove_positions(kafka::Admin& admin, const kafka::GroupName& group,

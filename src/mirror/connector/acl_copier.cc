@@ -39,6 +39,10 @@ TaskResult<Items> sync_acls(mirroring::Clusters& clusters, const mirroring::Topi
     for (const Acl& acl : revoked) state.acls.erase(acl_key(acl));
     store.save_soon();
   }
+  const auto copies = clusters.target.list_acls();
+  if (copies) mirroring::list_target_acls(*copies, scope, groups, items);
+  if (!copies && mirroring::may_pass(copies.error()))
+    return mirroring::cluster_error(mirroring::Side::target, copies.error());
   return items;
 }
 

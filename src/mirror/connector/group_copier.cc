@@ -107,7 +107,43 @@ void GroupCopier::read_group(Group& group, const mirroring::TopicScope& scope, c
   }
   group.offsets = std::move(*offsets);
   group.was_given = was_given(group, [&](const std::string& topic) { return scope.mirrored.contains(topic); });
-  if (!differs(group)) group.write_failure.reset();
+  if (!differs(group)) return group.write_failure.reset();
+  move_back(group);
+}
+
+// That only repeats work, so it needs no cut. After an error, the next reading or the cut does it.
+void GroupCopier::move_back(Group& group) {
+  const auto is_beyond = [&](const auto& entry) {
+    const auto topic = state_->topics.find(entry.first.topic);
+    const auto index = static_cast<std::size_t>(entry.first.index);
+    // After a fault, the source's offsets may be those of another log.
+    return group.offsets->contains(entry.first) && entry.second.offset > group.offsets->at(entry.first).offset &&
+           topic != state_->topics.end() && index < topic->second.partitions.size() &&
+           !topic->second.partitions[index].fault;
+  };
+  const auto has_limit = [&](const auto& entry) { return group.limit->contains(entry.first); };
+  if (group.limit && std::ranges::all_of(*group.offsets, has_limit) && std::ranges::none_of(*group.limit, is_beyond)) {
+    group.limit = group.offsets;
+    return;
+  }
+  const auto own = mirroring::read_positions(clusters_->target, group.name);
+  if (!own) return;
+  kafka::Partitions beyond;
+  for (const auto& entry : *own)
+    if (is_beyond(entry)) beyond.insert(entry.first);
+  if (!beyond.empty()) {
+    CopiedRanges ranges;
+    for (const auto& [partition, start] :
+         clusters_->target.with({.waits_for_leaders = false}).list_offsets(beyond, kafka::earliest))
+      if (start) ranges[partition] = {*start, own->at(partition).offset};
+    group.applied.reset();
+    const auto outcome = write(group, *group.offsets, ranges);
+    if (!outcome || ranges.size() < beyond.size()) return;
+    if (outcome->state != ItemState::copied || (group.outcome && group.outcome->state == ItemState::copied))
+      group.outcome = *outcome;
+    if (outcome->state != ItemState::copied) return;
+  }
+  group.limit = group.offsets;
 }
 
 bool GroupCopier::differs(const Group& group) const {
@@ -139,6 +175,7 @@ void GroupCopier::start_over() {
   due_.clear();
   for (auto& [name, group] : groups_) {
     group.applied.reset();
+    group.limit.reset();
     if (group.is_excluded) group.offsets.reset();
   }
 }
@@ -167,7 +204,15 @@ TaskResult<std::optional<std::string>> GroupCopier::find_readers(const CopiedRan
         return fmt::format("Group {} still commits offsets of {} on the source. Stop its consumers first", name,
                            partition.topic);
   }
-  for (auto& [name, group] : groups_) group.members = idle[name];
+  kafka::Offsets ends;
+  for (const auto& [partition, range] : ranges) ends[partition] = range.end;
+  for (auto& [name, group] : groups_) {
+    group.remark = idle.contains(name) ? "It still has members on the source: " + idle.at(name) : "";
+    if (!mirroring::is_share_group(group.name) || group.is_excluded || group.topics.empty()) continue;
+    const std::string repeats = mirroring::describe_share_repeats(
+        mirroring::read_share_offsets(clusters_->source, name).value_or(mirroring::ShareOffsets()), ends);
+    group.remark += (group.remark.empty() || repeats.empty() ? "" : ". ") + repeats;
+  }
   return std::nullopt;
 }
 
@@ -225,6 +270,9 @@ kafka::Result<Item> GroupCopier::write(const Group& group, const GroupOffsets& o
   for (const auto& [topic, checksum] : found)
     if (const auto own = state_->topics.find(topic); own != state_->topics.end() && own->second.is_continued)
       evidence.given[topic] = checksum;
+  // An equal offset does not show that a share group has acknowledged nothing above it. A commit removes that.
+  if (mirroring::is_share_group(group.name) && !group.applied)
+    for (auto& entry : evidence.target) entry.second.metadata = "unknown";
   mirroring::GroupPlan plan = mirroring::plan_group(evidence, ranges);
   HW_ASSIGN(const GroupOutcome committed, mirroring::commit_positions(target, group.name, plan.commits));
   bool has_members = committed == GroupOutcome::has_members;
@@ -302,20 +350,19 @@ std::optional<mirroring::Items> GroupCopier::items(const std::string& waiting, c
         ItemState::left_out, "The source lists no group. If it has any, its user needs the right DESCRIBE on them"};
   for (const auto& [name, group] : groups_) {
     const std::optional<TaskError>& failed = group.read_failure ? group.read_failure : group.write_failure;
-    if (group.topics.empty() && !state_->groups.contains(name) && !failed && group.members.empty()) continue;
-    Item item = group.outcome.value_or(Item{ItemState::pending, waiting});
+    if (group.topics.empty() && !state_->groups.contains(name) && !failed && group.remark.empty()) continue;
+    Item item = group.outcome.value_or(Item{ItemState::pending});
+    if (item.state == ItemState::pending) item.reason = waiting;
     if (group.is_excluded) {
       item = {ItemState::left_out, "Excluded by groups.exclude"};
     } else if (failed && (!failed->is_retriable() || item.state == ItemState::pending)) {
       item = {failed->is_retriable() ? ItemState::pending : ItemState::conflict, failed->text, {}, item.version};
-    } else if (!group.outcome && group.offsets && group.offsets->empty() && !differs(group)) {
+    } else if (item.state == ItemState::pending && group.offsets && group.offsets->empty() && !differs(group)) {
       item = {ItemState::left_out, "It has no offset in a topic that is mirrored"};
     } else if (item.state == ItemState::copied && differs(group)) {
       item.reason = overdue;
     }
-    if (!group.members.empty())
-      item.reason +=
-          fmt::format("{}It still has members on the source: {}", item.reason.empty() ? "" : ". ", group.members);
+    if (!group.remark.empty()) item.reason += (item.reason.empty() ? "" : ". ") + group.remark;
     item.topics = group.topics;
     items.emplace(name, std::move(item));
   }

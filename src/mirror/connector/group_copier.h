@@ -72,13 +72,15 @@ class GroupCopier {
     std::optional<mirroring::GroupOffsets> applied;  // what the target has, unless its consumers have moved on since
     std::optional<mirroring::Item> outcome;
     std::optional<TaskError> read_failure, write_failure;
-    std::string members;  // on the source, at a promotion
+    std::optional<mirroring::GroupOffsets> limit;  // the target is known not to be beyond these
+    std::string remark;                            // at a promotion
   };
 
   TaskResult<> list_groups();
   TaskResult<> add_unlisted(std::map<std::string, Group>& known);
   Group& add_group(const kafka::GroupName& name, std::map<std::string, Group>& known);
   void read_group(Group& group, const mirroring::TopicScope& scope, const kafka::Offsets& earlier_ends);
+  void move_back(Group& group);
   bool differs(const Group& group) const;
   bool was_given(const Group& group, const std::function<bool(const std::string& topic)>& counts) const;
   void apply(Group& group, const mirroring::GroupOffsets& offsets, const CopiedRanges& ranges);

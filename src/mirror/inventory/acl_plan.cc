@@ -71,4 +71,15 @@ Items list_acls(const std::vector<Acl>& source, const TopicScope& scope, const N
   return items;
 }
 
+void list_target_acls(const std::vector<Acl>& target, const TopicScope& scope, const NameFilter& groups, Items& items) {
+  for (const Acl& acl : target) {
+    if (!acl_applies(acl, scope.mirrored, groups)) continue;
+    if (acl.permission == Acl::Permission::deny) {
+      items.try_emplace(acl_name(acl), Item{ItemState::conflict, "Only the target has this denial"});
+    } else if (acl.resource != Acl::Resource::transactional_id) {
+      items.try_emplace(acl_name(acl), Item{.reason = "Only the target grants this", .count = 0});
+    }
+  }
+}
+
 }  // namespace highwater::connect::mirroring

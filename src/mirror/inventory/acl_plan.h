@@ -20,5 +20,9 @@ bool acl_applies(const kafka::Acl& acl, const TopicNames& topics, const NameFilt
 // `applying` is the item of each ACL that applies to the mirrored topics.
 Items list_acls(const std::vector<kafka::Acl>& source, const TopicScope& scope, const NameFilter& groups,
                 const Item& applying, const Items& earlier);
+// Adds those that only the target has: denials as conflicts, and permissions on topics and groups as remarks, because
+// the target's own services need some.
+void list_target_acls(const std::vector<kafka::Acl>& target, const TopicScope& scope, const NameFilter& groups,
+                      Items& items);
 
 }  // namespace highwater::connect::mirroring

@@ -70,6 +70,23 @@ Items setting_items(const Evidence& evidence, const Items& earlier) {
   return items;
 }
 
+// A topic that is admitted again was in use on the target, or was deleted there, so what was copied may be gone.
+Items carried_over(ItemKind kind, const Evidence& evidence, const Inventory& earlier) {
+  Items items = items_of(earlier, kind);
+  if (kind != ItemKind::group && kind != ItemKind::connector) return items;
+  TopicNames again;
+  for (const auto& [name, topic] : evidence.topics) {
+    const Item* known = find_item(items_of(earlier, ItemKind::topic), name);
+    if (topic.stage == Stage::admitted && known != nullptr && known->state == ItemState::copied) again.insert(name);
+  }
+  for (auto& [name, item] : items) {
+    if (again.empty() || item.state != ItemState::copied || !item.concerns(again)) continue;
+    item.state = ItemState::pending;
+    item.reason = "The target still has the offsets that it had when the mirror began again";
+  }
+  return items;
+}
+
 std::string listed_names(const std::vector<std::string>& names) {
   const std::size_t shown = std::min(names.size(), names_per_line);
   std::string text = fmt::format("{}", fmt::join(std::span(names).first(shown), ", "));
@@ -154,7 +171,7 @@ Inventory take_inventory(Evidence evidence, const Inventory& earlier) {
     } else if (evidence.is_new) {
       inventory[kind][all_items] = {ItemState::pending, "They have not been read from the source"};
     } else {
-      inventory[kind] = items_of(earlier, kind);
+      inventory[kind] = carried_over(kind, evidence, earlier);
     }
   }
   std::erase_if(inventory, [](const auto& entry) { return entry.second.empty(); });
@@ -182,7 +199,8 @@ std::vector<InventoryLine> describe_inventory(const Inventory& inventory, const 
 std::vector<std::string> promotion_conflicts(const Inventory& inventory, const TopicNames& selection) {
   std::vector<std::string> conflicts;
   for (InventoryLine& line : describe_inventory(inventory, selection))
-    if (line.state == ItemState::conflict && line.kind != ItemKind::group) conflicts.push_back(std::move(line.text));
+    if (line.state == ItemState::conflict && line.kind != ItemKind::group && line.kind != ItemKind::acl)
+      conflicts.push_back(std::move(line.text));
   return conflicts;
 }
 

@@ -91,7 +91,7 @@ struct InventoryLine {
 std::vector<InventoryLine> describe_inventory(const Inventory& inventory, const TopicNames& selection = {});
 
 // The conflicts that a promotion would make permanent. A group that is further on the target is none: it keeps its
-// own offsets.
+// own offsets. Nor is a denial that only the target has.
 std::vector<std::string> promotion_conflicts(const Inventory& inventory, const TopicNames& selection);
 
 }  // namespace highwater::connect::mirroring

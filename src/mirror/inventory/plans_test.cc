@@ -70,6 +70,9 @@ TEST_CASE("an inventory keeps what a task without the source cannot know, and dr
   Evidence blind{.topics = {{"in", {Stage::ended}}},
                  .plans = {{ItemKind::group, std::nullopt}, {ItemKind::subject, std::nullopt}}};
   CHECK(take_inventory(blind, first) == first);
+  Evidence restarted = blind;
+  restarted.topics.at("in").stage = Stage::admitted;
+  CHECK(take_inventory(restarted, first).at(ItemKind::group).at("g").state == ItemState::pending);
   blind.knows_refusals = blind.knows_exclusions = true;
   CHECK(take_inventory(blind, first).at(ItemKind::topic).size() == 1);
 }
@@ -102,6 +105,7 @@ TEST_CASE("offsets are clamped to the copy") {
 TEST_CASE("a share group without a lag goes on at the end") {
   const ShareOffsets offsets{{{"t", 0}, {0, 0}}, {{"t", 1}, {4, 1}}, {{"t", 2}, {5, std::nullopt}}};
   CHECK(share_positions(offsets, {{{"t", 0}, 10}, {{"t", 1}, 10}, {{"t", 2}, 10}}) == offsets_of_t({10, 4, 5}));
+  CHECK(describe_share_repeats(offsets, {{{"t", 0}, 10}, {{"t", 1}, 10}}).contains("up to 5 acknowledged"));
 }
 
 TEST_CASE("a member uses the source if it has a partition of the mirror, and can move unless it is at the end") {
@@ -211,6 +215,13 @@ TEST_CASE("each ACL that concerns the mirror is listed") {
   CHECK(items.size() == 2);
   CHECK(items.at("ALLOW User:a DESCRIBE on topic prefix or").state == ItemState::copied);
   CHECK(items.at("ALLOW User:a DESCRIBE on cluster kafka-cluster").state == ItemState::left_out);
+
+  Items own;
+  list_target_acls({{.name = "orders", .principal = "User:b"},
+                    {.name = "orders", .principal = "User:b", .permission = Acl::Permission::deny}},
+                   {{"orders"}, {}}, {}, own);
+  CHECK(own.at("ALLOW User:b DESCRIBE on topic orders").reason == "Only the target grants this");
+  CHECK(own.at("DENY User:b DESCRIBE on topic orders").state == ItemState::conflict);
 }
 
 }  // namespace highwater::connect::mirroring

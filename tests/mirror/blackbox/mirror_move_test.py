@@ -140,21 +140,46 @@ class MoveTest(unittest.TestCase):
         self.assertEqual(wait_for_lines(sink["file"], 3), [*"abc"])
         self.assertEqual(self.findings("line", status=0), {})
 
-    def test_a_share_group_gets_what_the_source_would_deliver(self) -> None:
-        self.source.create("jobs")
-        self.source.write("jobs", *"0123456789")
-        configure_group(self.source, "jobs-group", "share.auto.offset.reset", "earliest")
-        self.source.succeed(91, 0, {"GroupId": "jobs-group", "Topics": [{"TopicName": "jobs", "Partitions": [{"StartOffset": 0}]}]})
-        session = ShareSession(self.source.port, "jobs-group", "member", self.source.call(3, 12, {"Topics": [{"Name": "jobs"}]})["Topics"][0]["TopicId"])
+    def start_share_group(self, topic: str) -> None:
+        """TOPIC-group, at the start of ten records."""
+        self.source.create(topic)
+        self.source.write(topic, *"0123456789")
+        self.source.succeed(91, 0, {"GroupId": f"{topic}-group", "Topics": [{"TopicName": topic, "Partitions": [{"StartOffset": 0}]}]})
+
+    def accept_all(self, site: Site, topic: str) -> None:
+        session = ShareSession(site.port, f"{topic}-group", "member", site.call(3, 12, {"Topics": [{"Name": topic}]})["Topics"][0]["TopicId"])
         self.addCleanup(session.speaker.close)
         self.assertEqual(until(PATIENCE, "the records", session.take), [(0, 9, 1)])
         self.assertEqual(session.acknowledge((0, 9, ACCEPT)), 0)
-        until(PATIENCE, "no lag", lambda: share_offsets(self.source, "jobs-group")[0]["Lag"] == 0)
+        until(PATIENCE, "no lag", lambda: share_offsets(site, f"{topic}-group")[0]["Lag"] == 0)
+
+    def test_a_share_group_gets_what_the_source_would_deliver(self) -> None:
+        self.start_share_group("jobs")
+        configure_group(self.source, "jobs-group", "share.auto.offset.reset", "earliest")
+        self.accept_all(self.source, "jobs")
         self.create("jobs")
         self.mirror("promote", "jobs")
         self.assertEqual(share_offsets(self.target, "jobs-group")[0]["StartOffset"], 10)
         until(PATIENCE, "the setting", lambda: group_setting(self.target, "jobs-group", "share.auto.offset.reset") == "earliest")
         self.assertEqual(self.findings("jobs", status=0), {})
+
+    def test_what_a_drill_has_read_is_read_again_also_while_the_cut_waits(self) -> None:
+        self.start_share_group("drill")
+        self.source.commit("drill-app", "drill", {0: 4})
+        self.source.create("drill-out")
+        self.create("drill")
+        self.mirror("status", "drill", "--wait")
+        self.mirror("failover", "drill", "--yes")
+        self.accept_all(self.target, "drill")
+        self.target.commit("drill-app", "drill", {0: 10})
+        other = Producer(self.enterContext(contextlib.closing(Speaker(self.source.port))), "drill-other", joins=True)
+        self.assertEqual((other.begin(600_000), other.put("drill-out", 0, [b"open"])), (0, 0))
+        self.create("drill", "--replace")
+        self.target.wait_for_offsets("drill-app", {0: 4})
+        until(PATIENCE, "the records being due again", lambda: share_offsets(self.target, "drill-group")[0]["Lag"] == 10)
+        self.wait_for_item("drill", "group", "drill-app", "pending", "drill-out-0")
+        self.assertEqual(other.end(False), 0)
+        self.wait_for_item("drill", "group", "drill-app")
 
     def test_a_failover_leaves_no_group_behind_missing_output_and_names_what_was_never_copied(self) -> None:
         self.source.create("cut-in", "cut-out")
