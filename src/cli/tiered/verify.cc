@@ -26,6 +26,8 @@
 #include "cli/tiered/found_segments.h"
 #include "cli/tiered/offset_ranges.h"
 #include "cli/tiered/recorded_segments.h"
+#include "cli/tiered/saved_topics.h"
+#include "client/admin/nodes.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/crypto/crc32c.h"
 
@@ -36,6 +38,7 @@ using comparison::Verdict;
 using engine::SegmentObject;
 using recovery::Access;
 
+constexpr Duration metadata_topic_wait = Duration::from_seconds(5);  // for a cluster's first tiered topic
 constexpr std::size_t content_read_bytes = 1 << 20;
 // For each partition. A size that the settings do not explain may belong to a segment from before they were changed.
 constexpr std::size_t explained_sizes_max = 100;
@@ -85,6 +88,32 @@ bool has_expected_sizes(const configs::ObjectFormatSettings& format, const tieri
   return log == file + chunks * engine::ChunkFormat::encryption_overhead;
 }
 
+// The topics of this cluster that the store has and that are not among `live`. An original has its restored topic's
+// name.
+Result<std::vector<tiering::NamedPartition>> find_absent_topics(const Command& command, const LiveTopics& live) {
+  Bucket& bucket = command.bucket;
+  const std::string folder = bucket.prefix() + std::string(engine::saved_topics_folder);
+  HW_ASSIGN(const std::vector<std::string> keys, bucket.list_keys(folder));
+  std::set<Uuid> ids;
+  for (const std::string& key : keys)
+    if (const auto id = Uuid::from_text(key.substr(folder.size(), key.find('/', folder.size()) - folder.size())))
+      ids.insert(*id);
+  for (const auto& entry : live) ids.erase(entry.second.id);
+  std::erase_if(
+      ids, [&](const Uuid& id) { return std::ranges::binary_search(keys, bucket.prefix() + engine::owner_key(id)); });
+  std::vector<tiering::NamedPartition> absent;
+  if (ids.empty()) return absent;
+  HW_ASSIGN(const auto cluster,
+            as_result(command.session.call("describeCluster", admin::describe_cluster(command.session.admin()))));
+  for (const Uuid& id : ids) {
+    const auto saved = command.session.wait(read_saved_partition(bucket, bucket.prefix(), {id, 0}));
+    if (!saved && !engine::is_lost(saved.error())) return failure(saved.error().text);
+    if (saved && saved->has_value() && (*saved)->cluster_id == cluster.id && !live.contains((*saved)->topic))
+      absent.push_back({(*saved)->topic, {id, 0}});
+  }
+  return absent;
+}
+
 class Verification {
  public:
   Verification(const Command& command, std::optional<comparison::RateLimit> rate)
@@ -94,7 +123,8 @@ class Verification {
         rate_(rate),
         is_for_apache_(command.arguments.has("--for-apache")) {}
 
-  Result<std::vector<comparison::Part>> run(const LiveTopics& topics) {
+  Result<std::vector<comparison::Part>> run(const LiveTopics& topics,
+                                            const Result<std::vector<tiering::NamedPartition>>& absent) {
     std::vector<Examined> all;
     PartitionNames names;
     for (const auto& [topic, live] : topics)
@@ -107,8 +137,15 @@ class Verification {
         names.insert(name);
       }
     HW_TRY(recorded_.catch_up());
+    for (Attempts attempts(session_.reactor(), metadata_topic_wait);
+         recorded_.topic_id().is_zero() && attempts.again();)
+      HW_TRY(recorded_.catch_up());
     // After the first failure, the store is not asked again: each request might take its whole time-out.
     Result<void> store;
+    if (!absent.has_value()) store = std::unexpected(absent.error());
+    for (const auto& [topic, live] : topics)
+      if (store.has_value()) store = find_lacking({topic, {live.id, live.partitions}});
+    for (std::size_t i = 0; store.has_value() && i < absent->size(); ++i) store = find_lacking((*absent)[i]);
     for (Examined& partition : all) {
       if (partition.is_restoring) continue;
       if (store.has_value()) store = examine(partition);
@@ -135,8 +172,22 @@ class Verification {
         if (log.has_value()) find_unreadable_offsets(partition, *log, first_epoch->second);
         conclude(partition, log);
       }
+      if (recorded_.topic_id().is_zero())
+        partition.part.add(Verdict::unknown,
+                           fmt::format("nothing can be uploaded, because {} does not exist; the brokers' logs say why",
+                                       tiering::metadata_topic));
       parts.push_back(std::move(partition.part));
     }
+    // The records of a partition show that it was deleted, or created meanwhile.
+    RecordedSegments others(session_);
+    for (const auto& entry : lacking_) others.track(entry.first);
+    if (!lacking_.empty()) HW_TRY(others.catch_up());
+    for (const auto& [id, topic] : lacking_)
+      if (others.at(id).ever_recorded.empty())
+        parts.emplace_back(comparison::Part{.name = PartitionName{topic, id.index}.text()})
+            .add(Verdict::different,
+                 "the store has its segments, but the cluster has no such partition, as after a restore from an older "
+                 "state. `highwater tiered restore --take-over --all` brings it back");
     if (store.has_value())
       if (comparison::Part claims = examine_claims(); claims.verdict != Verdict::equal)
         parts.push_back(std::move(claims));
@@ -144,6 +195,18 @@ class Verification {
   }
 
  private:
+  // Notes the topic's partitions from `first` on that have segments.
+  Result<void> find_lacking(const tiering::NamedPartition& first) {
+    std::string folder = engine::partition_folder(first.topic, first.id);
+    folder.resize(folder.find('/') + 1);
+    HW_ASSIGN(const std::vector<ListedSegment> listed, bucket_.segments(bucket_.prefix(), folder));
+    for (const ListedSegment& one : listed) {
+      if (one.key.partition.index < first.id.index || !one.sizes.is_complete()) continue;
+      lacking_.try_emplace(one.key.partition, first.topic);
+    }
+    return {};
+  }
+
   comparison::Part examine_claims() {
     comparison::Part part{.name = "(store)"};
     const Result<FoundClaims> claims = find_claims(session_, bucket_);
@@ -363,6 +426,7 @@ class Verification {
   RecordedSegments recorded_;
   std::optional<comparison::RateLimit> rate_;  // with --content
   bool is_for_apache_;
+  std::map<TopicPartition, std::string> lacking_;  // with their topics' names
   Progress progress_{session_.reactor()};
   // Of this partition.
   std::size_t explained_ = 0;
@@ -382,12 +446,14 @@ Result<int> verify(const Command& command) {
     for (const auto& entry : topics) known.insert(entry.first);
     return std::unexpected(failure_of(unlisted_topic(command.session, name, known).error()));
   }
+  const LiveTopics all = topics;
   std::erase_if(topics, [&named](const auto& entry) {
     return !entry.second.is_tiered || (!named.empty() && std::ranges::count(named, entry.first) == 0);
   });
   if (topics.empty())
     return failure("Nothing was verified: the cluster has no tiered topic that this user may describe.");
-  HW_ASSIGN(const auto parts, Verification(command, rate).run(topics));
+  const auto absent = named.empty() ? find_absent_topics(command, all) : std::vector<tiering::NamedPartition>();
+  HW_ASSIGN(const auto parts, Verification(command, rate).run(topics, absent));
   return comparison::report(parts, command.output);
 }
 

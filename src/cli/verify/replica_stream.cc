@@ -6,6 +6,7 @@
 #include <map>
 #include <utility>
 
+#include "cli/framework/console.h"
 #include "common/link/call.h"
 #include "common/protocol/messages/fetch_request.h"
 #include "common/protocol/messages/fetch_response.h"
@@ -97,7 +98,7 @@ Result<const LogEntry*> ReplicaStream::peek(Offset end) {
 
 Result<void> ReplicaStream::fill(Offset end) {
   Attempts attempts(session_->reactor(), patience);
-  for (;;) {
+  for (bool has_told = false;;) {
     const auto fetched = fetch(next_, fetch_bytes);
     if (!fetched.has_value()) return std::unexpected(fetched.error());
     const ErrorCode error = fetched->error;
@@ -109,6 +110,8 @@ Result<void> ReplicaStream::fill(Offset end) {
     if (error == ErrorCode::corrupt_message) return damage(next_);
     // Retention may have overtaken the reader.
     if (const Offset before = next_; error == ErrorCode::offset_out_of_range && open(end) && next_ > before) return {};
+    if (error == ErrorCode::kafka_storage_error && !std::exchange(has_told, true))
+      complain("Broker {} cannot read offset {}; trying again for {} s.\n", broker_, next_, patience.ms() / 1000);
     if (attempts.again()) continue;
     if (part_ == Part::remote)
       return failure(fmt::format("the remote segment with offset {} cannot be read ({}); see the log of broker {}",

@@ -2,6 +2,7 @@
 
 import json
 import os
+import shutil
 import struct
 import subprocess
 import unittest
@@ -17,7 +18,8 @@ from tests.harness.paths import BINARY
 from tests.harness.storage.cloud_mocks import isolated
 from tests.harness.storage.tiering import EARLIEST, LATEST, LOCAL_START, FetchError, Partition, directory_store, encryption, plug_in
 from tests.harness.waiting import PATIENCE, until
-from tests.harness.wire.kafka_wire import Connection, delete_records
+from tests.harness.wire.group_client import Speaker, commit
+from tests.harness.wire.kafka_wire import Connection, delete_records, produce_when_led
 
 REMOTE_ONLY = {"local.retention.bytes": 1}
 
@@ -194,6 +196,47 @@ class InDirectory(OneNodeTest):
         self.wait_status(0, set())
         self.assertEqual(tiered(self.node, "verify", "--for-apache").returncode, 0)
         self.assertNotRegex(Path(self.node.log).read_text(), "are unknown|are lost|second writer")
+
+
+class WithOlderState(OneNodeTest):
+    def saved(self, pattern: str) -> str:
+        return "".join(path.read_text() for path in self.root.glob(f"highwater/{pattern}"))
+
+    def test_a_restored_node_keeps_the_newer_saved_state_and_verify_names_what_it_lacks(self) -> None:
+        self.start(REMOTE_ONLY, {"highwater.remote.upload.interval.ms": 1000, "offsets.topic.num.partitions": 1})
+        with closing(Speaker(self.node.port)) as speaker:
+            self.write(1)
+            commit(speaker, "readers", {TOPIC: {0: 1}})
+            self.log.wait_tiered(0)
+            self.assertEqual(run("backup", "-c", self.node.config, f"{self.folder}/backup").returncode, 0)
+            known = set(self.root.rglob("*.claim"))
+            self.log.configure({"retention.bytes": 987654321})
+            newer = Partition(self.node.port, "newer")
+            newer.create(KEEPS_LOCAL | REMOTE_ONLY)
+            with Connection(self.node.port) as client:
+                self.assertEqual(produce_when_led(client, "newer", 0, [b"a", b"b", b"c"])[0], 0)
+            commit(speaker, "readers", {"newer": {0: 2}})
+        newer.wait_tiered(2)
+        until(PATIENCE, "the saved state", lambda: ',0,2,""]' in self.saved("groups/*/*.json")
+              and all(text in self.saved("topics/*/*.json") for text in ("987654321", '"uploadedEndOffset":3')))
+        self.assertEqual(self.node.stop(), 0)
+        for claim in set(self.root.rglob("*.claim")) - known:  # without them, the restore looks like a restart
+            claim.unlink()
+        shutil.rmtree(self.node.data)
+        self.assertEqual(run("restore", "-c", self.node.config, "--own-remote-storage", f"{self.folder}/backup").returncode, 0)
+        self.node.start()
+        until(PATIENCE, "the kept objects", lambda: "987654321" in self.saved("topics/*/replaced") and len(list(self.root.glob("highwater/groups/*/*.json"))) == 2)
+        self.assertIn("newer-0: the store has its segments, but the cluster has no such partition", tiered(self.node, "verify").stdout)
+        done = tiered(self.node, "restore", "--take-over", "--all", "--skip-offsets", "0")
+        self.assertIn("group readers resumes at offset 2", done.stdout, done.stderr)
+
+    def test_without_the_metadata_topic_nothing_is_healthy_or_equal(self) -> None:
+        self.start(REMOTE_ONLY, {"rlmm.config.remote.log.metadata.topic.replication.factor": 3})
+        self.write(8)
+        self.assertEqual(run("status", "-b", self.node.bootstrap).returncode, 2)
+        done = tiered(self.node, "verify")
+        self.assertEqual(done.returncode, 1)
+        self.assertIn(f"nothing can be uploaded, because {METADATA} does not exist", done.stdout)
 
 
 class WithOwnKeys(GuardTest):

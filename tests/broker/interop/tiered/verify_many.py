@@ -5,6 +5,7 @@ The records are written into `__remote_log_metadata` of a real node. The store i
 import argparse
 import bisect
 import glob
+import json
 import os
 import struct
 import sys
@@ -25,6 +26,9 @@ from tests.harness.wire.kafka_wire import Connection, leader_of
 
 SEGMENTS, SIZE, PAGE, MISSING = 100_000, 4096, 1000, 76_543
 METADATA, DESCRIBE = "__remote_log_metadata", 3
+INDEXES = {name: {"position": 0, "size": 0} for name in ("offset", "timestamp", "producerSnapshot", "leaderEpoch")}
+MANIFEST = json.dumps({"version": "1", "compression": False, "segmentIndexes": INDEXES | {"transaction": None}, "chunkIndex": {
+    "type": "fixed", **dict.fromkeys(("originalChunkSize", "originalFileSize", "transformedChunkSize", "finalTransformedChunkSize"), SIZE)}}).encode()
 
 
 class Listings(BaseHTTPRequestHandler):
@@ -40,7 +44,7 @@ class Listings(BaseHTTPRequestHandler):
         more = len(page) == PAGE and first + PAGE < len(self.keys)
         body = (f"<ListBucketResult><IsTruncated>{str(more).lower()}</IsTruncated>"
                 + "".join(f"<Contents><Key>{key}</Key><Size>{SIZE}</Size></Contents>" for key in page)
-                + (f"<NextContinuationToken>{page[-1]}</NextContinuationToken>" if more else "") + "</ListBucketResult>").encode()
+                + (f"<NextContinuationToken>{page[-1]}</NextContinuationToken>" if more else "") + "</ListBucketResult>").encode() if "list-type" in query else MANIFEST
         self.send_response(200)
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
@@ -95,10 +99,11 @@ def main() -> int:
         finally:
             node.kill()
             store.shutdown()
-    assert row["checked"] == SEGMENTS and row["findings"] == [f"offsets {MISSING} to {MISSING}: s3://bucket/{stems[MISSING]}.indexes is missing"], row
-    # One more is for the claims.
-    assert Listings.requests == {"listings": SEGMENTS * 3 // PAGE + 1}, Listings.requests
-    print(f"ok   {SEGMENTS} segments are verified with {Listings.requests['listings']} listings and no other request, in {seconds:.1f} s")
+    findings = [text for text in row["findings"] if "not part of the leader's log" not in text]  # the log is empty
+    assert row["checked"] == SEGMENTS and len(findings) == 1 and findings[0].endswith(f"{MISSING}: s3://bucket/{stems[MISSING]}.indexes is missing"), row
+    # The claims and the saved topics take a listing each, and eight manifests show whether keys are needed.
+    assert Listings.requests == {"listings": SEGMENTS * 3 // PAGE + 2, "others": 8}, Listings.requests
+    print(f"ok   {SEGMENTS} segments are verified with {Listings.requests['listings']} listings and 8 reads, in {seconds:.1f} s")
     return 0
 
 

@@ -45,6 +45,53 @@ bool roll_for_upload(HostedPartition& hosted) {
   return true;
 }
 
+// A cluster that was restored from an older state may look like one that has restarted. So before a new leader replaces
+// an object, the following two keep what only that object has. A locked key has an earlier copy.
+io::Task<io::ObjectResult<>> write_kept(io::ObjectStore& store, std::string key, std::string text) {
+  auto written = co_await write_whole_object(store, std::move(key), std::move(text));
+  if (!written && written.error().cause == io::ObjectError::Cause::locked) co_return io::ObjectResult<>();
+  co_return written;
+}
+
+std::string replaced_settings_key(const Uuid& topic_id) {
+  return fmt::format("{}{}/replaced", saved_topics_folder, topic_id.to_text());
+}
+
+io::Task<io::ObjectResult<>> keep_other_settings(io::ObjectStore& store, std::string prefix, TopicPartition id,
+                                                 SavedPartition own) {
+  auto object = co_await read_saved_object(store, prefix + saved_partition_key(id));
+  if (!object) co_return std::unexpected(object.error());
+  const auto found = parse_saved_partition(object->has_value() ? (*object)->text : "");
+  if (!found || (found->settings == own.settings && found->partitions <= own.partitions))
+    co_return io::ObjectResult<>();
+  auto written = co_await write_kept(store, prefix + replaced_settings_key(id.topic_id), std::move((*object)->text));
+  co_return written;
+}
+
+// Those of topics that the store has and this cluster does not know. Readers take every object of the groups' folder.
+io::Task<io::ObjectResult<>> keep_other_offsets(io::ObjectStore& store, std::string prefix, TopicPartition offsets,
+                                                metadata::ImageHandle image) {
+  const auto object = co_await read_saved_object(store, prefix + saved_groups_key(offsets));
+  if (!object) co_return std::unexpected(object.error());
+  const auto found = parse_saved_groups(object->has_value() ? (*object)->text : "");
+  if (!found) co_return io::ObjectResult<>();
+  std::map<Uuid, std::string> by_topic;
+  for (const SavedOffset& offset : found->offsets)
+    if (image->find_topic(offset.partition.topic_id) == nullptr)
+      append_saved_offset(by_topic[offset.partition.topic_id], offset);
+  for (const auto& [topic_id, entries] : by_topic) {
+    const TopicPartition first{topic_id, 0};
+    const TopicPartition place{topic_id, offsets.index};
+    const auto topic = co_await read_saved_object(store, prefix + saved_partition_key(first));
+    if (!topic) co_return std::unexpected(topic.error());
+    if (!topic->has_value()) continue;
+    auto written =
+        co_await write_kept(store, prefix + saved_groups_key(place), encode_saved_groups(entries, found->saved_ms));
+    if (!written) co_return written;
+  }
+  co_return io::ObjectResult<>();
+}
+
 template <class T>
 io::ObjectResult<> without_value(const io::ObjectResult<T>& result) {
   if (result.has_value()) return {};
@@ -241,6 +288,11 @@ io::Task<void> CatalogWriter::save_partition(TopicPartition id) {
     if (has_failed_) co_return guard().note_save(id, Save::failed);
     if (!guard().may_save()) co_return;
     saved->next_producer_id = std::max<ProducerId>(deps_.image->producer_ids().next, 0);
+    if (!written.has_value() && id.index == 0) {
+      const auto kept = co_await keep_other_settings(deps_.store, prefix_, id, *saved);
+      has_failed_ = !kept && !has_succeeded(id, kept, "settings of topics");
+      if (has_failed_) co_return;
+    }
     const Content content{std::move(key), checksum, [&saved](std::int64_t saved_ms) {
                             saved->saved_ms = saved_ms;
                             return encode_saved_partition(*saved);
@@ -270,7 +322,9 @@ io::Task<void> CatalogWriter::remove_partitions() {
       stays = has_failed_ || deps_.reactor.now() < next_removal_ || !guard().may_save();
       if (!stays) {
         std::string key = prefix_ + saved_partition_key(id);
-        const auto done = co_await remove_saved_object(deps_.store, std::move(key));
+        auto done = co_await remove_saved_object(deps_.store, std::move(key));
+        if (done && id.index == 0)
+          done = co_await deps_.store.remove_finished(prefix_ + replaced_settings_key(id.topic_id));
         stays = !done.has_value();
         if (stays && done.error().cause == io::ObjectError::Cause::locked) {
           is_locked = true;
@@ -349,6 +403,10 @@ io::Task<void> CatalogWriter::save_groups(TopicPartition offsets) {
     co_return;
   }
   if (is_current(written, checksum) || !guard().may_save()) co_return;
+  if (!written.has_value()) {
+    const auto kept = co_await keep_other_offsets(deps_.store, prefix_, offsets, deps_.image);
+    if (!kept && !has_succeeded(offsets, kept, "offsets of groups")) co_return;
+  }
   written.reset();
   const Content content{std::move(key), checksum,
                         [&entries](std::int64_t saved_ms) { return encode_saved_groups(entries, saved_ms); }};

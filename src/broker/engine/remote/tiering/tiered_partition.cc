@@ -109,7 +109,15 @@ api::ReplicaFault TieredPartition::fault() const {
       now - stats_.failing_since.value_or(now) >= tiering_failure_tolerance ||
       (role_.kind != Kind::follower && shared_.claims.unclaimed_since().has_value()) ||
       std::max(findings_.failed_audits, findings_.failed_confirmations) >= Findings::failures_per_fault;
-  return is_failing ? Fault::store_failing : Fault::none;
+  if (is_failing) return Fault::store_failing;
+  // Until the metadata is loaded, closed segments are neither uploaded nor, if they are remote, read.
+  const bool lacks_index = role_.kind == Kind::leader && shared_.metadata.find_index(name_.id) == nullptr;
+  const Partition* partition = lacks_index ? find_online(shared_.replicas, name_.id) : nullptr;
+  if (partition == nullptr) return Fault::none;
+  const LogStore& store = partition->store();
+  const bool depends_on_it =
+      store.start() < store.local_start() || store.closed_segment_at(store.local_start()).has_value();
+  return depends_on_it ? Fault::unchecked : Fault::none;
 }
 
 std::optional<tiering::LeaderLog> TieredPartition::replica_log() const {
@@ -246,6 +254,9 @@ io::Task<void> TieredPartition::run() {
     co_await shared_.reactor.sleep_until(shared_.reactor.now() + pause);
   }
   note_success();
+  // The first audit does not wait for the next task interval.
+  if (next_audit_ == Instant() && audit_->size() == 0 && replica_log().has_value() && !index().finished().empty())
+    audit_->spawn(audit());
 }
 
 void TieredPartition::note_success() {
