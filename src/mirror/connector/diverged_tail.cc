@@ -123,6 +123,12 @@ kafka::Result<std::set<std::string>> rewind_groups(kafka::Admin& target, const k
     for (const auto& [partition, entry] : current.value_or(mirroring::GroupOffsets()))
       if (const auto end = ends.find(partition); end != ends.end() && entry.offset > end->second)
         beyond[partition] = {end->second, entry.metadata};
+    // A share group may have acknowledged offsets of the tail, which other records will get. A commit removes that.
+    if (current && mirroring::is_share_group(group)) {
+      HW_ASSIGN(beyond, mirroring::read_positions(target, group, ends));
+      std::erase_if(beyond, [&](const auto& entry) { return !ends.contains(entry.first); });
+      for (auto& [partition, entry] : beyond) entry.offset = std::min(entry.offset, ends.at(partition));
+    }
     const auto outcome =
         current ? mirroring::commit_positions(target, group, beyond) : std::unexpected(current.error());
     if (!outcome && !mirroring::is_denied(outcome.error())) return std::unexpected(outcome.error());

@@ -56,6 +56,10 @@ class TwoSites(unittest.TestCase):
     def create(self, name: str, *words: str, status: int = 0) -> str:
         return self.command(self.b, "create", name, "--source", self.a.file, "--topics", name, "--groups", f"{name}-.*", *QUICK, *words, status=status)
 
+    def fail_over(self, name: str) -> None:
+        self.command(self.b, "status", name, "--wait")
+        self.command(self.b, "failover", name, "--yes")
+
     def fail_back(self, name: str, *words: str, status: int = 0) -> str:
         return self.command(self.b, "failback", name, "--to-url", self.a.worker.url, "--source", self.b.file, *words, status=status)
 
@@ -80,16 +84,18 @@ class TwoSites(unittest.TestCase):
     def test_after_a_drill_the_copy_continues_and_what_it_wrote_is_set_aside_on_request(self) -> None:
         self.a.create("drill")
         self.a.write("drill", *"abc")
+        self.a.commit("drill-both", "drill", {0: 1})
         self.start("drill")
-        self.command(self.b, "failover", "drill", "--yes")
+        self.fail_over("drill")
         self.a.write("drill", "d")
         self.assertIn("Restarted mirror 'drill' with 1 topic", self.create("drill", "--replace"))
         self.wait_until_equal("drill")
         self.assertEqual(self.b.set_aside("drill"), b"")
 
-        self.command(self.b, "failover", "drill", "--yes")
+        self.fail_over("drill")
         self.b.write("drill", "rehearsed", "too")
-        self.b.commit("drill-only", "drill", {0: 6})
+        for group in ("drill-only", "drill-both"):
+            self.b.commit(group, "drill", {0: 6})
         self.a.write("drill", "e")
         self.assertRegex(self.create("drill", "--replace", status=1), r"(?s)offsets 4 to 5 of drill-0.*--set-aside.*was not changed")
         self.b.write("drill", "still writable")
@@ -97,6 +103,7 @@ class TwoSites(unittest.TestCase):
         self.wait_until_equal("drill")
         self.assertEqual((self.b.values("drill"), self.b.offsets("drill-only")), ([*"abcde"], {0: 4}))
         self.assertRegex(self.b.set_aside("drill"), b"(?s)rehearsed.*too.*still writable")
+        self.b.wait_for_offsets("drill-both", {0: 1})
 
     def test_a_drill_may_purge_a_repartition_topic_and_compact_a_changelog(self) -> None:
         purged, table = "app-by-key-repartition", "app-counts-changelog"
@@ -116,7 +123,7 @@ class TwoSites(unittest.TestCase):
         self.addCleanup(self.b.worker.delete, path_of("app"))
         for topic in (purged, table):
             self.wait_until_equal(topic)
-        self.command(self.b, "failover", "app", "--yes")
+        self.fail_over("app")
         for value in ("consumed", "unread"):
             self.b.write(purged, value)
         self.b.delete_records(purged, 3)
@@ -133,7 +140,7 @@ class TwoSites(unittest.TestCase):
         self.a.write("anew", *"abc")
         self.start("anew")
         for own in ([], ["own"]):
-            self.command(self.b, "failover", "anew", "--yes")
+            self.fail_over("anew")
             self.command(self.b, "delete", "anew", "--yes")
             self.a.write("anew", "more")
             if own:
@@ -147,7 +154,7 @@ class TwoSites(unittest.TestCase):
         self.a.create("aborted")
         self.a.write("aborted", "a")
         self.start("aborted")
-        self.command(self.b, "failover", "aborted", "--yes")
+        self.fail_over("aborted")
         producer = self.producer(self.a, "aborted")
         self.assertEqual((producer.put("aborted", 0, [b"never"]), producer.end(False)), (0, 0))
         until(PATIENCE, "the marker", lambda: self.a.range("aborted") == (0, 3))
