@@ -150,9 +150,8 @@ class Decision {
       find(Kind::sound, Cause::first_segment_missing);
       verdict_.offset = *base;
       // An empty segment keeps the start, so that followers do not delete those records too, and is repaired like any
-      // other that ends early. Without a copy that would only hide the rest of the log. A compacted log is the
-      // exception: its readers need all of it.
-      if (!plan_.is_only_replica || evidence_.is_tiered || evidence_.is_compacted) add(Action::create_first_segment);
+      // other that ends early. Without a copy, it is reported until a backup fills it or its loss is accepted.
+      add(Action::create_first_segment);
     }
     if (!start.orphans.empty()) add(Action::remove_orphans);
   }

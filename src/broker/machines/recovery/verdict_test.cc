@@ -49,12 +49,12 @@ TEST_CASE("a last batch that skips the high watermark is damaged, and is left fo
   CHECK(verdict.known_end == 13);
 }
 
-TEST_CASE("a missing first segment is replaced only if a copy may exist or readers need all of the log") {
+TEST_CASE("a missing first segment is replaced, also in the only replica") {
   LogEvidence evidence{.plan = {.was_closed_cleanly = true, .finds_losses = true, .protected_start = 0},
                        .start = StartEvidence{.first_segment = 500, .first_epoch_start = 0}};
   CHECK(decide(evidence).actions == Actions{Action::create_first_segment});
   evidence.plan.is_only_replica = true;
-  CHECK(decide(evidence).actions.empty());
+  CHECK(decide(evidence).actions == Actions{Action::create_first_segment});
   CHECK(decide(evidence).cause == Cause::first_segment_missing);
   evidence.is_compacted = true;
   evidence.start->orphans = {0};

@@ -45,10 +45,9 @@ std::string describe_missing_folder(const Verdict& verdict, std::string_view pat
 std::string describe_missing_segment(const LogEvidence& evidence, const Verdict& verdict, std::string_view path) {
   const Offset first = evidence.start->first_segment.value_or(0);
   const Offset from = std::max({verdict.offset, verdict.local_start, evidence.start->first_epoch_start.value_or(0)});
-  const bool is_replaced = std::ranges::find(verdict.actions, Action::create_first_segment) != verdict.actions.end();
-  return fmt::format("{}/{:020}.log is missing, with offsets {} to {}; {}", path, verdict.offset, from, first - 1,
-                     is_replaced ? "an empty segment takes its place until it is repaired"
-                                 : fmt::format("there is no other replica, so the log now starts at offset {}", first));
+  return fmt::format(
+      "{}/{:020}.log is missing, with offsets {} to {}; an empty segment takes its place until it is repaired", path,
+      verdict.offset, from, first - 1);
 }
 
 }  // namespace

@@ -112,7 +112,11 @@ io::Task<io::IoResult<std::int64_t>> LogStore::newest_in(Segment& segment) {
     segment.largest_is_counted = true;
   }
   if (segment.largest.timestamp >= 0) co_return segment.largest.timestamp;
-  const auto modified = co_await modified_at(segment);
+  // A new file without records stands for a lost segment. It must not hold back the expiry of the later ones.
+  Segment* const next = segment.size <= records::batch_header_size ? segment_after(segment.base) : nullptr;
+  Segment& timed = next != nullptr && next->on_disk && segment.extent == Segment::Extent::unknown ? *next : segment;
+  const Segment::Pin pin(timed);
+  const auto modified = co_await modified_at(timed);
   if (!modified.has_value()) co_return std::unexpected(modified.error());
   co_return modified->ms;
 }
