@@ -20,6 +20,10 @@ namespace {
 
 using SavedEntry = tiered::SavedGroupOffsets::Entry;
 
+void keep_later(SavedEntry& known, const SavedEntry& other) {
+  if (known.saved_ms <= other.saved_ms) known = other;
+}
+
 // Replays one partition of `__consumer_offsets`, for one topic.
 class OffsetsReplay {
  public:
@@ -36,7 +40,7 @@ class OffsetsReplay {
 
   void add_to(FoundOffsets& found) const {
     for (const auto& [place, commit] : committed_)
-      if (commit.entry.has_value()) found[place.first][place.second] = *commit.entry;
+      if (commit.entry.has_value()) keep_later(found[place.first][place.second], *commit.entry);
   }
 
  private:
@@ -74,12 +78,12 @@ class OffsetsReplay {
   std::map<ProducerId, Commits> pending_;
 };
 
-// False if the backups lack all or a part of the partition.
-Result<bool> replay_offsets(const OriginalTopic& original, const tiering::NamedPartition& partition,
-                            FoundOffsets& found) {
+// False if the backup lacks all or a part of the partition.
+Result<bool> replay_offsets(const OriginalTopic& original, const Backup* backup,
+                            const tiering::NamedPartition& partition, FoundOffsets& found) {
   PartitionHistory history(Compaction::possible);
   Findings findings;
-  if (add_backup_copies(original.backups, partition, history, findings).empty()) return false;
+  if (add_backup_copies({&backup, 1}, partition, history, findings).empty()) return false;
   HW_TRY(history.make_plan());
   for (;;) {
     OffsetsReplay replay(original);
@@ -103,8 +107,14 @@ Result<FoundOffsets> find_group_offsets(const Sources& sources, const OriginalTo
   if (offsets != nullptr) {
     std::size_t lacking = 0;
     for (const auto& [index, partition] : offsets->partitions) {
-      HW_ASSIGN(const bool is_complete, replay_offsets(original, {offsets->name, {offsets->id, index}}, found));
-      if (!is_complete) ++lacking;
+      // One by one, from the oldest on: a group that was deleted or has expired since then comes back too.
+      bool is_in_any = false;
+      for (auto backup = original.backups.rbegin(); backup != original.backups.rend(); ++backup) {
+        HW_ASSIGN(const bool is_complete,
+                  replay_offsets(original, *backup, {offsets->name, {offsets->id, index}}, found));
+        is_in_any = is_in_any || is_complete;
+      }
+      if (!is_in_any) ++lacking;
     }
     if (lacking > 0)
       findings.notes.push_back(fmt::format(
@@ -116,8 +126,7 @@ Result<FoundOffsets> find_group_offsets(const Sources& sources, const OriginalTo
     for (const auto& [object, damage] : saved.objects)
       if (damage.has_value()) findings.notes.push_back("offsets of groups may be missing or outdated: " + *damage);
     for (const auto& [group, entries] : saved.by_topic[original.id])
-      for (const auto& [index, entry] : entries)
-        if (SavedEntry& known = found[group][index]; known.saved_ms <= entry.saved_ms) known = entry;
+      for (const auto& [index, entry] : entries) keep_later(found[group][index], entry);
   }
   if (found.empty())
     findings.notes.emplace_back("no copy has offsets of groups, so consumers start as their auto.offset.reset says");

@@ -6,10 +6,12 @@
 #include <utility>
 
 #include "broker/machines/log/batch_facts.h"
+#include "cli/framework/console.h"
 #include "cli/restore/batch_records.h"
 #include "cli/tiered/commands.h"
 #include "client/admin/copies.h"
 #include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
 #include "common/foundation/crypto/crc32c.h"
 
 namespace highwater::tools::topic_restore {
@@ -19,6 +21,8 @@ using AppendOutcome = admin::MirrorAppended::Outcome;
 
 constexpr std::int32_t comparison_fetch_bytes = 1 << 20;
 constexpr std::size_t append_bytes = std::size_t{4} << 20;
+constexpr Duration first_notice_delay = Duration::from_seconds(2);
+constexpr Duration notice_interval = Duration::from_seconds(15);
 constexpr Offset gap_step = admin::gap_max / 4;
 
 // Nothing unless a batch begins at `offset`, or the last one ends before it.
@@ -104,16 +108,26 @@ admin::Result<admin::MirrorAppended> LogAppender::send(Slice batches) {
   return std::move(results.at(partition_.name));
 }
 
-Result<void> LogAppender::wait_to_retry(const admin::Result<admin::MirrorAppended>& answer, Attempts& attempts) const {
+Result<void> LogAppender::wait_to_retry(const admin::Result<admin::MirrorAppended>& answer, Attempts& attempts) {
   const std::string name = partition_.name.text();
   if (answer && answer->outcome == AppendOutcome::not_supported)
     return failure(fmt::format("broker {}, which leads {}, is not a Highwater broker", answer->leader, name));
-  if ((answer || admin::is_retriable_mirror_error(answer.error())) && attempts.again()) return {};
+  std::string cause;
+  if (!answer)
+    cause = fmt::format("{} cannot be written: {}", name,
+                        tiered::failure_of(partition_.session.refusal(answer.error(), "produce")).text);
+  if ((answer || admin::is_retriable_mirror_error(answer.error())) && attempts.again()) {
+    const Instant now = partition_.session.reactor().now();
+    if (!next_notice_.has_value()) next_notice_ = now + first_notice_delay;
+    if (now < *next_notice_) return {};
+    next_notice_ = now + notice_interval;
+    complain("Trying again: {}\n", printable(answer ? "the leader of " + name + " is not ready" : cause));
+    return {};
+  }
   if (answer)
     return failure(fmt::format("broker {}, which leads {}, has other settings of the topic than the command has set",
                                answer->leader, name));
-  return failure(fmt::format("{} cannot be written: {}", name,
-                             tiered::failure_of(partition_.session.refusal(answer.error(), "produce")).text));
+  return failure(std::move(cause));
 }
 
 Result<Offset> LogAppender::open() {
@@ -152,6 +166,7 @@ Result<void> LogAppender::append(const Slice& batches, Offset end) {
     }
     HW_TRY(wait_to_retry(answer, attempts));
   }
+  next_notice_.reset();
   point_.end = end;
   point_.position = std::max(point_.position, end);
   return {};

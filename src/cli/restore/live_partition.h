@@ -88,13 +88,14 @@ class LogAppender {
   Result<void> flush();
   Result<void> skip_far_to(Offset offset);
   Result<void> append(const Slice& batches, Offset end);
-  Result<void> wait_to_retry(const admin::Result<admin::MirrorAppended>& answer, Attempts& attempts) const;
+  Result<void> wait_to_retry(const admin::Result<admin::MirrorAppended>& answer, Attempts& attempts);
 
   LivePartition partition_;
   std::string lock_;
   admin::CopyPoint point_;
   std::vector<std::uint8_t> pending_;
   Offset pending_end_ = 0;
+  std::optional<Instant> next_notice_;  // while appends fail
 };
 
 }  // namespace highwater::tools::topic_restore

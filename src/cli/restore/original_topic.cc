@@ -97,7 +97,11 @@ Result<backup::FolderCopy> describe_partition(const Backup& one, std::size_t dir
   return found;
 }
 
-std::string place_in_bucket(const Sources& sources) { return sources.bucket->store().name_of(sources.prefix); }
+std::string place_in_bucket(const Sources& sources) {
+  const bool may_lack_slash = !sources.prefix.empty() && !sources.prefix.ends_with('/');
+  return sources.bucket->store().name_of(sources.prefix) +
+         (may_lack_slash ? " (a prefix includes its final slash)" : "");
+}
 
 std::unexpected<Failure> no_such_topic(const Sources& sources, const std::string& name, std::optional<Uuid> id) {
   std::vector<std::string> places;

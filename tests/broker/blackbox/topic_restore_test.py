@@ -1,6 +1,7 @@
 """`highwater topic restore` on a node that runs alone, and the other commands of docs/recovery.md that bring a partition back."""
 
 import json
+import os
 import shutil
 import subprocess
 import time
@@ -16,7 +17,7 @@ from tests.harness.faults import damage
 from tests.harness.node import Node
 from tests.harness.paths import BINARY
 from tests.harness.storage.tiered_restore import committed_offset, rows_of, saved_objects, shown
-from tests.harness.storage.tiering import EARLIEST, LATEST, TIERED_TOPIC, Partition, intervals
+from tests.harness.storage.tiering import EARLIEST, LATEST, TIERED_TOPIC, FetchError, Partition, intervals
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.group_client import ClassicMember, Speaker, commit, gather
 from tests.harness.wire.kafka_wire import Connection, delete_records, record_batch
@@ -155,7 +156,10 @@ class FromBackups(RestoreTest):
     def test_copies_fill_each_others_damage_but_other_topics_and_clusters_are_never_mixed(self) -> None:
         self.log().create(SMALL_SEGMENTS)
         self.write(10)
+        with closing(Speaker(self.node.port)) as speaker:
+            commit(speaker, "gone", {TOPIC: {0: 3}})
         older = self.back_up("older")
+        self.assertEqual(run("group", "delete", "gone", "-b", self.node.bootstrap).returncode, 0)
         self.write(10)
         damage.flip([(str(Path(self.back_up(), "dir-0", "orders-0", f"{6:020}.log")), 800, 0)])
         self.delete_topic()
@@ -165,6 +169,7 @@ class FromBackups(RestoreTest):
         self.assertEqual(list(shown(self.log(0, "rest"))), records(range(7), range(8, 20)))
         self.restore("--backup", self.backup, "--backup", older, "--to", "whole")
         self.assertEqual(list(shown(self.log(0, "whole"))), records(range(20)))
+        self.assertEqual(committed_offset(self.log(0, "whole"), "gone"), (3, ""))
 
         self.log().create({})
         self.write(12, time_ms=int(time.time() * 1000) - HOUR_MS)
@@ -212,6 +217,34 @@ class FromBackups(RestoreTest):
             self.assertEqual(list(shown(self.log(3))), expected)
             self.assertEqual(self.log(3).offset(now + 13), 7 if block == page.FILL_FROM_BACKUP else 12)
 
+    def test_a_lost_first_segment_is_reported_until_it_is_filled_given_up_or_expired(self) -> None:
+        self.node.add_settings({"log.initial.task.delay.ms": 0, "log.retention.check.interval.ms": 50})
+        self.log().create(SMALL_SEGMENTS, [[1]] * 4)
+        self.write(14, 3, int(time.time() * 1000) - 2 * HOUR_MS)
+        self.back_up()
+
+        def status() -> subprocess.CompletedProcess[str]:
+            done: subprocess.CompletedProcess[str] = run("status", "-b", self.node.bootstrap, "-o", "json")
+            return done
+
+        for block, expected in [(page.FILL_FROM_BACKUP, records(range(14))), (page.ACCEPT_LOSS, records(range(6, 14)))]:
+            self.assertEqual(self.node.stop(), 0)
+            for path in Path(self.data, "orders-3").glob(f"{0:020}.*"):
+                path.unlink()
+            for _ in range(2):
+                self.node.start()
+                until(PATIENCE, "the finding", lambda: "no_good_copy" in status().stdout)
+                self.assertRaises(FetchError, self.log(3).fetch, 0)
+                self.assertEqual(self.node.stop(), 0)
+            self.assertEqual(run("backup", "-c", self.node.config, f"{self.backup}-{len(expected)}").returncode, 2)
+            self.shell(block)
+            self.node.start()
+            until(PATIENCE, "a healthy node", lambda: status().returncode == 0)
+            self.assertEqual(list(shown(self.log(3))), expected)
+        os.utime(damage.segments(self.node, "orders-3")[1], (time.time() - 7200,) * 2)
+        self.log().configure({"retention.ms": HOUR_MS})
+        until(PATIENCE, "the expiry", lambda: self.log(3).offset(EARLIEST) >= 12)
+
 
 class FromBackupsAndBucket(RestoreTest):
     def settings(self) -> dict[str, object]:
@@ -229,6 +262,7 @@ class FromBackupsAndBucket(RestoreTest):
         self.log().configure({"local.retention.bytes": -2, "remote.log.copy.disable": "true"})
         options = ("--backup", self.backup, "--to", "copy", "--set", "remote.storage.enable=false")
         self.not_restored("no copy has offsets 0 to 11", *options)
+        self.not_restored("includes its final slash", *options, "-c", self.node.config, "--from-prefix", "old")
         ((result, first, last),) = self.restore(*options, "-c", self.node.config)
         self.assertEqual((result, first), ("restored", 0))
         self.assertIn(last, (23, 25))  # local retention may have closed the last segment
