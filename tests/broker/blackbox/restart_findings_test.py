@@ -61,7 +61,7 @@ class RestartFindings(NodeTest):
     def test_damage_is_remembered_until_the_segment_is_sound_again(self):
         self.start({"highwater.scrub.bytes.per.second": 0}, {"internal.segment.bytes": 3000}, [record_batch([bytes(500)])] * 20)
         self.node.stop()
-        segment, note = Path(damage.segments(self.node, "t-0")[0]), Path(self.data, "t-0", "highwater-damaged")
+        segment, manifest = Path(damage.segments(self.node, "t-0")[0]), Path(self.data, "highwater-replicas")
         sound = segment.read_bytes()
         segment.write_bytes(sound[:200] + b"!" + sound[201:])
         self.restart()
@@ -70,10 +70,13 @@ class RestartFindings(NodeTest):
         self.restart()
         self.assertNotEqual(self.status().returncode, 0)
         until(PATIENCE, "the finding", lambda: "no_good_copy" in self.status().stdout)
+        done = run("backup", "-c", self.node.config, "--copy", f"{self.folder}/backup")
+        self.assertEqual(done.returncode, 2, done.stdout + done.stderr)
         self.node.stop()
         segment.write_bytes(sound)
         self.restart()
-        until(PATIENCE, "a healthy node", lambda: self.status().returncode == 0 and not note.exists())
+        until(PATIENCE, "a healthy node", lambda: self.status().returncode == 0)
+        until(PATIENCE, "the end of the note", lambda: re.findall(rb"(?m)^damaged t-0(.*)$", manifest.read_bytes())[-1:] in ([], [b""]))
         self.assertEqual(len(self.log.values()), 20)
 
     def test_a_start_ten_days_after_the_last_run_lets_only_older_records_expire(self):

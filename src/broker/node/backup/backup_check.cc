@@ -10,10 +10,10 @@
 #include <string_view>
 #include <utility>
 
+#include "broker/engine/log/dirs/directory_manifest.h"
 #include "broker/engine/log/dirs/replica_list.h"
 #include "broker/engine/log/integrity/batch_rules.h"
 #include "broker/engine/log/storage/checkpoint_text.h"
-#include "broker/engine/log/storage/damage_note.h"
 #include "broker/engine/log/storage/file_names.h"
 #include "broker/engine/log/storage/segment_extents.h"
 #include "broker/engine/log/storage/tiered_log.h"
@@ -43,6 +43,7 @@ struct RootEvidence {
   engine::OffsetsByName starts;  // of those that start above their first segment or, with knows_starts, above 0
   bool knows_starts = false;
   engine::OffsetsByName compacted;
+  engine::DamagedSegments damaged;
 };
 
 struct StoredLog {
@@ -134,7 +135,11 @@ class BackupCheck {
     RootEvidence& root = roots_[file.directory];
     HW_ASSIGN(const std::string text, text_of(file));
     const std::string& name = file.path;
-    if (name == engine::replica_list_name) root.replicas = engine::parse_replica_list(text);
+    if (name == engine::replica_list_name) {
+      engine::DirectoryManifest manifest = engine::parse_directory_manifest(text);
+      root.replicas = std::move(manifest.replicas);
+      root.damaged = std::move(manifest.damaged);
+    }
     engine::OffsetsByName* kept = nullptr;
     if (name == engine::recovery_point_checkpoint_name || name == engine::high_watermark_checkpoint_name)
       kept = &root.ends;
@@ -257,7 +262,7 @@ class BackupCheck {
       const bool is_last = std::next(at) == log.segments.end();
       const Offset next = is_last ? INT64_MAX : std::next(at)->first;
       // The last one was just copied, so reading it at most doubles the time of a backup.
-      if (!is_last && depth_ == CheckDepth::known && !log.others.contains(engine::damage_note_name)) {
+      if (!is_last && depth_ == CheckDepth::known && !roots_[log.directory].damaged.contains(name)) {
         checked.pieces.push_back({base, next});
         continue;
       }

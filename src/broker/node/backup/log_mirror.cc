@@ -9,7 +9,6 @@
 
 #include "broker/engine/log/dirs/folder_evidence.h"
 #include "broker/engine/log/storage/checkpoint_text.h"
-#include "broker/engine/log/storage/damage_note.h"
 #include "broker/engine/log/storage/file_names.h"
 #include "broker/engine/log/storage/segment_extents.h"
 #include "broker/engine/log/storage/tiered_log.h"
@@ -35,8 +34,7 @@ bool belongs_to(const Segments& segments, const std::string& name) {
   constexpr std::array fixed{engine::partition_metadata_name, engine::epoch_checkpoint_name,
                              engine::suspect_marker_name,     engine::extents_name,
                              engine::local_start_name,        engine::recovery_point_checkpoint_name,
-                             engine::refusal_note_name,       engine::damage_note_name,
-                             std::string_view("quorum-state")};
+                             engine::refusal_note_name,       std::string_view("quorum-state")};
   if (std::ranges::find(fixed, name) != fixed.end() || engine::parse_snapshot_file_name(name).has_value()) return true;
   const auto parsed = engine::parse_offset_file_name(name);
   if (!parsed.has_value() || !segments.contains(parsed->offset)) return false;

@@ -48,7 +48,9 @@ Result<void> RootFiles::read_after_logs() {
                                       engine::protected_starts_name, engine::log_start_checkpoint_name})
     HW_TRY(read_checkpoint(name));
   HW_ASSIGN(const auto list, read_whole(engine::join_path(source_, engine::replica_list_name)));
-  replicas_ = engine::parse_replica_list(list.value_or(""));
+  engine::DirectoryManifest manifest = engine::parse_directory_manifest(list.value_or(""));
+  replicas_ = std::move(manifest.replicas);
+  damaged_ = std::move(manifest.damaged);
   return {};
 }
 
@@ -69,6 +71,7 @@ void RootFiles::note_cut(const LogName& log, Offset segment, Offset end) {
 
 void RootFiles::note_new(const LogName& log) {
   for (auto& [name, offsets] : checkpoints_) offsets.erase(log);
+  damaged_.erase(log);
 }
 
 Result<void> RootFiles::write(const std::string& target, std::size_t directory, std::vector<StoredFile>& files) const {
@@ -85,6 +88,8 @@ Result<void> RootFiles::write(const std::string& target, std::size_t directory, 
     contents[engine::replica_list_name] = engine::replica_list_text(replicas_);
   for (const TopicPartition& lost : replicas_.journaled)
     contents[engine::replica_list_name] += engine::journaled_replica_line(lost);
+  if (!damaged_.empty())
+    contents[engine::replica_list_name] = engine::directory_manifest_text(replicas_, {}, {}, damaged_);
   for (const auto& [name, content] : contents) {
     HW_TRY(write_whole(engine::join_path(target, name), content));
     files.push_back({directory, std::string(name), content.size(), crypto::crc32c(as_bytes(content)), -1});

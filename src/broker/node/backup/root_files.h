@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/engine/log/dirs/directory_manifest.h"
 #include "broker/engine/log/dirs/replica_list.h"
 #include "broker/engine/log/storage/checkpoint_text.h"
 #include "broker/node/backup/manifest.h"
@@ -41,6 +42,7 @@ class RootFiles {
   std::string source_;
   std::map<std::string_view, engine::OffsetsByName> checkpoints_;  // by file name
   engine::ReplicaList replicas_;
+  engine::DamagedSegments damaged_;
 };
 
 }  // namespace highwater::node::backup

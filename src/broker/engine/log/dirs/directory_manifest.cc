@@ -15,6 +15,8 @@ namespace {
 constexpr std::string_view closed_key = "closed";
 constexpr std::string_view unopened_key = "unopened";
 constexpr std::string_view clock_key = "clock";
+constexpr std::string_view damaged_key = "damaged";
+constexpr std::string_view removed_key = "removed";
 constexpr std::string_view every_folder = "*";
 
 std::string_view key_of(OffsetCopy copy) { return copy == OffsetCopy::log_starts ? "start" : "compacted"; }
@@ -49,6 +51,14 @@ void read_closed_line(std::string_view line, ClosedLogs& closed) {
     closed.insert_or_assign(std::string(folder), ClosedLog{*last_segment, *last_segment_bytes, *bytes, *stable_end});
 }
 
+void read_damaged_line(std::string_view line, DamagedSegments& damaged) {
+  auto name = parse_partition_directory(take_word(line));
+  if (!name.has_value()) return;
+  const std::pair key(std::move(name->topic), name->index);
+  damaged.erase(key);
+  while (const auto base = whole_number<Offset>(take_word(line))) damaged[key].push_back(*base);
+}
+
 // Every line of `block` is complete.
 void read_block(std::string_view block, DirectoryManifest& manifest) {
   while (!block.empty()) {
@@ -56,6 +66,8 @@ void read_block(std::string_view block, DirectoryManifest& manifest) {
     block.remove_prefix(line.size() + 1);
     const std::string_view key = take_word(line);
     if (key == closed_key) read_closed_line(line, manifest.closed);
+    if (key == damaged_key) read_damaged_line(line, manifest.damaged);
+    if (key == removed_key) read_damaged_line(line.substr(line.find(' ') + 1), manifest.damaged);
     if (key == unopened_key) manifest.unopened.emplace(line);
     if (key == key_of(OffsetCopy::log_starts)) read_offset_line(line, manifest.copies.log_starts);
     if (key == key_of(OffsetCopy::compacted)) read_offset_line(line, manifest.copies.compacted);
@@ -80,12 +92,16 @@ DirectoryManifest parse_directory_manifest(std::string_view text) {
   return manifest;
 }
 
-std::string directory_manifest_text(const ReplicaList& replicas, const OffsetCopies& copies, std::string_view clock) {
+std::string directory_manifest_text(const ReplicaList& replicas, const OffsetCopies& copies, std::string_view clock,
+                                    const DamagedSegments& damaged) {
   std::string text = replica_list_text(replicas);
   if (!clock.empty()) text += clock_line(clock);
   for (const TopicPartition& partition : replicas.journaled) text += journaled_replica_line(partition);
   if (copies.log_starts.has_value()) text += copy_lines(OffsetCopy::log_starts, *copies.log_starts);
   if (copies.compacted.has_value()) text += copy_lines(OffsetCopy::compacted, *copies.compacted);
+  for (const auto& [name, segments] : damaged)
+    if (!segments.empty() && replicas.find(name.first, name.second).has_value())
+      text += damaged_line(name.first, name.second, segments);
   text += block_checksum_line(text);
   return text;
 }
@@ -133,6 +149,12 @@ std::string change_lines(OffsetCopy copy, const OffsetsByName& before, const Off
 void add_closed_line(std::string& lines, std::string_view topic, std::int32_t index, const ClosedLog& log) {
   fmt::format_to(std::back_inserter(lines), "{} {}-{} {} {} {} {}\n", closed_key, topic, index, log.last_segment,
                  log.last_segment_bytes, log.bytes, log.stable_end);
+}
+
+std::string damaged_line(std::string_view topic, std::int32_t index, const std::vector<Offset>& segments) {
+  std::string line = fmt::format("{} {}-{}", damaged_key, topic, index);
+  for (const Offset base : segments) fmt::format_to(std::back_inserter(line), " {}", base);
+  return line + "\n";
 }
 
 std::string unopened_line(std::string_view topic, std::int32_t index) {

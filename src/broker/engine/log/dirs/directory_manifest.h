@@ -3,11 +3,13 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
 #include <string_view>
 #include <unordered_map>
+#include <vector>
 
 #include "broker/engine/log/dirs/closed_log.h"
 #include "broker/engine/log/dirs/replica_list.h"
@@ -25,11 +27,15 @@ struct OffsetCopies {
 
 using ClosedLogs = std::unordered_map<std::string, ClosedLog>;  // by the name of the folder
 
+// The base offsets of the segments that are known to be damaged, by topic and partition.
+using DamagedSegments = std::map<OffsetsByName::key_type, std::vector<Offset>>;
+
 struct DirectoryManifest {
   ReplicaList replicas = {};
   OffsetCopies copies = {};
   ClosedLogs closed = {};
   std::set<std::string> unopened = {};  // the folders that a stop without a marker has not closed
+  DamagedSegments damaged = {};
 };
 
 // If a checksum is wrong, only `replicas` is filled. A last block without a checksum is an interrupted write, and
@@ -37,7 +43,7 @@ struct DirectoryManifest {
 DirectoryManifest parse_directory_manifest(std::string_view text);
 // One block with its checksum, as a running broker has it: without the lines of a clean stop.
 std::string directory_manifest_text(const ReplicaList& replicas, const OffsetCopies& copies,
-                                    std::string_view clock = {});
+                                    std::string_view clock = {}, const DamagedSegments& damaged = {});
 // The text of the last clock line whose block has a valid checksum, or none. It reads no other line.
 std::string clock_of_manifest(std::string_view text);
 std::string clock_line(std::string_view clock);
@@ -46,6 +52,8 @@ std::string clock_line(std::string_view clock);
 std::string copy_lines(OffsetCopy copy, const OffsetsByName& offsets);
 std::string change_lines(OffsetCopy copy, const OffsetsByName& before, const OffsetsByName& after);
 void add_closed_line(std::string& lines, std::string_view topic, std::int32_t index, const ClosedLog& log);
+// Replaces the earlier line of that log.
+std::string damaged_line(std::string_view topic, std::int32_t index, const std::vector<Offset>& segments);
 std::string unopened_line(std::string_view topic, std::int32_t index);
 
 }  // namespace highwater::engine

@@ -59,6 +59,21 @@ TEST_CASE("the last clock line with a valid checksum counts") {
   }
 }
 
+TEST_CASE("the last line of damaged segments counts, until its replica is removed") {
+  const ReplicaList list{7, {{{"t", 0}, manifest_topic_id}, {{"t", 1}, manifest_topic_id}}};
+  const DamagedSegments both{{{"t", 0}, {0, 8}}, {{"t", 1}, {4}}};
+  DamagedSegments with_unlisted = both;
+  with_unlisted[{"gone", 0}] = {3};
+  const std::string text = directory_manifest_text(list, {}, {}, with_unlisted);
+  const auto after = [&text](const std::string& lines) {
+    return parse_directory_manifest(text + lines + block_checksum_line(lines)).damaged;
+  };
+  CHECK(parse_directory_manifest(text).damaged == both);
+  CHECK(parse_replica_list(text).topic_ids == list.topic_ids);
+  CHECK(after(damaged_line("t", 0, {8}) + damaged_line("t", 1, {})) == DamagedSegments{{{"t", 0}, {8}}});
+  CHECK(after(removed_replica_line("t", 0, manifest_topic_id)) == DamagedSegments{{{"t", 1}, {4}}});
+}
+
 TEST_CASE("a list of replicas without checksums counts as before") {
   const DirectoryManifest manifest = parse_directory_manifest(replica_list_text({7, {{{"t", 0}, manifest_topic_id}}}));
   CHECK(manifest.replicas.find("t", 0) == manifest_topic_id);

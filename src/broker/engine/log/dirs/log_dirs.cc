@@ -119,6 +119,7 @@ LogDirs::LogDirs(io::Reactor& reactor, Logger logger, std::vector<Directory> all
       checkpoints_(reactor, logger_, paths_of(all_), manifests_, offline_),
       unopened_lines_(all_.size()),
       clocks_(all_.size()),
+      damaged_(all_.size()),
       tasks_(reactor.ready()) {
   for (const Directory& directory : all_) manifests_.emplace_back(reactor, directory.path);
 }
@@ -175,6 +176,7 @@ io::Task<Result<std::optional<BrokerEpoch>>> LogDirs::examine_run(std::size_t nu
   const auto list = co_await files.read_file(join_path(root, replica_list_name), replica_list_bytes_max);
   DirectoryManifest manifest = list.has_value() ? parse_directory_manifest(as_text(list->view())) : DirectoryManifest{};
   if (list.has_value()) clocks_[number] = clock_of_manifest(as_text(list->view()));
+  damaged_[number] = std::move(manifest.damaged);
   evidence.replicas = std::move(manifest.replicas);
   evidence.is_blank = !list.has_value() && list.error() == IoError::not_found;
   const std::string path = join_path(root, clean_shutdown_name);
@@ -308,6 +310,8 @@ void LogDirs::add_checkpointed(FoundLog& log) const {
   if (log.is_copy) return;
   log.recovery_point = find_offset(checkpoints.recovery_points.offsets, log).value_or(0);
   log.compacted_to = find_offset(checkpoints.compacted.offsets, log);
+  const DamagedSegments& damaged = damaged_[log.directory];
+  if (const auto known = damaged.find({log.topic, log.index}); known != damaged.end()) log.known_damage = known->second;
 }
 
 // A renamed folder does not count as missing: a topic deleted just before a crash keeps its checkpoint entry.
@@ -346,6 +350,12 @@ void LogDirs::note_created(const LogName& name, const Uuid& topic_id, Reply<io::
 
 void LogDirs::note_moved(const LogName& name, const Uuid& topic_id, Reply<io::Done> reply) {
   auto written = manifests_[name.directory].append(replica_list_line(name.topic, name.index, topic_id));
+  tasks_.spawn(reply_when_written(std::move(written), std::move(reply)));
+}
+
+void LogDirs::note_damage(const LogName& name, std::vector<Offset> segments, Reply<io::Done> reply) {
+  auto written = manifests_[name.directory].append(damaged_line(name.topic, name.index, segments));
+  if (!present_.empty()) damaged_[name.directory][{name.topic, name.index}] = std::move(segments);
   tasks_.spawn(reply_when_written(std::move(written), std::move(reply)));
 }
 
@@ -412,7 +422,8 @@ io::Task<Result<void>> LogDirs::write_run_files(std::size_t number, const Direct
   // The sync that follows the list persists their names too.
   const auto restored = co_await checkpoints_.restore_ends(number);
   if (!restored.has_value()) co_return restored;
-  std::string text = directory_manifest_text(list, checkpoints_.copies(number), clocks_[number]);
+  std::string text =
+      directory_manifest_text(list, checkpoints_.copies(number), clocks_[number], std::exchange(damaged_[number], {}));
   const auto replaced = co_await manifests_[number].replace(std::move(text));
   if (!replaced.has_value()) co_return std::unexpected(broken(join_path(root, replica_list_name), replaced.error()));
   for (const std::string_view name : {protected_starts_name, protected_compacted_name})

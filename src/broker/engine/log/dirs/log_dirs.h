@@ -52,6 +52,7 @@ struct FoundLog {
   std::optional<Uuid> listed_id;  // the topic id in the directory's list of replicas
   // Set if the last segment is as the manifest has it. `topic_id` is then the listed one, until confirm_topic_id().
   std::optional<ClosedLog> closed;
+  std::vector<Offset> known_damage;  // the segments that the manifest names
   // Evidence for the first verdict on the folder.
   bool is_unlisted = false;
   bool may_be_copied = false;  // unlisted, and from a directory that the broker no longer has
@@ -95,6 +96,8 @@ class LogDirs {
   void note_created(const LogName& name, const Uuid& topic_id, Reply<io::Done> reply);
   // The same for a folder that has come from another directory, but durably also during the start.
   void note_moved(const LogName& name, const Uuid& topic_id, Reply<io::Done> reply);
+  // Replies when the manifest durably names these segments of the log as damaged, and no others, or cannot be written.
+  void note_damage(const LogName& name, std::vector<Offset> segments, Reply<io::Done> reply);
   // Call when a replica is no longer assigned to this broker, so that it is new if it is assigned again.
   void note_removed(const std::string& topic, const TopicPartition& partition);
   // Call when every assigned replica is opened or deferred, and marked if it is suspect. Rewrites the lists of
@@ -148,6 +151,7 @@ class LogDirs {
   OffsetCheckpoints checkpoints_;
   std::vector<std::string> unopened_lines_;  // by directory
   std::vector<std::string> clocks_;          // likewise, as the last run has left them
+  std::vector<DamagedSegments> damaged_;     // by directory, until end_start()
   LostLogs lost_logs_;
   PreferredDirectories preferred_;
   std::vector<ReplicaList> present_;  // by directory, during the start: the logs that were found or created

@@ -51,6 +51,11 @@ class LogDirsProxy {
                                    target.note_moved(name, topic_id, std::move(reply));
                                  });
   }
+  io::Future<io::Done> note_damage(LogDirs::LogName name, std::vector<Offset> segments) {
+    return cores_.call<io::Done>(self_, 0,
+                                 [&target = directories_, name = std::move(name), segments = std::move(segments)](
+                                     Reply<io::Done> reply) { target.note_damage(name, segments, std::move(reply)); });
+  }
   io::Future<io::Done> note_unopened(LogDirs::LogName name) {
     return cores_.call<io::Done>(self_, 0, [&target = directories_, name = std::move(name)](Reply<io::Done> reply) {
       target.note_unopened(name);

@@ -22,7 +22,8 @@ struct ManifestRewrite {
   void run() {
     const DirectoryManifest manifest = parse_directory_manifest(as_text(old_text.view()));
     if (manifest.replicas.broker_epoch.has_value() && !manifest.replicas.stop.has_value())
-      text = directory_manifest_text(manifest.replicas, manifest.copies, clock_of_manifest(as_text(old_text.view())));
+      text = directory_manifest_text(manifest.replicas, manifest.copies, clock_of_manifest(as_text(old_text.view())),
+                                     manifest.damaged);
   }
 };
 

@@ -8,7 +8,6 @@
 #include <utility>
 
 #include "broker/engine/log/storage/checkpoint_text.h"
-#include "broker/engine/log/storage/damage_note.h"
 #include "broker/engine/log/storage/file_names.h"
 #include "broker/engine/log/storage/foreign_segment.h"
 #include "broker/engine/log/storage/producer_rebuild.h"
@@ -259,7 +258,6 @@ io::Task<Loaded<OpenReport>> LogLoader::load() {
     if (name.has_value() && (name->suffix != suffix::log || name->offset != 0)) store_.loaded_.is_bare = false;
     if (name.has_value() && name->suffix == suffix::log && !entry.is_directory) bases.push_back(name->offset);
     if (entry.name == suspect_marker_name) report_.has_suspect_marker = true;
-    if (entry.name == damage_note_name) report_.has_damage_note = true;
     if (entry.name == resume_note_name) report_.has_resume_note = true;
     if (entry.name == local_start_name) store_.has_local_start_file_ = true;
   }

@@ -1,6 +1,6 @@
 // What is known about the soundness of one replica's files. Readers and the cleaner consult it;
 // engine/replication/repair maintains it. It lasts as long as the log is open; the damaged segments are
-// also noted in its folder.
+// also noted in its directory's manifest.
 #pragma once
 
 #include <cstdint>
@@ -19,7 +19,7 @@ struct Integrity {
   enum class Damage : std::uint8_t { under_repair, no_good_copy };
   // By the base offset of the segment.
   std::map<Offset, Damage> damaged;
-  std::vector<Offset> noted;  // those in the folder's damage note
+  std::vector<Offset> noted;  // those in the manifest
   // The log was refused as damaged when it was opened.
   bool failed_to_open = false;
   // Several segments are being replaced by those of a peer. A mixture of old and new ones must not be read.

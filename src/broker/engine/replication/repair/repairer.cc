@@ -7,9 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/engine/log/storage/damage_note.h"
 #include "broker/engine/log/storage/file_names.h"
-#include "broker/engine/replication/partition/log_use.h"
 #include "broker/engine/replication/repair/compacted_repair.h"
 #include "broker/engine/replication/repair/handover.h"
 #include "broker/engine/replication/repair/scrubber.h"
@@ -145,7 +143,7 @@ class Repairer::Impl final : public DamageListener {
       hosted->partition->integrity.damaged.erase(key.second);
   }
 
-  // After a failure, the next attempt at a repair writes it again.
+  // If the write fails, a start forgets the damage until a read or the scrubber finds it again.
   io::Task<void> update_note(TopicPartition id) {
     HostedPartition* const hosted = targets_.find_online(id);
     if (hosted == nullptr) co_return;
@@ -153,9 +151,9 @@ class Repairer::Impl final : public DamageListener {
     std::vector<Offset> damaged;
     for (const auto& [base, state] : partition.integrity.damaged) damaged.push_back(base);
     if (damaged == partition.integrity.noted) co_return;
-    const LogUse use(*hosted);
-    const auto written = co_await write_damage_note(reactor_.files(), partition.identity().path, damaged);
-    if (written.has_value()) partition.integrity.noted = std::move(damaged);
+    partition.integrity.noted = damaged;
+    auto written = host_.note_damage(partition, std::move(damaged));
+    co_await std::move(written);
   }
 
   io::Task<Next> attempt(Key key, Job& job) {

@@ -10,7 +10,6 @@
 
 #include "broker/engine/log/dirs/folder_checks.h"
 #include "broker/engine/log/dirs/folder_evidence.h"
-#include "broker/engine/log/storage/damage_note.h"
 #include "broker/engine/replication/replica_manager/suspect_monitor.h"
 #include "common/foundation/base/check.h"
 #include "common/machines/metadata/image.h"
@@ -334,13 +333,12 @@ io::Task<void> LogOpener::finish(HostedPartition& hosted, OpenReport report) {
     if (report.marked_for == recovery::Cause::unconfirmed_offset) (void)hosted.trust.take_change();
   }
   partition.is_suspect = hosted.is_suspect();
-  // These count as damaged until they have been checked again.
-  if (report.has_damage_note)
-    partition.integrity.noted = co_await read_damage_note(partition_deps_.reactor.files(), partition.identity().path);
-  for (const Offset base : partition.integrity.noted)
-    partition.integrity.damaged.emplace(base, Integrity::Damage::under_repair);
   if (!hosted.found.log.has_value()) co_return;
   FoundLog& log = *hosted.found.log;
+  // These count as damaged until they have been checked again.
+  partition.integrity.noted = std::exchange(log.known_damage, {});
+  for (const Offset base : partition.integrity.noted)
+    partition.integrity.damaged.emplace(base, Integrity::Damage::under_repair);
   // Offsets lost in recovery will be reused by records that are not compacted.
   if (log.compacted_to.has_value()) partition.compacted_to = std::min(*log.compacted_to, partition.store().end());
   // If this fails, the wrong start is outvoted again at the next start.

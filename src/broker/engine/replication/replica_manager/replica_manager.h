@@ -194,6 +194,8 @@ class ReplicaManager {
   void reopen(const TopicPartition& partition);
   // Writes the log's entry in the cleaner's checkpoint.
   io::Future<Result<void>> note_compacted(const Partition& partition, Offset end);
+  // Writes the log's damaged segments into its directory's manifest.
+  io::Future<io::Done> note_damage(const Partition& partition, std::vector<Offset> segments);
   // Immutable, so any core may read it.
   const std::vector<LogDirs::Directory>& directories() const;
   Partition* find(const TopicPartition& partition);
