@@ -78,6 +78,7 @@ class Rehearsal {
   void read_report() {
     for (const mirroring::InventoryLine& line : describe_inventory(inventory_of(report_), selection_))
       (line.state == ItemState::conflict ? obstacles_ : notes_).push(line.text);
+    for (const std::string& wait : promotion_waits(inventory_of(report_), selection_)) obstacles_.push(wait);
     for (const std::string& error : copy_errors(report_)) obstacles_.push(error);
     if (obstacles_.size() == 0 && !report_["message"].is_null()) obstacles_.push(report_["message"]);
     for (const Json& topic : report_["topics"].items()) {

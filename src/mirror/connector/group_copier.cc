@@ -292,6 +292,16 @@ kafka::Result<Item> GroupCopier::write(const Group& group, const GroupOffsets& o
               mirroring::find_members(target, {{.id = name, .protocol = group.name.protocol}}));
     has_members = !members.empty();
   }
+  const auto is_continued = [this](const auto& entry) {
+    const auto topic = state_->topics.find(entry.first.topic);
+    return topic != state_->topics.end() && topic->second.is_continued;
+  };
+  if (has_members && (std::ranges::any_of(offsets, is_continued) || std::ranges::any_of(evidence.target, is_continued)))
+    return Item{ItemState::pending,
+                "It has members on the target, so its old offsets there cannot be replaced. Stop them; one that was "
+                "killed stays until its session ends. To keep those offsets, add the group to groups.exclude",
+                {},
+                mirroring::awaits_members};
   if (has_members && has_own_offsets && name.starts_with("connect-")) return sink;
   if (has_members) return Item{ItemState::left_out, "It has members on the target", {}, "{}"};
   state_->groups[name] = plan.given;
@@ -352,7 +362,7 @@ std::optional<mirroring::Items> GroupCopier::items(const std::string& waiting, c
     const std::optional<TaskError>& failed = group.read_failure ? group.read_failure : group.write_failure;
     if (group.topics.empty() && !state_->groups.contains(name) && !failed && group.remark.empty()) continue;
     Item item = group.outcome.value_or(Item{ItemState::pending});
-    if (item.state == ItemState::pending) item.reason = waiting;
+    if (item.state == ItemState::pending && item.version != mirroring::awaits_members) item.reason = waiting;
     if (group.is_excluded) {
       item = {ItemState::left_out, "Excluded by groups.exclude"};
     } else if (failed && (!failed->is_retriable() || item.state == ItemState::pending)) {

@@ -224,6 +224,10 @@ TaskResult<> MirrorTask::advance_promotion() {
     // The last records need not wait for the next interval.
     if (!is_ready && schemas_ && has_ended_import_ && schema_trouble().empty()) schema_job_.due_at = {};
     if (!is_ready) return {};
+    // The periodic copying finds out when they are gone, unless its cut is stuck.
+    if (const auto waits = mirroring::promotion_waits(inventory_.inventory(), topics_to_promote());
+        !waits.empty() && !is_cut_overdue_)
+      return retriable(waits.front());
     promotion_->stage = Promotion::Stage::schemas;
   }
   const TaskResult<bool> is_copied = copy_last_objects();
@@ -241,6 +245,8 @@ TaskResult<> MirrorTask::advance_promotion() {
   const auto conflicts =
       mirroring::promotion_conflicts(inventory_.inventory(), options_.wanted_topics.empty() ? Names() : topics);
   if (!conflicts.empty()) return fatal(conflicts.front());
+  if (const auto waits = mirroring::promotion_waits(inventory_.inventory(), topics); !waits.empty())
+    return retriable(waits.front());
   begin_ending(topics, Phase::promoting);
   is_promotion_decided_ = true;
   return {};

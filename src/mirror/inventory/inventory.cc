@@ -204,4 +204,12 @@ std::vector<std::string> promotion_conflicts(const Inventory& inventory, const T
   return conflicts;
 }
 
+std::vector<std::string> promotion_waits(const Inventory& inventory, const TopicNames& selection) {
+  std::vector<std::string> waits;
+  for (const auto& [name, item] : items_of(inventory, ItemKind::group))
+    if (item.state == ItemState::pending && item.version == awaits_members && item.concerns(selection))
+      waits.push_back(fmt::format("Group {}: {}", name, item.reason));
+  return waits;
+}
+
 }  // namespace highwater::connect::mirroring

@@ -44,6 +44,10 @@ using Inventory = std::map<ItemKind, Items>;
 // The name of an item that stands for all of its kind.
 inline constexpr char all_items[] = "*";
 
+// Item::version of a pending group whose offsets on the target are left from before the mirror, and cannot be replaced
+// while it has members there. A promotion waits for that.
+inline constexpr char awaits_members[] = "members";
+
 std::string_view kind_name(ItemKind kind);
 std::optional<ItemKind> kind_named(std::string_view name);
 const Items& items_of(const Inventory& inventory, ItemKind kind);
@@ -93,5 +97,7 @@ std::vector<InventoryLine> describe_inventory(const Inventory& inventory, const 
 // The conflicts that a promotion would make permanent. A group that is further on the target is none: it keeps its
 // own offsets. Nor is a denial that only the target has.
 std::vector<std::string> promotion_conflicts(const Inventory& inventory, const TopicNames& selection);
+// One sentence for each group that awaits_members.
+std::vector<std::string> promotion_waits(const Inventory& inventory, const TopicNames& selection);
 
 }  // namespace highwater::connect::mirroring

@@ -181,6 +181,27 @@ class MoveTest(unittest.TestCase):
         self.assertEqual(other.end(False), 0)
         self.wait_for_item("drill", "group", "drill-app")
 
+    def test_a_promotion_waits_for_old_members_on_the_target(self) -> None:
+        group = "connect-left"
+        self.source.create("left")
+        self.source.write("left", *"abc")
+        self.source.commit(group, "left", {0: 1})
+        self.create("left")
+        self.mirror("status", "left", "--wait")
+        self.mirror("failover", "left", "--yes")
+        self.target.commit(group, "left", {0: 3})
+        member = ClassicMember(self.target.port, group, "killed", ["left"])
+        self.addCleanup(member.speaker.close)
+        gather([member], [{"left": [0]}])
+        self.create("left", "--replace")
+        self.wait_for_item("left", "group", group, "pending", "members on the target")
+        self.assertIn(f"Group {group}: It has members on the target", self.mirror("promote", "left", "--dry-run", status=1))
+        self.assertIn("the request stands", self.mirror("promote", "left", "--timeout", "2", status=1))
+        self.wait_for_item("left", "group", group, "pending", "members on the target")
+        member.leave()
+        self.mirror("promote", "left")
+        self.assertEqual(self.target.offsets(group), {0: 1})
+
     def test_a_failover_leaves_no_group_behind_missing_output_and_names_what_was_never_copied(self) -> None:
         self.source.create("cut-in", "cut-out")
         self.source.commit("cut-app", "cut-in", {0: 0})
