@@ -190,7 +190,8 @@ highwater_module(broker/node/format COLD
     broker/machines/restore broker/machines/tiering broker/node common/protocol/api
     broker/node/config common/foundation/crypto common/io common/io/linux common/machines/configs common/machines/metadata)
 highwater_module(broker/node/backup
-  DEPS broker/engine/log/dirs broker/engine/log/journal broker/engine/log/storage broker/engine/quorum/metadata_log broker/machines/log
+  DEPS broker/engine/remote/restore
+    broker/engine/log/dirs broker/engine/log/journal broker/engine/log/storage broker/engine/quorum/metadata_log broker/machines/log
     broker/engine/log/integrity broker/machines/recovery common/machines/metadata
     broker/machines/restore broker/machines/txn broker/node broker/node/config broker/node/format common/foundation/crypto common/io common/io/linux common/machines/configs
     common/protocol/api common/protocol/records)

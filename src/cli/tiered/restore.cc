@@ -16,6 +16,7 @@
 #include "cli/commands/target.h"
 #include "cli/framework/console.h"
 #include "cli/tiered/foreign_claims.h"
+#include "cli/tiered/newer_settings.h"
 #include "cli/tiered/restore_steps.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
@@ -75,8 +76,10 @@ class Restore {
       return failure(checked.error().text + ".");
     const bool lists_named = ids_.empty() && std::ranges::none_of(names_, &std::string::empty);
     HW_ASSIGN(saved_, find_saved_topics(command_.bucket, options_.prefix, lists_named ? names_ : decltype(names_)()));
+    HW_ASSIGN(const std::vector<NewerSettings> newer, find_outdated_topics(claims));
     HW_TRY(choose());
     if (!rebuilt_.empty()) HW_TRY(settle_claims(claims));
+    update_topics(newer);
     HW_ASSIGN(std::vector<RestoredPartitions> restored, rebuild_metadata(command_, options_, rebuilt_));
     check_name_clashes(restored);
     check_lacking(restored);
@@ -96,6 +99,46 @@ class Restore {
     complain("{}\n",
              printable(fmt::format("Topic '{}' is not restored: {}{}", topic, cause, cause.ends_with('.') ? "" : ".")));
     has_failed_ = true;
+  }
+
+  // Changes live_ to what it will be, so that the segments of new partitions are recorded too.
+  Result<std::vector<NewerSettings>> find_outdated_topics(const FoundClaims& claims) {
+    std::vector<NewerSettings> all;
+    if (options_.prefix != command_.bucket.prefix()) return all;
+    for (auto& [name, live] : live_) {
+      const auto saved = saved_.find(live.id);
+      if (saved == saved_.end() || saved->second.name != name || live.restoring.has_value()) continue;
+      if (is_selective() && std::ranges::count(names_, name) == 0 && !ids_.contains(live.id)) continue;
+      HW_ASSIGN(NewerSettings newer,
+                find_newer_settings(command_, saved->second, live,
+                                    claims.foreign.empty() ? ForeignClaims::none : ForeignClaims::some));
+      if (newer.text().empty()) continue;
+      if (!options_.takes_over) {
+        complain("{}\n",
+                 printable(fmt::format("The bucket has later settings of topic '{}': {}. --take-over applies them.",
+                                       name, newer.text())));
+        has_failed_ = has_failed_ || newer.costs_records();
+        continue;
+      }
+      if (!options_.is_dry_run) {
+        live.is_tiered = true;
+        live.partitions = newer.partitions.value_or(live.partitions);
+      }
+      all.push_back(std::move(newer));
+    }
+    has_newer_settings_ = !all.empty();
+    return all;
+  }
+
+  void update_topics(const std::vector<NewerSettings>& all) {
+    for (const NewerSettings& newer : all) {
+      complain("{}\n", printable(fmt::format("Topic '{}' gets the later settings from the bucket: {}.", newer.topic,
+                                             newer.text())));
+      const Result<void> applied = options_.is_dry_run ? Result<void>() : apply_newer_settings(command_, newer);
+      if (applied) continue;
+      complain("{}\n", printable(fmt::format("Not all of them are applied: {}", applied.error().text)));
+      has_failed_ = true;
+    }
   }
 
   // The claims that the metadata has lost look like those of a copy of the cluster that is not running.
@@ -153,7 +196,7 @@ class Restore {
       if (creates) choose_original(name, topics);
       if (!creates) lacking_.insert(lacking_.end(), topics.begin(), topics.end());
     }
-    if (!created_.empty() || !rebuilt_.empty() || has_failed_) return {};
+    if (!created_.empty() || !rebuilt_.empty() || has_failed_ || has_newer_settings_) return {};
     return failure(fmt::format("{} has no topic to restore{}.", place(), hint()));
   }
 
@@ -298,6 +341,7 @@ class Restore {
   std::map<Uuid, Candidates> clashes_;  // by rebuilt topic: others of its name that the command was asked to create
   Candidates created_;                  // or continued
   Candidates lacking_;                  // that it was not asked to create
+  bool has_newer_settings_ = false;
   bool has_created_ = false;
   bool has_failed_ = false;
 };

@@ -265,6 +265,22 @@ class OneReplica(NodeTest):
                 served = b"".join(fetch_when_led(client, "t", partition, offset)[2] for offset in range(RECORDS))
                 self.assertEqual([number for number in range(RECORDS) if b"#%02d" % number in served], list(range(RECORDS)))
 
+    def test_a_linked_backup_with_the_same_damage_gives_way_to_another_or_to_the_loss(self):
+        self.stop_cleanly()
+        linked, copied = (os.path.join(os.path.dirname(self.properties), name) for name in ("linked", "copied"))
+        for options in ([linked], ["--copy", copied]):
+            self.assertEqual(run("backup", "-c", self.properties, *options).returncode, 0)
+        for root in (self.data, os.path.join(linked, "dir-0")):
+            for partition in (0, 1):
+                with open(segments(os.path.join(root, f"t-{partition}"))[0], "r+b") as file:
+                    file.seek(1000)
+                    file.write(b"damage")
+        for options in (["--dry-run"], []):
+            done = self.accept("--backup", linked, "t-0", *options)
+            self.assertEqual([done.returncode, "put back" in done.stdout, "t-0: offsets 1 to 1 are lost" in done.stdout], [0, False, True], done)
+        done = self.accept("--backup", linked, "--backup", copied, "t-1")
+        self.assertEqual([done.returncode, "offsets 1 to 1 are put back" in done.stdout, "are lost" in done.stdout], [0, True, False], done)
+
     def test_a_backup_of_another_topic_id_gives_nothing_back(self):
         self.stop_cleanly()
         backup = os.path.join(os.path.dirname(self.properties), "backup")

@@ -15,9 +15,12 @@ from tests.harness.paths import BINARY, FIXTURES
 from tests.harness.storage.tiered_restore import rows_of, saved_objects, shown, tiered
 from tests.harness.storage.tiering import EARLIEST, LATEST, Partition, directory_store, plug_in, wait_removed
 from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.access_control import errors
 from tests.harness.wire.group_client import Speaker
-from tests.harness.wire.kafka_wire import Connection, delete_records, produce_when_led
+from tests.harness.wire.kafka_wire import Connection, delete_records, produce_when_led, record_batch
 from tests.harness.wire.txn_client import Producer
+
+CREATE_PARTITIONS = 37
 
 
 def succeed(*words: str) -> str:
@@ -28,7 +31,7 @@ def succeed(*words: str) -> str:
 
 def append(log: Partition) -> int:
     with Connection(log.port) as client:
-        return int(until(PATIENCE, "an append", lambda: (answer := produce_when_led(client, TOPIC, 0, [b"new"]))[0] == 0 and answer)[1])
+        return int(until(PATIENCE, "an append", lambda: (answer := produce_when_led(client, log.topic, log.index, [b"new"]))[0] == 0 and answer)[1])
 
 
 def take_over(node: Node) -> None:
@@ -89,6 +92,42 @@ class OneNode(OneNodeTest):
         take_over(self.node)
         self.wait_status(0, set())
         self.assertEqual(list(shown(self.log, start)), [*((at, self.written[at]) for at in (*range(start, 14), *range(18, 29))), (31, b"new")])
+
+    def wait_saved(self, topic: str, *ends: int) -> None:
+        def are_saved() -> bool:
+            saved = [one for one in saved_objects(self.root, "topics") if one["topic"] == topic]
+            return [(one["partitions"], one["uploadedEndOffset"], one["settings"]["retention.ms"]) for one in saved] == [(len(ends), end, "-1") for end in ends]
+
+        until(PATIENCE, f"the saved state of {topic}", are_saved)
+
+    def test_retention_partitions_and_tiering_from_after_the_backup_come_back_before_anything_expires(self) -> None:
+        later, added, expiring = Partition(self.node.port, "later"), Partition(self.node.port, TOPIC, 1), Partition(self.node.port, "expiring")
+        later.create({"internal.segment.bytes": 4000, "retention.ms": -1})
+        expiring.create(KEEPS_LOCAL | {"retention.ms": 3_600_000})
+        self.back_up()
+        later.configure(KEEPS_LOCAL)
+        expiring.configure({"retention.ms": -1, "max.message.bytes": 5000})
+        with closing(Speaker(self.node.port)) as speaker:
+            self.assertFalse(errors(speaker.call(CREATE_PARTITIONS, 1, {"Topics": [{"Name": TOPIC, "Count": 2, "Assignments": None}], "TimeoutMs": 60_000})))
+        for log in (later, added, expiring):
+            log.offset(LATEST)
+            with Connection(log.port) as client:
+                for value in self.written:
+                    self.assertEqual(client.produce_batch(log.topic, log.index, record_batch([value], 1000))[0], 0)
+        for topic, ends in (("later", [12]), ("expiring", [12]), (TOPIC, [12, 12])):
+            self.wait_saved(topic, *ends)
+        self.lose_disk()
+        self.restore()
+        process = self.node.start()
+        for words in ("became tiered after the backup", "got more partitions", "got a longer retention"):
+            process.wait_for(words)
+        done = tiered(BINARY, "restore", self.node.config, self.node.port, "--take-over")
+        self.assertEqual([done.returncode, "max.message.bytes=5000" in done.stderr], [0, True], done)
+        for log in (later, added, expiring):
+            self.assertEqual(append(log), 12)
+            self.assertEqual(log.values(), [*self.written[:12], b"new"])
+        self.assertEqual(append(self.log), 14)
+        self.wait_status(0, set())
 
     def test_a_removed_folder_continues_behind_the_bucket_and_its_checkpoint(self) -> None:
         self.assertEqual(self.node.stop(), 0)

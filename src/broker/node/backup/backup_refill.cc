@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "broker/engine/log/integrity/accepted_loss.h"
+#include "broker/engine/log/integrity/batch_rules.h"
 #include "broker/engine/log/storage/file_names.h"
 #include "broker/node/backup/backup_verbs.h"
 #include "broker/node/backup/batch_reader.h"
@@ -78,24 +79,13 @@ class BackupRefill final : public LogRefill {
 
   Result<std::vector<restore::Extent>> plan(const Log& log) override {
     folder_ = engine::join_path(log.root, log.name);
-    patches_.clear();
-    whole_.reset();
     HW_TRY(find_sources(log));
-    std::vector<restore::Copy> copies{log.copy};
-    for (const Source& source : sources_) copies.push_back(source.found.copy);
-    auto planned = restore::plan_history(copies);
-    if (!planned) return failure(fmt::format("{}: {}; nothing of it was changed", log.name, planned.error().text));
-    if (std::ranges::find(planned->diverged, 0U, &restore::Piece::copy) != planned->diverged.end())
-      return failure(
-          fmt::format("{}: a backup has the records of a later leader than this replica's. Remove the "
-                      "folder, start the broker once, and repeat the command",
-                      log.name));
-    const auto is_empty = [](const restore::Extent& extent) { return extent.begin >= extent.end; };
-    if (std::ranges::all_of(log.copy.extents, is_empty) && log.found.lost.empty()) {
-      if (!planned->pieces.empty()) plan_whole(planned->pieces.back().copy);
-    } else {
-      plan_patches(log, planned->pieces);
+    for (bool is_sound = false; !is_sound;) {
+      HW_TRY(plan_once(log));
+      is_sound =
+          whole_.has_value() || std::ranges::all_of(patches_, [&](const Patch& patch) { return check(log, patch); });
     }
+    for (const std::string& line : remarks_) fmt::print("{}: {}\n", log.name, line);
     std::vector<restore::Extent> refilled;
     for (const Patch& patch : patches_) {
       refilled.push_back({patch.pieces.front().begin, patch.pieces.back().end});
@@ -107,11 +97,6 @@ class BackupRefill final : public LogRefill {
 
   Result<void> put_back() override {
     if (whole_.has_value()) return copy_folder(sources_[*whole_]);
-    for (const Patch& patch : patches_)
-      for (const restore::Piece& piece : patch.pieces) {
-        const Source& source = sources_[piece.copy - 1];
-        HW_TRY(backups_[source.backup].read(source.found.segments[piece.extent], nullptr, progress_));
-      }
     for (std::span<const Patch> rest = patches_; !rest.empty();) {
       const auto is_other = [&rest](const Patch& one) { return one.range.segment != rest.front().range.segment; };
       const auto count = static_cast<std::size_t>(std::ranges::find_if(rest, is_other) - rest.begin());
@@ -135,6 +120,41 @@ class BackupRefill final : public LogRefill {
     bool ends_segment() const { return range.end == range.segment_bytes; }
   };
 
+  Result<void> plan_once(const Log& log) {
+    patches_.clear();
+    remarks_.clear();
+    whole_.reset();
+    std::vector<restore::Copy> copies{log.copy};
+    for (const Source& source : sources_) copies.push_back(source.found.copy);
+    auto planned = restore::plan_history(copies);
+    if (!planned) return failure(fmt::format("{}: {}; nothing of it was changed", log.name, planned.error().text));
+    if (std::ranges::find(planned->diverged, 0U, &restore::Piece::copy) != planned->diverged.end())
+      return failure(
+          fmt::format("{}: a backup has the records of a later leader than this replica's. Remove the "
+                      "folder, start the broker once, and repeat the command",
+                      log.name));
+    const auto is_empty = [](const restore::Extent& extent) { return extent.begin >= extent.end; };
+    if (!std::ranges::all_of(log.copy.extents, is_empty) || !log.found.lost.empty()) {
+      plan_patches(log, planned->pieces);
+    } else if (!planned->pieces.empty()) {
+      plan_whole(planned->pieces.back().copy);
+    }
+    return {};
+  }
+
+  // A linked segment has the node's own damage. The plan does without a segment that is damaged where it is needed.
+  bool check(const Log& log, const Patch& patch) {
+    for (const restore::Piece& piece : patch.pieces) {
+      const Result<void> read = copy_piece(piece, nullptr);
+      if (read.has_value()) continue;
+      fmt::print("{}: {}, so it is not used\n", log.name, read.error().text);
+      restore::Extent& extent = sources_[piece.copy - 1].found.copy.extents[piece.extent];
+      extent.end = extent.begin;
+      return false;
+    }
+    return true;
+  }
+
   Result<void> find_sources(const Log& log) {
     sources_.clear();
     if (log.copy.topic_id.is_zero())
@@ -153,7 +173,12 @@ class BackupRefill final : public LogRefill {
   // With its other files, since a tiered log needs its local start.
   void plan_whole(std::size_t copy) {
     whole_ = copy - 1;
-    const restore::Copy& found = sources_[*whole_].found.copy;
+    const Source& source = sources_[*whole_];
+    const restore::Copy& found = source.found.copy;
+    for (const StoredFile& segment : source.found.segments)
+      if (!backups_[source.backup].read(segment, nullptr, progress_))
+        remarks_.push_back(fmt::format("{} is damaged; what no other backup has of it is lost",
+                                       backups_[source.backup].path_of(segment)));
     patches_.push_back({{}, {{std::max(found.log_start, found.extents.front().begin), found.extents.back().end}}});
   }
 
@@ -176,8 +201,9 @@ class BackupRefill final : public LogRefill {
       if (obstacle == nullptr) {
         patches_.push_back(std::move(patch));
       } else {
-        fmt::print("{}: offsets {} to {} stay in the backup, because {}; `highwater topic restore --to` copies them\n",
-                   log.name, patch.range.first, at - 1, obstacle);
+        remarks_.push_back(
+            fmt::format("offsets {} to {} stay in the backup, because {}; `highwater topic restore --to` copies them",
+                        patch.range.first, at - 1, obstacle));
       }
     }
   }
@@ -193,7 +219,7 @@ class BackupRefill final : public LogRefill {
       for (const Patch& patch : patches) {
         HW_TRY(segment.append_from(*old, std::exchange(position, patch.range.end), patch.range.begin));
         for (const restore::Piece& piece : patch.pieces)
-          if (!patch.ends_segment()) HW_TRY(copy_piece(piece, segment));
+          if (!patch.ends_segment()) HW_TRY(copy_piece(piece, &segment));
       }
       HW_TRY(segment.append_from(*old, position, last.segment_bytes));
       HW_TRY(segment.finish());
@@ -202,21 +228,33 @@ class BackupRefill final : public LogRefill {
     for (const restore::Piece& piece : patches.back().pieces) {
       HW_ASSIGN(NewSegment segment, NewSegment::begin(engine::join_path(
                                         folder_, engine::offset_file_name(piece.begin, engine::suffix::log))));
-      HW_TRY(copy_piece(piece, segment));
+      HW_TRY(copy_piece(piece, &segment));
       HW_TRY(segment.finish());
     }
     return {};
   }
 
-  Result<void> copy_piece(const restore::Piece& piece, NewSegment& target) const {
+  // Only checks it if `target` is null.
+  Result<void> copy_piece(const restore::Piece& piece, NewSegment* target) const {
     const FolderCopy& found = sources_[piece.copy - 1].found;
-    HW_ASSIGN(const auto file, BlockingFile::open_to_read(found.segment_paths[piece.extent]));
-    if (!file.has_value()) return failure(found.segment_paths[piece.extent] + " is missing");
-    for (BatchReader reader(*file, 0, found.segments[piece.extent].size);;) {
+    const std::string& path = found.segment_paths[piece.extent];
+    const std::uint64_t size = found.segments[piece.extent].size;
+    HW_ASSIGN(const auto file, BlockingFile::open_to_read(path));
+    if (!file.has_value()) return failure(path + " is missing");
+    const engine::BatchRules rules{.base = found.copy.extents[piece.extent].begin,
+                                   .limit = found.copy.extents[piece.extent].end};
+    Offset next = rules.base;
+    for (BatchReader reader(*file, 0, size); reader.position() < size && next < piece.end;) {
+      const std::uint64_t position = reader.position();
       HW_ASSIGN(const auto batch, reader.next());
-      if (!batch.has_value() || batch->first_field() >= piece.end) return {};
-      if (batch->first_field() >= piece.begin) HW_TRY(target.append(batch->bytes));
+      const bool is_needed = batch.has_value() && (next >= piece.begin || batch->first_field() >= piece.begin);
+      if (!batch.has_value() || (is_needed && fault_of(*batch, next, rules).has_value()))
+        return failure(fmt::format("{} is damaged at byte {}", path, position));
+      if (batch->first_field() >= piece.end) break;
+      if (is_needed && target != nullptr) HW_TRY(target->append(batch->bytes));
+      next = log::facts_of(*batch).last_offset + 1;
     }
+    return {};
   }
 
   // The segments come last and in order, so an interrupted copy leaves a log that the next run continues.
@@ -229,7 +267,6 @@ class BackupRefill final : public LogRefill {
           !file.path.ends_with(engine::suffix::log) && !file.path.ends_with(engine::suspect_marker_name))
         files.push_back(file);
     files.insert(files.end(), source.found.segments.begin(), source.found.segments.end());
-    for (const StoredFile& file : files) HW_TRY(stored.read(file, nullptr, progress_));
     HW_ASSIGN(const auto entries, list_folder(folder_));
     for (const io::DirectoryEntry& entry : entries.value_or(std::vector<io::DirectoryEntry>{}))
       if (engine::parse_offset_file_name(entry.name).has_value() && !entry.name.ends_with(".damaged"))
@@ -239,7 +276,11 @@ class BackupRefill final : public LogRefill {
       const std::string unfinished = path + std::string(engine::suffix::cleaned);
       HW_TRY(remove_path(unfinished));
       HW_ASSIGN(BlockingFile target, BlockingFile::open_to_write(unfinished));
-      HW_TRY(stored.read(file, &target, progress_));
+      // Damage is copied too, and then treated like that of any log. The other files can be made again.
+      if (const Result<void> copied = stored.read(file, &target, progress_); !copied) {
+        if (stored.read(file, nullptr, progress_)) return copied;
+        if (!file.path.ends_with(engine::suffix::log)) continue;
+      }
       HW_TRY(target.set_modified(file.modified_ns));
       HW_TRY(rename_path(unfinished, path));
     }
@@ -252,6 +293,7 @@ class BackupRefill final : public LogRefill {
   std::string folder_;
   std::vector<Source> sources_;
   std::vector<Patch> patches_;
+  std::vector<std::string> remarks_;
   std::optional<std::size_t> whole_;  // the log is empty, and gets this source's folder
 };
 

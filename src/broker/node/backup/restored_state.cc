@@ -8,11 +8,11 @@
 #include <utility>
 
 #include "broker/engine/log/dirs/replica_list.h"
-#include "broker/engine/log/dirs/suspect_files.h"
 #include "broker/engine/log/storage/checkpoint_text.h"
 #include "broker/engine/log/storage/file_names.h"
 #include "broker/engine/quorum/metadata_log/meta_properties.h"
 #include "broker/engine/quorum/metadata_log/metadata_loss.h"
+#include "broker/engine/remote/restore/outdated_topic.h"
 #include "broker/node/backup/blocking_files.h"
 #include "common/foundation/base/try.h"
 #include "common/io/linux/linux_reactor.h"
@@ -90,7 +90,7 @@ Result<void> mark_as_older(const std::string& directory, const Manifest& manifes
   return {};
 }
 
-// The bucket may have later records. The broker removes the notes of topics that are not tiered.
+// The bucket may have later records. Also those of a topic that became tiered after the backup.
 Result<void> write_resume_notes(const std::string& directory) {
   HW_ASSIGN(const auto entries, list_folder(directory));
   for (const io::DirectoryEntry& entry : entries.value_or(std::vector<io::DirectoryEntry>{})) {
@@ -99,7 +99,7 @@ Result<void> write_resume_notes(const std::string& directory) {
         api::is_internal_topic(name->topic))
       continue;
     HW_TRY(write_whole(fmt::format("{}/{}/{}", directory, entry.name, engine::resume_note_name),
-                       engine::next_offset_line(0) + "\n"));
+                       std::string(engine::restored_metadata_line)));
   }
   return {};
 }

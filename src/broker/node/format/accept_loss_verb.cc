@@ -300,6 +300,11 @@ class AcceptLoss {
     const engine::DamagedLog damaged{folder, compacted.contains(key), log.was_refused, arguments_.is_dry_run};
     Result<std::vector<restore::Extent>> refilled;
     if (refill_ != nullptr) refilled = co_await refill(log, damaged);
+    // A whole folder may bring damage along that another backup lacks.
+    if (refilled.has_value() && !refilled->empty() && !arguments_.is_dry_run && arguments_.backups.size() > 1) {
+      const auto again = co_await refill(log, damaged);
+      if (!again.has_value()) refilled = again;
+    }
     if (!refilled.has_value()) co_return std::unexpected(refilled.error());
     const auto loss = co_await engine::accept_loss(reactor_, damaged);
     if (!loss.has_value()) co_return std::unexpected(loss.error());

@@ -38,6 +38,8 @@ class StoredLog {
   io::Task<Result<restore::Copy>> read_copy(std::span<const tiering::RemoteSegment> segments);
   // With about three requests: how far the segments from `from` on and the saved state reach.
   io::Task<Result<Offset>> find_end(Offset from);
+  // Empty if it is missing or damaged.
+  io::Task<Result<SavedPartition>> read_saved();
 
  private:
   struct Describing {
@@ -46,8 +48,6 @@ class StoredLog {
     Result<std::vector<tiering::RemoteSegment>> found = {};
   };
   io::Task<void> describe_some(Describing& work);
-  // Empty if it is missing or damaged.
-  io::Task<Result<SavedPartition>> read_saved();
 
   io::Reactor& reactor_;
   RemoteStorage& storage_;

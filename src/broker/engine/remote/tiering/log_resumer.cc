@@ -1,9 +1,9 @@
 #include "broker/engine/remote/tiering/log_resumer.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
-#include "broker/engine/remote/tiering/resume_attempt.h"
 #include "common/foundation/base/backoff.h"
 
 namespace highwater::engine {
@@ -54,6 +54,8 @@ LogResumer::LogResumer(TieringShared& shared)
     : shared_(shared), slots_(shared.reactor), looks_(shared.reactor), tasks_(shared.reactor.ready()) {
   slots_.set_count(resumptions_at_once);
   looks_.set_count(resumptions_at_once);
+  for (const auto& [id, hosted] : shared.replicas.hosted().all())
+    if (hosted.partition != nullptr && hosted.partition->end_check() == EndCheck::resuming) start(id);
 }
 
 void LogResumer::start(const TopicPartition& id) {
@@ -87,17 +89,18 @@ io::Task<void> LogResumer::run(TopicPartition id) {
   timer.spawn(lead_when_stuck(id));
   for (std::int32_t failures = 0; awaits_check(find_elected(shared_, id));) {
     HostedPartition* hosted = find_elected(shared_, id);
-    if (!hosted->partition->store().is_tiered()) {
-      pass_end_check(*hosted, 0);
-      continue;
-    }
-    if (hosted->partition->end_check() == EndCheck::running) {
+    const bool is_tiered = hosted->partition->store().is_tiered();
+    if (is_tiered && hosted->partition->end_check() == EndCheck::running) {
       co_await look_ahead(id);
       continue;
     }
-    WorkSlots::Slot slot = co_await slots_.take();
-    const Result<void, ResumeFailure> done = co_await attempt_resumption(shared_, id, unreadable);
-    slot.reset();
+    Result<void, ResumeFailure> done;
+    if (is_tiered) {
+      const WorkSlots::Slot slot = co_await slots_.take();
+      done = co_await attempt_resumption(shared_, id, unreadable);
+    } else {
+      done = co_await check_untiered(id);
+    }
     if (done.has_value()) ++resumptions_;
     hosted = find_elected(shared_, id);
     if (done.has_value() || !awaits_check(hosted)) continue;
@@ -105,7 +108,7 @@ io::Task<void> LogResumer::run(TopicPartition id) {
       lead_without_appends(*hosted);
       if (reactor.now() >= next_error) {
         next_error = reactor.now() + resume_warning_interval;
-        shared_.logger.error("{}-{} takes no records, because remote storage may have its next offsets: {}",
+        shared_.logger.error("{}-{} takes no records, because remote storage may have later ones: {}",
                              hosted->assignment.topic, id.index, done.error().text);
       }
     }
@@ -128,24 +131,53 @@ io::Task<void> LogResumer::lead_when_stuck(TopicPartition id) {
   if (hosted != nullptr && hosted->partition->end_check() == EndCheck::resuming) lead_without_appends(*hosted);
 }
 
-// `tiered restore` records segments, which ends the wait early.
+// `tiered restore` records segments or changes the topic, which ends the wait early.
 io::Task<void> LogResumer::wait_for_operator(TopicPartition id) {
-  const auto recorded = [this, id] {
-    const tiering::SegmentIndex* const index = shared_.metadata.find_index(id);
-    return index != nullptr ? index->finished().size() : 0;
-  };
-  const auto is_waiting = [this, id] {
+  const auto facts = [this, id] {
     const HostedPartition* const hosted = find_elected(shared_, id);
-    return awaits_check(hosted) && hosted->partition->store().is_tiered() &&
-           hosted->partition->end_check() == EndCheck::blocked;
+    const bool is_blocked = hosted != nullptr && hosted->partition->end_check() == EndCheck::blocked;
+    const configs::TopicSettings settings = is_blocked ? hosted->settings : configs::TopicSettings();
+    const tiering::SegmentIndex* const index = shared_.metadata.find_index(id);
+    const metadata::TopicImage* const topic = shared_.barrier.image->find_topic(id.topic_id);
+    return std::tuple(is_blocked, settings.remote_storage, settings.retention_ms, settings.retention_bytes,
+                      index != nullptr ? index->finished().size() : 0, topic != nullptr ? topic->partitions.size() : 0);
   };
   io::Reactor& reactor = shared_.reactor;
   const Duration interval = shared_.settings.task_interval;
   const Instant end = reactor.now() + interval * operator_period;
-  const std::size_t before = recorded();
+  const auto before = facts();
   do {
     co_await reactor.sleep_until(reactor.now() + std::min(interval, Duration::from_seconds(1)));
-  } while (reactor.now() < end && recorded() == before && is_waiting());
+  } while (reactor.now() < end && facts() == before);
+}
+
+// A store that fails does not stop a topic that is not known to use it.
+io::Task<Result<void, ResumeFailure>> LogResumer::check_untiered(TopicPartition id) {
+  const bool is_restored = co_await has_restored_metadata(shared_, id);
+  Result<Offset> found = 0;
+  if (const HostedPartition* const asked = find_elected(shared_, id); is_restored && asked != nullptr) {
+    ++telling_looks_;
+    found = co_await ask_end(*asked);
+  }
+  HostedPartition* const hosted = find_elected(shared_, id);
+  if (!awaits_check(hosted) || hosted->partition->store().is_tiered()) co_return Result<void, ResumeFailure>();
+  if (found.value_or(0) > hosted->partition->store().end())
+    co_return std::unexpected(
+        ResumeFailure{{"the topic became tiered after the backup. Run `highwater tiered restore --take-over`"}, true});
+  pass_end_check(*hosted, 0);
+  co_return Result<void, ResumeFailure>();
+}
+
+// It uses `hosted` only before it suspends.
+io::Task<Result<Offset>> LogResumer::ask_end(const HostedPartition& hosted) {
+  StoredLog stored(shared_.reactor, shared_.storage, shared_.settings.format.key_prefix,
+                   {hosted.assignment.topic, hosted.assignment.partition});
+  auto [promise, future] = shared_.reactor.make_future<Result<Offset>>();
+  io::TaskGroup race(shared_.reactor.ready());
+  race.spawn(find_end(stored, hosted.partition->store().first_segment_base(), promise));
+  race.spawn(time_out_look(shared_.reactor, telling_looks_, promise));
+  auto found = co_await std::move(future);
+  co_return found;
 }
 
 io::Task<void> LogResumer::find_end(StoredLog& stored, Offset from, io::Promise<Result<Offset>>& found) {
@@ -159,12 +191,7 @@ io::Task<void> LogResumer::look_ahead(TopicPartition id) {
   const HostedPartition* const before = find_elected(shared_, id);
   const tiering::NamedPartition name{before->assignment.topic, id};
   const Epoch epoch = before->partition->leader_epoch();
-  StoredLog stored(shared_.reactor, shared_.storage, shared_.settings.format.key_prefix, name);
-  auto [promise, future] = shared_.reactor.make_future<Result<Offset>>();
-  io::TaskGroup race(shared_.reactor.ready());
-  race.spawn(find_end(stored, before->partition->store().first_segment_base(), promise));
-  race.spawn(time_out_look(shared_.reactor, telling_looks_, promise));
-  const Result<Offset> found = co_await std::move(future);
+  const Result<Offset> found = co_await ask_end(*before);
 
   HostedPartition* const hosted = find_elected(shared_, id);
   if (hosted == nullptr || hosted->partition->leader_epoch() != epoch ||

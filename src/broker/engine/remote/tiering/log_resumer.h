@@ -12,6 +12,7 @@
 #include <set>
 
 #include "broker/engine/remote/restore/stored_log.h"
+#include "broker/engine/remote/tiering/resume_attempt.h"
 #include "broker/engine/remote/tiering/tiered_partition.h"
 
 namespace highwater::engine {
@@ -31,7 +32,9 @@ class LogResumer {
   io::Task<void> run(TopicPartition id);
   io::Task<void> lead_when_stuck(TopicPartition id);
   io::Task<void> wait_for_operator(TopicPartition id);
+  io::Task<Result<void, ResumeFailure>> check_untiered(TopicPartition id);
   io::Task<void> look_ahead(TopicPartition id);
+  io::Task<Result<Offset>> ask_end(const HostedPartition& hosted);
   io::Task<void> find_end(StoredLog& stored, Offset from, io::Promise<Result<Offset>>& found);
 
   TieringShared& shared_;

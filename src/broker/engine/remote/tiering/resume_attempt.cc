@@ -9,7 +9,9 @@
 #include <utility>
 #include <vector>
 
+#include "broker/engine/log/storage/file_names.h"
 #include "broker/engine/remote/restore/fillers.h"
+#include "broker/engine/remote/restore/outdated_topic.h"
 #include "broker/engine/remote/restore/stored_log.h"
 #include "broker/engine/remote/tiering/segment_upload.h"
 #include "broker/machines/controller/random_id.h"
@@ -59,6 +61,7 @@ class ResumeAttempt {
           decided->plan.end - 1, tiering::metadata_topic));
     Result<void> done;
     if (decided->action == Resumption::Action::adopt) done = co_await adopt(*decided);
+    if (done) done = co_await check_settings();
     if (!done) co_return done;
     HostedPartition* const hosted = current();
     if (hosted == nullptr) co_return changed();
@@ -78,6 +81,25 @@ class ResumeAttempt {
     return failure(std::move(text));
   }
   RemoteSegmentKey key(const tiering::RemoteSegment& segment) const { return key_of(name_, segment); }
+
+  // The replica expires and saves nothing meanwhile, so the newer state stays for `tiered restore`.
+  io::Task<Result<void>> check_settings() {
+    const bool is_restored = co_await has_restored_metadata(shared_, name_.id);
+    if (!is_restored) co_return Result<void>();
+    const auto saved = co_await stored_.read_saved();
+    if (!saved) co_return std::unexpected(saved.error());
+    const metadata::TopicImage* const topic = shared_.barrier.image->find_topic(name_.id.topic_id);
+    if (current() == nullptr || topic == nullptr) co_return changed();
+    const configs::TopicSettings& settings = current()->settings;
+    const bool has_more_partitions = std::cmp_greater(saved->partitions, topic->partitions.size());
+    const bool expires_early =
+        settings.cleanup_delete && (retains_more(*saved, "retention.ms", settings.retention_ms) ||
+                                    retains_more(*saved, "retention.bytes", settings.retention_bytes));
+    if (!has_more_partitions && !expires_early) co_return Result<void>();
+    co_return wait_for_operator(
+        fmt::format("the topic got {} after the backup. Run `highwater tiered restore --take-over`",
+                    has_more_partitions ? "more partitions" : "a longer retention"));
+  }
 
   // The marker shows that this is the cluster's store, and not an empty mount point.
   io::Task<Result<restore::Copy>> read_bucket() {
@@ -413,6 +435,15 @@ HostedPartition* find_elected(TieringShared& shared, const TopicPartition& id) {
   const bool is_elected = hosted != nullptr && hosted->is_online() && !hosted->is_suspect() &&
                           hosted->assignment.leader == shared.barrier.broker;
   return is_elected ? hosted : nullptr;
+}
+
+io::Task<bool> has_restored_metadata(TieringShared& shared, TopicPartition id) {
+  constexpr std::size_t note_bytes_max = 4096;
+  const HostedPartition* const hosted = find_elected(shared, id);
+  if (hosted == nullptr || !hosted->partition->has_resume_note()) co_return false;
+  std::string path = join_path(hosted->partition->identity().path, resume_note_name);
+  const auto text = co_await shared.reactor.files().read_file(std::move(path), note_bytes_max);
+  co_return !text.has_value() || as_text(text->view()).contains(restored_metadata_line);
 }
 
 void pass_end_check(HostedPartition& hosted, Offset next_offset) {

@@ -133,6 +133,7 @@ std::optional<tiering::LeaderLog> TieredPartition::replica_log() const {
 std::optional<TieredPartition::Leading> TieredPartition::leading() const {
   Partition* partition = role_.kind == Kind::leader && is_loaded() ? find_online(shared_.replicas, name_.id) : nullptr;
   if (partition == nullptr || partition->check_leader(role_.leader_epoch) != ErrorCode::none) return std::nullopt;
+  if (partition->end_check() == Partition::EndCheck::blocked) return std::nullopt;  // its retention may be outdated
   const LogStore& store = partition->store();
   if (!store.is_tiered() || store.lacks_remote_epochs()) return std::nullopt;
   const tiering::History history{store.admission().epochs(), store.end()};

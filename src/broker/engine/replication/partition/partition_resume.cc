@@ -53,7 +53,8 @@ void Partition::update_end_check(const Assignment& assignment, Epoch former_epoc
   if (has_resume_note_ && events_.checks_end(*this)) {
     end_check_ = EndCheck::resuming;
     events_.on_end_unchecked(*this);
-  } else if (has_resume_note_ || leader_epoch_ == 0) {
+  } else if (has_resume_note_ || (leader_epoch_ == 0 && identity_.id.index == 0)) {
+    // Another new partition may be one that restored metadata had lost.
     end_check_ = EndCheck::done;
   } else if (is_unclean) {
     begin_end_check();  // consumers must not have to wait for an append
