@@ -81,6 +81,19 @@ Result<NewerSettings> find_newer_settings(const Command& command, const SavedTop
   return newer;
 }
 
+Result<std::string> describe_replaced_settings(const Command& command, SavedTopic saved, const LiveTopic& live) {
+  const std::string key =
+      fmt::format("{}{}{}/replaced", command.bucket.prefix(), engine::saved_topics_folder, live.id.to_text());
+  const auto text = command.session.wait(engine::read_whole_object(command.bucket.store(), key));
+  if (!text && !engine::is_lost(text.error())) return failure(text.error().text);
+  auto replaced = engine::parse_saved_partition(text.value_or(std::nullopt).value_or(""));
+  if (!replaced || !live.is_tiered) return std::string();
+  saved.partitions = replaced->partitions;
+  saved.description = std::move(*replaced);
+  HW_ASSIGN(const NewerSettings other, find_newer_settings(command, saved, live, ForeignClaims::some));
+  return other.text();
+}
+
 // The leaders go on once the last of the needed changes is made, and then save the topic's state again.
 Result<void> apply_newer_settings(const Command& command, const NewerSettings& newer) {
   std::vector<admin::ConfigChange> all = newer.needed;

@@ -28,6 +28,8 @@ struct NewerSettings {
 enum class ForeignClaims : std::uint8_t { none, some };
 Result<NewerSettings> find_newer_settings(const Command& command, const SavedTopic& saved, const LiveTopic& live,
                                           ForeignClaims foreign_claims);
+// How the settings that a leader has replaced in the bucket differ from the present ones. They may be the earlier ones.
+Result<std::string> describe_replaced_settings(const Command& command, SavedTopic saved, const LiveTopic& live);
 // Returns when the cluster shows the partitions and the tiering.
 Result<void> apply_newer_settings(const Command& command, const NewerSettings& newer);
 

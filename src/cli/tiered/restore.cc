@@ -112,7 +112,15 @@ class Restore {
       HW_ASSIGN(NewerSettings newer,
                 find_newer_settings(command_, saved->second, live,
                                     claims.foreign.empty() ? ForeignClaims::none : ForeignClaims::some));
-      if (newer.text().empty()) continue;
+      if (newer.text().empty()) {
+        HW_ASSIGN(const std::string replaced, describe_replaced_settings(command_, saved->second, live));
+        if (!replaced.empty())
+          complain("{}\n",
+                   printable(fmt::format(
+                       "Topic '{}' once had other settings: {}. If they are from after the backup, set them again.",
+                       name, replaced)));
+        continue;
+      }
       if (!options_.takes_over) {
         complain("{}\n",
                  printable(fmt::format("The bucket has later settings of topic '{}': {}. --take-over applies them.",
