@@ -111,6 +111,7 @@ class WorkerTest(unittest.TestCase):
         source = self.start("source", self.source)
         self.assertIn("errors.tolerance", wait_for_states(self.worker, source, "RUNNING", "FAILED")["tasks"][0]["trace"])
         self.start("source", self.source | {"errors.tolerance": "all"})
+        self.assertNotEqual(status(self.worker, source)["tasks"][0]["state"], "FAILED")
         self.assertEqual(self.values(3), ["a", "b", "c"])
 
     def test_a_poison_record_stops_the_sink_at_its_offset(self):

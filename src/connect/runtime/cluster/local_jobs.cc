@@ -15,8 +15,8 @@ TargetState task_target(TargetState target) { return target == TargetState::star
 }  // namespace
 
 struct LocalJobs::Job {
-  std::int64_t source_offset = -1;  // of the configuration or tasks that it was created from
-  std::int64_t seen_offset = -1;    // restart requests up to here have been served
+  std::int64_t source_offset = -1;             // of the configuration or tasks that it was created from
+  std::atomic<std::int64_t> seen_offset = -1;  // restart requests up to here have been served
   std::atomic<TargetState> target = TargetState::started;
   std::string failure;  // of the start
   std::optional<JobStatus> published;
@@ -262,9 +262,16 @@ void LocalJobs::correct_statuses(const Jobs& configured, const ClusterView& view
 }
 
 std::optional<JobStatus> LocalJobs::status(const JobId& id) const {
+  const ConnectorPtr state = environment_.configs.find(id.connector);
   const std::lock_guard lock(mutex_);
   const auto found = jobs_.find(id);
-  return found == jobs_.end() ? std::nullopt : std::optional(status_of(*found->second));
+  if (found == jobs_.end()) return std::nullopt;
+  JobStatus status = status_of(*found->second);
+  // reconcile() is about to replace this job. A user who has just corrected or restarted it must not take the old
+  // failure for the result.
+  if (status.state == JobState::failed && state && must_stop(id, *found->second, *state))
+    return JobStatus{.worker = status.worker};
+  return status;
 }
 
 std::map<JobId, std::shared_ptr<const TaskReport>> LocalJobs::reports() const {
