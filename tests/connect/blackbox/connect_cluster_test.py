@@ -67,7 +67,7 @@ class ClusterTest(unittest.TestCase):
 
         self.assertEqual(second.stop(), 0)
         until(PATIENCE, "waiting tasks", lambda: first.metrics()["highwater_connect_unassigned"] == 2)
-        self.assertEqual(sorted(task["state"] for task in status(first, "sink")["tasks"]), ["RUNNING"] * 2 + ["UNASSIGNED"] * 2)
+        until(PATIENCE, "their statuses", lambda: sorted(task["state"] for task in status(first, "sink")["tasks"]) == ["RUNNING"] * 2 + ["UNASSIGNED"] * 2)
         second.start()
         self.wait_for_placement({first: 2, second: 2})
         self.assertEqual(first.output.count("Starting task"), 4)

@@ -182,7 +182,7 @@ class PositionsTest(unittest.TestCase):
         produce(self.platform.bootstrap, self.name, "a", "-X", "transactional.id=marker")
         self.lab.create(self.name, self.sink)
         self.lab.wait("the offset after the marker", lambda: offsets(self.worker, self.name) == [{"kafka_offset": 2}])
-        self.lab.delete_all()
+        self.lab.remove(self.name)
         self.remove_records_below(1)
         # An earlier release leaves the offset of the marker, and no stored position.
         self.platform.tool("consumer-groups", "--group", "earlier", "--reset-offsets", "--topic", self.name, "--to-offset", "1", "--execute")

@@ -194,7 +194,7 @@ class Iceberg(unittest.TestCase):
         catalog = self.mock(table)
         self.feed("restored", sink(catalog.url))
         self.wait_for_rows(table, 3)
-        self.lab.delete_all()
+        self.lab.remove("restored")
         table.metadata["properties"] = {key: re.sub(r",\d+\]", ",1]", value) for key, value in table.metadata["properties"].items()}
         self.lab.create_sink("restored", sink(catalog.url) | {"consumer.override.group.id": "from-the-start"})
         self.assertIn("another record for offset 2", self.lab.wait_for_failure("restored"))
@@ -203,7 +203,7 @@ class Iceberg(unittest.TestCase):
         table = Table(f"file://{self.platform.folder}")
         self.feed("compared", sink(self.mock(table).url))
         self.wait_for_rows(table, 3)
-        self.lab.delete_all()
+        self.lab.remove("compared")
         self.lab.produce("compared", [("k", None), ("k", {"n": 4})])
         summary, properties = table.metadata["snapshots"][0]["summary"], table.metadata["properties"]
         summary["highwater.offsets.compared"] = summary["highwater.offsets.compared"].replace('"0":3', '"0":4')

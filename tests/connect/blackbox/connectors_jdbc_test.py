@@ -74,7 +74,7 @@ class Jdbc(unittest.TestCase):
         self.feed("toasted", [keyed(1, n=1, body="[1]"), keyed(1, n=2, body=PLACEHOLDER), keyed(2, n=2, body=PLACEHOLDER), keyed(2),
                               keyed(3, n=3, body=PLACEHOLDER)], **{"highwater.missing.row.timeout.ms": 0})
         self.assertEqual([json.loads(key)["payload"] for key in self.lab.refused_keys("toasted", 1)], [{"id": 3}])
-        self.assertEqual(self.database.rows("SELECT * FROM toasted"), [{"id": 1, "n": 2, "body": [1]}])
+        self.wait_for_rows("SELECT * FROM toasted", [{"id": 1, "n": 2, "body": [1]}])
 
     def test_offsets_stay_before_an_update_that_waits_for_its_delete(self):
         self.database.run("CREATE TABLE held (id int PRIMARY KEY, body text)")
@@ -279,7 +279,7 @@ class Jdbc(unittest.TestCase):
         self.assertNotIn("many.t0", self.lab.worker.output)
         self.database.run("INSERT INTO many.t1 DEFAULT VALUES")
         self.assertEqual(self.ids("t1", 2), [1, 2])
-        self.database.run("TRUNCATE many.t1 RESTART IDENTITY; INSERT INTO many.t1 DEFAULT VALUES")
+        self.database.run("BEGIN; TRUNCATE many.t1 RESTART IDENTITY; INSERT INTO many.t1 DEFAULT VALUES; COMMIT")
         self.assertIn("the offset is 2, but its sequence is at 1", self.lab.wait_for_failure("many"))
 
     def test_a_table_is_left_out_also_by_a_name_with_its_database(self):
@@ -297,7 +297,7 @@ class Jdbc(unittest.TestCase):
     def test_the_source_continues_at_an_older_offset_of_confluents(self):
         self.database.run("CREATE TABLE moved (id int NOT NULL); CREATE TABLE loose (id int)")
         self.poll("moved", "incrementing", **{"incrementing.column.name": "id"})
-        self.lab.worker.put("/connectors/moved/stop")
+        self.stop("moved")
         change = {"offsets": [{"partition": {"table": "moved"}, "offset": {"incrementing": 1}}]}
         self.assertEqual(self.lab.worker.request("PATCH", "/connectors/moved/offsets", change).status, 200)
         self.database.run("INSERT INTO moved VALUES (1), (2)")

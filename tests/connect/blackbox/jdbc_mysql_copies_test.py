@@ -88,7 +88,7 @@ class Copies:
     def test_a_column_that_the_user_has_changed_keeps_its_type(self):
         self.copy("tuned", [event(1, n="1")])
         self.expect("SELECT n FROM tuned", [("1",)])
-        self.lab.delete_all()
+        self.lab.remove(self.prefix + "tuned")
         self.run_sql(self.retype_sql)
         self.copy("tuned", [event(2, n="2")])
         self.expect("SELECT n FROM tuned ORDER BY id", [(1,), (2,)])

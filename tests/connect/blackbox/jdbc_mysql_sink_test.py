@@ -133,7 +133,8 @@ class Sink(JdbcTest):
         self.wait_for_rows("SELECT * FROM loose ORDER BY id", [("1", 5), ("a", 0)])
         self.database.sql("CREATE TABLE toasted (id int PRIMARY KEY, n int, body text)")
         self.feed("toasted", [keyed(1, n=1, body="b"), keyed(1, n=1, body=PLACEHOLDER), keyed(2, n=2, body=PLACEHOLDER)], **{"highwater.missing.row.timeout.ms": 0})
-        self.assertEqual((self.refused("toasted", 1), self.database.sql("SELECT * FROM toasted")), ([2], [(1, 1, "b")]))
+        self.assertEqual(self.refused("toasted", 1), [2])
+        self.wait_for_rows("SELECT * FROM toasted", [(1, 1, "b")])
         self.feed("unindexed", [keyed(1, n=1)], **{"table.name.format": "loose"})
         self.assertIn("has no unique index", self.lab.wait_for_failure("unindexed"))
 

@@ -76,7 +76,7 @@ class Gaps(CaptureTest):
         reload = "DROP TABLE loaded; CREATE TABLE loaded (id int PRIMARY KEY); INSERT INTO loaded VALUES ({});"
         self.database.run("CREATE TABLE loaded (id int PRIMARY KEY); INSERT INTO loaded VALUES (1), (2)")
         self.stream("loaded", "public.loaded.*", {"skipped.operations": "none"})
-        self.database.run(reload.format(3))
+        self.database.run(f"BEGIN; {reload.format(3)} COMMIT")
         self.assertEqual(self.rows("loaded", 4)[2:], [("t", None), ("r", {"id": 3})])
         self.lab.wait("the end of the snapshot", lambda: "snapshot_queue" not in self.offset("loaded"))
         self.stop("loaded")

@@ -53,10 +53,7 @@ class CaptureTest(unittest.TestCase):
         self.lab.wait(f"the snapshot of {name}", lambda: (offset := self.offset(name)) and "snapshot" not in offset)
 
     def remove(self, name):
-        """Its offset stays."""
-        self.stop(name)
-        self.lab.names.remove(name)
-        self.lab.worker.delete(f"/connectors/{name}")
+        self.lab.remove(name)
 
     def stop(self, name):
         self.lab.worker.put(f"/connectors/{name}/stop")

@@ -4,7 +4,7 @@ import json
 import subprocess
 import time
 
-from tests.harness.connect.connect_api import JSON, STRING, cluster_settings, consume
+from tests.harness.connect.connect_api import JSON, STRING, cluster_settings, consume, wait_for_states
 from tests.harness.waiting import PATIENCE, until
 
 PLAIN = {"key.converter": STRING, "value.converter": JSON, "value.converter.schemas.enable": "false"}
@@ -34,6 +34,13 @@ class Lab:
         """Reads the topic `name`. Skipped records go to NAME-refused."""
         self.create(name, {"topics": name, "errors.retry.delay.max.ms": 100, "errors.tolerance": "all",
                            "errors.deadletterqueue.topic.name": f"{name}-refused"} | config)
+
+    def remove(self, name):
+        """Returns when its tasks have ended, which a deletion alone does not await. Its offsets stay."""
+        self.worker.put(f"/connectors/{name}/stop")
+        wait_for_states(self.worker, name, "STOPPED")
+        self.names.remove(name)
+        self.worker.delete(f"/connectors/{name}")
 
     def delete_all(self):
         while self.names:

@@ -163,8 +163,9 @@ class Pipeline:
         platform.tool("topics", "--create", "--topic", name, "--config", "confluent.value.schema.validation=true")
         until(PATIENCE, "the owner's rights", lambda: platform.registry.as_user(token()).get(f"/subjects/{name}-value/versions").status == 404)
         self.change_schema()
-        self.execute(f"CREATE STREAM {name} WITH (KAFKA_TOPIC='{name}', VALUE_FORMAT='AVRO'); SET 'auto.offset.reset'='earliest';"
-                     f"CREATE STREAM {name}_out WITH (KAFKA_TOPIC='{name}_out') AS SELECT n, name, size FROM {name};")
+        # A server's first statement also creates its topics, which may outlast a token.
+        self.execute(f"CREATE STREAM {name} WITH (KAFKA_TOPIC='{name}', VALUE_FORMAT='AVRO');")
+        self.execute(f"SET 'auto.offset.reset'='earliest'; CREATE STREAM {name}_out WITH (KAFKA_TOPIC='{name}_out') AS SELECT n, name, size FROM {name};")
         create(platform.worker.as_user(token()), name, {"connector.class": SINK, "topics": f"{name},{name}_out", "file": self.file, "value.converter": AVRO})
 
     def execute(self, sql):

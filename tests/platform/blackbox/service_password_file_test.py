@@ -28,9 +28,10 @@ class PasswordFiles(unittest.TestCase):
         cls.platform = cls.enterClassContext(Platform(BINARY, {"offsets.topic.num.partitions": 1, "group.initial.rebalance.delay.ms": 0}))
 
     def write(self, name, text, encoding="utf-8"):
-        path = Path(self.platform.folder, name)
-        path.write_bytes(text.encode(encoding))
-        return path
+        """In one step, because a service that reloads the file would take an empty one for a change."""
+        draft = Path(self.platform.folder, "draft")
+        draft.write_bytes(text.encode(encoding))
+        return draft.replace(draft.with_name(name))
 
     def start_with_jaas(self, verb, variable, entry, settings):
         with mock.patch.dict(os.environ, {variable: f"-Xmx1g -Djava.security.auth.login.config={self.write(verb + '.jaas', entry)}"}):
