@@ -17,8 +17,10 @@ from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire import access_control
 from tests.harness.wire.access_control import CREATE_ACLS, DELETE_ACLS, Kind, Op, Right, fields
 from tests.harness.wire.group_client import Speaker
+from tests.harness.wire.kafka_wire import record_batch
 from tests.harness.wire.keyed_records import Record, batch_of
 from tests.harness.wire.txn_client import Producer
+from tests.mirror.support.old_broker import OldBroker
 
 BROKER = {"highwater.cores": "1", "transaction.state.log.num.partitions": "1", "offsets.topic.num.partitions": "1", "auto.create.topics.enable": "false",
           "log.cleaner.backoff.ms": "50", **access_control.SETTINGS}
@@ -149,6 +151,44 @@ class TwoSites(unittest.TestCase):
             self.create("anew", *["--set-aside"] * len(own))
             self.wait_until_equal("anew")
         self.assertEqual(self.b.values("anew"), [*"abc", "more", "more"])
+
+    def test_a_later_task_completes_a_cut_that_was_begun(self) -> None:
+        self.a.create("begun")
+        self.a.write("begun", "a")
+        self.start("begun")
+        owner = self.b.settings("begun")["highwater.mirror"]
+        self.fail_over("begun")
+        self.command(self.b, "delete", "begun", "--yes")
+        self.b.write("begun", "own")
+        self.a.write("begun", "b")
+        self.b.configure("begun", "highwater.mirror", f"{owner} (truncating)")
+        until(PATIENCE, "the setting", lambda: self.b.settings("begun").get("highwater.mirror"))
+        self.create("begun")
+        self.wait_until_equal("begun")
+        self.assertIn(b"own", self.b.set_aside("begun"))
+
+    def test_a_mirror_follows_a_truncated_source_once_for_each_consent(self) -> None:
+        broker = self.enterContext(contextlib.closing(OldBroker("elected")))
+
+        def replace_from(offset: int, *values: str) -> None:
+            with broker.lock:
+                broker.log, broker.epoch = broker.log[:offset], broker.epoch + 1
+                for value in values:
+                    broker.append(record_batch([value.encode()]))
+
+        replace_from(0, *"abc")
+        mirror = Mirror(self.b.worker, "elected", broker.bootstrap, "elected")
+        self.addCleanup(mirror.delete)
+        mirror.wait_for("elected", end=3)
+        replace_from(1, *"xyz")
+        mirror.wait_for("elected", fault="truncated", fault_offset=1)
+        mirror.change({"mirror.set.aside": "once"})
+        mirror.wait_for("elected", end=4, fault=None, set_aside=[1, 3])
+        replace_from(2, *"uvw")
+        mirror.wait_for("elected", fault="truncated", fault_offset=2)
+        mirror.change({})
+        mirror.wait("a look at the topics", lambda report: report["checked"])
+        self.assertEqual(self.b.values("elected"), [*"axyz"])
 
     def test_a_failback_cuts_off_an_aborted_transaction_without_a_question(self) -> None:
         self.a.create("aborted")
