@@ -121,6 +121,8 @@ struct ReplicaManager::Impl final : PartitionEvents, ReplicaRemover::Listener {
   }
   bool checks_end(const Partition& partition) const override {
     const RemoteGuard* guard = partitions.remote_copies() != nullptr ? partitions.remote_copies()->guard() : nullptr;
+    // A restored topic may have become tiered after its backup.
+    if (guard != nullptr && partition.has_resume_note() && !partition.identity().topic.starts_with("__")) return true;
     return guard != nullptr && partition.store().is_tiered() && guard->is_tiered(partition.identity().id.topic_id);
   }
   void on_end_unchecked(Partition& partition) override {
@@ -370,11 +372,6 @@ void ReplicaManager::fail_directory(std::size_t number, const std::string& reaso
 void ReplicaManager::mark_directory_missing(std::size_t number) { impl_->health.mark_missing(number); }
 
 bool ReplicaManager::directory_failed(std::size_t number) const { return impl_->health.has_failed(number); }
-
-io::Future<io::Done> ReplicaManager::note_damage(const Partition& partition, std::vector<Offset> segments) {
-  const Partition::Identity& identity = partition.identity();
-  return impl_->log_dirs.note_damage({identity.directory, identity.topic, identity.id.index}, std::move(segments));
-}
 
 const std::vector<LogDirs::Directory>& ReplicaManager::directories() const { return impl_->options.directories; }
 
