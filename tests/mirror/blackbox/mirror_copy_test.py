@@ -54,7 +54,9 @@ class MirrorCopyTest(unittest.TestCase):
         producer = Producer(self.speaker(site), f"{topic}-{values[0].decode()}", joins=True)
         self.assertEqual((producer.begin(), producer.put(topic, 0, values)), (0, 0))
         if commits is not None:
+            _, end = site.range(topic)
             self.assertEqual(producer.end(commits), 0)
+            until(PATIENCE, "the marker", lambda: site.range(topic)[1] > end)
         return producer
 
     def assert_copied(self, topic: str) -> None:
@@ -179,11 +181,12 @@ class MirrorCopyTest(unittest.TestCase):
 
     def test_the_copy_starts_where_the_source_or_the_user_says(self) -> None:
         self.source.create("inside", "timed", "late")
+        begun = now_ms()
         for topic in ("inside", "timed", "late"):
-            self.source.write(topic, *"abcd", timestamp=now_ms() - 2000)
+            self.source.write(topic, *"abcd", timestamp=begun - 2000)
         self.source.delete_records("inside", 2)
         self.source.write("timed", "e")
-        starts = {"inside": ("earliest", 2), "timed": (now_ms() - 1000, 4), "late": (now_ms() + 3_600_000, 4)}
+        starts = {"inside": ("earliest", 2), "timed": (begun - 1000, 4), "late": (now_ms() + 3_600_000, 4)}
         mirrors = {topic: self.mirror(topic, {"mirror.start": start}) for topic, (start, _) in starts.items()}
         for topic, (_, first) in starts.items():
             mirrors[topic].wait_for(topic, state="copying", lag=0)

@@ -218,6 +218,7 @@ class MoveTest(unittest.TestCase):
             site.write("cut-taken", site.bootstrap)
         self.wait_for_item("cut", "group", "cut-new", "pending", "cut-out-0")
         self.wait_for_item("cut", "topic", "cut-taken", "conflict")
+        until(PATIENCE, "the copy of the input", lambda: self.target.range("cut-in") == (0, 10))
         self.assertIn("(transactional id cut-other) has an open transaction in cut-out", self.mirror("promote", "cut", "--dry-run", status=1))
 
         self.assertRegex(self.mirror("failover", "cut", "--yes", status=1), r"(?s)cut-taken: never copied.*cut-new is not copied")
