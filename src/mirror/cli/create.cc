@@ -126,11 +126,15 @@ Json recorded_ends(const Json& report) {
 }
 
 // For mirror.continue.acls: the old source has them too, and must lose those that were revoked since.
-Result<std::string> copied_acls(const Invocation& call) {
+Result<std::string> copied_acls(const Invocation& call, const Json& report) {
   HW_ASSIGN(const Json stored, call.worker.call("GET", "/connectors/" + http::escape(call.name) + "/offsets"));
   Json acls = Json::array();
   for (const Json& entry : stored["offsets"].items())
     if (auto acl = Json::parse(entry["partition"]["acl"].text()); acl && acl->is_array()) acls.push(std::move(*acl));
+  // Only the inventory has those that both sides had from the start, and a mirror that ended in 1.0.0 has none.
+  const mirroring::Inventory inventory = inventory_of(report);
+  for (const auto& [name, item] : items_of(inventory, mirroring::ItemKind::acl))
+    if (item.state == mirroring::ItemState::copied) acls.push(name);
   return acls.dump();
 }
 
@@ -274,7 +278,7 @@ Result<int> fail_back(const Invocation& call) {
   Properties config = reverse.kept;
   config["mirror.continue.at"] = ends.dump();
   if (config.contains("sync.topic.acls.enabled")) {
-    HW_ASSIGN(config["mirror.continue.acls"], copied_acls(call));
+    HW_ASSIGN(config["mirror.continue.acls"], copied_acls(call, report));
   }
   // The pattern also brings back topics that were created since, but must not reach those that are still mirrored.
   if (!has_ended(report)) config["topics"] = topics_pattern(ended);

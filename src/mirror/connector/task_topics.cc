@@ -9,6 +9,7 @@
 #include "common/protocol/api/mirror.h"
 #include "mirror/connector/task.h"
 #include "mirror/connector/topic_requests.h"
+#include "mirror/inventory/acl_plan.h"
 
 namespace highwater::connect::offset_mirror {
 namespace {
@@ -43,6 +44,21 @@ TaskResult<> nothing_written(const std::vector<std::string>& refusals) {
   if (refusals.size() > refusals_shown)
     text += fmt::format("{} more topics are refused. ", refusals.size() - refusals_shown);
   return fatal(text + "Nothing was written");
+}
+
+// `listed` has each as a key of the state, or by its name in an inventory.
+TaskResult<> adopt_acls(kafka::Admin& target, const std::string& listed, MirrorState& state) {
+  const Json entries = Json::parse(listed).value_or(Json());
+  std::set<std::string> wanted;
+  for (const Json& entry : entries.items()) wanted.insert(entry.is_string() ? entry.text() : entry.dump());
+  if (wanted.empty()) return {};
+  const auto acls = target.list_acls();
+  if (!acls && acls.error().code == api::wire_code(api::ErrorCode::security_disabled)) return {};
+  if (!acls) return cluster_error(Side::target, acls.error());
+  for (const kafka::Acl& acl : *acls)
+    if (wanted.contains(acl_key(acl)) || wanted.contains(mirroring::acl_name(acl)))
+      state.acls.emplace(acl_key(acl), acl);
+  return {};
 }
 
 bool has_diverged(const TopicState& topic) {
@@ -152,9 +168,9 @@ TaskResult<> MirrorTask::discover() {
   const bool is_first = candidates.is_first;
   if (is_first) {
     HW_TRY(check_first_start(verdicts, *source));
+    if (config_.flag("sync.topic.acls.enabled"))
+      HW_TRY(adopt_acls(clusters_.target, config_.text("mirror.continue.acls"), state()));
     state().source_cluster_id = cluster_id;
-    const Json acls = Json::parse(config_.text("mirror.continue.acls")).value_or(Json());
-    for (const Json& acl : acls.items()) state().acls.emplace(acl.dump(), read_acl(acl.dump()));
   }
   // The consent is for the tails of today.
   if (candidates.may_set_aside) state().set_aside = config_.text("mirror.set.aside");

@@ -22,7 +22,7 @@ from tests.harness.wire.config_requests import DELETE, SET, TOPIC, incremental_a
 from tests.harness.wire.group_client import Speaker
 from tests.harness.wire.kafka_wire import Connection, delete_records, record_batch
 from tests.harness.wire.keyed_records import Record, batch_of, offset_after, records_in, whole_batches
-from tests.harness.wire.mirror_appends import KEY, WIDEST_GAP, append, append_all, at, create_topic, gap, gaps, sealed
+from tests.harness.wire.mirror_appends import KEY, RETRIABLE, WIDEST_GAP, append, append_all, at, create_topic, gap, gaps, sealed
 
 OUT_OF_RANGE, CORRUPT, TIMED_OUT, TOO_LARGE, DENIED, INVALID_CONFIG, INVALID_REQUEST, POLICY, INVALID_RECORD = 1, 2, 7, 18, 29, 40, 42, 44, 87
 SETTINGS = {"highwater.cores": 2, "offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1,
@@ -303,6 +303,35 @@ class Replicas(MirrorTest):
 
 
 class Copies(OneNodeTest):
+    def test_only_the_local_tail_of_a_tiered_mirror_is_cut(self):
+        self.start({KEY: "m", "local.retention.bytes": 1})
+        self.log.offset(LATEST)
+        topic_id = self.log.call(3, 12, {"Topics": [{"Name": self.log.topic}]})["Topics"][0]["TopicId"]
+        speaker, far = self.enterContext(contextlib.closing(Speaker(self.node.port))), 3 * 2**31
+
+        def send(mirror, records):
+            def attempt():
+                answer = append_all(speaker, topic_id, mirror, [records])[0]
+                return answer["ErrorCode"] not in RETRIABLE | {POLICY} and (answer["ErrorCode"], answer["BaseOffset"])
+
+            return until(PATIENCE, f"an answer for {mirror}", attempt)
+
+        def set_key(value):
+            with Connection(self.node.port) as connection:
+                self.assertEqual(incremental_alter(connection, [(TOPIC, self.log.topic, [(KEY, SET, value)])])[0][2], 0)
+
+        self.assertEqual(send("m", one(0, b"remote") + gaps(1, far) + one(far, b"kept") + one(far + 1, b"tail")), (0, far + 2))
+        self.log.wait_tiered(1)
+        set_key("m (truncating)")
+        self.assertEqual(send("m (truncating)", struct.pack(">q", 0)), (INVALID_REQUEST, far + 2))
+        self.assertEqual(send("m (truncating)", struct.pack(">q", far + 1)), (0, far + 1))
+        set_key("m")
+        self.assertEqual(send("m", one(far + 1, b"new") + gaps(far + 2, 2 * far) + one(2 * far)), (0, 2 * far + 1))
+        self.log.wait_tiered(far + 1)
+        for offset, value in ((0, b"remote"), (far + 1, b"new")):
+            fetched = until(PATIENCE, f"offset {offset}", lambda offset=offset: self.log.fetch(offset)["Records"])
+            self.assertEqual(next(records_in(fetched)).value, value)
+
     def test_a_mirror_with_wide_gaps_is_tiered_and_backed_up(self):
         self.start({KEY: "m", "local.retention.bytes": 1})
         self.log.offset(LATEST)

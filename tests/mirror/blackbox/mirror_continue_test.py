@@ -23,7 +23,7 @@ from tests.harness.wire.txn_client import Producer
 from tests.mirror.support.old_broker import OldBroker
 
 BROKER = {"highwater.cores": "1", "transaction.state.log.num.partitions": "1", "offsets.topic.num.partitions": "1", "auto.create.topics.enable": "false",
-          "log.cleaner.backoff.ms": "50", **access_control.SETTINGS}
+          "log.cleaner.backoff.ms": "50", "share.coordinator.state.topic.num.partitions": "1", **access_control.SETTINGS}
 QUICK = [f"--set={key}={value}" for key, value in FAST.items()]
 
 
@@ -98,6 +98,7 @@ class TwoSites(unittest.TestCase):
         self.b.write("drill", "rehearsed", "too")
         for group in ("drill-only", "drill-both"):
             self.b.commit(group, "drill", {0: 6})
+        self.b.succeed(91, 0, {"GroupId": "drill-share", "Topics": [{"TopicName": "drill", "Partitions": [{"StartOffset": 6}]}]})
         self.a.write("drill", "e")
         self.assertRegex(self.create("drill", "--replace", status=1), r"(?s)offsets 4 to 5 of drill-0.*--set-aside.*was not changed")
         self.b.write("drill", "still writable")
@@ -105,6 +106,7 @@ class TwoSites(unittest.TestCase):
         self.wait_until_equal("drill")
         self.assertEqual((self.b.values("drill"), self.b.offsets("drill-only")), ([*"abcde"], {0: 4}))
         self.assertRegex(self.b.set_aside("drill"), b"(?s)rehearsed.*too.*still writable")
+        self.assertEqual(list(fields(self.b.succeed(90, 0, {"Groups": [{"GroupId": "drill-share", "Topics": None}]}), "StartOffset")), [4])
         self.b.wait_for_offsets("drill-both", {0: 1})
 
     def test_a_drill_may_purge_a_repartition_topic_and_compact_a_changelog(self) -> None:
@@ -229,13 +231,14 @@ class TwoSites(unittest.TestCase):
         self.addCleanup(theirs.kill)
         self.addCleanup(ours.kill)
         self.a.create("kept")
-        grant(self.a, "*", "revoked")
+        grant(self.a, "*", "revoked", "provisioned")
+        grant(self.b, "*", "provisioned")
         self.start("kept", "--acls", "--set=mirror.follow.deletions=true", "--set=replication.factor=1",
                    f"--set=source.schema.registry.url={theirs.url}", f"--set=target.schema.registry.url={ours.url}")
         self.command(self.b, "promote", "kept")
         self.assertIn("Add --yes", self.create("kept", "--replace", status=1))
         grant(self.b, "granted")
-        self.b.succeed(DELETE_ACLS, 3, {"Filters": [access_control.ANY_ACL | {"HostFilter": "revoked"}]})
+        self.b.succeed(DELETE_ACLS, 3, {"Filters": [access_control.ANY_ACL | {"HostFilter": host} for host in ("revoked", "provisioned")]})
         schema = schema_registry.ok(schema_registry.register(ours, "kept-value", '"int"'))["id"]
         self.assertIn("not carried over: replication.factor.", self.fail_back("kept"))
         self.assertEqual(self.a.worker.get(path_of("kept-back", "config")).json()["mirror.follow.deletions"], "true")
