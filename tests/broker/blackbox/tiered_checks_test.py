@@ -207,16 +207,15 @@ class WithOlderState(OneNodeTest):
         with closing(Speaker(self.node.port)) as speaker:
             self.write(1)
             commit(speaker, "readers", {TOPIC: {0: 1}})
-            self.log.wait_tiered(0)
-            self.assertEqual(run("backup", "-c", self.node.config, f"{self.folder}/backup").returncode, 0)
+            self.wait_uploaded(0)
             known = set(self.root.rglob("*.claim"))
+            self.assertEqual(run("backup", "-c", self.node.config, f"{self.folder}/backup").returncode, 0)
             self.log.configure({"retention.bytes": 987654321})
             newer = Partition(self.node.port, "newer")
             newer.create(KEEPS_LOCAL | REMOTE_ONLY)
             with Connection(self.node.port) as client:
                 self.assertEqual(produce_when_led(client, "newer", 0, [b"a", b"b", b"c"])[0], 0)
             commit(speaker, "readers", {"newer": {0: 2}})
-        newer.wait_tiered(2)
         until(PATIENCE, "the saved state", lambda: ',0,2,""]' in self.saved("groups/*/*.json")
               and all(text in self.saved("topics/*/*.json") for text in ("987654321", '"uploadedEndOffset":3')))
         self.assertEqual(self.node.stop(), 0)
