@@ -81,16 +81,20 @@ class Rehearsal {
     for (const std::string& wait : promotion_waits(inventory_of(report_), selection_)) obstacles_.push(wait);
     for (const std::string& error : copy_errors(report_)) obstacles_.push(error);
     if (obstacles_.size() == 0 && !report_["message"].is_null()) obstacles_.push(report_["message"]);
+    bool is_paused = false;
     for (const Json& topic : report_["topics"].items()) {
       const std::string& name = topic["topic"].text();
       if (has_ended(topic) || (!selection_.empty() && !selection_.contains(name))) continue;
       topics_.insert(name);
       if (!mirroring::NameFilter(settings_, "topics").matches(name))
         obstacles_.push(fmt::format("The key topics no longer matches {}; fail that topic over", name));
-      for (const Json& partition : topic["partitions"].items())
+      for (const Json& partition : topic["partitions"].items()) {
+        is_paused |= partition["state"].text() == "paused" || topic["state"].text() == "paused";
         if (partition["state"].text() == "waiting" && !partition["error"].is_null())
           obstacles_.push(partition_name(topic, partition) + ": " + partition["error"].text());
+      }
     }
+    if (is_paused) obstacles_.push("The mirror is paused, so it finds no losses or conflicts. Resume it first");
   }
 
   Result<void> find_partitions() {

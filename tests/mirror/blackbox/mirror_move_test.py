@@ -248,6 +248,8 @@ class MoveTest(unittest.TestCase):
             self.addCleanup(member.speaker.close)
             gather([member], [{"busy": [0]}])
         self.create("busy")
+        self.mirror("pause", "busy")
+        self.assertIn("The mirror is paused", self.mirror("promote", "busy", "--dry-run", status=1))
         self.assertIn("Group busy-group still reads busy-0 on the source: billing at 127.0.0.1", self.mirror("promote", "busy", status=1))
         members[0].leave()
         self.assertIn("busy-idle: It still has members on the source: billing", self.mirror("promote", "busy"))
