@@ -32,6 +32,7 @@ from tests.mirror.support.mirror_maker import Site
 PARTITIONS = 2
 TOPICS = ("index.lines", "index.ranked", "index.done")
 REPARTITION = "index-ranker-sections-repartition"
+GROUPS = ("index-ranker", "index-workers", "connect-writer")
 BROKER = {"share.coordinator.state.topic.num.partitions": 1, "group.share.heartbeat.interval.ms": 500, "group.share.min.heartbeat.interval.ms": 500,
           "auto.create.topics.enable": "false", "log.cleaner.dedupe.buffer.size": 1 << 24}
 DEFAULT_TOPICS = {"offset.storage.topic": "connect-offsets", "status.storage.topic": "connect-status"}
@@ -122,6 +123,9 @@ class Location:
         self.mirror("promote", name, "--dry-run")
         self.mirror("promote", name)
         self.mirror("verify", name, "-b", self.site.bootstrap)
+        status = json.loads(self.mirror("status", name, "-o", "json"))
+        copied = {item["name"] for item in status["inventory"] if item["state"] == "copied"}
+        assert status["state"] == "promoted" and copied >= {*GROUPS, "reader"}, status["inventory"]
 
 
 class Move:
@@ -191,7 +195,7 @@ class Move:
     def promote(self) -> None:
         a, b = self.a, self.b
         users = b.mirror("promote", "move", "--dry-run", status=1)
-        assert all(group in users for group in ("index-ranker", "index-workers", "connect-writer")), users
+        assert all(group in users for group in GROUPS), users
         a.stop_connector("writer")  # it moves with a backlog
         self.feed()
         a.wait("the drained pipeline", lambda: a.offsets("index.done", "latest") >= self.fed)
@@ -225,7 +229,10 @@ class Move:
         held = b.offsets("index.lines", "latest")
         self.run_at(b)
         say(f"failed over with {held} lines of input: the sink has each of {self.fed} lines, and {len(self.sunk()) - self.fed} repetitions")
+        earlier = self.sunk()
         self.go_back("--set-aside")
+        # Lines that the failover has repeated may still have been on their way, but they have new ranks.
+        assert not set(earlier).intersection(self.sunk()[len(earlier):]), "the way back has repeated lines"
         say(f"back on Apache Kafka: the sink has each of {self.fed} lines")
 
     def go_back(self, *options: str) -> None:
@@ -238,8 +245,6 @@ class Move:
         a.mirror("status", "move-back", "--wait")
         a.promote("move-back")
         assert a.first_batches().items() >= batches.items(), "a topic was copied from its start"
-        status = json.loads(a.mirror("status", "move-back", "-o", "json"))
-        assert status["state"] == "promoted", status
         a.mirror("delete", "move-back", "--yes")
         a.worker.stop()
         a.restart("apache")
