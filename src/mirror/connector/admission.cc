@@ -61,7 +61,9 @@ class Admission {
       }
       kafka::Settings& own = source_settings_.at(name);
       pin_defaults(own);
-      std::erase_if(own, [](const auto& entry) { return entry.second.is_default; });
+      // The source's defaults remove what an existing topic has set for itself.
+      if (!exists || !candidates_.follows_settings)
+        std::erase_if(own, [](const auto& entry) { return entry.second.is_default; });
       admitted.settings = std::move(own);
       verdicts.emplace(name, std::move(admitted));
     }

@@ -16,7 +16,7 @@ namespace highwater::connect::offset_mirror {
 
 struct Admitted {
   mirroring::FoundTopic source;
-  kafka::Settings settings;   // of the source, without most defaults
+  kafka::Settings settings;   // of the source; for a new topic, without most defaults
   bool exists = false;        // on the target
   bool is_initial = false;    // the source had it when the mirror was created
   int lookups = 0;            // that have not found it on the target
@@ -38,6 +38,7 @@ struct Candidates {
   std::optional<std::int16_t> replicas;
   bool is_first = false;  // then a topic that cannot be compared now fails the call, and is not refused
   bool may_set_aside = false;
+  bool follows_settings = true;
   std::set<std::string> diverged;                            // topics of this mirror that are compared again
   std::map<std::string, ComparedTopic>* compared = nullptr;  // the caller keeps it between calls
 };

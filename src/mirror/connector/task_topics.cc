@@ -196,6 +196,7 @@ void MirrorTask::add_candidates(const FoundTopics& source, Candidates& candidate
     candidates.replicas = static_cast<std::int16_t>(replicas);
   std::erase_if(compared_, [&](const auto& entry) { return !source.contains(entry.first); });
   candidates.compared = &compared_;
+  candidates.follows_settings = config_.flag("sync.topic.configs.enabled");
   candidates.is_first = !state().source_cluster_id;
   const std::string& consent = config_.text("mirror.set.aside");
   candidates.may_set_aside = !consent.empty() && consent != state().set_aside;

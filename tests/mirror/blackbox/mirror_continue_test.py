@@ -90,7 +90,10 @@ class TwoSites(unittest.TestCase):
         self.start("drill")
         self.fail_over("drill")
         self.a.write("drill", "d")
-        self.assertIn("Restarted mirror 'drill' with 1 topic", self.create("drill", "--replace"))
+        self.b.configure("drill", "compression.type", "gzip")
+        until(PATIENCE, "the drill's setting", lambda: self.b.settings("drill")["compression.type"] == "gzip")
+        self.assertIn("Restarted mirror 'drill' with 1 topic", self.create("drill", "--replace", "--set=sync.topic.configs.interval.seconds=3600"))
+        until(PATIENCE, "the source's setting", lambda: self.b.settings("drill")["compression.type"] == "producer")
         self.wait_until_equal("drill")
         self.assertEqual(self.b.set_aside("drill"), b"")
 
