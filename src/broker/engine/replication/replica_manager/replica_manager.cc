@@ -373,6 +373,11 @@ void ReplicaManager::mark_directory_missing(std::size_t number) { impl_->health.
 
 bool ReplicaManager::directory_failed(std::size_t number) const { return impl_->health.has_failed(number); }
 
+io::Future<io::Done> ReplicaManager::note_damage(const Partition& partition, std::vector<Offset> segments) {
+  const Partition::Identity& identity = partition.identity();
+  return impl_->log_dirs.note_damage({identity.directory, identity.topic, identity.id.index}, std::move(segments));
+}
+
 const std::vector<LogDirs::Directory>& ReplicaManager::directories() const { return impl_->options.directories; }
 
 void ReplicaManager::set_leadership_listener(LeadershipListener* listener) { impl_->leadership = listener; }
