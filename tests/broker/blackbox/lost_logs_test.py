@@ -15,7 +15,7 @@ from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.config_requests import SET, TOPIC, incremental_alter
 from tests.harness.wire.kafka_wire import Connection, fetch_when_led, produce_when_led, record_batch, string
 
-NONE, OFFSET_OUT_OF_RANGE, NOT_LEADER, STORAGE_ERROR = 0, 1, 6, 56
+NONE, OFFSET_OUT_OF_RANGE, CORRUPT_MESSAGE, NOT_LEADER, STORAGE_ERROR = 0, 1, 2, 6, 56
 RECORDS = 12
 # Four batches fill a segment.
 BATCHES = [record_batch([b"#%02d" % number + b"x" * 600]) for number in range(RECORDS)]
@@ -312,7 +312,7 @@ class OneReplica(NodeTest):
     def stop_cleanly(self):
         self.assertEqual(self.server(self.properties).stop(), 0)
 
-    def test_a_log_whose_oldest_segments_were_removed_starts_at_the_first_one_left(self):
+    def test_a_log_whose_oldest_segments_were_removed_fails_there_until_the_loss_is_accepted(self):
         self.stop_cleanly()
         folder = os.path.join(self.data, "t-0")
         for name in os.listdir(folder):
@@ -322,9 +322,12 @@ class OneReplica(NodeTest):
             self.node = self.server(self.properties)
             with self.node.connect() as client:
                 self.assertIn(b"#08", fetch_when_led(client, "t", 0, 8)[2])
-                self.assertEqual(client.fetch("t", 0, 0)[0], OFFSET_OUT_OF_RANGE)
-            self.assertEqual("with offsets 0 to 7; there is no other replica" in self.node.output, is_first)
+                self.assertEqual(client.fetch("t", 0, 0)[0], CORRUPT_MESSAGE)
+            self.assertEqual("with offsets 0 to 7; an empty segment takes its place" in self.node.output, is_first)
             self.assertEqual(self.node.stop(), 0)
+        self.assertIn("offsets 0 to 7 are lost", self.accept("t-0").stdout)
+        with self.server(self.properties).connect() as client:
+            self.assertEqual(fetch_when_led(client, "t", 0, 0)[0], NONE)
 
     def test_all_takes_the_logs_that_the_broker_has_refused(self):
         self.stop_cleanly()
