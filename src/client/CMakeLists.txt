@@ -8,7 +8,7 @@ highwater_module(client/cluster NO_EXCEPTIONS
 highwater_module(client/consumer NO_EXCEPTIONS
   DEPS client/cluster common/foundation/compress common/foundation/regex common/foundation/wire common/io common/link common/protocol/api
     common/protocol/messages common/protocol/records)
-highwater_module(client/admin COLD NO_EXCEPTIONS
+highwater_module(client/admin HOT batch_rewriter NO_EXCEPTIONS
   DEPS client/cluster client/consumer common/foundation/crypto common/link common/protocol/api common/protocol/messages
     common/protocol/records)
 highwater_module(client/producer NO_EXCEPTIONS
