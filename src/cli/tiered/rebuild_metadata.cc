@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/engine/remote/restore/fillers.h"
 #include "broker/machines/restore/history_plan.h"
 #include "cli/tiered/found_segments.h"
 #include "cli/tiered/recorded_segments.h"
@@ -133,10 +134,44 @@ Result<void> report_plan(std::span<const tiering::RemoteSegment> segments, const
     report.is_incomplete = true;
     report.notes.push_back(fmt::format(
         "offsets {} to {} are neither local nor in a usable segment. Put their objects back and run the command again, "
-        "or give up all offsets below {} with kafka-delete-records",
+        "add --accept-loss so that consumers pass them, or give up all offsets below {} with kafka-delete-records",
         gap.begin, gap.end - 1, gap.end));
   }
   return {};
+}
+
+// --accept-loss: uploads a segment of markers for each gap between two remote segments, and returns those.
+Result<std::vector<tiering::RemoteSegment>> fill_gaps(const Command& command, const tiering::NamedPartition& name,
+                                                      std::span<const tiering::RemoteSegment> segments,
+                                                      const LiveLog& log, RestoredPartition& report) {
+  restore::Copy copy{.name = "the bucket", .log_start = log.start};
+  for (const tiering::RemoteSegment& segment : segments)
+    copy.extents.push_back({segment.epochs.front().start_offset, segment.last_offset + 1});
+  HW_ASSIGN(const restore::HistoryPlan plan, restore::plan_history({&copy, 1}));
+  std::vector<engine::ChainLink> links;
+  for (const restore::Piece& piece : plan.pieces) links.push_back({segments[piece.extent], piece.begin, piece.end});
+  const engine::SegmentChain chain = engine::chain_segments(std::move(links));
+  engine::RemoteStorage& storage = command.bucket.storage();
+  engine::SeenProducers seen;
+  engine::FillerPlanner planner(storage, name, seen);
+  std::vector<tiering::RemoteSegment> fillers;
+  for (const engine::SegmentChain::Gap& gap : chain.gaps) {
+    if (gap.end > log.local_start) break;
+    HW_ASSIGN(const engine::Filler filler, command.session.wait(planner.fill_gap(chain, gap)));
+    const engine::RemoteSegmentKey next = key_of(name, chain.segments[gap.after + 1]);
+    HW_ASSIGN(const Slice text,
+              command.session.wait(engine::read_stored_index(storage, next, engine::RemoteIndex::leader_epochs)));
+    HW_ASSIGN(log::EpochCache epochs, log::EpochCache::from_checkpoint_text(as_text(text.view())));
+    if (!epochs.epoch_at(gap.begin).has_value()) continue;
+    engine::FillerObjects made = engine::make_filler(name, filler, std::move(epochs));
+    const auto uploaded = command.session.wait(storage.upload(std::move(made.upload)));
+    if (!uploaded) return failure(uploaded.error().text);
+    if (!uploaded->custom_metadata.empty()) made.segment.custom_metadata = uploaded->custom_metadata;
+    fillers.push_back(std::move(made.segment));
+    report.notes.push_back(
+        fmt::format("offsets {} to {} are lost, and consumers now pass them", gap.begin, gap.end - 1));
+  }
+  return fillers;
 }
 
 // Leaders look for recorded segments behind their logs once in a task interval.
@@ -192,6 +227,11 @@ Result<std::vector<RestoredPartitions>> rebuild_metadata(const Command& command,
     report.result = segments.empty() ? "unchanged" : "rebuilt";
     for (const tiering::RemoteSegment* segment : recorded.at(name.id).index.finished()) segments.push_back(*segment);
     for (const tiering::RemoteSegment& segment : segments) note_original(bucket, name, segment, originals);
+    if (options.accepts_loss && !options.is_dry_run && !report.is_incomplete) {
+      HW_ASSIGN(const auto fillers, fill_gaps(command, name, segments, log, report));
+      HW_TRY(recorded.write(name, fillers));
+      segments.insert(segments.end(), fillers.begin(), fillers.end());
+    }
     return report_plan(segments, log, report);
   };
   for (const auto& [topic, live] : topics) {

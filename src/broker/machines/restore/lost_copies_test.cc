@@ -333,7 +333,9 @@ Served after(const Resumption& resumption, const Copies& copies) {
   if (resumption.action == Resumption::Action::adopt) {
     if (served.log.first < served.log.end()) served.segments.push_back(served.log);
     for (Holder& segment : served.segments) segment.is_recorded = true;
-    served.log = {copies.segments.at(resumption.adopted.back().extent).records, plan.end, plan.start};
+    const Piece& last = resumption.adopted.back();
+    const Holder& newest = last.copy == Resumption::from_log ? copies.logs.front() : copies.segments.at(last.extent);
+    served.log = {newest.records, plan.end, plan.start};
     for (const Gap& gap : plan.gaps)
       for (Offset offset = gap.begin; offset < gap.end && gap.cause != Gap::Cause::lost; ++offset)
         served.skipped.insert(offset);

@@ -33,7 +33,11 @@ Result<Resumption> decide_resumption(ResumptionEvidence evidence) {
   Resumption resumption{Resumption::Action::keep, {std::move(evidence.log), std::move(evidence.bucket)}, {}};
   HW_ASSIGN(resumption.plan, plan_history(resumption.copies));
   const HistoryPlan& plan = resumption.plan;
-  const bool is_behind = !plan.pieces.empty() && plan.end > evidence.log_end;
+  // Uploaded offsets whose objects are missing stay remote, where they are reported and can be put back.
+  const Copy& bucket = resumption.copies[Resumption::from_bucket];
+  const bool lacks_objects =
+      evidence.is_recovery && plan.end == evidence.log_end && bucket.known_end > std::max(plan.end, bucket.log_start);
+  const bool is_behind = !plan.pieces.empty() && (plan.end > evidence.log_end || lacks_objects);
   // Without a recovery, the log is what the controller has elected, and consumers may have read it.
   const bool diverges = std::ranges::find(plan.diverged, Resumption::from_log, &Piece::copy) != plan.diverged.end();
   if (!is_behind || evidence.has_other_records || (diverges && !evidence.is_recovery))

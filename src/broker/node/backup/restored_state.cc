@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "broker/engine/log/dirs/replica_list.h"
+#include "broker/engine/log/dirs/suspect_files.h"
 #include "broker/engine/log/storage/checkpoint_text.h"
 #include "broker/engine/log/storage/file_names.h"
 #include "broker/engine/quorum/metadata_log/meta_properties.h"
@@ -72,6 +73,17 @@ io::Task<void> store_plan(io::Task<Result<RestorePlan>> task, std::optional<Resu
   outcome = co_await std::move(task);
 }
 
+// The running cluster's groups may have committed offsets that came after the backup, and would skip new records below
+// them. Nothing shows how many those were, so `accept-loss` skips as many as `tiered restore` does.
+Result<std::string> unknown_end_line(const std::string& folder) {
+  constexpr Offset skipped_offsets = 1'000'000'000;
+  HW_ASSIGN(const auto entries, list_folder(folder));
+  Offset last_base = 0;
+  for (const io::DirectoryEntry& entry : entries.value_or(std::vector<io::DirectoryEntry>{}))
+    if (const auto name = engine::parse_offset_file_name(entry.name)) last_base = std::max(last_base, name->offset);
+  return engine::next_offset_line(std::min(last_base, INT64_MAX / 2) + skipped_offsets) + "\n";
+}
+
 // Broker epoch 0 makes the directory an older copy (docs/formats/log-directory.md), so that a replica which was
 // assigned to it after the backup counts as lost and not as new.
 Result<void> mark_as_older(const std::string& directory, const Manifest& manifest) {
@@ -85,7 +97,9 @@ Result<void> mark_as_older(const std::string& directory, const Manifest& manifes
   HW_ASSIGN(const auto entries, list_folder(directory));
   for (const io::DirectoryEntry& entry : entries.value_or(std::vector<io::DirectoryEntry>{})) {
     if (!entry.is_directory || entry.name == metadata_folder_name) continue;
-    HW_TRY(write_whole(fmt::format("{}/{}/{}", directory, entry.name, engine::suspect_marker_name), reason));
+    const std::string folder = engine::join_path(directory, entry.name);
+    HW_ASSIGN(const std::string end, entry.name.starts_with("__") ? std::string() : unknown_end_line(folder));
+    HW_TRY(write_whole(engine::join_path(folder, engine::suspect_marker_name), reason + end));
   }
   return {};
 }

@@ -6,10 +6,12 @@
 #include <algorithm>
 #include <array>
 #include <filesystem>
+#include <map>
 #include <set>
 #include <system_error>
 #include <utility>
 
+#include "broker/engine/log/dirs/directory_manifest.h"
 #include "broker/engine/log/dirs/partial_stop.h"
 #include "broker/engine/log/dirs/replica_list.h"
 #include "broker/engine/log/dirs/suspect_files.h"
@@ -47,6 +49,7 @@ struct Log {
   std::string name;
   bool is_marked = false;
   bool was_refused = false;
+  bool is_damaged = false;  // as the broker has found while it ran
 };
 
 class AcceptLoss {
@@ -97,8 +100,16 @@ class AcceptLoss {
     co_return Result<void>{};
   }
 
+  // Another replica may still repair a damaged log, so --all takes it only to refill it.
   io::Task<void> select_logs() {
+    std::map<std::string, engine::DamagedSegments> damaged;
+    for (const std::string& root : roots_) {
+      const std::string text = co_await read_text(root, engine::replica_list_name);
+      damaged[root] = engine::parse_directory_manifest(text).damaged;
+    }
     for (Log& log : logs_) {
+      const auto name = engine::parse_partition_directory(log.name);
+      log.is_damaged = damaged[log.root].contains({name->topic, name->index});
       const std::string folder = engine::join_path(log.root, log.name);
       const auto opened =
           co_await files_.open(engine::join_path(folder, engine::suspect_marker_name), io::OpenMode::read);
@@ -106,7 +117,14 @@ class AcceptLoss {
       log.was_refused = note.has_value();
       log.is_marked = opened.has_value() || short_folders_.contains(folder);
     }
-    std::erase_if(logs_, [this](const Log& log) { return !log.is_marked && !log.was_refused && !is_named(log.name); });
+    std::erase_if(logs_, [this](const Log& log) {
+      if (log.is_marked || log.was_refused || is_named(log.name) || (log.is_damaged && refill_ != nullptr))
+        return false;
+      if (log.is_damaged)
+        fmt::print("{}: it is damaged, but not suspect. Name it to give the damaged records up, or add --backup\n",
+                   log.name);
+      return true;
+    });
   }
 
   // Nothing is changed unless all named logs are found.
@@ -314,6 +332,11 @@ class AcceptLoss {
         log.is_marked || log.was_refused || !loss->lost.empty() || former_end > loss->end || !refilled->empty();
     if (has_loss || arguments_.is_dry_run) {
       Result<void> done = co_await print_plan(log, *loss, former_end, *refilled);
+      if (log.is_marked && former_end <= loss->end && !log.name.starts_with("__"))
+        fmt::print(
+            "{}: nothing shows how far it reached, so later offsets may be given out again. A group that has committed "
+            "one would skip new records: reset it with kafka-consumer-groups before producers write\n",
+            log.name);
       if (done.has_value() && !arguments_.is_dry_run) done = co_await write_resume_note(log, former_end);
       if (!done.has_value() || arguments_.is_dry_run) co_return done;
     }

@@ -212,6 +212,8 @@ class ResumeAttempt {
     const SegmentChain chain = chain_segments(std::move(*links));
     done = co_await record_adopted(resumption);
     if (!done) co_return done;
+    const restore::Copy& bucket = resumption.copies[Resumption::from_bucket];
+    if (bucket.known_end > bucket.log_start) uploaded_end_ = bucket.known_end;
     auto history = co_await fill(resumption.plan, chain);
     if (!history) co_return std::unexpected(history.error());
     if (current() == nullptr) co_return changed();
@@ -402,6 +404,14 @@ class ResumeAttempt {
       history.producers = Slice::copy_of(snapshot->view());
       co_return Result<void>();
     }
+    if (uploaded_end_ > history.end) {
+      // The last objects are missing. Their gap decides the open transactions when it is filled or put back.
+      history.producers = Slice::copy_of(log::encode_snapshot(log::ProducerTable()));
+      history.epochs.assign(epoch_, uploaded_end_);
+      history.end = uploaded_end_ + 1;
+      fillers.push_back({uploaded_end_, history.end, last.max_timestamp_ms, {}, {}});
+      co_return Result<void>();
+    }
     SeenProducers seen;
     FillerPlanner planner(shared_.storage, name_, seen);
     auto filler = co_await planner.fill_end(last);
@@ -424,6 +434,7 @@ class ResumeAttempt {
   std::size_t recorded_ = 0;
   std::set<Uuid> begun_;
   Offset recorded_end_ = 0;
+  Offset uploaded_end_ = 0;  // as the saved state or the metadata has it
   restore::Extent local_;
   bool needs_operator_ = false;
 };
