@@ -116,6 +116,36 @@ class PartitionRebuild {
   std::set<Uuid> cut_;  // by an unclean election
 };
 
+// Takes out the segments whose objects are gone. One that the listing lacks may have been uploaded since, so the store
+// is asked until it has confirmed a loss.
+Result<void> drop_absent(const Command& command, const tiering::NamedPartition& name, const LiveLog& log,
+                         std::vector<tiering::RemoteSegment>& segments, RestoredPartition& report) {
+  Bucket& bucket = command.bucket;
+  std::vector<tiering::RemoteSegment> present;
+  bool has_loss = false;
+  for (tiering::RemoteSegment& segment : segments) {
+    const engine::RemoteSegmentKey key = engine::key_of(name, segment);
+    HW_ASSIGN(const ObjectSizes sizes, bucket.sizes_at(bucket.location_of(key)));
+    const bool is_needed = segment.last_offset >= log.start && segment.base_offset < log.local_start;
+    const bool is_doubtful = is_needed && !sizes.is_complete();
+    if (is_doubtful && !has_loss) {
+      const auto checked =
+          command.session.wait(bucket.storage().check(key, static_cast<std::uint64_t>(segment.size_bytes)));
+      if (!checked && !engine::is_lost(checked.error())) return failure(checked.error().text);
+      has_loss = !checked;
+      if (has_loss)
+        report.notes.push_back(
+            fmt::format("{}. If the topic was deleted after a backup that you have restored, its objects went with it. "
+                        "Unless the bucket has "
+                        "older versions of them, delete it again; a later topic of that name can then be restored",
+                        checked.error().text));
+    }
+    if (!is_doubtful || !has_loss) present.push_back(std::move(segment));
+  }
+  segments = std::move(present);
+  return {};
+}
+
 // The leader's epochs are not known here, so `segments` are those that agree with its log.
 Result<void> report_plan(std::span<const tiering::RemoteSegment> segments, const LiveLog& log,
                          RestoredPartition& report) {
@@ -232,7 +262,11 @@ Result<std::vector<RestoredPartitions>> rebuild_metadata(const Command& command,
       HW_TRY(recorded.write(name, fillers));
       segments.insert(segments.end(), fillers.begin(), fillers.end());
     }
-    return report_plan(segments, log, report);
+    const std::size_t count = segments.size();
+    HW_TRY(drop_absent(command, name, log, segments, report));
+    HW_TRY(report_plan(segments, log, report));
+    if (report.is_incomplete && segments.size() < count) report.result = "incomplete";
+    return {};
   };
   for (const auto& [topic, live] : topics) {
     RestoredPartitions& restored = all.emplace_back(live.id);

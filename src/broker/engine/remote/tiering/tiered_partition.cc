@@ -99,7 +99,8 @@ api::ReplicaFault TieredPartition::fault() const {
     if (findings_.is_inaccessible) return Fault::remote_read_fails;
   }
   if (shared_.claims.has_second_writer()) return Fault::second_writer;
-  if (findings_.sees_no_segment || shared_.claims.lacks_marker()) return Fault::other_store;
+  // Beside the cluster's marker, an empty folder shows a deletion and not another store.
+  if (shared_.claims.lacks_marker()) return Fault::other_store;
   if (findings_.missing_segments > 0 || (findings_.keeps_segments && !findings_.keeps_inaccessible))
     return Fault::objects_missing;
   if (findings_.inaccessible_segments > 0 || findings_.keeps_segments) return Fault::objects_inaccessible;
