@@ -54,8 +54,10 @@ CauseText text_of(Cause cause) {
               "kafka-leader-election --election-type unclean"};
     case Cause::remote_records_missing:
       return {"remote_records_missing", "Records are missing from the remote store, or from the leader's view of it",
-              "The leader's log names them. Check its store settings and mounts. Put lost objects back; for lost "
-              "metadata or a lost disk, run: highwater tiered restore --take-over"};
+              "The leader's log names them. Check its store settings and mounts, and put lost objects back. If the "
+              "topic was deleted after the backup that you have restored, its objects went with it: put them back from "
+              "the bucket's older versions, or delete it again. For lost metadata or a lost disk, run: highwater "
+              "tiered restore --take-over"};
     case Cause::remote_read_fails:
       return {"remote_read_fails", "The leader cannot read records in the remote store",
               "Its log names the object and the cause. Copy archived objects back to a readable storage class, give "

@@ -229,6 +229,26 @@ class WithOlderState(OneNodeTest):
         done = tiered(self.node, "restore", "--take-over", "--all", "--skip-offsets", "0")
         self.assertIn("group readers resumes at offset 2", done.stdout, done.stderr)
 
+    def test_a_topic_that_was_deleted_after_the_backup_is_named_with_its_remedy(self) -> None:
+        self.start(REMOTE_ONLY)
+        self.write(8)
+        self.log.wait_tiered(5)
+        self.assertEqual(run("backup", "-c", self.node.config, f"{self.folder}/backup").returncode, 0)
+        with Connection(self.node.port) as client:
+            self.assertEqual(client.delete_topic(TOPIC), 0)
+        until(PATIENCE, "the deletion of the objects", lambda: not self.objects())
+        self.assertEqual(self.node.stop(), 0)
+        shutil.rmtree(self.node.data)
+        self.assertEqual(run("restore", "-c", self.node.config, "--own-remote-storage", f"{self.folder}/backup").returncode, 0)
+        self.node.start().wait_for("were deleted after it")
+        done = tiered(self.node, "restore", "--take-over", "--all")
+        self.assertEqual(done.returncode, 1)
+        self.assertRegex(done.stdout, "(?s)incomplete.*delete it again")
+        self.wait_status(3, {"remote_records_missing"})
+        with Connection(self.node.port) as client:
+            self.assertEqual(client.delete_topic(TOPIC), 0)
+        self.wait_status(0, set())
+
     def test_without_the_metadata_topic_nothing_is_healthy_or_equal(self) -> None:
         self.start(REMOTE_ONLY, {"rlmm.config.remote.log.metadata.topic.replication.factor": 3})
         self.write(8)

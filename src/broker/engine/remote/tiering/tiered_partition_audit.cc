@@ -347,10 +347,18 @@ void TieredPartition::note_missing(const Comparison& found) {
   if (found.missing == 0 && before > 0) shared_.logger.info("The store has all remote segments of {} again", label_);
   if (found.missing == 0 || (before > 0 && shared_.reactor.now() < next_reminder_)) return;
   next_reminder_ = shared_.reactor.now() + reminder_interval;
-  if (findings_.sees_no_segment) {
+  if (findings_.sees_no_segment && shared_.claims.lacks_marker()) {
     shared_.logger.error(
         "This broker sees none of the remote segments of {}: {}. Either it does not use the store to which they were "
         "uploaded, as when a share is not mounted, or the store was emptied",
+        label_, found.example);
+  } else if (findings_.sees_no_segment) {
+    shared_.logger.error(
+        "This broker sees none of the remote segments of {}: {}. If the cluster was restored from a backup, the topic "
+        "or "
+        "these records were deleted after it: put the objects back from the bucket's older versions, or delete the "
+        "topic "
+        "again. Otherwise check that this is the store to which they were uploaded",
         label_, found.example);
   } else {
     shared_.logger.error("The store lacks objects of {} remote segment(s) of {}, and {} of them are not local here: {}",
