@@ -140,12 +140,19 @@ int print_ends(const Invocation& call, const Selection& selection, const Json& r
   Json notes = Json::array();
   bool is_complete = true;
   bool has_failed_over = false;
+  std::size_t writable = 0;
   for (const Json& topic : report["topics"].items()) {
     if (!selection.contains(topic)) continue;
     if (!has_ended(topic)) {
       notes.push(fmt::format("{}: never copied: {}", topic["topic"].text(), topic["error"].text()));
       is_complete = false;
       continue;
+    }
+    if (!topic["error"].is_null()) {
+      notes.push(fmt::format("{}: {}", topic["topic"].text(), topic["error"].text()));
+      is_complete = false;
+    } else {
+      writable += topic["partitions"].size();
     }
     has_failed_over = has_failed_over || topic["state"].text() == "failed_over";
     for (const Json& partition : topic["partitions"].items()) {
@@ -182,7 +189,7 @@ int print_ends(const Invocation& call, const Selection& selection, const Json& r
     print_table(rows);
     print_line("");
     for (const Json& note : notes.items()) print_line(note.text());
-    print_line(fmt::format("{} of mirror '{}' can now be written to.", counted(rows.size(), "partition"), call.name));
+    print_line(fmt::format("{} of mirror '{}' can now be written to.", counted(writable, "partition"), call.name));
   }
   return std::max(tools::end_well(), is_complete ? 0 : 1);
 }

@@ -45,6 +45,21 @@ struct ProducerUse {
   std::int64_t last_ms = 0;
 };
 
+// Each copy was confirmed by the target since then, or is an obstacle anyway.
+bool has_checked_copies(const Json& report, std::int64_t since_ms, const mirroring::TopicNames& selection) {
+  for (const Json& topic : report["topics"].items()) {
+    if (has_ended(topic) || (!selection.empty() && !selection.contains(topic["topic"].text()))) continue;
+    if (topic["state"].text() == "checking") return false;
+    for (const Json& partition : topic["partitions"].items()) {
+      const std::string& state = partition["state"].text();
+      if (state == "waiting" ? partition["error"].is_null()
+                             : state == "copying" && partition["target_ms"].as_int().value_or(0) < since_ms)
+        return false;
+    }
+  }
+  return true;
+}
+
 class Rehearsal {
  public:
   Rehearsal(Site source, const connect::Config& settings, const Json& report, const mirroring::TopicNames& selection)
@@ -247,11 +262,14 @@ class Rehearsal {
 }  // namespace
 
 Result<int> rehearse_promotion(const Invocation& call, const Mirror& mirror, const mirroring::TopicNames& selection) {
-  HW_ASSIGN(auto view, mirror.wait(call.arguments, [](const Json& report) {
-    return (report["checked"].as_bool() != false && report["listed"].as_bool() != false) ||
-           !report["message"].is_null();
+  std::optional<std::int64_t> began_ms;  // by the worker's clock
+  HW_ASSIGN(auto view, mirror.wait(call.arguments, [&](const Json& report) {
+    if (!began_ms) began_ms = report["now_ms"].as_int().value_or(0);
+    return !report["message"].is_null() ||
+           (report["checked"].as_bool() != false && report["listed"].as_bool() != false &&
+            has_checked_copies(report, *began_ms, selection));
   }));
-  if (!view) return failure("The mirror has not read the source in time. See highwater mirror status.");
+  if (!view) return failure("The mirror has not checked both clusters in time. See highwater mirror status.");
   if (view->has_failed()) return failure(view->message);
   HW_ASSIGN(const connect::Config settings, mirror_settings(call.worker, mirror));
   HW_ASSIGN(const tools::Connection connection, source_connection(call.arguments, mirror.config()));

@@ -30,7 +30,7 @@ std::string compare_group_topic(const ComparedGroup& group, const std::string& t
   const std::optional<std::int64_t> given = checksums[topic].as_int();
   const bool is_current =
       given == mirroring::checksums_of(wanted)[topic] || given == mirroring::checksums_of(source)[topic];
-  bool has_gone_on = false, is_within_copy = true;
+  bool is_within_copy = true;
   for (const auto& [partition, entry] : wanted) {
     const std::int64_t start = ranges.at(partition).start, original = source.at(partition).offset;
     const bool is_missing = !target.contains(partition);
@@ -43,10 +43,9 @@ std::string compare_group_topic(const ComparedGroup& group, const std::string& t
       return fmt::format("{} is at offset {} of {}-{} on the source, and {} on the target", group.name, original, topic,
                          partition.index, is_missing ? "has none" : fmt::format("at {}", target.at(partition).offset));
     if (is_behind) add_lag(part, original - own);
-    has_gone_on |= own > entry.offset;
     is_within_copy &= original >= start;
   }
-  if (ending == Ending::promoted && given && !is_current && has_gone_on && is_within_copy)
+  if (ending == Ending::promoted && given && !is_current && is_within_copy)
     return fmt::format("{} has committed offsets of {} on the source since the promotion", group.name, topic);
   if (ending != Ending::none || !group.done.empty()) return "";
   for (const auto& [partition, own] : target)
@@ -80,8 +79,8 @@ void compare_connector(const std::string& name, const mirroring::ConnectorOffset
                        Part& part) {
   ++part.checked;
   add_lag(part, 0);
-  if (source == target || ending == Ending::reversed) return;
   const bool is_current = item != nullptr && item->version == mirroring::offsets_checksum(source);
+  if ((source == target && (ending != Ending::promoted || item == nullptr)) || ending == Ending::reversed) return;
   if (ending == Ending::none ? is_current : target.empty())
     return part.add(Verdict::different,
                     fmt::format("{} has {} offsets on the target", name, target.empty() ? "no" : "other"));

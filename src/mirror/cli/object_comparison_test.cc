@@ -76,10 +76,13 @@ TEST_CASE("a group that was moved on the target is different, in either directio
 TEST_CASE("after a promotion the target's consumers may go on, but not the source's") {
   CHECK(compared_group(10, 50, 10, Ending::promoted).verdict == Verdict::equal);
   CHECK(compared_group(10, 10, 100, Ending::promoted).verdict == Verdict::different);
+  CHECK(compared_group(10, 50, 50, Ending::promoted).verdict == Verdict::different);
   CHECK(compared_group(10, 50, 30, Ending::promoted).verdict == Verdict::different);
   CHECK(compared_group(10, 10, 30, Ending::failed_over).verdict == Verdict::equal);
   CHECK(compared_group(10, 50, 30, Ending::reversed).verdict == Verdict::equal);
   CHECK(compared_connector(1, 5, 1, Ending::promoted) == Verdict::equal);
+  CHECK(compared_connector(1, 5, 5, Ending::promoted) == Verdict::different);
+  CHECK(compared_connector(1, 1, 1, Ending::promoted) == Verdict::equal);
   CHECK(compared_connector(1, 5, 2, Ending::promoted) == Verdict::different);
   CHECK(compared_connector(1, 5, 1, Ending::none) == Verdict::different);
   CHECK(compared_connector(1, 2, 3, Ending::none) == Verdict::equal);

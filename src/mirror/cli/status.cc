@@ -19,6 +19,8 @@
 namespace highwater::mirror_cli {
 namespace {
 
+constexpr std::int64_t conflict_grace_ms = 6000;
+
 Json lag_seconds(const Json& reported) {
   const auto ms = reported["lag_ms"].as_int();
   return ms ? Json::number(fmt::format("{:.1f}", static_cast<double>(*ms) / 1000)) : Json();
@@ -109,20 +111,27 @@ class Backlog {
     if (!began_ms_) began_ms_ = report["now_ms"].as_int().value_or(0);
     if (has_ended(report) || report["failed_partitions"].as_int() > 0) return true;
     if (report["state"].text() == "checking" || report["listed"].as_bool() == false) return false;
+    // Records wait for a person. The next look at the registries may find that the conflict was just resolved.
+    if (!report["schemas"]["error"].is_null() && report["now_ms"].as_int() >= *began_ms_ + conflict_grace_ms &&
+        !inventory_lines(report, {mirroring::ItemState::conflict}).empty())
+      return true;
     const bool has_records = has_all_records(report), has_objects = has_all_objects(report);
     return has_records && (has_objects || report["state"].text() == "paused");
   }
 
  private:
   bool has_all_records(const Json& report) {
-    const bool is_first = ends_.empty();
+    const bool is_first = topics_.empty();
     bool has_all = true;
     for (const Json& topic : report["topics"].items()) {
-      if (has_ended(topic)) continue;
+      if (is_first) topics_.insert(topic["topic"].text());
+      if (has_ended(topic) || !topics_.contains(topic["topic"].text())) continue;
+      has_all = has_all && topic["state"].text() != "checking";
       for (const Json& partition : topic["partitions"].items()) {
-        const std::string name = partition_name(topic, partition);
-        if (!is_first && !ends_.contains(name)) continue;
-        std::optional<std::int64_t>& end = ends_[name];
+        std::optional<std::int64_t>& end = ends_[partition_name(topic, partition)];
+        // The copy may have been deleted or shortened since the task last wrote to it.
+        has_all = has_all && partition["state"].text() != "waiting" &&
+                  partition["target_ms"].as_int().value_or(0) >= began_ms_;
         const auto seen = partition["source_end"].as_int();
         // A source can be truncated above the copy's position.
         if (seen && partition["source_end_ms"].as_int() >= began_ms_) end = std::min(end.value_or(*seen), *seen);
@@ -143,6 +152,7 @@ class Backlog {
   }
 
   std::optional<std::int64_t> began_ms_;  // by the worker's clock
+  std::set<std::string> topics_;
   std::map<std::string, std::optional<std::int64_t>> ends_;
   std::optional<std::set<std::pair<std::string, std::string>>> pending_;
 };

@@ -128,6 +128,25 @@ TaskResult<> ConnectorCopier::commit(const SourceConnectors& connectors, const m
   return {};
 }
 
+void ConnectorCopier::undo_drill(const std::function<mirroring::TopicScope()>& scope) {
+  for (const auto& [name, item] : items_of(*inventory_, mirroring::ItemKind::connector)) {
+    if (item.state != ItemState::pending || item.version.empty() || restored_.contains(name) ||
+        compared_.contains(name) || !filter_.matches(name))
+      continue;
+    // Once a topic of it has ended, its offsets may be those of real work.
+    const mirroring::TopicScope topics = scope();
+    if (topics.mirrored.empty() || !item.concerns(topics.mirrored) ||
+        (!topics.ended.empty() && item.concerns(topics.ended)))
+      continue;
+    const auto own = context_->other_connector(name);
+    if (!own || own->is_running) continue;
+    mirroring::ConnectorOffsets offsets;
+    for (const auto& [partition, offset] : own->offsets)
+      offsets[mirroring::sorted_text(partition)] = {partition, offset};
+    if (context_->write_offsets_of(name, mirroring::plan_restoration(item, offsets))) restored_.insert(name);
+  }
+}
+
 void ConnectorCopier::name_running(const SourceConnectors& connectors) {
   for (const auto& [name, connector] : connectors)
     if (connector.is_running && items_->contains(name) && items_->at(name).state == ItemState::copied)
@@ -139,7 +158,12 @@ std::optional<mirroring::Items> ConnectorCopier::items(const std::string& waitin
   if (!items) return items;
   for (const std::string& name : differing_) {
     Item& item = items->at(name);
-    if (item.state == ItemState::pending) item.reason = waiting;
+    if (item.state == ItemState::pending)
+      item.reason =
+          waiting +
+          (restored_.contains(name)
+               ? ". The target has those that were copied last"
+               : ". With offsets of its own on the target, it could skip input there; check them before you start it");
     if (item.state == ItemState::copied) item.reason = overdue;
   }
   for (const auto& [name, remark] : remarks_)

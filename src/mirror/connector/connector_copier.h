@@ -2,6 +2,7 @@
 // worker as mirror/inventory/connector_plan.h decides. Between the two they wait for their cut. All calls block.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -31,6 +32,9 @@ class ConnectorCopier {
   // Leaves out those that have not written to any of `topics`.
   TaskResult<> commit(const mirroring::SourceConnectors& connectors, const mirroring::TopicScope& scope,
                       const mirroring::TopicNames& topics);
+  // Takes back what the connectors of mirrored topics have stored during a drill, since they would skip that input.
+  // Needs no source. After an error, the next call tries again.
+  void undo_drill(const std::function<mirroring::TopicScope()>& scope);
   // After the commit() of a promotion: gives a remark to those that may not have stored their last offsets.
   void name_running(const mirroring::SourceConnectors& connectors);
 
@@ -54,6 +58,7 @@ class ConnectorCopier {
   std::set<std::string> compared_;   // with the target, by this task
   std::map<std::string, mirroring::ConnectorOffsets> applied_;
   std::map<std::string, std::string> remarks_;
+  std::set<std::string> restored_;
   bool must_read_again_ = false;  // the reader may be in the middle of an earlier round
 };
 

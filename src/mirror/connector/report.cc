@@ -99,7 +99,8 @@ Json Report::list(const mirroring::Inventory& inventory) const {
     for (const auto& [name, item] : items) {
       Json& entry = json.push(Json::object({{"kind", kind_name(kind)}, {"name", name}}));
       const Json members = item.to_json();
-      for (const auto& [key, value] : members.members()) entry.add(key, key == "reason" ? text(item.reason) : value);
+      for (const auto& [key, value] : members.members())
+        if (key != "saved") entry.add(key, key == "reason" ? text(item.reason) : value);
     }
   }
   return json;
@@ -125,6 +126,7 @@ Json Report::describe_partition(const std::string& topic, std::int32_t index, co
        {"lag", number(progress.lag(now_ms))},
        {"lag_ms", number(progress.lag_ms(now_ms))},
        {"checks_tombstones", progress.needs_audit},
+       {"target_ms", progress.target_ms},
        {"purged_below", progress.purged_below},
        {"set_aside",
         progress.set_aside ? Json::array({progress.set_aside->first, progress.set_aside->second}) : Json()},

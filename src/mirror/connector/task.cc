@@ -85,6 +85,7 @@ TaskResult<> MirrorTask::poll(SourceBatch& batch) {
   has_more_work_ = false;
   copier_->with([](mirror::Copier& copier) { copier.resume(); });
   if (!has_own_topics_) HW_TRY(find_own_topics());
+  if (connectors_) connectors_->undo_drill([this] { return topic_scope(); });
   if (schemas_ && !has_ended_import_) end_earlier_import();
   if (has_ended(state().phase)) {
     // The mirror's record may have been stored without those of its topics.
@@ -266,6 +267,11 @@ void MirrorTask::publish() {
   for (const auto& [name, item] : items_of(view.inventory, mirroring::ItemKind::topic))
     if (item.state == mirroring::ItemState::conflict || item.state == mirroring::ItemState::pending)
       view.topics.try_emplace(name, TopicView{"refused", item.reason});
+  for (auto& [name, shown] : view.topics)
+    if (const auto* item = find_item(items_of(view.inventory, mirroring::ItemKind::topic), name);
+        item != nullptr && item->state == mirroring::ItemState::conflict && state().topics.contains(name) &&
+        has_ended(state().topics.at(name).phase))
+      shown.error = item->reason;
   view.is_listed = has_looked_at_all();
   view.target_offsets_topic = context_.offsets_topic();
   const auto add = [&](std::string_view kind, bool is_on, std::initializer_list<std::string> errors) {

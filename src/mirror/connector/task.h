@@ -48,7 +48,8 @@ class MirrorTask final : public SelfWritingSourceTask {
   // What is not stored of a topic.
   struct TopicNotes {
     bool is_in_copier = false;
-    bool was_missing = false;  // on the target, at the last discovery
+    bool was_missing = false;   // on the target, at the last discovery
+    bool is_copy_gone = false;  // when its mirror ended
     Step step = Step::look;
     std::string error;
     std::map<std::string, std::string> skipped_settings;
@@ -147,6 +148,7 @@ class MirrorTask final : public SelfWritingSourceTask {
   void record_ends(const Names& topics);
   void take_back_promotion(const std::string& name, const std::string& loss);
   void confirm_release(const Names& topics);
+  void finish_without_copy(const std::string& name);
   void finish(const std::string& name);
 
   const Config& config_;

@@ -293,7 +293,7 @@ void MirrorTask::look_at(const Names& topics) {
     const kafka::Result<kafka::TopicFacts> facts =
         described ? described->topics.at(name) : std::unexpected(described.error());
     if (facts ? facts->id != topic.target_id : mirroring::is_missing_topic(facts.error())) {
-      finish(name);
+      finish_without_copy(name);
     } else if (!facts || !settings) {
       notes.error = (facts ? settings.error() : facts.error()).text;
     } else if (const std::string value = owner_of(*settings); value == owner() || value == fenced_owner()) {
@@ -313,7 +313,7 @@ void MirrorTask::change_owner(const Names& topics, const std::optional<std::stri
       TopicNotes& notes = notes_.at(name);
       notes.error = changed ? "" : changed.error().text;
       if (changed) notes.step = next;
-      if (!changed && mirroring::is_missing_topic(changed.error())) finish(name);
+      if (!changed && mirroring::is_missing_topic(changed.error())) finish_without_copy(name);
     }
   }
 }
@@ -394,6 +394,12 @@ void MirrorTask::confirm_release(const Names& topics) {
     done.erase(partition.topic);
   }
   for (const std::string& name : done) finish(name);
+}
+
+void MirrorTask::finish_without_copy(const std::string& name) {
+  for (mirror::Checkpoint& partition : state().topics.at(name).partitions) partition.point = CopyPoint{0, 0, no_epoch};
+  finish(name);
+  notes_.at(name).is_copy_gone = true;
 }
 
 void MirrorTask::finish(const std::string& name) {

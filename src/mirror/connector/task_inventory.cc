@@ -304,6 +304,7 @@ mirroring::Evidence MirrorTask::topic_evidence() const {
     if (topic.phase != Phase::mirroring) shown.stage = Stage::ended;
     for (std::size_t i = 0; i < topic.partitions.size() && shown.trouble.empty(); ++i)
       shown.trouble = mirror::describe_fault(name, static_cast<std::int32_t>(i), topic.partitions[i]);
+    shown.is_copy_gone = notes.is_copy_gone;
     shown.skipped_settings = notes.skipped_settings;
     if (!notes.has_settings) shown.skipped_settings.reset();
   }

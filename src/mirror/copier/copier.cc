@@ -133,7 +133,7 @@ TopicProgress Copier::progress() const {
     list.reserve(partitions.size());
     for (const PartitionPtr& partition : partitions) {
       list.push_back({partition->checkpoint(), partition->state, partition->obstacle, partition->log_start,
-                      partition->last_timestamp});
+                      partition->target_ms, partition->last_timestamp});
       if (is_paused_ && list.back().state != State::failed) list.back().state = State::paused;
     }
   }
@@ -313,6 +313,7 @@ void Copier::on_appended(const PartitionPtr& partition, std::size_t count, const
     if (entry.records > 0) partition->last_timestamp = entry.max_timestamp;
   }
   partition->log_start = result->log_start;
+  partition->target_ms = wall_ms();
   partition->failed_checks = 0;
   partition->is_sending = false;
   partition->machine.on_copied(point);

@@ -94,8 +94,9 @@ class Copier {
     std::shared_ptr<TopicPlan> topic;
     PartitionMachine machine;
     Progress::State state = Progress::State::waiting;
-    std::string obstacle;  // why it waits
-    Offset log_start = 0;  // of the copy
+    std::string obstacle;        // why it waits
+    Offset log_start = 0;        // of the copy
+    std::int64_t target_ms = 0;  // see Progress
     std::int64_t last_timestamp = records::no_timestamp;
     // Grows whenever the partition stops, so that work that was under way has no effect.
     std::uint64_t generation = 0;

@@ -249,6 +249,7 @@ void Copier::start_copying(Check& one, Content copy) {
   partition.leader_epoch = one.leader_epoch;
   partition.obstacle.clear();
   partition.log_start = one.copy_start;
+  partition.target_ms = one.asked_ms;
   partition.state = partition.topic->is_paused ? Progress::State::paused : Progress::State::copying;
   // A change of leader leads to a new check, so the fetcher need not validate the epoch.
   if (!partition.topic->is_paused)

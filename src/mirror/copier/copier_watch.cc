@@ -10,7 +10,7 @@ namespace highwater::mirror {
 namespace {
 
 constexpr Duration watch_interval = Duration::from_seconds(1);
-constexpr Duration target_interval = Duration::from_seconds(5);
+constexpr Duration target_interval = Duration::from_seconds(2);
 constexpr Duration metadata_interval = Duration::from_seconds(10);
 constexpr Duration compaction_interval = Duration::from_seconds(60);
 constexpr Duration purge_interval = Duration::from_seconds(5);
@@ -197,12 +197,16 @@ io::Task<void> Copier::target_watch_loop() {
       }
     }
     if (probed.empty()) continue;
+    const std::int64_t asked_ms = wall_ms();
     const auto results = co_await client::admin::append_to_mirror(target_client(), owner_, std::move(probes));
     for (const auto& [partition, generation, end] : probed) {
       const Appended& result = results.at(partition->name);
-      if (partition->generation == generation &&
-          (!result || result->outcome != Outcome::committed || result->log_end < end))
+      if (partition->generation != generation) continue;
+      if (!result || result->outcome != Outcome::committed || result->log_end < end) {
         check_again(*partition, "");
+      } else {
+        partition->target_ms = std::max(partition->target_ms, asked_ms);
+      }
     }
   }
 }

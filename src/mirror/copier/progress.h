@@ -15,8 +15,9 @@ struct Progress : Checkpoint {
   enum class State : std::uint8_t { waiting, copying, paused, failed, ended };
 
   State state = State::waiting;
-  std::string obstacle;  // why it waits
-  Offset log_start = 0;  // of the copy
+  std::string obstacle;        // why it waits
+  Offset log_start = 0;        // of the copy
+  std::int64_t target_ms = 0;  // when the target last confirmed that it has the copy up to `point`
   std::int64_t last_timestamp = records::no_timestamp;
 
   // Nothing while the source's end is not known.

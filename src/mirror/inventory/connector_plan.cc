@@ -5,6 +5,21 @@
 #include "common/foundation/crypto/crc32c.h"
 
 namespace highwater::connect::mirroring {
+namespace {
+
+constexpr std::size_t saved_offset_bytes_max = 64 << 10;
+
+std::vector<SourceOffset> offset_changes(const ConnectorOffsets& source, const ConnectorOffsets& target) {
+  std::vector<SourceOffset> changes;
+  for (const auto& [id, entry] : source)
+    if (const auto own = target.find(id); own == target.end() || own->second != entry)
+      changes.push_back({entry.partition, entry.offset});
+  for (const auto& [id, own] : target)
+    if (!source.contains(id)) changes.push_back({own.partition, Json()});
+  return changes;
+}
+
+}  // namespace
 
 std::string offsets_checksum(const ConnectorOffsets& offsets) {
   std::uint32_t checksum = 0;
@@ -31,7 +46,10 @@ ConnectorPlan plan_connector(const ConnectorEvidence& connector, const TopicScop
   const ConnectorOffsets &source = connector.source.offsets, &target = connector.target.offsets;
   ConnectorPlan plan;
   plan.item.topics = connector.source.topics;
-  if (connector.earlier != nullptr) plan.item.version = connector.earlier->version;
+  if (connector.earlier != nullptr) {
+    plan.item.version = connector.earlier->version;
+    plan.item.saved = connector.earlier->saved;
+  }
   const auto refuse = [&](const char* reason) {
     // Without its topics, it may have nothing to do with this mirror.
     plan.item.state = connector.source.topics.empty() ? ItemState::left_out : ItemState::conflict;
@@ -50,13 +68,21 @@ ConnectorPlan plan_connector(const ConnectorEvidence& connector, const TopicScop
     if (!is_as_given && !target.empty() && (source.empty() || !is_same_connector))
       return refuse("The target has offsets of its own under this name. Reset them, or add it to connectors.exclude");
   }
-  for (const auto& [id, entry] : source)
-    if (const auto own = target.find(id); own == target.end() || own->second != entry)
-      plan.changes.push_back({entry.partition, entry.offset});
-  for (const auto& [id, own] : target)
-    if (!source.contains(id)) plan.changes.push_back({own.partition, Json()});
+  plan.changes = offset_changes(source, target);
   plan.item.version = offsets_checksum(source);
+  Json saved = Json::array();
+  for (const auto& [id, entry] : source) saved.push(Json::array({entry.partition, entry.offset}));
+  plan.item.saved = saved.dump();
+  if (plan.item.saved.size() > saved_offset_bytes_max) plan.item.saved.clear();
   return plan;
+}
+
+std::vector<SourceOffset> plan_restoration(const Item& item, const ConnectorOffsets& target) {
+  if (item.version == offsets_checksum(target)) return {};
+  ConnectorOffsets saved;
+  const Json list = Json::parse(item.saved).value_or(Json());
+  for (const Json& entry : list.items()) saved[sorted_text(entry.at(0))] = {entry.at(0), entry.at(1)};
+  return offset_changes(saved, target);
 }
 
 }  // namespace highwater::connect::mirroring

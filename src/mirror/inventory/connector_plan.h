@@ -29,5 +29,7 @@ struct ConnectorPlan {
   Item item;                          // afterwards
 };
 ConnectorPlan plan_connector(const ConnectorEvidence& connector, const TopicScope& scope);
+// After a drill: back to the offsets that were copied last. If those are not saved, the connector begins again.
+std::vector<SourceOffset> plan_restoration(const Item& item, const ConnectorOffsets& target);
 
 }  // namespace highwater::connect::mirroring

@@ -19,6 +19,7 @@ constexpr std::array<std::string_view, 8> item_kind_names{"topic",     "setting"
 constexpr std::array<std::string_view, 8> item_kind_titles{
     "topics", "settings", "groups", "group settings", "connectors", "schemas", "schema settings", "acls"};
 constexpr std::array<std::string_view, 4> item_state_names{"copied", "pending", "left_out", "conflict"};
+constexpr char gone_copy[] = "gone";  // Item::version of a topic
 constexpr std::size_t names_per_line = 10;
 
 Item topic_item(const std::string& name, const TopicEvidence& topic) {
@@ -35,6 +36,8 @@ Item topic_item(const std::string& name, const TopicEvidence& topic) {
       if (!topic.trouble.empty()) return {ItemState::conflict, topic.trouble, {name}};
       break;
     case Stage::ended:
+      if (topic.is_copy_gone)
+        return {ItemState::conflict, "Its copy was deleted on the target, with all its records", {name}, gone_copy};
       break;
   }
   return {.topics = {name}};
@@ -44,6 +47,9 @@ Items topic_items(const Evidence& evidence, const Items& earlier) {
   Items items;
   for (const auto& [name, topic] : evidence.topics) items.emplace_hint(items.end(), name, topic_item(name, topic));
   for (const auto& [name, item] : earlier) {
+    if (const auto topic = evidence.topics.find(name);
+        item.version == gone_copy && topic != evidence.topics.end() && topic->second.stage == Stage::ended)
+      items[name] = item;
     const bool is_known = item.state == ItemState::left_out ? evidence.knows_exclusions : evidence.knows_refusals;
     if (item.state != ItemState::copied && !is_known) items.emplace(name, item);
   }
@@ -82,7 +88,7 @@ Items carried_over(ItemKind kind, const Evidence& evidence, const Inventory& ear
   for (auto& [name, item] : items) {
     if (again.empty() || item.state != ItemState::copied || !item.concerns(again)) continue;
     item.state = ItemState::pending;
-    item.reason = "The target still has the offsets that it had when the mirror began again";
+    item.reason = "Its offsets have not been copied since the mirror began again";
   }
   return items;
 }
@@ -116,6 +122,7 @@ Json Item::to_json() const {
   if (!topics.empty()) json.add("topics", fmt::format("{}", fmt::join(topics, ",")));
   if (!version.empty()) json.add("version", version);
   if (count != 1) json.add("count", count);
+  if (!saved.empty()) json.add("saved", saved);
   return json;
 }
 
@@ -126,7 +133,8 @@ Item Item::from_json(const Json& json) {
       json["reason"].text(),
       {},
       json["version"].text(),
-      std::clamp<std::int64_t>(json["count"].as_int().value_or(1), 0, INT32_MAX)};
+      std::clamp<std::int64_t>(json["count"].as_int().value_or(1), 0, INT32_MAX),
+      json["saved"].text()};
   for (std::string_view rest = json["topics"].text(); !rest.empty();) {
     const std::size_t end = std::min(rest.find(','), rest.size());
     item.topics.emplace(rest.substr(0, end));

@@ -30,6 +30,7 @@ struct Item {
   TopicNames topics;    // that it belongs to; empty if it may concern any
   std::string version;  // of what was copied last, in a form that depends on the kind
   std::int64_t count = 1;
+  std::string saved;  // of a connector: the offsets that were copied last, unless they are large
 
   bool operator==(const Item&) const = default;
   // An empty selection stands for all topics.
@@ -72,6 +73,7 @@ struct TopicEvidence {
   std::string trouble;  // why it is refused, or the first fault of its partitions
   // With the reasons. Nothing until this task has read the topic's settings.
   std::optional<std::map<std::string, std::string>> skipped_settings;
+  bool is_copy_gone = false;  // this task has ended the topic, and found that the target lacks it
 };
 
 struct Evidence {

@@ -129,6 +129,10 @@ TEST_CASE("a connector's offsets replace old ones, but not those of another conn
     const ConnectorPlan plan = plan_connector(other, scope);
     CHECK((plan.changes.empty() && plan.item.state == ItemState::conflict));
   }
+  const Item copied = plan_connector({source, {}}, scope).item;
+  CHECK(plan_restoration(Item::from_json(copied.to_json()), file_at(20)).at(0).offset["position"].as_int() == 9);
+  CHECK(plan_restoration(copied, file_at(9)).empty());
+  CHECK(plan_restoration({.version = "1"}, file_at(20)).at(0).offset.is_null());
   const ConnectorEvidence deleted{source, {file_at(3), {}}};
   CHECK(plan_connector(deleted, scope).item.state == ItemState::conflict);
   CHECK(plan_connector(deleted, {{"lines"}, {}, {"lines"}}).item.state == ItemState::copied);

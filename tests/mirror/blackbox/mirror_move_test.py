@@ -181,6 +181,43 @@ class MoveTest(unittest.TestCase):
         self.assertEqual(other.end(False), 0)
         self.wait_for_item("drill", "group", "drill-app")
 
+    def test_a_copy_that_was_deleted_on_the_target_is_not_taken_for_complete(self) -> None:
+        self.source.create("gone")
+        self.source.write("gone", *"abc")
+        self.create("gone")
+        self.mirror("status", "gone", "--wait")
+        old_id = self.target.call(3, 12, {"Topics": [{"Name": "gone"}]})["Topics"][0]["TopicId"]
+        self.target.delete("gone")
+        until(PATIENCE, "the deletion", lambda: old_id not in fields(self.target.call(3, 12, {"Topics": None}), "TopicId"))
+        self.mirror("status", "gone", "--wait")
+        self.assertEqual(self.target.range("gone"), (0, 3))
+
+        self.stop(self.worker, "gone")
+        self.target.delete("gone")
+        until(PATIENCE, "the deletion", lambda: "gone" not in self.target.topics())
+        result = json.loads(self.mirror("failover", "gone", "--yes", "-o", "json", status=1))
+        self.assertEqual([(row["end"], row["missing"]) for row in result["partitions"]], [(0, 3)])
+        self.assertIn("gone: Its copy was deleted on the target", self.mirror("status", "gone", status=1))
+
+    def test_a_connector_gets_its_offsets_back_after_a_drill(self) -> None:
+        self.source.create("redo", "redo-out")
+        theirs = self.start(self.there, "connect", cluster_settings("other-connect") | self.files)
+        append(self.file_source(theirs, "redo"), "a\n")
+        until(PATIENCE, "the source's offset", lambda: offsets(theirs, "redo") == [{"position": 2}])
+        self.stop(theirs, "redo")
+        words = ("red", "--set=source.offset.storage.topic=other-connect-offset")
+        self.create(*words)
+        self.wait_for_item("red", "connector", "redo")
+        self.mirror("failover", "red", "--yes")
+        append(self.file_source(self.worker, "redo"), "b\n")
+        until(PATIENCE, "the drill's offset", lambda: offsets(self.worker, "redo") == [{"position": 4}])
+        self.stop(self.worker, "redo")
+        other = Producer(self.enterContext(contextlib.closing(Speaker(self.source.port))), "redo-other", joins=True)
+        self.assertEqual((other.begin(600_000), other.put("redo-out", 0, [b"open"])), (0, 0))
+        self.create(*words, "--replace", "--set-aside")
+        self.assertIn("connectors: redo is not copied", self.mirror("failover", "red", "--yes", status=1))
+        self.assertEqual(offsets(self.worker, "redo"), [{"position": 2}])
+
     def test_a_promotion_waits_for_old_members_on_the_target(self) -> None:
         group = "connect-left"
         self.source.create("left")
