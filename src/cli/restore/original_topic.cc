@@ -10,6 +10,7 @@
 #include <set>
 #include <utility>
 
+#include "broker/engine/log/storage/checkpoint_text.h"
 #include "broker/engine/log/storage/file_names.h"
 #include "broker/engine/quorum/metadata_log/meta_properties.h"
 #include "broker/engine/quorum/metadata_log/sound_prefix.h"
@@ -69,8 +70,21 @@ Result<Backup> open_backup(Session& session, const std::string& path) {
   return opened;
 }
 
+// The checkpoints may lag behind the log, but do not exceed it.
+Result<Offset> checkpointed_end(const Backup& one, std::size_t directory, const std::string& folder) {
+  const auto name = engine::parse_partition_directory(folder);
+  Offset end = 0;
+  for (const std::string_view file : {engine::recovery_point_checkpoint_name, engine::high_watermark_checkpoint_name}) {
+    HW_ASSIGN(const auto text, backup::read_whole(path_in(one, directory, file)));
+    auto offsets = engine::parse_offset_checkpoint(text.value_or(""));
+    if (offsets && name.has_value()) end = std::max(end, (*offsets)[{name->topic, name->index}]);
+  }
+  return end;
+}
+
 // A missing segment in the middle shows when it is read. Those at the end are left out, and their offsets are lost.
-Result<backup::FolderCopy> describe_partition(const Backup& one, std::size_t directory, const std::string& folder) {
+Result<backup::FolderCopy> describe_partition(const Backup& one, std::size_t directory, const std::string& folder,
+                                              Findings& findings) {
   backup::Manifest part = one.manifest;
   std::map<Offset, const backup::StoredFile*> segments;
   for (const backup::StoredFile& file : one.folders.at(folder)) {
@@ -83,6 +97,7 @@ Result<backup::FolderCopy> describe_partition(const Backup& one, std::size_t dir
     }
   }
   Offset known_end = 0;
+  const std::string last = segments.empty() ? "" : path_in(one, directory, segments.rbegin()->second->path);
   while (!segments.empty()) {
     const auto [base, file] = *segments.rbegin();
     HW_ASSIGN(const auto facts, backup::facts_at(path_in(one, directory, file->path)));
@@ -93,7 +108,15 @@ Result<backup::FolderCopy> describe_partition(const Backup& one, std::size_t dir
   for (const auto& [base, file] : segments) part.files.push_back(*file);
   HW_ASSIGN(backup::FolderCopy found,
             backup::describe_folder(backup::StoredBackup(one.path, std::move(part)), directory, folder));
-  found.copy.known_end = std::max(found.copy.known_end, known_end);
+  restore::Copy& copy = found.copy;
+  copy.known_end = std::max(copy.known_end, known_end);
+  if (last.empty() || copy.known_end <= (copy.extents.empty() ? 0 : copy.extents.back().end)) return found;
+  HW_ASSIGN(const Offset checkpointed, checkpointed_end(one, directory, folder));
+  copy.known_end = std::max(copy.known_end, checkpointed);
+  findings.notes.push_back(fmt::format(
+      "{} is missing, cut short or damaged. It went on to offset {} or further; unless another copy has its end, "
+      "--skip-offsets keeps later offsets from being given out again",
+      last, copy.known_end - 1));
   return found;
 }
 
@@ -367,7 +390,7 @@ std::vector<const Backup*> add_backup_copies(std::span<const Backup* const> back
     std::set<std::size_t> directories;
     for (const backup::StoredFile& file : files->second) directories.insert(file.directory);
     for (const std::size_t directory : directories) {
-      auto described = describe_partition(*one, directory, folder);
+      auto described = describe_partition(*one, directory, folder, findings);
       if (!described) findings.losses.push_back(described.error().text);
       if (!described) continue;
       if (const Uuid& id = described->copy.topic_id; !id.is_zero() && id != partition.id.topic_id) continue;

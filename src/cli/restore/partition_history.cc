@@ -19,6 +19,7 @@ namespace {
 
 constexpr std::size_t segment_read_bytes = std::size_t{4} << 20;
 constexpr std::size_t damage_notes_max = 10;
+constexpr Offset lost_offsets_max = 1'000'000'000;  // a group may commit any number
 
 // Memory is one read, or the largest batch.
 class SegmentBatches {
@@ -212,6 +213,14 @@ void PartitionHistory::add(restore::Copy copy, std::vector<StoredSegment> segmen
 Result<void> PartitionHistory::make_plan() {
   HW_ASSIGN(plan_, restore::plan_history(copies_));
   return {};
+}
+
+Result<void> PartitionHistory::extend_lost_end(Offset end) {
+  if (plan_.gaps.empty() || end <= plan_.next_offset || end - plan_.next_offset > lost_offsets_max) return {};
+  const restore::Gap& last = plan_.gaps.back();
+  if (last.cause != restore::Gap::Cause::lost || last.end != plan_.next_offset) return {};
+  std::ranges::max_element(copies_, {}, &restore::Copy::known_end)->known_end = end;
+  return make_plan();
 }
 
 Result<bool> PartitionHistory::read_with(Offset from, const Reader& reader) {

@@ -41,6 +41,8 @@ class PartitionHistory {
   void add(restore::Copy copy, std::vector<StoredSegment> segments);
   // Once the copies are added.
   Result<void> make_plan();
+  // The offsets below `end` were given out. That counts only if the end of the history is known to be lost.
+  Result<void> extend_lost_end(Offset end);
 
   // Passes the sound batches that end at or above `from`, in order. False if there was damage: then only a part was
   // passed, and the plan has changed.

@@ -278,6 +278,10 @@ class TopicCopy {
     for (const auto& entry : found) groups.insert(entry.first);
     HW_ASSIGN(const std::set<std::string> active, find_active_groups(session_, std::move(groups)));
     for (const auto& [group, entries] : found)
+      for (const auto& [index, entry] : entries)
+        if (index >= 0 && index < original_.partitions)
+          HW_TRY(partitions_[static_cast<std::size_t>(index)].history.extend_lost_end(entry.offset));
+    for (const auto& [group, entries] : found)
       for (const auto& [index, entry] : entries) {
         if (index < 0 || index >= original_.partitions || entry.offset < 0) continue;
         PartitionWork& partition = partitions_[static_cast<std::size_t>(index)];

@@ -83,6 +83,7 @@ class Restore {
     HW_ASSIGN(std::vector<RestoredPartitions> restored, rebuild_metadata(command_, options_, rebuilt_));
     check_name_clashes(restored);
     check_lacking(restored);
+    if (options_.takes_over) warn_of_partial_transactions(restored);
     HW_ASSIGN(auto created, create_topics(command_, options_, created_, live_));
     for (std::size_t i = 0; i < created.size(); ++i) {
       if (created[i]) restored.push_back(std::move(*created[i]));
@@ -240,6 +241,21 @@ class Restore {
 
   static bool has_recorded(const RestoredPartitions& topic) {
     return std::ranges::any_of(topic.partitions, [](const RestoredPartition& one) { return one.segments > 0; });
+  }
+
+  // Only a topic without originals can have come from a backup.
+  void warn_of_partial_transactions(const std::vector<RestoredPartitions>& rebuilt) const {
+    if (std::ranges::none_of(rebuilt, [](const RestoredPartitions& topic) { return topic.originals.empty(); })) return;
+    std::vector<std::string> names;
+    std::size_t untiered = 0;
+    for (const auto& [name, live] : live_)
+      if (!live.is_tiered && !name.starts_with("__") && ++untiered <= named_topics_max) names.push_back(name);
+    const std::string behind = fmt::format(" These topics are not tiered, and got no later records: {}{}.",
+                                           fmt::join(names, ", "), names.size() < untiered ? " and others" : "");
+    complain(
+        "If the cluster was restored from a backup, a transaction that ended after it may be in only some of its "
+        "partitions.{}\n",
+        names.empty() ? "" : printable(behind));
   }
 
   // A tiered topic that has nothing to rebuild may have been created by a client that came before the restore.

@@ -93,6 +93,19 @@ class OneNode(OneNodeTest):
         self.wait_status(0, set())
         self.assertEqual(list(shown(self.log, start)), [*((at, self.written[at]) for at in (*range(start, 14), *range(18, 29))), (31, b"new")])
 
+    def test_what_may_hold_only_a_part_of_a_transaction_is_named(self) -> None:
+        Partition(self.node.port, "plain", 0).create({"remote.storage.enable": "false"})
+        with closing(Speaker(self.node.port)) as speaker:
+            done, spanning = (Producer(speaker, name, joins=True) for name in ("done", "spanning"))
+            self.assertEqual([done.begin(), done.put("plain", 0, [b"x"]), done.end(True)], [0] * 3)
+            self.assertEqual([spanning.begin(900_000), spanning.put(TOPIC, 0, [b"x"]), spanning.put("plain", 0, [b"x"])], [0] * 3)
+        self.back_up()
+        self.lose_disk()
+        for options in (["--dry-run"], []):
+            self.assertRegex(self.restore(*options), r"end at the backup: plain\.\n.* open at the backup.*: spanning \(in [^)]*plain[^)]*\)\.")
+        self.node.start()
+        self.assertIn("got no later records: plain.", tiered(BINARY, "restore", self.node.config, self.node.port, "--take-over").stderr)
+
     def wait_saved(self, topic: str, *ends: int) -> None:
         def are_saved() -> bool:
             saved = [one for one in saved_objects(self.root, "topics") if one["topic"] == topic]

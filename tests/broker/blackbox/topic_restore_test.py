@@ -181,6 +181,20 @@ class FromBackups(RestoreTest):
         self.not_restored("no copy has offsets 0 to 5", "--backup", older)
         self.assertEqual(self.restore("--backup", older, "--accept-loss"), [("restored", 6, 9)])
 
+    def test_a_backup_that_has_lost_its_end_names_the_file_and_the_offsets_that_it_knows(self) -> None:
+        self.log().create({})
+        self.write(9)
+        self.assertEqual(self.node.stop(), 0)
+        self.node.start()
+        self.back_up()
+        file = Path(self.backup, "dir-0", "orders-0", f"{0:020}.log")
+        os.truncate(file, file.stat().st_size // 9)
+        self.delete_topic()
+        self.not_restored("no copy has offsets 1 to 8", "--backup", self.backup)
+        self.assertEqual(self.restore("--backup", self.backup, "--accept-loss"), [("restored", 0, 0)])
+        self.assertIn(f"{file} is missing, cut short or damaged", " ".join(self.rows[0]["notes"]))
+        self.assertEqual(self.log().offset(LATEST), 9)
+
     def test_a_partition_of_a_live_topic_is_only_appended_to(self) -> None:
         self.log().create(SMALL_SEGMENTS, [[1]] * 2)
         for index in (0, 1):

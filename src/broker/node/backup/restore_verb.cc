@@ -15,6 +15,7 @@
 #include "broker/node/backup/backup_verbs.h"
 #include "broker/node/backup/command.h"
 #include "broker/node/backup/node_directories.h"
+#include "broker/node/backup/partial_transactions.h"
 #include "broker/node/backup/restore_preview.h"
 #include "broker/node/backup/restored_state.h"
 #include "broker/node/backup/restoring_user.h"
@@ -192,7 +193,15 @@ Result<void> restore_backup(const RestoreArguments& arguments, const configs::Br
   if (manifest.layout != target.layout)
     return failure(fmt::format("The backup needs {}, but {} has {}", layout_text(manifest.layout), arguments.config,
                                layout_text(target.layout)));
-  if (arguments.is_dry_run) return preview_restore(stored, settings, open_store);
+  const bool takes_later_records = settings.is_broker && may_use_remote_storage(manifest, settings);
+  const auto warn = [&] {
+    const Result<void> named = takes_later_records ? warn_of_partial_transactions(stored) : Result<void>();
+    if (!named.has_value()) fmt::print("They cannot be named: {}.\n", named.error().text);
+  };
+  if (arguments.is_dry_run) {
+    warn();
+    return preview_restore(stored, settings, open_store);
+  }
   if (!arguments.owns_remote_storage && may_use_remote_storage(manifest, settings))
     return failure(
         "The restored node would delete objects in remote storage, by retention and with topics. If the original "
@@ -206,7 +215,8 @@ Result<void> restore_backup(const RestoreArguments& arguments, const configs::Br
     return failure(fmt::format("{}. Empty the log directories and restore again", done.error().text));
   fmt::print("Restored {}.\n", describe(manifest));
   print_next_steps(plan, settings, arguments.config);
-  if (!plan.are_logs_suspect && settings.is_broker && may_use_remote_storage(manifest, settings))
+  if (!plan.are_logs_suspect) warn();
+  if (!plan.are_logs_suspect && takes_later_records)
     fmt::print(
         "Tiered partitions continue behind the records that were uploaded after the backup. Once the cluster "
         "runs, and if the original is gone for good, run: highwater tiered restore -c {} --take-over\n",
