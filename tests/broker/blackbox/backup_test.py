@@ -338,7 +338,9 @@ class InCluster(DocTest):
         restored.stop()
         self.on(1, ACCEPT_ALL)
         restored.start()
-        self.wait_values("sole", 5)
+        with Connection(restored.port) as client:  # a group may have committed the offsets that came after the backup
+            self.assertEqual(produce_when_led(client, "sole", 0, [b"new"]), (0, 1_000_000_000))
+        self.assertEqual(Partition(restored.port, "sole").values(), [*numbered(0, 5), b"new"])
 
     def test_a_whole_cluster_is_restored_from_backups_of_different_ages(self):
         self.start(2)

@@ -105,6 +105,35 @@ class OneNode(OneNodeTest):
             self.assertRegex(self.restore(*options), r"end at the backup: plain\.\n.* open at the backup.*: spanning \(in [^)]*plain[^)]*\)\.")
         self.node.start()
         self.assertIn("got no later records: plain.", tiered(BINARY, "restore", self.node.config, self.node.port, "--take-over").stderr)
+    def restore_without(self, base: int) -> dict[Path, bytes]:
+        """Returns the objects of that segment, the newest."""
+        self.back_up()
+        self.write(base - 6)
+        self.wait_saved(TOPIC, base + 6)
+        self.lose_disk()
+        hidden = {path: path.read_bytes() for path in self.objects() if int(path.name[:20]) == base}
+        for path in hidden:
+            path.unlink()
+        self.restore()
+        self.node.start()
+        self.assertEqual(append(self.log), base + 7)
+        (row,) = rows_of(tiered(BINARY, "restore", self.node.config, self.node.port, "--take-over"), 1)
+        self.assertIn(f"to {base + 5} are neither local nor in a usable segment", row["notes"][0])
+        until(PATIENCE, "a critical status", lambda: run("status", "-b", self.node.bootstrap).returncode == 3)
+        return hidden
+
+    def test_missing_newest_objects_are_reported_and_can_be_put_back(self) -> None:
+        for path, content in self.restore_without(12).items():
+            path.write_bytes(content)
+        take_over(self.node)
+        self.wait_status(0, set())
+        self.assertEqual(self.log.values(), [*self.written[:18], b"new"])
+
+    def test_the_loss_of_the_newest_objects_can_be_accepted(self) -> None:
+        self.restore_without(24)
+        rows_of(tiered(BINARY, "restore", self.node.config, self.node.port, "--accept-loss"))
+        self.wait_status(0, set())
+        self.assertEqual(list(shown(self.log)), [*enumerate(self.written[:24]), (31, b"new")])
 
     def wait_saved(self, topic: str, *ends: int) -> None:
         def are_saved() -> bool:
