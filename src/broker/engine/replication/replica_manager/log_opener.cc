@@ -55,6 +55,14 @@ std::optional<OriginNote> origin_to_note(const Assignment& assignment, const rec
   return note;
 }
 
+// The text of a suspect marker that replaces the one in `folder`, whose offset `highwater accept-loss` needs.
+io::Task<std::string> with_former_end(io::FileSystem& files, std::string folder, std::string reason) {
+  constexpr std::size_t marker_bytes_max = 64 << 10;
+  const auto former = co_await files.read_file(join_path(folder, suspect_marker_name), marker_bytes_max);
+  const Offset end = former.has_value() ? parse_next_offset(as_text(former->view())) : 0;
+  co_return end > 0 ? reason + "\n" + next_offset_line(end) : reason;
+}
+
 void note_refusal(HostedPartition& hosted, const OpenFailure& failure) {
   std::optional<FoundLog>& log = hosted.found.log;
   if (!log.has_value()) return hosted.trust.on_refused("its log is damaged", Remedy::none);
@@ -253,7 +261,10 @@ io::Task<bool> LogOpener::carry_out(HostedPartition& hosted, const recovery::Ver
       case Action::write_marker:
         hosted.trust.on_marked(reason);
         // create() writes the marker of a new folder, once the name is free.
-        if (hosted.found.log.has_value()) is_done = co_await folders_.mark_suspect(hosted.found.log->path, reason);
+        if (hosted.found.log.has_value()) {
+          std::string text = co_await with_former_end(partition_deps_.reactor.files(), hosted.found.log->path, reason);
+          is_done = co_await folders_.mark_suspect(hosted.found.log->path, std::move(text));
+        }
         break;
       case Action::create_folder:
         is_done = co_await create(hosted, verdict);
