@@ -105,6 +105,7 @@ class OneNode(OneNodeTest):
             self.assertRegex(self.restore(*options), r"end at the backup: plain\.\n.* open at the backup.*: spanning \(in [^)]*plain[^)]*\)\.")
         self.node.start()
         self.assertIn("got no later records: plain.", tiered(BINARY, "restore", self.node.config, self.node.port, "--take-over").stderr)
+
     def restore_without(self, base: int) -> dict[Path, bytes]:
         """Returns the objects of that segment, the newest."""
         self.back_up()
