@@ -195,6 +195,15 @@ class FromBackups(RestoreTest):
         self.assertIn(f"{file} is missing, cut short or damaged", " ".join(self.rows[0]["notes"]))
         self.assertEqual(self.log().offset(LATEST), 9)
 
+        self.write(5)
+        with closing(Speaker(self.node.port)) as speaker:
+            commit(speaker, "reader", {TOPIC: {0: 12}})
+        later = self.back_up("later")
+        for path in Path(later, "dir-0").glob("re*-offset-checkpoint"):
+            path.unlink()
+        os.truncate(max(Path(later, "dir-0", "orders-0").glob("*.log")), 10)
+        self.not_restored(" to 11. Add other copies", "--backup", later, "--to", "read")
+
     def test_a_partition_of_a_live_topic_is_only_appended_to(self) -> None:
         self.log().create(SMALL_SEGMENTS, [[1]] * 2)
         for index in (0, 1):
