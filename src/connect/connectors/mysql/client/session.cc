@@ -246,7 +246,8 @@ TaskResult<> Connection::Session::await(int socket, short events) {
     if (!is_logged_in_ && silence >= settings.connect_timeout)
       return retriable(fmt::format("MySQL at {}:{} does not respond", settings.host, settings.port));
     if (!is_logged_in_ || silence < settings.silence_limit) continue;
-    if (is_probe_ || !is_server_working()) return silence_error();
+    // The statement may have ended while the probe logged in.
+    if (is_probe_ || (!is_server_working() && ::poll(&polled, 1, 0) <= 0)) return silence_error();
     silence = {};
   }
 }

@@ -165,6 +165,8 @@ TaskResult<> Connection::check_silent_server() const {
       "THEN pid = {} ELSE backend_type = 'client backend' AND application_name = current_setting('application_name') "
       "AND xact_start < now() - interval '{} milliseconds' END",
       PQbackendPID(probe->native()), PQbackendPID(native()), options_.silence_limit.count()));
+  // The statement may have ended while the probe logged in.
+  if (pollfd socket{.fd = PQsocket(native()), .events = POLLIN}; ::poll(&socket, 1, 0) > 0) return {};
   if (!work || work->size() == 0) return silent;
   context_->log().warn("PostgreSQL has sent nothing for {} ms, but is working{}{}", options_.silence_limit.count(),
                        work->text(0, 0).empty() ? "" : "; it waits for ", work->text(0, 0));
