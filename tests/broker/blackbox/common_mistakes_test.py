@@ -79,7 +79,7 @@ class CommonMistakes(NodeTest):
     def test_a_slip_of_the_keyboard(self) -> None:
         for words, sentence in ((["topic", "create", "orders", "-p", "many"], "--partitions/-p takes a number, not 'many'"),
                                 (["topic", "create", "orders", "-r", "65537"], "65537 is too large for --replicas/-r"),
-                                (["topic", "lst"], "unknown command 'lst'; the commands are list, show, describe, create, delete"),
+                                (["topic", "lst"], "unknown command 'lst'; the commands are list, show, describe, create, delete, restore"),
                                 (["topic", "create"], "which topic?"),
                                 (["consume", "orders", "--ned"], "there is no option --ned; did you mean --new?"),
                                 (["consume", "orders", "--count"], "--count/-c needs a value"),
