@@ -17,7 +17,9 @@
 #include "cli/framework/console.h"
 #include "cli/tiered/foreign_claims.h"
 #include "cli/tiered/newer_settings.h"
+#include "cli/tiered/recorded_segments.h"
 #include "cli/tiered/restore_steps.h"
+#include "client/admin/nodes.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
 
@@ -82,6 +84,7 @@ class Restore {
     update_topics(newer);
     HW_ASSIGN(std::vector<RestoredPartitions> restored, rebuild_metadata(command_, options_, rebuilt_));
     check_name_clashes(restored);
+    HW_TRY(check_namesakes(restored));
     check_lacking(restored);
     if (options_.takes_over) warn_of_partial_transactions(restored);
     HW_ASSIGN(auto created, create_topics(command_, options_, created_, live_));
@@ -235,6 +238,7 @@ class Restore {
   }
 
   void refuse_clash(const SavedTopic& original) {
+    refused_.insert(original.id);
     refuse(original.name, fmt::format("the cluster has another topic of that name. To restore {}, delete it first",
                                       describe_candidate(original)));
   }
@@ -271,6 +275,37 @@ class Restore {
         if (is_hidden && !topic.originals.contains({options_.prefix, other->id})) refuse_clash(*other);
       }
     }
+  }
+
+  // A topic that this cluster has saved but never recorded is from after its backup. A deleted one has no settings.
+  Result<void> check_namesakes(const std::vector<RestoredPartitions>& rebuilt) {
+    std::set<Uuid> known = refused_;
+    for (const RestoredPartitions& topic : rebuilt)
+      for (const auto& entry : topic.originals) known.insert(entry.first.second);
+    Candidates others;
+    for (const auto& [id, topic] : saved_) {
+      const auto live = live_.find(topic.name);
+      if (live == live_.end() || live->second.id == id || live->second.restoring.has_value()) continue;
+      if (is_selective() && std::ranges::count(names_, topic.name) == 0) continue;
+      if (topic.description.has_value() && topic.segments > 0 && !topic.is_taken_over && !known.contains(id))
+        others.push_back(&topic);
+    }
+    if (others.empty() || options_.prefix != command_.bucket.prefix()) return {};
+    Session& session = command_.session;
+    HW_ASSIGN(const auto cluster, as_result(session.call("describeCluster", admin::describe_cluster(session.admin()))));
+    std::erase_if(others, [&cluster](const SavedTopic* topic) { return topic->description->cluster_id != cluster.id; });
+    if (others.empty()) return {};
+    RecordedSegments recorded(session);
+    for (const SavedTopic* topic : others) recorded.track({topic->id, 0});
+    HW_TRY(recorded.catch_up());
+    for (const SavedTopic* topic : others)
+      if (recorded.at({topic->id, 0}).ever_recorded.empty())
+        refuse(
+            topic->name,
+            fmt::format("the store has another topic of that name, which the cluster has never known: {}. Delete the "
+                        "cluster's and add --all, or use `highwater topic restore` with --topic-id and --to",
+                        describe_candidate(*topic)));
+    return {};
   }
 
   // They are what the command was run for, unless it has rebuilt something or they belong to an unrelated cluster.
@@ -365,6 +400,7 @@ class Restore {
   std::map<Uuid, Candidates> clashes_;  // by rebuilt topic: others of its name that the command was asked to create
   Candidates created_;                  // or continued
   Candidates lacking_;                  // that it was not asked to create
+  std::set<Uuid> refused_;              // because their names are taken
   bool has_newer_settings_ = false;
   bool has_created_ = false;
   bool has_failed_ = false;

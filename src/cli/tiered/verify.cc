@@ -26,6 +26,7 @@
 #include "cli/tiered/found_segments.h"
 #include "cli/tiered/offset_ranges.h"
 #include "cli/tiered/recorded_segments.h"
+#include "cli/tiered/restore_steps.h"
 #include "cli/tiered/saved_topics.h"
 #include "client/admin/nodes.h"
 #include "common/foundation/base/try.h"
@@ -88,8 +89,7 @@ bool has_expected_sizes(const configs::ObjectFormatSettings& format, const tieri
   return log == file + chunks * engine::ChunkFormat::encryption_overhead;
 }
 
-// The topics of this cluster that the store has and that are not among `live`. An original has its restored topic's
-// name.
+// The topics of this cluster that the store has and that are not among `live`.
 Result<std::vector<tiering::NamedPartition>> find_absent_topics(const Command& command, const LiveTopics& live) {
   Bucket& bucket = command.bucket;
   const std::string folder = bucket.prefix() + std::string(engine::saved_topics_folder);
@@ -108,8 +108,7 @@ Result<std::vector<tiering::NamedPartition>> find_absent_topics(const Command& c
   for (const Uuid& id : ids) {
     const auto saved = command.session.wait(read_saved_partition(bucket, bucket.prefix(), {id, 0}));
     if (!saved && !engine::is_lost(saved.error())) return failure(saved.error().text);
-    if (saved && saved->has_value() && (*saved)->cluster_id == cluster.id && !live.contains((*saved)->topic))
-      absent.push_back({(*saved)->topic, {id, 0}});
+    if (saved && saved->has_value() && (*saved)->cluster_id == cluster.id) absent.push_back({(*saved)->topic, {id, 0}});
   }
   return absent;
 }
@@ -182,12 +181,27 @@ class Verification {
     RecordedSegments others(session_);
     for (const auto& entry : lacking_) others.track(entry.first);
     if (!lacking_.empty()) HW_TRY(others.catch_up());
-    for (const auto& [id, topic] : lacking_)
-      if (others.at(id).ever_recorded.empty())
-        parts.emplace_back(comparison::Part{.name = PartitionName{topic, id.index}.text()})
-            .add(Verdict::different,
-                 "the store has its segments, but the cluster has no such partition, as after a restore from an older "
-                 "state. `highwater tiered restore --take-over --all` brings it back");
+    Originals originals;
+    for (const Examined& partition : all)
+      for (const tiering::RemoteSegment* segment : recorded_.at(partition.name.id).index.finished())
+        if (!lacking_.empty()) note_original(bucket_, partition.name, *segment, originals);
+    for (const auto& [id, topic] : lacking_) {
+      if (!others.at(id).ever_recorded.empty() || originals.contains({bucket_.prefix(), id.topic_id})) continue;
+      if (topics.contains(topic) && topics.at(topic).restoring.has_value()) continue;
+      const auto live = catalog.topics.find(topic);
+      const bool has_namesake = live != catalog.topics.end() && live->second.id != id.topic_id;
+      parts.emplace_back(comparison::Part{.name = PartitionName{topic, id.index}.text()})
+          .add(
+              Verdict::different,
+              has_namesake
+                  ? fmt::format("the store has segments of another topic of this name, which the cluster has never "
+                                "known, as after a restore "
+                                "from an older state. `highwater topic restore --topic-id {} --to NAME` brings it back",
+                                id.topic_id.to_text())
+                  : "the store has its segments, but the cluster has no such partition, as after a restore from an "
+                    "older "
+                    "state. `highwater tiered restore --take-over --all` brings it back");
+    }
     if (store.has_value())
       if (comparison::Part claims = examine_claims(); claims.verdict != Verdict::equal)
         parts.push_back(std::move(claims));

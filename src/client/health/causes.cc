@@ -57,7 +57,7 @@ CauseText text_of(Cause cause) {
               "The leader's log names them. Check its store settings and mounts, and put lost objects back. If the "
               "topic was deleted after the backup that you have restored, its objects went with it: put them back from "
               "the bucket's older versions, or delete it again. For lost metadata or a lost disk, run: highwater "
-              "tiered restore --take-over"};
+              "tiered restore --take-over, and after a restore add --all"};
     case Cause::remote_read_fails:
       return {"remote_read_fails", "The leader cannot read records in the remote store",
               "Its log names the object and the cause. Copy archived objects back to a readable storage class, give "
@@ -77,7 +77,8 @@ CauseText text_of(Cause cause) {
     case Cause::second_writer:
       return {"second_writer", "The remote store has objects that were never recorded, so deletions have stopped",
               "Stop the copy of this cluster that uses the store, and remove the claims and segments that the broker's "
-              "log names. After a loss of metadata or a restore, run instead: highwater tiered restore --take-over"};
+              "log names. After a loss of metadata or a restore, run instead: highwater tiered restore --take-over, "
+              "and after a restore add --all"};
     case Cause::store_failing:
       return {"store_failing",
               "Requests to the remote store keep failing: disks fill, or what a restore needs is not saved",

@@ -113,7 +113,11 @@ class PartitionCheck {
   using Finding = std::pair<Cause, NodeId>;
 
   void report_cause(const Rule& rule, const Finding& finding) {
-    report(health_, rule, name_.text()).causes[finding.first].push_back({name_, finding.second});
+    // Several replicas may report the same partition.
+    const bool is_first = reported_.insert(rule.code).second;
+    Problem& problem = is_first ? report(health_, rule, name_.text())
+                                : *std::ranges::find(health_.problems, rule.code, &Problem::code);
+    problem.causes[finding.first].push_back({name_, finding.second});
   }
 
   // Names each broker that is waited for: the eligible ones, or else all that are down.
@@ -229,6 +233,7 @@ class PartitionCheck {
   Health& health_;
   admin::Partition name_;
   const admin::PartitionDescription& partition_;
+  std::set<std::string_view> reported_;  // codes of problems
 };
 
 void check_directory(const admin::DescribedDirectory& directory, BrokerHealth& broker, Health& health) {

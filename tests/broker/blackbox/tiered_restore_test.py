@@ -407,6 +407,7 @@ class Restore(StoreTest):
         self.addCleanup(member.speaker.close)
         gather([member], [{}])
         self.not_restored("while it has members")
+        self.assertIn("restore_unfinished", run("status", "-b", self.node.bootstrap, "-o", "json").stdout)
         self.assertEqual(rows_of(self.tool("verify"), 1)[0]["result"], "unknown")
         altered = run("configs", "--bootstrap-server", self.node.bootstrap, "--alter", "--topic", TOPIC, "--add-config", "retention.ms=1")
         self.assertIn("is being restored", altered.stdout + altered.stderr)

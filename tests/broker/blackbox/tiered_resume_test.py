@@ -93,6 +93,25 @@ class OneNode(OneNodeTest):
         self.wait_status(0, set())
         self.assertEqual(list(shown(self.log, start)), [*((at, self.written[at]) for at in (*range(start, 14), *range(18, 29))), (31, b"new")])
 
+    def test_a_later_topic_of_the_same_name_is_named_and_a_deleted_one_is_not(self) -> None:
+        def tool(*words: str) -> str:
+            done = tiered(BINARY, words[0], self.node.config, self.node.port, *words[1:])
+            return str(done.stdout + done.stderr)
+
+        self.back_up()
+        with Connection(self.node.port) as client:
+            self.assertEqual(client.delete_topic(TOPIC), 0)
+        self.log.create(KEEPS_LOCAL)
+        self.written.clear()
+        self.write(8)
+        self.wait_saved(TOPIC, 6)
+        self.assertNotIn("never known", tool("verify") + tool("restore"))
+        self.lose_disk()
+        self.restore()
+        self.node.start()
+        for words in (["restore", "--take-over"], ["verify"]):
+            self.assertIn("which the cluster has never known", tool(*words))
+
     def test_what_may_hold_only_a_part_of_a_transaction_is_named(self) -> None:
         Partition(self.node.port, "plain", 0).create({"remote.storage.enable": "false"})
         with closing(Speaker(self.node.port)) as speaker:

@@ -146,11 +146,13 @@ class FromBackups(RestoreTest):
             self.not_restored("run the command again", *options)
             self.assertIn(self.log().offset(LATEST), range(1, 45))
             self.assertEqual(client.produce_batch(TOPIC, 0, small)[0], POLICY_VIOLATION)
+            self.assertIn("restore_unfinished", run("status", "-b", self.node.bootstrap, "-o", "json").stdout)
             self.not_restored("not the same as then", *options, "--until", "1h")
             self.log().configure({"internal.segment.bytes": 1 << 20})
             until(PATIENCE, "the larger segments", lambda: str(1 << 20) in json.dumps(self.shown_topic()))
             self.assertEqual(self.restore(*options), [("restored", 0, 45)])
             self.assertEqual(client.produce_batch(TOPIC, 0, small), (0, 46))
+        self.assertNotIn("restore_unfinished", run("status", "-b", self.node.bootstrap, "-o", "json").stdout)
         self.assertEqual([len(stored or b"") for _, stored in shown(self.log())], [100_000] * 45 + [200_000, 100_000])
 
     def test_copies_fill_each_others_damage_but_other_topics_and_clusters_are_never_mixed(self) -> None:

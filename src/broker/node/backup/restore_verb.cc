@@ -219,7 +219,7 @@ Result<void> restore_backup(const RestoreArguments& arguments, const configs::Br
   if (!plan.are_logs_suspect && takes_later_records)
     fmt::print(
         "Tiered partitions continue behind the records that were uploaded after the backup. Once the cluster "
-        "runs, and if the original is gone for good, run: highwater tiered restore -c {} --take-over\n",
+        "runs, and if the original is gone for good, run: highwater tiered restore -c {} --take-over --all\n",
         arguments.config);
   return {};
 }
