@@ -60,5 +60,8 @@ class ScratchRepositoryTest(unittest.TestCase):
     def execute(self, *command: str, **variables: str) -> tuple[int, str]:
         """The exit status and the output."""
         environment = self.environment() | variables
-        done = subprocess.run(command, cwd=self.root, env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
+        # In a session of its own. The runner of test-full starts processes in its group from another group. When one of them ends,
+        # the kernel sends SIGHUP and SIGCONT to the stopped members of an orphaned group, such as the server of another test.
+        done = subprocess.run(command, cwd=self.root, env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False,
+                              start_new_session=True)
         return done.returncode, done.stdout
