@@ -85,6 +85,23 @@ std::string settled_bytes(NodeHost& node, const std::vector<BatchPlace>& batches
 
 }  // namespace
 
+void RottenBit::turn_back() const {
+  flip();
+  io::sim::Disk& disk = node->machine().disk();
+  const std::string name = fmt::format("{}-{}", topic, partition);
+  for (const std::string& root : node->settings().log_dirs) {
+    const auto folders = disk.list(root);
+    if (!folders.has_value()) continue;
+    for (const auto& folder : *folders) {
+      if (folder.name != name && !folder.name.starts_with(name + ".")) continue;
+      const std::string copy = fmt::format("{}/{}{}", root, folder.name, path.substr(path.rfind('/')));
+      const std::string bytes = disk.content(copy).value_or(std::string());
+      if (copy != path && offset < bytes.size() && static_cast<std::uint8_t>(bytes[offset] ^ sound_byte) == 1 << bit)
+        disk.flip_bit(copy, offset, bit);
+    }
+  }
+}
+
 std::optional<RottenBit> choose_repairable_bit(NodeHost& node, const std::vector<NodeHost*>& peers, Random& random) {
   const std::optional<RottenBit> any = choose_bit(node, random);
   if (!any.has_value()) return std::nullopt;
@@ -120,12 +137,14 @@ std::optional<RottenBit> choose_bit(NodeHost& node, Random& random) {
       batches_below(disk, fmt::format("{}/{}-{}", root, chosen.topic, chosen.partition), chosen.recovery_point);
   if (batches.empty()) return std::nullopt;
   const BatchPlace& batch = batches[random.below(batches.size())];
-  return RottenBit{.node = &node,
+  RottenBit rotten{.node = &node,
                    .topic = chosen.topic,
                    .partition = chosen.partition,
                    .path = batch.path,
                    .offset = batch.position + first_checksummed + random.below(batch.size - first_checksummed),
                    .bit = static_cast<int>(random.below(8))};
+  rotten.sound_byte = disk.content(rotten.path).value_or(std::string()).at(rotten.offset);
+  return rotten;
 }
 
 }  // namespace highwater::sim

@@ -21,8 +21,11 @@ struct RottenBit {
   std::string path;
   std::uint64_t offset = 0;
   int bit = 0;
+  char sound_byte = 0;  // at `offset`; set by choose_bit()
 
   void flip() const { node->machine().disk().flip_bit(path, offset, bit); }
+  // Also in the copies that a move to another log directory has made meanwhile.
+  void turn_back() const;
 };
 
 // Nothing when the chosen directory has no such batch. Only topics of writers ("t0", "t1"...) are chosen: they stay.

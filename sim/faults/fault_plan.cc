@@ -273,7 +273,7 @@ void FaultPlan::sicken(std::size_t number, FaultKind kind, Duration lasts, Rando
 // A log that was refused is opened again by a new process only.
 void FaultPlan::repair(std::size_t number) {
   if (!rotten_[number].has_value()) return;
-  rotten_[number]->flip();
+  rotten_[number]->turn_back();
   rotten_[number]->node->kill(Duration::from_ms(200));
   rotten_[number].reset();
 }
