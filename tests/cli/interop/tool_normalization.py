@@ -37,6 +37,8 @@ USAGE_ERROR = re.compile(r"[\w-]+: +error: ")
 OPTION_NAME = re.compile(r"(?<![\w-])--?[A-Za-z][\w-]*")
 SUGGESTION = re.compile(r"Didyoumean:.*")
 SPEED = re.compile(r"\d+(\.\d+)?")
+# Only a run that takes more than five seconds prints this. The summary goes on with percentiles.
+PROGRESS = re.compile(r"\d+ records sent, .* ms max latency\.")
 LATENCY = re.compile(r"(?<=\t)[\d.E-]+$|(?<=latency: )[\d.]+|(?<= = )\d+")
 # Of a transaction: milliseconds since it began, or minutes since its record of 2020.
 AGE = re.compile(r"(TIME +\t)\d+ *|(?<=\t)[3-9]\d{6}(?= *$)")
@@ -58,7 +60,7 @@ def normal(command, text, names):
     for pattern, name in ends_told(command):
         lines = [pattern.sub(name, line) for line in lines]
     if "kafka-producer-perf-test" in command:
-        lines = [SPEED.sub("N", line) if " records sent, " in line else line for line in lines]
+        lines = [SPEED.sub("N", line) if " records sent, " in line else line for line in lines if not PROGRESS.fullmatch(line)]
     if "kafka-e2e-latency" in command:
         lines = [LATENCY.sub("N", line) for line in lines]
     if "kafka-consumer-perf-test" in command:

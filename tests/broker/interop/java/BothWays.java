@@ -152,6 +152,10 @@ public final class BothWays {
             step("scram", this::scram);
             step("partitions", this::morePartitions);
             admin.deleteTopics(List.of("deleted-" + generation)).all().get();
+            // Apache's broker learns of changes after its controller has answered, in their order.
+            while (admin.listTopics().names().get().contains("deleted-" + generation)) {
+                Thread.sleep(20);
+            }
         }
         return unsupported.isEmpty() ? "" : "without " + String.join(", ", unsupported);
     }
