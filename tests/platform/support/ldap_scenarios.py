@@ -116,21 +116,20 @@ class Departure(unittest.TestCase):
         self.wait_for_counts(packages)
 
     def depart(self, packages):
-        """Returns the seconds from ann's removal until she has no access, and until her work is paused."""
+        """Returns for how many seconds after ann's removal she still had access, and her work still ran. A slow look adds nothing to them."""
         company, (first, second) = self.company, (packages[:len(packages) // 2], packages[len(packages) // 2:])
         sql, connect = company.services["sql-server"], company.services["connect"]
         self.start_pipeline(first)
         self.assertEqual((self.statuses("bob"), self.statuses("eve") - {404}), ({200}, {403}))
 
-        begun = time.monotonic()
         company.remove_user("ann")
-        seconds = {}
+        begun, seconds = time.monotonic(), {"access": 0.0, "work": 0.0}
 
         def look():
-            for name, has_happened in (("access", self.statuses("ann") == {401}), ("work", all("ann has left" in (c or "") for c in self.causes()))):
-                if has_happened:
-                    seconds.setdefault(name, time.monotonic() - begun)
-            return len(seconds) == 2
+            elapsed = time.monotonic() - begun
+            lasts = {"access": self.statuses("ann") != {401}, "work": not all("ann has left" in (c or "") for c in self.causes())}
+            seconds.update({name: elapsed for name in seconds if lasts[name]})
+            return not any(lasts.values())
 
         eventually("the departure", look)
         before = lines_in(f"{company.files}/a.sink/out")
