@@ -19,5 +19,5 @@ javac -nowarn -cp "$APACHE_JARS/*" -d $APACHE_CLASSES $here/TranslateOffsets.jav
 step python3 -m tests.mirror.interop.mirror_maker_turns_test
 javac -nowarn -proc:none -cp "$APACHE_JARS/*" -d $APACHE_CLASSES $here/IndexApplication.java
 step python3 -m tests.mirror.interop.application_move
-step python3 -m tests.mirror.interop.upgrade_test
+step python3 -m tests.mirror.interop.upgrade_test -v
 report_steps

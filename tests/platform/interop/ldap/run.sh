@@ -4,4 +4,4 @@ set -euo pipefail
 cd "$(dirname "$0")/../../../.."
 export HIGHWATER=${HIGHWATER:-$PWD/build/release/bin/highwater}
 [ $# -gt 0 ] || set -- tests.platform.interop.ldap.{teams_by_groups.TeamsByGroups,default_times.DefaultTimes,two_teams.TwoTeams,earlier_owners.EarlierOwners}
-exec python3 -B -m unittest "$@"
+exec python3 -B -m unittest -v "$@"
