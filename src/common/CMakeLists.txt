@@ -46,7 +46,7 @@ highwater_module(common/auth/client COLD
     common/machines/sasl common/object_store)
 highwater_module(common/http PARSER DEPS common/foundation/crypto common/foundation/json)
 highwater_module(common/http/client
-  DEPS common/foundation/crypto common/http common/io/linux/identity common/io/tls
+  DEPS common/foundation/crypto common/http common/io/linux common/io/linux/identity common/io/tls
   LIBRARIES ${CMAKE_DL_LIBS}
   TEST_DEPS common/http/server)
 highwater_module(common/auth/bearer COLD

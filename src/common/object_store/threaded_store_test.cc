@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "common/io/linux/test_support.h"
+#include "common/io/linux/test_threads.h"
 #include "common/object_store/directory.h"
 
 namespace highwater::object_store {
@@ -73,6 +74,29 @@ TEST_CASE_FIXTURE(Threaded, "an error names the object once, and keeps any other
   CHECK(text_about("secret/a") == "dir/<prefix>/a: broken");
   CHECK(text_about("/etc/secret/a") == "dir/<prefix>/a: broken");
   CHECK(text_about("/etc/.uploads") == "dir/<prefix>/a: /etc/.uploads: broken");
+}
+
+TEST_CASE_FIXTURE(Threaded, "the threads of a burst end under a light load, and the next burst gets new ones") {
+  open({.compute_threads = 8});
+  io::SeenThreads seen;
+  const auto burst = [&](int size) {
+    std::latch together(size);
+    std::vector<io::Future<io::ObjectResult<Slice>>> results;
+    results.reserve(static_cast<std::size_t>(size));
+    for (int i = 0; i < size; ++i) {
+      results.push_back(store->compute([&] {
+        seen.add_this_thread();
+        together.arrive_and_wait();
+        return Slice::allocate(1);
+      }));
+    }
+    for (auto& result : results) CHECK(wait(std::move(result)));
+  };
+  burst(8);
+  CHECK(seen.shrinks_to(2, [&] { burst(1); }));
+  burst(8);
+  store.reset();
+  CHECK(seen.shrinks_to(0, [] {}));
 }
 
 // Aiven #820, KAFKA-19530

@@ -7,11 +7,15 @@
 #include <array>
 #include <atomic>
 #include <mutex>
+#include <optional>
+#include <vector>
 
 #include "common/foundation/base/system_files.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/crypto/base64.h"
+#include "common/http/client/idle_list.h"
 #include "common/http/url.h"
+#include "common/io/linux/clock.h"
 #include "common/io/linux/identity/shared_library.h"
 
 namespace highwater::http {
@@ -20,6 +24,7 @@ namespace {
 using Kind = ClientError::Kind;
 
 constexpr std::size_t idle_handles_max = 64;
+constexpr Duration handle_idle_max = Duration::from_seconds(60);
 constexpr std::size_t response_header_bytes_max = 256 << 10;
 constexpr int cancel_poll_ms = 100;
 
@@ -255,20 +260,19 @@ class Transfer {
 struct Client::State {
   Handle acquire() {
     const std::lock_guard lock(mutex);
-    if (idle.empty()) return {};
-    Handle handle = std::move(idle.back());
-    idle.pop_back();
-    return handle;
+    std::optional<Handle> handle = idle.take();
+    return handle ? std::move(*handle) : Handle();
   }
   void release(Handle handle) {
+    std::vector<Handle> closing;  // destroyed after the lock is released
     const std::lock_guard lock(mutex);
-    if (idle.size() < idle_handles_max) idle.push_back(std::move(handle));
+    closing = idle.put(std::move(handle), io::read_monotonic());
   }
 
   ClientOptions options;
   std::atomic<bool> cancelled = false;
   std::mutex mutex;
-  std::vector<Handle> idle;
+  IdleList<Handle> idle{idle_handles_max, handle_idle_max};
 };
 
 Client::Client(ClientOptions options) : state_(std::make_unique<State>()) { state_->options = std::move(options); }

@@ -4,6 +4,7 @@
 
 #include <future>
 
+#include "common/http/client/idle_list.h"
 #include "common/http/server/server.h"
 #include "common/http/url.h"
 
@@ -49,6 +50,17 @@ TEST_CASE_FIXTURE(Loopback, "requests arrive as written, on one connection") {
   CHECK(moved.status == 307);
   CHECK((moved.header("Location") == url + "/new"));
   CHECK(server->open_connections() == 1);
+}
+
+TEST_CASE("a light load keeps one connection of a burst, and the others expire") {
+  const auto at = [](int seconds) { return Instant() + Duration::from_seconds(seconds); };
+  IdleList<int> idle(3, Duration::from_seconds(60));
+  for (const int connection : {1, 2, 3}) CHECK(idle.put(connection, at(0)).empty());
+  CHECK(idle.put(4, at(0)) == std::vector{1});
+  for (int second = 1; second <= 60; ++second) CHECK(idle.put(idle.take().value(), at(second)).empty());
+  CHECK(idle.put(idle.take().value(), at(61)) == std::vector{2, 3});
+  CHECK(idle.take().value() == 4);
+  CHECK(!idle.take().has_value());
 }
 
 TEST_CASE_FIXTURE(Loopback, "failures are classified by their cause") {

@@ -6,6 +6,7 @@
 #include "common/http/server/json_body.h"
 #include "common/http/server/thread_pool.h"
 #include "common/http/server/usage.h"
+#include "common/io/linux/test_threads.h"
 
 namespace highwater::http {
 namespace {
@@ -93,6 +94,30 @@ TEST_CASE("a job that waits in a scope, or beside a spare thread, leaves its pla
   done.count_down();
   pool.join();
   CHECK(pool.spare_threads()() == nullptr);
+}
+
+TEST_CASE("the threads of a burst end under a light load, and the next burst gets new ones") {
+  io::SeenThreads seen;
+  std::latch first(9), second(9);
+  std::binary_semaphore ran(0);
+  ThreadPool pool(8, 8);
+  const auto burst = [&](std::latch& together) {
+    for (int i = 0; i < 8; ++i) {
+      REQUIRE(pool.submit([&] {
+        seen.add_this_thread();
+        together.arrive_and_wait();
+      }));
+    }
+    together.arrive_and_wait();
+  };
+  burst(first);
+  CHECK(seen.shrinks_to(2, [&] {
+    REQUIRE(pool.submit([&] { ran.release(); }));
+    ran.acquire();
+  }));
+  burst(second);
+  pool.join();
+  CHECK(seen.shrinks_to(0, [] {}));
 }
 
 TEST_CASE("a user's jobs beyond its share wait, while those of another user run") {

@@ -1,15 +1,17 @@
 #include "common/http/server/thread_pool.h"
 
-#include <condition_variable>
+#include <algorithm>
 #include <deque>
 #include <list>
 #include <map>
 #include <mutex>
 #include <system_error>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "common/http/server/usage.h"
+#include "common/io/linux/idle_threads.h"
 
 namespace highwater::http {
 
@@ -28,11 +30,11 @@ struct ThreadPool::State {
 
   // `count` is `waiting` or `spare`.
   bool raise(std::size_t& count) {
-    const std::lock_guard lock(mutex);
+    std::unique_lock lock(mutex);
     if (joining || count >= WaitScope::per_pool_max) return false;
     ++count;
     start_thread_if_needed(active);  // if that fails, the queue waits for a running job
-    changed.notify_one();
+    idle.wake_one(std::move(lock));
     return true;
   }
 
@@ -44,9 +46,13 @@ struct ThreadPool::State {
   void work() {
     of_this_thread = this;
     std::unique_lock lock(mutex);
-    for (;;) {
-      changed.wait(lock, [this] { return joining || (!queue.empty() && running < capacity()); });
-      if (queue.empty()) return;
+    for (bool is_needed = true; !joining || !queue.empty();) {
+      if (!joining && (queue.empty() || running >= capacity())) {
+        if (!is_needed && threads.size() > std::max<std::size_t>(active, 1)) return retire(std::move(lock));
+        is_needed = idle.wait(lock, threads.size());
+        continue;
+      }
+      is_needed = true;
       Entry entry = std::move(queue.front());
       queue.pop_front();
       ++running;
@@ -56,6 +62,14 @@ struct ThreadPool::State {
       lock.lock();
       finish(entry.user);
     }
+  }
+
+  // Each thread that ends early joins the one before it, and join() joins the last.
+  void retire(std::unique_lock<std::mutex> lock) {
+    const auto own = std::ranges::find(threads, std::this_thread::get_id(), &std::jthread::get_id);
+    const std::jthread previous = std::exchange(retired, std::move(*own));
+    threads.erase(own);
+    lock.unlock();
   }
 
   void finish(Users::iterator user) {
@@ -83,7 +97,7 @@ struct ThreadPool::State {
 
   std::size_t threads_max, queued_max, user_threads_max, user_queued_max;
   std::mutex mutex;
-  std::condition_variable changed;
+  io::IdleThreads idle;
   std::deque<Entry> queue;
   Users users;
   std::size_t active = 0;      // jobs in `queue` or running
@@ -93,6 +107,7 @@ struct ThreadPool::State {
   std::size_t spare = 0;
   bool joining = false;
   std::vector<std::jthread> threads;
+  std::jthread retired;
 };
 
 ThreadPool::ThreadPool(std::size_t threads_max, std::size_t queued_max, std::size_t user_percent)
@@ -121,8 +136,7 @@ Result<void, Rejection> ThreadPool::submit(Job job, const std::string& user) {
   ++state.active;
   ++state.unfinished;
   state.queue.push_back({std::move(job), own});
-  lock.unlock();
-  state.changed.notify_one();
+  state.idle.wake_one(std::move(lock));
   return {};
 }
 
@@ -130,9 +144,10 @@ void ThreadPool::join() {
   {
     const std::lock_guard lock(state_->mutex);
     state_->joining = true;
+    state_->idle.wake_all();
   }
-  state_->changed.notify_all();
   state_->threads.clear();
+  state_->retired = {};
 }
 
 SpareThreads ThreadPool::spare_threads() const {

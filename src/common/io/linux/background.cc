@@ -1,6 +1,9 @@
 #include "common/io/linux/background.h"
 
+#include <chrono>
+
 #include "common/foundation/base/check.h"
+#include "common/io/linux/idle_threads.h"
 #include "common/io/linux/start_thread.h"
 
 namespace highwater::io {
@@ -30,15 +33,14 @@ void Background::submit(std::unique_ptr<Job> job) {
     job->run();
     return inbox_->post([job = std::move(job)] { job->finish(); });
   }
-  bool wants_helper = false;
   {
     const std::lock_guard lock(mutex_);
     HW_CHECK(queue_.size() < limit_);
     queue_.push_back(std::move(job));
-    wants_helper = queue_.size() >= jobs_per_helper * (helpers_.size() + 1) && needs_help();
+    if (helpers_.size() < helpers_max && queue_.size() >= jobs_per_helper * (helpers_.size() + 1) && needs_help())
+      add_helper();
   }
   changed_.notify_one();
-  if (wants_helper && helpers_.size() < helpers_max) add_helper();
 }
 
 void Background::add_helper() {
@@ -102,14 +104,17 @@ void Background::loop() {
 }
 
 void Background::help() {
+  constexpr std::chrono::milliseconds idle_max(thread_idle_max.ms());
   pthread_setname_np(pthread_self(), name_);
   std::unique_lock lock(mutex_);
   while (!stopping_) {
     if (needs_help()) {
       run_next(lock);
       changed_.notify_one();  // the first thread may wait for the end of that job
-    } else {
-      help_needed_.wait(lock);
+    } else if (help_needed_.wait_for(lock, idle_max) == std::cv_status::timeout && !stopping_ && !needs_help()) {
+      std::erase(helpers_, pthread_self());
+      pthread_detach(pthread_self());
+      return;
     }
   }
 }

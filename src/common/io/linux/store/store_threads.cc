@@ -7,8 +7,10 @@
 #include <condition_variable>
 #include <deque>
 #include <mutex>
+#include <optional>
 #include <vector>
 
+#include "common/io/linux/idle_threads.h"
 #include "common/io/linux/start_thread.h"
 
 namespace highwater::io {
@@ -23,9 +25,8 @@ struct StoreThreads::Shared : std::enable_shared_from_this<Shared> {
     const char* thread_name;
     std::size_t threads_max = 1;
     std::size_t threads = 0;
-    std::size_t idle = 0;
     std::deque<Job> jobs;
-    std::condition_variable changed;
+    IdleThreads idle;
   };
   struct Start {
     std::shared_ptr<Shared> shared;
@@ -36,13 +37,11 @@ struct StoreThreads::Shared : std::enable_shared_from_this<Shared> {
 
   // False if the lane has no thread and the system allows none.
   bool push(Queue& queue, Job job) {
-    {
-      const std::scoped_lock lock(mutex);
-      if (queue.jobs.size() >= queue.idle && queue.threads < queue.threads_max) add_thread(queue);
-      if (queue.threads == 0) return false;
-      queue.jobs.push_back(std::move(job));
-    }
-    queue.changed.notify_one();
+    std::unique_lock lock(mutex);
+    if (queue.idle.empty() && queue.threads < queue.threads_max) add_thread(queue);
+    if (queue.threads == 0) return false;
+    queue.jobs.push_back(std::move(job));
+    queue.idle.wake_one(std::move(lock));
     return true;
   }
 
@@ -64,11 +63,14 @@ struct StoreThreads::Shared : std::enable_shared_from_this<Shared> {
 
   void serve(Queue& queue) {
     std::unique_lock lock(mutex);
-    for (;;) {
-      ++queue.idle;
-      queue.changed.wait(lock, [&] { return stop.stop_requested() || !queue.jobs.empty(); });
-      --queue.idle;
-      if (queue.jobs.empty()) break;
+    for (bool is_needed = true; !stop.stop_requested() || !queue.jobs.empty();) {
+      if (queue.jobs.empty()) {
+        // The last thread of a lane stays, for clean_up().
+        if (!is_needed && queue.threads > 1) return retire(queue, std::move(lock));
+        is_needed = queue.idle.wait(lock, queue.threads);
+        continue;
+      }
+      is_needed = true;
       Job job = std::move(queue.jobs.front());
       queue.jobs.pop_front();
       lock.unlock();
@@ -79,6 +81,16 @@ struct StoreThreads::Shared : std::enable_shared_from_this<Shared> {
     }
     --running;
     thread_ended.notify_all();
+  }
+
+  // Each thread that ends early joins the one before it, and the destructor joins the last.
+  void retire(Queue& queue, std::unique_lock<std::mutex> lock) {
+    --queue.threads;
+    --running;
+    const std::optional<pthread_t> previous = std::exchange(retired, pthread_self());
+    if (previous) std::erase(threads, *previous);
+    lock.unlock();
+    if (previous) pthread_join(*previous, nullptr);
   }
 
   void report(std::uint64_t id) {
@@ -95,7 +107,8 @@ struct StoreThreads::Shared : std::enable_shared_from_this<Shared> {
   std::mutex mutex;  // guards the rest
   std::stop_source stop;
   std::array<Queue, 3> queues{{{"store-read"}, {"store-write"}, {"store-compute"}}};
-  std::vector<pthread_t> threads;
+  std::vector<pthread_t> threads;  // those that serve, and `retired`
+  std::optional<pthread_t> retired;
   std::size_t running = 0;
   std::condition_variable thread_ended;
 };
@@ -118,7 +131,7 @@ StoreThreads::~StoreThreads() {
   }
   std::unique_lock lock(shared_->mutex);
   shared_->stop.request_stop();
-  for (Shared::Queue& queue : shared_->queues) queue.changed.notify_all();
+  for (Shared::Queue& queue : shared_->queues) queue.idle.wake_all();
   const bool have_ended =
       shared_->thread_ended.wait_for(lock, std::chrono::milliseconds(300), [this] { return shared_->running == 0; });
   lock.unlock();
