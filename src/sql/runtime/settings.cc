@@ -56,7 +56,7 @@ void read_streams(Settings& file, ServerSettings& settings) {
   for (const std::string group : {"consumer.", "producer.", "admin.", "topic."})
     for (const auto& [key, value] : file.with_prefix(prefix + group)) config[group + key] = value;
   for (const char* key : {"state.checkpoint.interval.ms", "repartition.purge.interval.ms", "state.cleanup.delay.ms",
-                          "windowstore.changelog.additional.retention.ms"})
+                          "windowstore.changelog.additional.retention.ms", "rocksdb.compaction.interval.ms"})
     if (const auto value = file.find(prefix + key)) config[key] = *value;
   const std::int64_t cache_bytes = io::read_cgroup_limits().memory_budget(64 << 20, 16);
   // A row that stays in this cache is neither read from RocksDB nor written to it before the next checkpoint.

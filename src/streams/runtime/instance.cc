@@ -71,7 +71,8 @@ Result<std::shared_ptr<SharedTask>> Instance::open_task(TaskId id, const TopicLa
     if (id.subtopology == global_subtopology)
       for (const std::size_t input : part.inputs) identity += " " + topics.topics[input].id;
     const kafka::BlockingScope blocking;
-    storage = DiskStorage::open(directory->path_of(id), std::move(identity), options.memory->block_cache());
+    storage = DiskStorage::open(directory->path_of(id), std::move(identity), options.memory->block_cache(),
+                                settings.compaction_interval_ms);
   }
   if (!storage) {
     close_task(id);

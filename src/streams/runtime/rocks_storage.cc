@@ -47,7 +47,7 @@ class ExpiryFilter final : public rocksdb::CompactionFilter {
   std::map<std::string, std::int64_t> limits_;
 };
 
-rocksdb::Options database_options(const BlockCache& cache) {
+rocksdb::Options database_options(const BlockCache& cache, std::int64_t compaction_interval_ms) {
   // Indexes and filters are partitioned and cached like data, so that memory does not grow with the state.
   rocksdb::BlockBasedTableOptions table;
   table.block_cache = cache;
@@ -62,12 +62,14 @@ rocksdb::Options database_options(const BlockCache& cache) {
   options.compression = rocksdb::kLZ4Compression;
   options.compaction_style = rocksdb::kCompactionStyleUniversal;
   options.level0_file_num_compaction_trigger = 6;
+  options.periodic_compaction_seconds = static_cast<std::uint64_t>(compaction_interval_ms / 1000);
+  options.ttl = 0;  // its default would limit that to 30 days
   options.arena_block_size = 64 << 10;
   options.allow_concurrent_memtable_write = false;
   options.max_write_buffer_number = 3;
   options.max_file_opening_threads = 1;
   options.allow_fallocate = false;
-  options.max_manifest_file_size = 4 << 20;
+  options.max_manifest_file_size = 64 << 10;  // every checkpoint adds to it, in each task
   options.info_log_level = rocksdb::WARN_LEVEL;
   options.keep_log_file_num = 2;
   options.stats_dump_period_sec = options.stats_persist_period_sec = 0;
@@ -76,8 +78,8 @@ rocksdb::Options database_options(const BlockCache& cache) {
 
 class RocksStorage final : public DiskStorage {
  public:
-  RocksStorage(std::string directory, std::string identity, const BlockCache& cache)
-      : directory_(std::move(directory)), identity_(std::move(identity)), options_(database_options(cache)) {
+  RocksStorage(std::string directory, std::string identity, rocksdb::Options options)
+      : directory_(std::move(directory)), identity_(std::move(identity)), options_(std::move(options)) {
     options_.compaction_filter = &expiry_;
   }
   ~RocksStorage() override {
@@ -217,8 +219,9 @@ class RocksStorage final : public DiskStorage {
 BlockCache create_block_cache(std::size_t bytes) { return rocksdb::NewLRUCache(bytes); }
 
 Result<std::unique_ptr<DiskStorage>> DiskStorage::open(std::string directory, std::string identity,
-                                                       const BlockCache& cache) {
-  auto storage = std::make_unique<RocksStorage>(std::move(directory), std::move(identity), cache);
+                                                       const BlockCache& cache, std::int64_t compaction_interval_ms) {
+  auto storage = std::make_unique<RocksStorage>(std::move(directory), std::move(identity),
+                                                database_options(cache, compaction_interval_ms));
   if (const Result<void> opened = storage->open_existing(); !opened) return std::unexpected(opened.error());
   return storage;
 }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <string>
 
@@ -19,9 +20,10 @@ BlockCache create_block_cache(std::size_t bytes);
 
 class DiskStorage : public Storage {
  public:
-  // `identity` names the topics that the content came from. A database with another one is deleted.
-  static Result<std::unique_ptr<DiskStorage>> open(std::string directory, std::string identity,
-                                                   const BlockCache& cache);
+  // `identity` names the topics that the content came from. A database with another one is deleted. A flush
+  // starts a full compaction if a file is older than `compaction_interval_ms`; 0 for never.
+  static Result<std::unique_ptr<DiskStorage>> open(std::string directory, std::string identity, const BlockCache& cache,
+                                                   std::int64_t compaction_interval_ms = 0);
 
   // Moves what was written from memory to disk.
   virtual Result<void> flush() = 0;

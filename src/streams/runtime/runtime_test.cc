@@ -1,11 +1,14 @@
 #include <doctest/doctest.h>
 
 #include <algorithm>
+#include <chrono>
 #include <cstdlib>
 #include <filesystem>
 #include <random>
 #include <set>
+#include <system_error>
 
+#include "common/io/linux/wait.h"
 #include "streams/operators/serializer.h"
 #include "streams/runtime/assignment.h"
 #include "streams/runtime/rocks_storage.h"
@@ -125,6 +128,35 @@ TEST_CASE("a closed database opens again, and is invalid if its directory is gon
   std::filesystem::remove_all(folder);
   CHECK(read.find("key", {}) == nullptr);
   CHECK((error && storage->is_invalid()));
+}
+
+TEST_CASE("the space of deleted rows is freed after the compaction interval, however little is written") {
+  std::string folder = std::filesystem::temp_directory_path() / "highwater_store_XXXXXX";
+  REQUIRE(::mkdtemp(folder.data()) != nullptr);
+  auto storage = DiskStorage::open(folder, "identity", create_block_cache(1 << 20), 1'000).value();
+  const auto save = [&](std::string_view key, NullableBytes value) {
+    storage->stage(key, value);
+    REQUIRE(storage->write().has_value());
+    REQUIRE(storage->flush().has_value());
+  };
+  const auto has_large_file = [&] {
+    for (const auto& file : std::filesystem::directory_iterator(folder))
+      if (std::error_code gone; file.file_size(gone) > 500'000 && !gone) return true;
+    return false;
+  };
+  std::string large(1'000'000, 0);
+  std::ranges::generate(large, [random = std::mt19937(1)]() mutable { return static_cast<char>(random()); });
+  save("large", large);
+  REQUIRE(has_large_file());
+  save("large", std::nullopt);
+  const Instant deadline = io::deadline_after(std::chrono::minutes(1));
+  while (has_large_file() && !io::has_passed(deadline)) {
+    save("small", "value");
+    io::wait_until(io::deadline_after(std::chrono::milliseconds(100)));
+  }
+  CHECK(!has_large_file());
+  storage.reset();
+  std::filesystem::remove_all(folder);
 }
 
 TEST_CASE("assignments are complete, balanced and stable, with standbys on other processes") {

@@ -37,6 +37,7 @@ constexpr NumberSetting number_settings[] = {
     {"statestore.cache.max.bytes", &Settings::cache_bytes},
     {"cache.max.bytes.buffering", &Settings::cache_bytes},
     {"rocksdb.block.cache.bytes", &Settings::block_cache_bytes, 1 << 20},
+    {"rocksdb.compaction.interval.ms", &Settings::compaction_interval_ms, 1'000},
 };
 constexpr std::array<std::string_view, 5> text_settings{"application.id", "application.server", "state.dir",
                                                         "processing.guarantee", "highwater.cache.skips.versions"};

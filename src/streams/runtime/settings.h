@@ -32,6 +32,7 @@ struct Settings {
   std::int64_t additional_retention_ms = 86'400'000;
   std::int64_t cache_bytes = 32 << 20;
   std::int64_t block_cache_bytes = 16 << 20;
+  std::int64_t compaction_interval_ms = 30 * std::int64_t{86'400'000};
   Writers writers;
   Config consumer;
   Config restore_consumer;  // without a group
