@@ -11,7 +11,7 @@
 namespace highwater::console {
 namespace {
 
-constexpr Duration history_length = Duration::from_seconds(3600);
+constexpr std::int64_t hour_ms = 3'600'000;
 constexpr std::size_t metric_line_bytes_max = 1 << 20;
 constexpr std::size_t history_bytes_max = 64 << 20;  // for the topics, and again for the groups
 
@@ -29,9 +29,11 @@ Traffic::Traffic(services::Context& context, AdminPool& clients)
       urls_(read_urls(context.settings(), "highwater.console.metrics.urls")),
       interval_(
           Duration::from_ms(context.settings().integer("highwater.console.metrics.interval.ms", 5000, 500, 600'000))),
+      length_(Duration::from_ms(
+          context.settings().integer("highwater.console.metrics.history.ms", hour_ms, interval_.ms(), hour_ms))),
       http_(scrape_options(context)),
-      lags_(history_length, interval_, history_bytes_max),
-      topics_(static_cast<std::size_t>(history_length.ms() / interval_.ms()), history_bytes_max) {}
+      lags_(length_, interval_, history_bytes_max),
+      topics_(static_cast<std::size_t>(length_.ms() / interval_.ms()), history_bytes_max) {}
 
 Result<NodeFigures> Traffic::scrape(const std::string& url) const {
   NodeFigures figures;
@@ -137,11 +139,11 @@ void Traffic::sample() {
   const std::lock_guard lock(mutex_);
   topics_.add(time_ms, topics);
   points_.push_back(std::move(point));
-  if (std::ssize(points_) > history_length.ms() / interval_.ms()) points_.pop_front();
+  if (std::ssize(points_) > length_.ms() / interval_.ms()) points_.pop_front();
 }
 
 Json Traffic::history(std::int64_t after_ms) {
-  viewed_until_ = io::read_monotonic() + history_length;
+  viewed_until_ = io::read_monotonic() + length_;
   Json points = Json::array();
   const std::lock_guard lock(mutex_);
   for (const Json& point : points_)
@@ -153,7 +155,7 @@ Json Traffic::history(std::int64_t after_ms) {
 }
 
 Json Traffic::topic_history(const std::string& topic) {
-  viewed_until_ = io::read_monotonic() + history_length;
+  viewed_until_ = io::read_monotonic() + length_;
   const std::lock_guard lock(mutex_);
   Json reply =
       Json::object({{"interval_ms", interval_.ms()}, {"has_metrics", !urls_.empty()}, {"is_full", topics_.is_full()}});

@@ -38,6 +38,7 @@ class Traffic {
   AdminPool& clients_;
   std::vector<std::string> urls_;
   Duration interval_;
+  Duration length_;  // of the histories; at least interval_
   http::Client http_;
 
   Instant sampled_at_;

@@ -54,6 +54,18 @@ class Activity(unittest.TestCase):
             until(PATIENCE, "a point without", lambda console=console: set(ok(console.get("/api/topics/idle/traffic"))["records_in"]) - {None} == {0})
         self.assertEqual(set(ok(self.plain.get("/api/topics/busy/traffic"))["bytes_in"]), {None})
 
+    def test_a_shortened_history_drops_its_oldest_points(self) -> None:
+        console = self.platform.start("console", CONSOLE | {"highwater.console.metrics.history.ms": 1500})
+        create_topic(console, "brief")
+        seen: set[int] = set()
+
+        def has_had_five_points() -> bool:
+            times = ok(console.get("/api/topics/brief/traffic"))["times"]
+            self.assertLessEqual(len(times), 3)
+            seen.update(times)
+            return len(seen) >= 5
+        until(PATIENCE, "five points", has_had_five_points)
+
     def test_a_lag_is_remembered_with_and_without_metrics(self) -> None:
         create_topic(self.console, "jobs", records=3)
         for offset, lag in (0, 3), (2, 1):
