@@ -102,7 +102,9 @@ class Actions:
                 self.wait_healthy([site])
 
     def upgrade(self, step):
+        assert not any(member.runs(BINARY) for member in self.members.values()), "a process runs this build before the upgrade"
         self.rolling_restart(step)
+        assert all(member.runs(BINARY) for member in self.members.values()), "a process was not upgraded"
         for site in self.sites:
             site.tool("features", "upgrade", "--release-version", "4.4")
 

@@ -3,6 +3,7 @@
 Each process has its own session, as a daemon has. In a common one, the kernel would schedule them all like a single program."""
 
 import signal
+from pathlib import Path
 
 from tests.harness.servers import free_port
 from tests.harness.services import Http, Service
@@ -18,6 +19,10 @@ class Member:
         """Returns the exit status."""
         process, self.process = self.process, None
         return process.stop(how)
+
+    def runs(self, binary: str) -> bool:
+        """A service is a program beside it."""
+        return Path(f"/proc/{self.process.process.pid}/exe").resolve().parent == Path(binary).resolve().parent
 
     def is_ready(self):
         try:

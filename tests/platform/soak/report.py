@@ -21,6 +21,8 @@ def judge(samples, kinds, half, end, findings):
     for kind, names in kinds.items():
         if not any(("memory", name) in judged for name in names):
             findings.fail(f"no {kind} has lived through the second half")
+    for measure, name in sorted({key for key in samples.series if key[0] in ("disk", "lag")} - judged):
+        findings.fail(f"the samples of {measure} of {name} do not cover the second half")
     return lines, growing
 
 

@@ -60,6 +60,7 @@ SERVICES = {
         "ksql.streams.windowstore.changelog.additional.retention.ms": DAY,
         "ksql.streams.cache.max.bytes.buffering": 4 << 20,
         "ksql.streams.rocksdb.block.cache.bytes": 4 << 20,
+        "ksql.streams.rocksdb.compaction.interval.ms": DAY,
     },
-    "console": {"highwater.console.session.ms": DAY},
+    "console": {"highwater.console.session.ms": DAY, "highwater.console.metrics.history.ms": 2 * DAY},
 }
