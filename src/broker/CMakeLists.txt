@@ -145,7 +145,7 @@ highwater_module(broker/engine/replication/repair COLD NO_EXCEPTIONS
   DEPS broker/engine/log/dirs broker/engine/log/integrity broker/engine/log/storage broker/engine/quorum/membership
     broker/engine/replication/partition broker/engine/replication/replica_manager broker/machines/log broker/machines/replica common/io
     common/link common/machines/metadata common/protocol/api common/protocol/messages
-  TEST_DEPS common/protocol/records)
+  TEST_DEPS broker/engine/test_node common/io/sim common/protocol/records)
 highwater_module(broker/engine/share NO_EXCEPTIONS
   DEPS broker/engine/coordination broker/engine/quorum/membership broker/engine/replication/partition
     broker/engine/replication/replica_manager broker/engine/routing broker/machines/log broker/machines/share broker/machines/share_state

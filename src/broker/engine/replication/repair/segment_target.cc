@@ -16,6 +16,7 @@ namespace {
 
 constexpr Duration roll_pause = Duration::from_ms(5);
 constexpr Duration roll_timeout = Duration::from_seconds(10);
+constexpr std::uint64_t outdated_version = UINT64_MAX;  // no log has it
 
 void fit_to_recovery_point(const SegmentTarget& target, ScanReport& report) {
   const BatchRules& rules = target.rules;
@@ -68,7 +69,8 @@ SegmentTarget SegmentTargets::of_open_log(HostedPartition& hosted, Segment& segm
   segment.log.note_disk_read();
   const SegmentAccess access(hosted.partition->store());
   SegmentTarget target = begin_target(hosted);
-  target.version = access.version();
+  // During a truncation the file is already shorter than `written`, and the version does not change again.
+  target.version = hosted.partition->store().ready() ? access.version() : outdated_version;
   target.size = segment.written;
   target.log_start = hosted.partition->store().local_start();
   target.rules = batch_rules_of(hosted, segment);
