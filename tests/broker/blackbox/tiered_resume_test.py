@@ -166,8 +166,6 @@ class OneNode(OneNodeTest):
         later, added, expiring = Partition(self.node.port, "later"), Partition(self.node.port, TOPIC, 1), Partition(self.node.port, "expiring")
         later.create({"internal.segment.bytes": 4000, "retention.ms": -1})
         expiring.create(KEEPS_LOCAL | {"retention.ms": 3_600_000})
-        for log in (later, expiring):
-            log.offset(LATEST)  # the backup must have its folder
         self.back_up()
         later.configure(KEEPS_LOCAL)
         expiring.configure({"retention.ms": -1, "max.message.bytes": 5000})
@@ -306,6 +304,32 @@ class InCluster(GuardTest):
         log = Partition(self.nodes[2].port, TOPIC)
         self.assertEqual(append(log), 30)
         self.assertEqual(log.values(), [*self.written[:30], b"new"])
+
+    def test_a_log_that_only_the_metadata_of_the_backups_has_is_compared_with_the_bucket(self) -> None:
+        self.start([1], {}, BOTH)
+        late = Partition(self.nodes[1].port, "late")
+        for number, node in self.nodes.items():
+            succeed("backup", "-c", node.config, f"{node.folder}/backup")
+            if number == 1:
+                late.create({"internal.segment.bytes": 4000, "retention.ms": -1}, [[1]])
+                for other in (2, 3):
+                    until(PATIENCE, "the topic", lambda other=other: "late" in succeed("topic", "list", "-b", self.nodes[other].bootstrap))
+        late.configure(KEEPS_LOCAL)
+        with Connection(late.port) as client:
+            for value in self.written:
+                self.assertEqual(produce_when_led(client, "late", 0, [value])[0], 0)
+        until(PATIENCE, "the saved state", lambda: any((one["topic"], one["uploadedEndOffset"]) == ("late", 12) for one in saved_objects(self.root, "topics")))
+        self.cluster.close()
+        for node in self.nodes.values():
+            shutil.rmtree(node.data)
+            succeed("restore", "-c", node.config, "--whole-cluster", "--own-remote-storage", f"{node.folder}/backup")
+        self.cluster.start([2, 3])
+        self.nodes[1].start().wait_for("became tiered after the backup")
+        self.cluster.end(1)
+        self.nodes[1].start().wait_for("became tiered after the backup")
+        take_over(self.nodes[1])
+        self.assertEqual(append(late), 12)
+        self.assertEqual(late.values(), [*self.written[:12], b"new"])
 
     def test_a_whole_cluster_continues_in_a_later_leader_epoch_than_the_bucket_has(self) -> None:
         self.start([1], {}, BOTH)

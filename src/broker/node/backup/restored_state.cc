@@ -9,6 +9,7 @@
 
 #include "broker/engine/log/dirs/directory_manifest.h"
 #include "broker/engine/log/dirs/replica_list.h"
+#include "broker/engine/log/dirs/restored_note.h"
 #include "broker/engine/log/dirs/suspect_files.h"
 #include "broker/engine/log/storage/checkpoint_text.h"
 #include "broker/engine/log/storage/file_names.h"
@@ -106,6 +107,7 @@ Result<void> mark_as_older(const std::string& directory, const Manifest& manifes
 
 // The bucket may have later records. Also those of a topic that became tiered after the backup.
 Result<void> write_resume_notes(const std::string& directory) {
+  HW_TRY(write_whole(engine::join_path(directory, engine::restored_note_name), ""));
   const std::string path = engine::join_path(directory, engine::replica_list_name);
   HW_ASSIGN(const auto text, read_whole(path));
   if (!text.has_value()) return {};  // a backup lists all its logs

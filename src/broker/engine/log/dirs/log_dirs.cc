@@ -11,6 +11,7 @@
 #include "broker/engine/log/dirs/disk_check_file.h"
 #include "broker/engine/log/dirs/folder_checks.h"
 #include "broker/engine/log/dirs/journal_replay.h"
+#include "broker/engine/log/dirs/restored_note.h"
 #include "broker/engine/log/dirs/starting_notes.h"
 #include "broker/engine/log/dirs/suspect_files.h"
 #include "broker/engine/log/storage/checkpoint_text.h"
@@ -93,6 +94,9 @@ void for_each_unlisted(const OffsetsByName& offsets, const ReplicaList& list, Vi
     }
   }
 }
+
+// Among the resume notes of a directory's evidence: the note for the logs that this start creates.
+constexpr TopicPartition absent_logs{};
 
 FinalCheckpoints final_checkpoints(const OffsetCheckpoints::Files& files) {
   return {files.recovery_points.checksum(), files.high_watermarks.checksum()};
@@ -260,6 +264,7 @@ io::Task<Result<std::optional<BrokerEpoch>>> LogDirs::open_one(std::size_t numbe
   for (const io::DirectoryEntry& entry : entries) {
     std::string path = join_path(root, entry.name);
     if (!entry.is_directory) {
+      if (entry.name == restored_note_name) evidence.replicas.resume_notes[absent_logs].is_metadata_restored = true;
       // Left by a crash. The end files of a journal have this prefix too.
       if (entry.name.starts_with(disk_check_prefix)) (void)co_await files.remove(path);
       continue;
@@ -360,6 +365,9 @@ void LogDirs::note_missing(std::size_t number, const std::vector<io::DirectoryEn
 void LogDirs::note_created(const LogName& name, const Uuid& topic_id, Reply<io::Done> reply) {
   if (!present_.empty()) {
     present_[name.directory].topic_ids[{name.topic, name.index}] = topic_id;
+    const ResumeNotes& notes = lost_logs_.directories[name.directory].replicas.resume_notes;
+    if (const auto note = notes.find(absent_logs); note != notes.end())
+      for (ReplicaList& list : present_) list.resume_notes.try_emplace({topic_id, name.index}, note->second);
     return reply.complete({});
   }
   // Until the controller knows the replica's directory, nothing else shows that it is lost with it. A disk that hangs
@@ -425,6 +433,8 @@ io::Task<void> LogDirs::end_start(BrokerEpoch epoch) {
     if (is_written) {
       for (const std::string_view name : starting_note_names)
         (void)co_await reactor_.files().remove(join_path(all_[i].path, name));
+      if (lost.directories[i].replicas.resume_notes.contains(absent_logs))
+        (void)co_await reactor_.files().remove(join_path(all_[i].path, restored_note_name));
     } else {
       (void)co_await reactor_.files().replace_file(join_path(all_[i].path, starting_note_name), Slice());
     }

@@ -10,6 +10,7 @@
 
 #include "broker/engine/log/dirs/folder_checks.h"
 #include "broker/engine/log/dirs/folder_evidence.h"
+#include "broker/engine/log/dirs/restored_note.h"
 #include "broker/engine/replication/replica_manager/suspect_monitor.h"
 #include "common/foundation/base/check.h"
 #include "common/machines/metadata/image.h"
@@ -220,6 +221,13 @@ io::Task<io::IoResult<recovery::LogEvidence>> LogOpener::examine_folder(HostedPa
     // A retry may find the folder that the first attempt began.
     const AbsentReplica absent{assignment.topic, assignment.partition, assignment.directory};
     if (!hosted.has_folder) folder.traces = co_await folders_.log_dirs().traces_of(absent);
+    // Only a start has traces. LogDirs::note_created() makes this note durable.
+    if (!folder.traces.empty()) {
+      const std::string path =
+          join_path(health_.directory(hosted.partition->identity().directory).path, restored_note_name);
+      const auto restored = co_await partition_deps_.reactor.files().read_file(path, 1);
+      if (restored.has_value()) hosted.resume_note = ResumeNote{.is_metadata_restored = true};
+    }
     co_return evidence;
   }
   const FoundLog& log = *hosted.found.log;
