@@ -107,7 +107,7 @@ highwater_module(broker/engine/quorum/auto_balance COLD NO_EXCEPTIONS
     common/protocol/messages)
 highwater_module(broker/engine/remote/storage NO_EXCEPTIONS PARSER
   DEPS common/foundation/compress common/foundation/crypto common/foundation/json common/foundation/wire common/io common/machines/configs
-    common/protocol/records
+    common/protocol/api common/protocol/records
   LIBRARIES PkgConfig::CRYPTO PkgConfig::ZLIB PkgConfig::ZSTD
   TEST_DEPS common/io/sim)
 highwater_module(broker/engine/remote/restore COLD NO_EXCEPTIONS

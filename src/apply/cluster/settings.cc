@@ -5,21 +5,22 @@
 #include <cctype>
 
 #include "common/foundation/base/whole_number.h"
+#include "common/protocol/api/lineage.h"
 #include "common/protocol/api/mirror.h"
 
 namespace highwater::declared {
 namespace {
 
-// Those that are set on the object itself. Throttles belong to a running reassignment.
+// Those that are set on the object itself.
 kafka::Settings own_settings(kafka::Settings settings) {
-  std::erase_if(settings, [](const auto& entry) { return is_throttle(entry.first); });
+  std::erase_if(settings, [](const auto& entry) { return is_set_by_command(entry.first); });
   return settings;
 }
 
 }  // namespace
 
-bool is_throttle(std::string_view key) {
-  return key.contains(".replication.throttled.") || key.starts_with("highwater.throttled.");
+bool is_set_by_command(std::string_view key) {
+  return key.contains(".replication.throttled.") || key.starts_with("highwater.throttled.") || key == api::lineage_key;
 }
 
 bool is_mirrored(const kafka::Settings& settings) {

@@ -15,7 +15,8 @@ struct SettingsOwner {
   Place place;
 };
 
-bool is_throttle(std::string_view key);
+// Throttles belong to a running reassignment, and a lineage to the restore that has created the topic.
+bool is_set_by_command(std::string_view key);
 // A mirror owns its copies and their settings until it is promoted.
 bool is_mirrored(const kafka::Settings& settings);
 kafka::Settings settings_from(kafka::SettingSource source, kafka::Settings settings);

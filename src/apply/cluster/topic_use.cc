@@ -113,7 +113,7 @@ Result<void> protect_state(Planner& planner, const std::string& name, const Topi
   HW_TRY(check_declared_lifetime(planner, name, topic, current));
   std::vector<std::string> keys;
   for (const auto& [key, setting] : current)
-    if (!topic.config.contains(key) && !is_throttle(key)) keys.push_back(key);
+    if (!topic.config.contains(key) && !is_set_by_command(key)) keys.push_back(key);
   // Without --prune, nothing is removed, but its note must not suggest that these would be.
   if (keys.empty() || is_mirrored(current) || (!planner.prunes("settings") && !api::holds_platform_state(name)))
     return {};

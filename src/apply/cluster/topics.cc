@@ -102,7 +102,7 @@ Result<void> check_broker_keys(Planner& planner, const kafka::Settings& current)
   if (cluster.brokers.empty()) return failure("The cluster has no live broker.");
   HW_ASSIGN(const auto known, checked(admin.describe_settings(Owner::broker, std::to_string(cluster.brokers[0].id))));
   for (const auto& [key, value] : planner.wanted.settings) {
-    if (current.contains(key) || known.contains(key) || key.starts_with("listener.name.") || is_throttle(key) ||
+    if (current.contains(key) || known.contains(key) || key.starts_with("listener.name.") || is_set_by_command(key) ||
         key == "replica.alter.log.dirs.io.max.bytes.per.second" || has_secret_reference(value.text))
       continue;
     NearestWord nearest(key);

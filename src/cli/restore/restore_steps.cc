@@ -16,6 +16,7 @@
 #include "cli/restore/target_topic.h"
 #include "cli/tiered/commands.h"
 #include "cli/tiered/service_groups.h"
+#include "client/admin/configs.h"
 #include "client/admin/copies.h"
 #include "client/admin/offsets.h"
 #include "client/admin/share_groups.h"
@@ -63,6 +64,7 @@ class TopicCopy {
           "or delete the topic, and run the command again");
     if (existing_.has_value()) HW_TRY(compare_with_existing());
     if (mode_ == Mode::create || mode_ == Mode::resume) HW_TRY(plan_groups());
+    if (mode_ == Mode::create || mode_ == Mode::resume) plan_lineage();
     refuse_losses();
     if (!refusal_.has_value()) HW_TRY(write());
     return report();
@@ -267,7 +269,9 @@ class TopicCopy {
   }
 
   // Members that read the original do not read a topic with another name.
-  bool skips_active_groups() const { return options_.skips_active_groups || options_.target != options_.topic; }
+  bool may_skip(const std::string& active_group) const {
+    return options_.skips_active_groups || options_.target != options_.topic || streams_groups_.contains(active_group);
+  }
   bool writes_any() const { return std::ranges::any_of(partitions_, &PartitionWork::is_written); }
   Offset next_offset(const PartitionWork& partition) const {
     return partition.history.plan().next_offset + options_.skipped_offsets;
@@ -280,7 +284,7 @@ class TopicCopy {
     for (const auto& entry : saved.committed) groups.insert(entry.first);
     for (const auto& entry : saved.share_starts)
       if (!groups.contains(entry.first)) share_groups_.insert(entry.first);
-    HW_ASSIGN(const std::set<std::string> active, find_active_groups(session_, std::move(groups), share_groups_));
+    HW_ASSIGN(std::set<std::string> active, find_active_groups(session_, std::move(groups), share_groups_));
     FoundOffsets& found = saved.committed;
     found.merge(saved.share_starts);
     for (const auto& [group, entries] : found)
@@ -301,19 +305,28 @@ class TopicCopy {
         if (active.contains(group)) {
           note = fmt::format("group {} has members, so its offset {} is not set", group, offset);
         } else {
-          offsets_[group][partition.name] = {
-              offset, tiered::restored_metadata(group, restored == entry.offset ? entry.metadata : "",
-                                                {original_.id.to_text(), end, next_offset(partition)})};
+          offsets_[group][partition.name] = {offset, restored == entry.offset ? entry.metadata : ""};
         }
-        tiered::note_service_group(group, original_.findings.notes);
+        if (tiered::is_of_streams(entry.metadata)) streams_groups_.insert(group);
+        tiered::note_service_group(group, entry.metadata, original_.findings.notes);
         partition.findings.notes.push_back(std::move(note));
       }
-    if (!active.empty() && !skips_active_groups())
+    std::erase_if(active, [this](const std::string& group) { return may_skip(group); });
+    if (!active.empty())
       refusal_ = fmt::format(
           "these groups have members, which would start as their auto.offset.reset says: {}. Stop them, or add "
-          "--skip-active-groups",
+          "--skip-active-groups. Highwater's sinks may run, since they continue at their own positions",
           fmt::join(active, ", "));
     return {};
+  }
+
+  void plan_lineage() {
+    api::Lineage::Original original{original_.id.to_text()};
+    for (const PartitionWork& partition : partitions_)
+      original.partitions.push_back({std::max(partition.start(), partition.end()), next_offset(partition)});
+    finished_settings_.push_back(
+        {std::string(api::lineage_key),
+         tiered::lineage_after(std::move(original), original_.settings, original_.findings.notes)});
   }
 
   void refuse_losses() {
@@ -342,7 +355,8 @@ class TopicCopy {
 
   Result<void> write() {
     if (mode_ == Mode::create) {
-      const configs::ConfigMap settings = target_settings();
+      configs::ConfigMap settings = target_settings();
+      settings[std::string(api::lineage_key)] = api::unfinished_lineage;
       admin::NewTopic topic{options_.target, original_.partitions,
                             options_.replication_factor.value_or(original_.replication_factor)};
       topic.configs.assign(settings.begin(), settings.end());
@@ -390,7 +404,7 @@ class TopicCopy {
       HW_TRY(tiered::as_result(session_.check(
           "deleteRecords", session_.wait(admin::delete_records(session_.admin(), starts, admin::Leaderless::wait)))));
     for (const auto& [group, committed] : offsets_) HW_TRY(commit(group, committed));
-    HW_TRY(set_lock(session_, options_.target, std::nullopt));
+    HW_TRY(set_lock(session_, options_.target, std::nullopt, finished_settings_));
     // Producers do not retry the error of a leader that has not seen it yet. If a leader is away, the next one has.
     for (const PartitionWork& partition : partitions_)
       if (!LogAppender(live(partition), lock_).wait_until_unlocked()) break;
@@ -429,7 +443,7 @@ class TopicCopy {
           code == api::ErrorCode::unknown_topic_or_partition || code == api::ErrorCode::unknown_topic_id;
       if (is_early && attempts.again()) continue;
       const bool has_members = code == api::ErrorCode::unknown_member_id || code == api::ErrorCode::non_empty_group;
-      if (has_members && skips_active_groups()) {
+      if (has_members && may_skip(group)) {
         original_.findings.notes.push_back(fmt::format("group {} has members, so its offsets are not set", group));
         return {};
       }
@@ -501,6 +515,8 @@ class TopicCopy {
   std::string lock_;
   std::map<std::string, client::OffsetsToCommit> offsets_;  // by group
   std::set<std::string> share_groups_;
+  std::set<std::string> streams_groups_;  // their members know their positions
+  std::vector<admin::ConfigChange> finished_settings_;
   std::optional<std::string> refusal_;
   bool lacks_beginning_ = false;
   bool is_written_ = false;

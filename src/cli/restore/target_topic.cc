@@ -76,9 +76,10 @@ Result<Uuid> create_target(Session& session, const admin::NewTopic& topic, Creat
   return failure(fmt::format("{}{}", tiered::failure_of(id.error()).text, advice));
 }
 
-Result<void> set_lock(Session& session, const std::string& name, std::optional<std::string> lock) {
+Result<void> set_lock(Session& session, const std::string& name, std::optional<std::string> lock,
+                      std::vector<admin::ConfigChange> changes) {
   const admin::ConfigResource resource{admin::ConfigKind::topic, name};
-  const std::vector<admin::ConfigChange> changes{{std::string(api::mirror_topic_key), std::move(lock)}};
+  changes.push_back({std::string(api::mirror_topic_key), std::move(lock)});
   return tiered::as_result(
       session.call("incrementalAlterConfigs", admin::alter_config(session.admin(), resource, changes)));
 }

@@ -6,8 +6,10 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "cli/framework/session.h"
+#include "client/admin/configs.h"
 #include "client/admin/topics.h"
 #include "common/foundation/base/result.h"
 
@@ -28,8 +30,9 @@ Result<std::optional<ExistingTopic>> find_existing(Session& session, const std::
 
 enum class Creation : std::uint8_t { real, dry_run };
 Result<Uuid> create_target(Session& session, const admin::NewTopic& topic, Creation creation);
-// Nothing removes the lock.
-Result<void> set_lock(Session& session, const std::string& name, std::optional<std::string> lock);
+// Nothing removes the lock. The other `changes` are made in the same step.
+Result<void> set_lock(Session& session, const std::string& name, std::optional<std::string> lock,
+                      std::vector<admin::ConfigChange> changes = {});
 
 // The retention of topics that set none, as far as a broker tells it; otherwise -1.
 std::int64_t default_retention_ms(Session& session);

@@ -126,6 +126,7 @@ void print_report(const TopicReport& report, const TopicOptions& options, Output
   using Row = nlohmann::ordered_json;
   std::vector<Row> rows;
   std::string lines;
+  if (report.refusal.has_value()) complain("Nothing is restored. This is only the plan; the reason follows it.\n");
   for (const PartitionReport& partition : report.partitions) {
     const bool is_empty = partition.start >= partition.end;
     Row& row = rows.emplace_back(Row{{"topic", options.target},
@@ -142,7 +143,7 @@ void print_report(const TopicReport& report, const TopicOptions& options, Output
   if (output == Output::table && !lines.empty()) write_out('\n' + lines);
   flush_out();
   for (const std::string& note : report.notes) print_failure(fmt::format("Topic '{}': {}", options.topic, note));
-  if (report.is_written) complain("Restart the topic's consumers, since they may know later offsets.\n");
+  if (report.is_written) complain("Restart the consumers of your applications, since they may know later offsets.\n");
   if (options.is_dry_run) complain("This was a dry run; nothing was changed.\n");
 }
 

@@ -85,6 +85,7 @@ class TopicRestore {
           "their partitions, or without the records for which they committed offsets. To accept that, add "
           "--accept-partial-transactions");
     note_expiry();
+    plan_lineage();
     return unfinished != nullptr ? resume(*unfinished) : create();
   }
 
@@ -309,10 +310,8 @@ class TopicRestore {
         const Offset restored = std::clamp(entry.offset, report.start, report.end);
         // A group that has read everything must not show the unused offsets as its lag.
         const Offset offset = restored == report.end ? partition.local_start() : restored;
-        offsets_[group][report.name] = {
-            offset, restored_metadata(group, restored == entry.offset ? entry.metadata : "",
-                                      {original_.id.to_text(), report.end, partition.local_start()})};
-        note_service_group(group, partitions_.front().report.notes);
+        offsets_[group][report.name] = {offset, restored == entry.offset ? entry.metadata : ""};
+        note_service_group(group, entry.metadata, partitions_.front().report.notes);
         report.notes.push_back(fmt::format(
             "group {} resumes at offset {}{}", group, offset,
             restored == entry.offset ? "" : fmt::format(" instead of {}, which is not restored", entry.offset)));
@@ -326,6 +325,13 @@ class TopicRestore {
     for (const auto& [key, value] : options_.settings) settings[key] = value;
     settings["remote.storage.enable"] = "true";
     return settings;
+  }
+
+  void plan_lineage() {
+    api::Lineage::Original original{original_.id.to_text()};
+    for (const PartitionPlan& partition : partitions_)
+      original.partitions.push_back({partition.report.end, partition.local_start()});
+    lineage_ = lineage_after(std::move(original), topic_settings(), partitions_.front().report.notes);
   }
 
   void note_expiry() {
@@ -349,6 +355,7 @@ class TopicRestore {
     const std::optional<engine::SavedPartition>& saved = original_.description;
     configs::ConfigMap settings = topic_settings();
     settings.insert(keys_.begin(), keys_.end());
+    settings[std::string(api::lineage_key)] = api::unfinished_lineage;
     admin::NewTopic topic{original_.name, original_.partitions};
     if (saved.has_value()) topic.replication_factor = saved->replication_factor;
     topic.replication_factor = options_.replication_factor.value_or(topic.replication_factor);
@@ -389,11 +396,11 @@ class TopicRestore {
                                  done.error().code == api::ErrorCode::unknown_member_id ? " while it has members" : "",
                                  failure_of(done.error()).text));
     }
-    std::vector<admin::ConfigChange> removals;
-    for (const auto& entry : keys_) removals.push_back({entry.first, std::nullopt});
+    std::vector<admin::ConfigChange> changes{{std::string(api::lineage_key), lineage_}};
+    for (const auto& entry : keys_) changes.push_back({entry.first, std::nullopt});
     const admin::ConfigResource resource{admin::ConfigKind::topic, original_.name};
     return as_result(
-        session_.call("incrementalAlterConfigs", admin::alter_config(session_.admin(), resource, removals)));
+        session_.call("incrementalAlterConfigs", admin::alter_config(session_.admin(), resource, changes)));
   }
 
   Result<void> fill_partition(const PartitionPlan& partition, RecordedSegments& recorded) {
@@ -484,6 +491,7 @@ class TopicRestore {
   std::map<std::string, client::OffsetsToCommit> offsets_;  // by group
   configs::RestoredTopic topic_;
   configs::ConfigMap keys_;
+  std::optional<std::string> lineage_;
   Uuid id_;
 };
 

@@ -1,6 +1,7 @@
 #include "cli/tiered/service_groups.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "common/protocol/api/topic_use.h"
 
@@ -8,25 +9,34 @@ namespace highwater::tools::tiered {
 namespace {
 
 constexpr std::string_view restored_sink_note =
-    "a sink whose offset is set continues at its own last commit, even if that is later; any other, such as a running "
-    "one, writes the topic again from its start. S3, HDFS and Elasticsearch sinks and Iceberg's upserts fail, and name "
-    "the steps. Run `highwater connector verify --repair` for the copies of databases";
+    "Highwater's sinks continue at their own positions, even if those are later than the groups' offsets. S3, HDFS "
+    "and Elasticsearch sinks and Iceberg's upserts fail, and name the steps. Run `highwater connector verify --repair` "
+    "for the copies of databases";
 constexpr std::string_view restored_query_note =
-    "a SQL query that aggregates or joins this topic keeps its state, and may process restored records a second time. "
-    "Drop such queries and create them again";
-
-bool is_group_of_sink(std::string_view group) { return group.starts_with(api::sink_group_prefix); }
+    "Highwater's queries and streams applications continue at their own positions. Their results still include "
+    "records that are not restored";
 
 }  // namespace
 
-std::string restored_metadata(std::string_view group, std::string saved, const api::RestoredOffset& restored) {
-  if (saved.empty() && is_group_of_sink(group)) return restored.text();
-  return saved;
+std::optional<std::string> lineage_after(api::Lineage::Original original, const configs::ConfigMap& settings,
+                                         std::vector<std::string>& notes) {
+  const auto earlier = settings.find(api::lineage_key);
+  api::Lineage lineage = earlier != settings.end() ? api::Lineage::parse(earlier->second) : api::Lineage();
+  lineage.originals.push_back(std::move(original));
+  std::optional<std::string> value = lineage.text();
+  if (!value.has_value())
+    notes.emplace_back(
+        "it has too many partitions to store where their restored records end, so sinks and queries take it for a "
+        "recreated topic, and may process those records again");
+  return value;
 }
 
-void note_service_group(std::string_view group, std::vector<std::string>& notes) {
-  if (!is_group_of_sink(group) && !group.starts_with(api::sql_name_prefix)) return;
-  const std::string_view note = is_group_of_sink(group) ? restored_sink_note : restored_query_note;
+// See docs/formats/streams.md#statements.
+bool is_of_streams(std::string_view metadata) { return metadata.starts_with("hw1;"); }
+
+void note_service_group(std::string_view group, std::string_view metadata, std::vector<std::string>& notes) {
+  if (!group.starts_with(api::sink_group_prefix) && !is_of_streams(metadata)) return;
+  const std::string_view note = is_of_streams(metadata) ? restored_query_note : restored_sink_note;
   if (std::ranges::count(notes, note) == 0) notes.emplace_back(note);
 }
 

@@ -1,19 +1,25 @@
-// Sinks and queries remember their topic's id, so a group's offset alone does not decide where they resume in a
-// restored topic.
+// What a restore tells the sinks and queries that have read the original, and what it says about them.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "common/protocol/api/restored_offset.h"
+#include "common/machines/configs/topic_settings.h"
+#include "common/protocol/api/lineage.h"
 
 namespace highwater::tools::tiered {
 
-// What to commit with the group's offset. `saved` is the original's, if its offset is kept.
-std::string restored_metadata(std::string_view group, std::string saved, const api::RestoredOffset& restored);
+// The value of `api::lineage_key` for a topic that is restored from `original`, which had `settings`. Adds a note if
+// there is none.
+std::optional<std::string> lineage_after(api::Lineage::Original original, const configs::ConfigMap& settings,
+                                         std::vector<std::string>& notes);
 
-// Adds what holds for the service that has this group, unless `notes` has that.
-void note_service_group(std::string_view group, std::vector<std::string>& notes);
+// Whether a query or an application of our streams library has committed this metadata.
+bool is_of_streams(std::string_view metadata);
+
+// Adds what holds for the service that has this group and has committed `metadata`, unless `notes` has that.
+void note_service_group(std::string_view group, std::string_view metadata, std::vector<std::string>& notes);
 
 }  // namespace highwater::tools::tiered

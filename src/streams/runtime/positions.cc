@@ -38,12 +38,36 @@ Result<InputStart> start_after_replacement(const InputFacts& input, std::int64_t
                   input.partition.topic, name_of(input.partition), old_offset)};
 }
 
-Result<InputStart> choose_start(const InputFacts& input, bool has_group_lost_offsets) {
+Result<api::Continuation> continuation_of(const InputFacts& input) {
+  const std::optional<kafka::Position>& known = input.remembered ? input.remembered : input.configured;
+  const bool was_replaced = is_replaced(input, known);
+  if (input.remembered && !was_replaced) return api::Continuation{.earlier = input.earlier};
+  if (was_replaced) HW_TRY(input.lineage);
+  const kafka::Position left = was_replaced ? known.value_or(kafka::Position()) : kafka::Position();
+  return api::continue_reading(input.lineage.value_or(api::Lineage()), input.partition.index, left.topic_id,
+                               left.offset, input.earlier);
+}
+
+InputStart start_in_restored(const InputFacts& input, const api::Continuation& next, std::int64_t offset) {
+  const bool may_repeat = !input.remembered && offset < next.restored_end;
+  return {
+      offset,
+      fmt::format("Topic '{}' was restored up to offset {}: {} continues at offset {}{}", input.partition.topic,
+                  next.restored_end, name_of(input.partition), offset,
+                  may_repeat ? ". This instance has no position of its own, so records may be processed again" : "")};
+}
+
+Result<InputStart> choose_start(const InputFacts& input, const api::Continuation& next, bool has_group_lost_offsets) {
   const bool was_replaced = is_replaced(input, input.remembered);
   const std::int64_t remembered = input.remembered.value_or(kafka::Position()).offset;
   // Group offsets have no topic id, and a commit can arrive after the brokers have dropped those of the old topic.
   // Only a changelog can show that: this instance's own position may be older than another's on the new topic.
   const bool is_stale = input.is_stateful && was_replaced && input.committed == remembered && remembered > 0;
+  // The group has the backup's offset, unless another instance has continued already.
+  if (was_replaced && next.offset && (input.is_stateful || input.committed <= next.offset))
+    return start_in_restored(input, next, std::max(*next.offset, is_stale ? 0 : input.committed.value_or(0)));
+  if (input.committed && !input.remembered && *input.committed < next.restored_end)
+    return start_in_restored(input, next, *input.committed);
   if (input.committed && !is_stale) return InputStart{input.committed};
   if (was_replaced) return start_after_replacement(input, remembered);
   if (input.remembered)
@@ -60,6 +84,7 @@ Result<InputStart> choose_start(const InputFacts& input, bool has_group_lost_off
                     name_of(input.partition)));
   if (input.is_internal) return InputStart{kafka::earliest};
   if (!input.configured) return input.is_new ? InputStart{kafka::earliest} : InputStart();
+  if (next.offset) return start_in_restored(input, next, *next.offset);
   if (is_replaced(input, input.configured)) return start_after_replacement(input, input.configured->offset);
   // A configured offset without an id was meant for the topic that existed then.
   return InputStart{input.is_new && input.configured->topic_id.empty() ? kafka::earliest : input.configured->offset};
@@ -69,6 +94,10 @@ Result<InputStart> choose_start(const InputFacts& input, bool has_group_lost_off
 
 std::string cursor_topic(const kafka::Partition& partition) {
   return fmt::format("{}/{}", partition.topic, partition.index);
+}
+
+kafka::Partition earlier_partition(const kafka::Partition& partition) {
+  return {partition.topic + "/earlier", partition.index};
 }
 
 std::string encode_positions(const Positions& positions) {
@@ -113,7 +142,11 @@ Result<std::map<kafka::Partition, InputStart>> choose_starts(std::span<const Inp
   const bool has_group_lost_offsets = std::ranges::any_of(inputs, has_lost_offset);
   std::map<kafka::Partition, InputStart> starts;
   for (const InputFacts& input : inputs) {
-    HW_ASSIGN(starts[input.partition], choose_start(input, has_group_lost_offsets));
+    HW_ASSIGN(const api::Continuation next, continuation_of(input));
+    InputStart& start = starts[input.partition];
+    HW_ASSIGN(start, choose_start(input, next, has_group_lost_offsets));
+    start.earlier = next.earlier;
+    start.shared_end = next.shared_end;
   }
   return starts;
 }

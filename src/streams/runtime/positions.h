@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "common/protocol/api/lineage.h"
 #include "streams/state/encoding.h"
 
 namespace highwater::streams {
@@ -16,6 +17,8 @@ using Positions = std::map<kafka::Partition, kafka::Position>;
 
 // In a changelog, the cursors of an ordered topic's partition are stored as the positions of a topic with this name.
 std::string cursor_topic(const kafka::Partition& partition);
+// Likewise `earlier`, as the topic id of this partition.
+kafka::Partition earlier_partition(const kafka::Partition& partition);
 std::string encode_positions(const Positions& positions);
 std::optional<Positions> decode_positions(std::string_view bytes);
 
@@ -37,11 +40,15 @@ struct InputFacts {
   std::optional<std::int64_t> committed = {};
   std::optional<kafka::Position> remembered = {};  // of a commit: from the changelog, or else from this instance
   std::optional<kafka::Position> configured = {};
+  std::string earlier = {};           // as it was stored with `remembered`
+  Result<api::Lineage> lineage = {};  // an error counts only if the topic was replaced
 };
 
 struct InputStart {
   std::optional<std::int64_t> offset = {};  // also kafka::earliest; nothing: as auto.offset.reset says
   std::string warning = {};
+  std::string earlier = {};     // see api::continue_reading()
+  std::int64_t shared_end = 0;  // likewise
 };
 
 // For all inputs that a worker starts together.

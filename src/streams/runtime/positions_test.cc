@@ -98,6 +98,44 @@ TEST_CASE("a stateless task trusts the offset that another instance has committe
             .offset == 4);
 }
 
+TEST_CASE("a task continues in a restored topic at its own position, whatever offset the restore has set") {
+  for (const bool is_stateful : {false, true})
+    for (const std::optional<std::int64_t> committed : {std::optional<std::int64_t>(), {2}, {4}}) {
+      InputFacts input{.partition = only,
+                       .topic_id = "b",
+                       .is_new = true,
+                       .is_stateful = is_stateful,
+                       .committed = committed,
+                       .remembered = kafka::Position{"a", 4},
+                       .lineage = api::Lineage::parse("a 6+10")};
+      CHECK(start_of(input).value().offset == 4);
+      input.remembered = {"a", 9};
+      CHECK(start_of(input).value().offset == 16);
+      input.committed = 20;
+      CHECK(start_of(input).value().offset == 20);
+      input.committed = 9;  // it has arrived after the deletion
+      CHECK(start_of(input).value().offset == 16);
+    }
+}
+
+TEST_CASE("a task without a position warns that it may repeat restored records") {
+  InputFacts input{.partition = only, .topic_id = "b", .committed = 4, .lineage = api::Lineage::parse("a 6")};
+  CHECK(start_of(input).value().warning.contains("processed again"));
+  input.committed = 6;
+  CHECK(start_of(input).value().warning.empty());
+}
+
+TEST_CASE("only a task whose topic was replaced needs its lineage") {
+  InputFacts input{.partition = only,
+                   .topic_id = "a",
+                   .committed = 4,
+                   .remembered = kafka::Position{"a", 4},
+                   .lineage = failure(Error::Kind::timed_out, "")};
+  CHECK(start_of(input).value().offset == 4);
+  input.topic_id = "b";
+  CHECK(start_of(input).error().kind == Error::Kind::timed_out);
+}
+
 TEST_CASE("only the first start follows auto.offset.reset or an offset without a topic id") {
   CHECK(!start_of({.partition = only}).value().offset);
   CHECK(start_of({.partition = only, .is_new = true}).value().offset == kafka::earliest);

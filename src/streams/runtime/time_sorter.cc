@@ -34,6 +34,11 @@ Cursors TimeSorter::cursors() const {
   return all;
 }
 
+Cursors TimeSorter::cursors_below(Cursors cursors, std::int64_t end) {
+  for (std::int32_t i = first_cursor + 1; cursors.contains(i); i += 3) cursors[i] = std::min(cursors[i], end);
+  return cursors;
+}
+
 Waiting TimeSorter::waiting() const {
   Waiting found{scanned_, max_time};
   for (const auto& [begin, block] : blocks_) found.time = std::min(found.time, block.first.time);

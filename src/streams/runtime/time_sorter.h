@@ -31,6 +31,8 @@ class TimeSorter final : public OrderedBuffer {
 
   // Cursors override `content`.
   TimeSorter(TimeOf time_of, std::int64_t start, const Cursors& cursors, Content content = Content::stream);
+  // For a topic that has other records from `end` on.
+  static Cursors cursors_below(Cursors cursors, std::int64_t end);
 
   void note_frontier(const Frontier& frontier) override { may_forget_keys_ = !frontier.has_regressed; }
   void add(std::span<const kafka::Received> records, std::size_t limit) override;

@@ -189,6 +189,8 @@ void Worker::commit() {
   Positions positions;
   for (const auto& [partition, entry] : active_inputs_)
     if (entry.second->position() >= 0) positions[partition] = {entry.second->topic_id, entry.second->position()};
+  for (const auto& [id, task] : tasks_)
+    if (task.shared->role == Role::active) positions.insert(task.kept.begin(), task.kept.end());
   Positions logged = positions;
   for (const auto& [partition, entry] : active_inputs_)
     if (entry.second->merge)

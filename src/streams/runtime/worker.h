@@ -48,6 +48,8 @@ class Worker final : public Job {
     std::int64_t stalled_offset = -1;
     std::optional<Closing> closing;
     std::int64_t clock_followed_at = 0;  // wall clock
+    Positions kept;  // stored with each commit: what it has read of deleted topics, in case they are restored
+    kafka::Offsets shared_ends;  // of the inputs that were restored since its last commit; see InputStart
   };
   // What the tasks of a subtopology share.
   struct Part {
@@ -83,15 +85,16 @@ class Worker final : public Job {
   // worker_topics.cc: positions, and topics that change
   Result<TopicLayout> look_up_topics(const Config& admin_config);
   Result<void> adopt_topics();
+  Result<void> look_up_lineages();
   Result<void> check_missing_sources() const;
   bool lacks_source() const;
   void check_new_partitions();
   Result<void> check_topics();
   Result<void> on_slow_write(Milliseconds waited);
   Result<void> on_topic_event(const kafka::TopicEvent& event);
-  std::vector<InputFacts> describe_inputs(const OwnedTask& task) const;
+  std::vector<InputFacts> describe_inputs(OwnedTask& task) const;
   void warn_of_empty_stores(Task& task) const;
-  Result<void> seek_to_starts(std::span<const InputFacts> inputs);
+  Result<void> seek_to_starts(std::span<OwnedTask* const> tasks);
 
   // worker_progress.cc: stating progress, and waiting for it
   Result<void> read_statements();
@@ -148,6 +151,7 @@ class Worker final : public Job {
   MemoryPool::Share memory_;
   TopicLayout topics_;          // as of the last assignment
   std::string replaced_topic_;  // a source that is gone: it gets no offsets, and the worker ends with this poll
+  kafka::Results<std::string, api::Lineage> lineages_;  // of the sources in topics_
   kafka::Partitions owned_;
   std::optional<GroupLink::Tasks> assigned_;  // until all of them are open
   std::map<std::int32_t, Part> parts_;

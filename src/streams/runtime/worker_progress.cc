@@ -7,6 +7,7 @@
 #include "streams/runtime/plan_routes.h"
 #include "streams/runtime/progress_observer.h"
 #include "streams/runtime/repartition_merge.h"
+#include "streams/runtime/time_sorter.h"
 #include "streams/runtime/worker.h"
 
 namespace highwater::streams {
@@ -20,18 +21,18 @@ constexpr std::int64_t min_early_commit_ms = 50;
 constexpr std::int64_t max_early_commit_ms = 1'000;
 constexpr std::int64_t min_backlog_records = 1'000;
 
-// Cursors count unless the group's offset was moved back.
-Cursors logged_cursors(const SharedTask& shared, const TaskInput& input) {
+// Cursors count unless the group's offset was moved back, and in a restored topic only below `shared_end`.
+Cursors logged_cursors(const SharedTask& shared, const TaskInput& input, std::int64_t shared_end) {
   if (shared.stores().empty()) return {};
   const Positions saved = decode_positions(shared.stores().front()->inputs().value_or("")).value_or(Positions());
   const auto own = saved.find(input.partition);
   Cursors cursors;
-  if (own == saved.end() || own->second.topic_id != input.topic_id || own->second.offset > input.fetched)
-    return cursors;
+  if (own == saved.end() || own->second.offset > input.fetched) return cursors;
+  if (own->second.topic_id != input.topic_id && input.fetched >= shared_end) return cursors;
   const std::string name = cursor_topic(input.partition);
   for (const auto& [lane, position] : saved)
     if (lane.topic == name) cursors[lane.index] = position.offset;
-  return cursors;
+  return shared_end > 0 ? TimeSorter::cursors_below(std::move(cursors), shared_end) : cursors;
 }
 
 // The changelog has room for the lanes of any number of writers, and earlier releases look there.
@@ -71,12 +72,14 @@ void Worker::resume_progress(OwnedTask& owned) {
     if (!start && !writer) continue;  // see refresh_positions()
     if (!ok(start)) return;
     input.set_fetched(*start);
-    Cursors cursors = logged_cursors(*owned.shared, input);
+    const std::int64_t shared_end = owned.shared_ends[input.partition];
+    Cursors cursors = logged_cursors(*owned.shared, input, shared_end);
     const auto found = stated_at_start_.find(input.partition);
     const bool has_stated = found != stated_at_start_.end() && input.committed == *start;
     if (has_stated) {
       stated = found->second.task;
-      if (states_cursors(*owned.shared, input)) cursors = found->second.cursors;
+      // After a restore, the statement is the backup's.
+      if (states_cursors(*owned.shared, input) && (shared_end == 0 || cursors.empty())) cursors = found->second.cursors;
     }
     if (!writer) {
       order_mixed_input(task, input, cursors);

@@ -2,7 +2,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <iterator>
 
 #include "streams/runtime/plan_routes.h"
 #include "streams/runtime/worker.h"
@@ -171,9 +170,7 @@ void Worker::activate_restored_tasks() {
   const bool is_complete = restored.size() == tasks_in(Role::restoring).size();
   // Only the changelogs tell whether a missing offset was lost.
   if (!is_complete && (restored.empty() || committed_at_start_.size() < owned_.size())) return;
-  std::vector<InputFacts> inputs;
-  for (OwnedTask* task : restored) std::ranges::move(describe_inputs(*task), std::back_inserter(inputs));
-  if (!ok(seek_to_starts(inputs))) return;
+  if (!ok(seek_to_starts(restored))) return;
   for (OwnedTask* task : restored) activate(*task);
   adopt_writers();
   // The start positions become durable before any record is read.

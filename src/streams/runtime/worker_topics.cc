@@ -3,8 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <set>
+#include <utility>
 
+#include "client/internal/lineage.h"
 #include "common/foundation/base/try.h"
 #include "streams/runtime/worker.h"
 
@@ -36,6 +39,20 @@ Result<TopicLayout> Worker::look_up_topics(const Config& admin_config) {
 Result<void> Worker::adopt_topics() {
   HW_ASSIGN(topics_, look_up_topics(settings_.admin));
   for (const std::string& warning : instance_.history->note_topics(instance_.plan, topics_)) instance_.warn(warning);
+  return look_up_lineages();
+}
+
+// Until its restore has finished, a source may end before the position at which a task must continue.
+Result<void> Worker::look_up_lineages() {
+  std::set<std::string> names;
+  for (std::size_t i = 0; i < topics_.topics.size(); ++i)
+    if (is_source(instance_.plan, i) && !instance_.plan.graph.topics[i].is_internal && topics_.topics[i].partitions > 0)
+      names.insert(topics_.topics[i].name);
+  HW_ASSIGN(kafka::Admin admin, kafka::Admin::open(settings_.admin, instance_.runtime));
+  lineages_ = client::find_lineages(admin, names);
+  for (const auto& [name, lineage] : lineages_)
+    if (lineage && lineage->is_unfinished)
+      return failure(Error::Kind::closed, fmt::format("Source topic '{}' is being restored", name));
   return {};
 }
 
@@ -127,26 +144,37 @@ Result<void> Worker::on_topic_event(const kafka::TopicEvent& event) {
   return {};
 }
 
-std::vector<InputFacts> Worker::describe_inputs(const OwnedTask& task) const {
+// Also notes the positions of missing sources in `task`.
+std::vector<InputFacts> Worker::describe_inputs(OwnedTask& task) const {
   Task& operators = *task.shared->task;
   const std::vector<Store*> stores = task.shared->stores();
   const auto logged = std::ranges::find_if(stores, [](const Store* store) { return store->inputs().has_value(); });
   const std::optional<Positions> in_state =
       logged == stores.end() ? Positions() : decode_positions((*logged)->inputs().value_or(""));
+  const auto remembered = [&](const kafka::Partition& partition) {
+    return stores.empty() ? instance_.history->position(partition)
+                          : find_position(in_state.value_or(Positions()), partition);
+  };
+  task.kept.clear();
   std::vector<InputFacts> inputs;
   for (const std::size_t index : operators.subtopology().inputs) {
     const ClusterTopic& topic = topics_.topics[index];
     const kafka::Partition partition{topic.name, operators.options().partition};
-    if (!owned_.contains(partition)) continue;
+    if (!owned_.contains(partition)) {
+      for (const kafka::Partition& key : {partition, earlier_partition(partition)})
+        if (const auto position = remembered(key); position && !stores.empty()) task.kept[key] = *position;
+      continue;
+    }
     InputFacts& input = inputs.emplace_back(
         InputFacts{.partition = partition,
                    .topic_id = topic.id,
                    .is_internal = instance_.plan.graph.topics[index].is_internal,
                    .is_new = instance_.history->is_new(partition, topic.id),
                    .is_stateful = !stores.empty(),
-                   .remembered = stores.empty() ? instance_.history->position(partition)
-                                                : find_position(in_state.value_or(Positions()), partition),
-                   .configured = find_position(instance_.options.start_positions, partition)});
+                   .remembered = remembered(partition),
+                   .configured = find_position(instance_.options.start_positions, partition),
+                   .earlier = remembered(earlier_partition(partition)).value_or(kafka::Position()).topic_id});
+    if (lineages_.contains(topic.name)) input.lineage = lineages_.at(topic.name);
     if (committed_at_start_.contains(partition)) input.committed = committed_at_start_.at(partition);
   }
   const bool has_offsets =
@@ -175,7 +203,14 @@ void Worker::warn_of_empty_stores(Task& task) const {
   }
 }
 
-Result<void> Worker::seek_to_starts(std::span<const InputFacts> inputs) {
+Result<void> Worker::seek_to_starts(std::span<OwnedTask* const> tasks) {
+  std::vector<InputFacts> inputs;
+  std::map<kafka::Partition, OwnedTask*> readers;
+  for (OwnedTask* task : tasks)
+    for (InputFacts& input : describe_inputs(*task)) {
+      readers[input.partition] = task;
+      inputs.push_back(std::move(input));
+    }
   HW_ASSIGN(auto starts, choose_starts(inputs));
   const std::string& reset = settings_.consumer.at("auto.offset.reset");
   std::map<std::int64_t, kafka::Partitions> at_ends;
@@ -192,6 +227,9 @@ Result<void> Worker::seek_to_starts(std::span<const InputFacts> inputs) {
     const InputStart& start = starts.at(input.partition);
     if (start.offset) HW_TRY(consumer_->seek_to(input.partition, {input.topic_id, *start.offset}));
     if (!start.warning.empty()) instance_.warn(start.warning);
+    OwnedTask& reader = *readers.at(input.partition);
+    if (!start.earlier.empty()) reader.kept[earlier_partition(input.partition)] = {start.earlier, 0};
+    reader.shared_ends[input.partition] = start.shared_end;
   }
   return {};
 }

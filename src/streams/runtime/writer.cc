@@ -22,7 +22,8 @@ std::string encode_inputs(const Task& task, const TopicLayout& layout, const Pos
   Positions own;
   for (const std::size_t input : task.subtopology().inputs) {
     const kafka::Partition partition{layout.topics[input].name, task.options().partition};
-    if (const auto found = positions.find(partition); found != positions.end()) own.insert(*found);
+    for (const kafka::Partition& key : {partition, earlier_partition(partition)})
+      if (const auto found = positions.find(key); found != positions.end()) own.insert(*found);
     const std::string cursors = cursor_topic(partition);
     own.insert(positions.lower_bound({cursors, 0}), positions.upper_bound({cursors, INT32_MAX}));
   }

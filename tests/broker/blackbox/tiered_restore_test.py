@@ -321,6 +321,11 @@ class Restore(StoreTest):
         for setting in ("max.message.bytes=77777", "retention.bytes=123456789"):
             self.assertIn(setting, settings)
         self.assertNotIn("highwater.restore", settings)
+        lineage = rf"[\w-]{{22}} {last + 1}\+{SKIPPED} 5\+{SKIPPED} 0\+{SKIPPED}"
+        self.assertRegex(settings, f"highwater.continues={lineage} ")
+        saved = until(PATIENCE, "the saved lineage", lambda: next((one for one in saved_objects(self.root, "topics") if "continues" in one), None))
+        self.assertRegex(saved["continues"], lineage)
+        self.assertNotIn("highwater.continues", saved["settings"])  # 1.0.0 would refuse to restore it
         with self.node.connect() as client:
             self.assertGreater(client.producer_id()[0], 1_000_000)
         self.assertNotRegex(self.node.output, "WARN|ERROR")

@@ -21,11 +21,13 @@ from tests.harness.paths import BINARY
 from tests.harness.storage.tiered_restore import committed_offset, rows_of, saved_objects, shown
 from tests.harness.storage.tiering import EARLIEST, LATEST, TIERED_TOPIC, FetchError, Partition, intervals
 from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.access_control import STANDARD_AUTHORIZER, Kind, Op, Right, create_acls, errors, fields
 from tests.harness.wire.group_client import ClassicMember, Speaker, commit, gather
 from tests.harness.wire.kafka_wire import Connection, delete_records, record_batch
 from tests.harness.wire.txn_client import Producer
 
 TOPIC, POLICY_VIOLATION = "orders", 44
+DESCRIBE_CONFIGS, TOPIC_AUTHORIZATION_FAILED = 32, 29
 SMALL_SEGMENTS = {"internal.segment.bytes": 4000}
 HOUR_MS = 3_600_000
 
@@ -296,6 +298,29 @@ class FromBackups(RestoreTest):
         os.utime(damage.segments(self.node, "orders-3")[1], (time.time() - 7200,) * 2)
         self.log().configure({"retention.ms": HOUR_MS})
         until(PATIENCE, "the expiry", lambda: self.log(3).offset(EARLIEST) >= 12)
+
+
+class WithAcls(RestoreTest):
+    def settings(self) -> dict[str, object]:
+        return {"authorizer.class.name": STANDARD_AUTHORIZER, "allow.everyone.if.no.acl.found": "true"}
+
+    def test_a_reader_may_see_the_lineage_and_no_other_setting(self) -> None:
+        self.log().create({})
+        self.write(3)
+        self.back_up()
+        self.delete_topic()
+        self.restore("--backup", self.backup, "--skip-offsets", "10")
+        with closing(Speaker(self.node.port)) as speaker:
+            def describe(keys: list[str] | None) -> Any:
+                return speaker.call(DESCRIBE_CONFIGS, 4, {"Resources": [{"ResourceType": 2, "ResourceName": TOPIC, "ConfigurationKeys": keys}]})
+
+            create_acls(speaker, [Right(Op.WRITE, Kind.TOPIC, TOPIC).acl("*") | {"Principal": "User:other"}])
+            self.assertEqual(errors(describe(["highwater.continues"])), {TOPIC_AUTHORIZATION_FAILED})
+            create_acls(speaker, [Right(Op.READ, Kind.TOPIC, TOPIC).acl("*")])
+            (lineage,) = fields(describe(["highwater.continues"]), "Value")
+            self.assertRegex(lineage, r"^[\w-]{22} 3\+10$")
+            for keys in (None, [], ["retention.ms"], ["highwater.continues", "retention.ms"]):
+                self.assertEqual(errors(describe(keys)), {TOPIC_AUTHORIZATION_FAILED})
 
 
 class FromBackupsAndBucket(RestoreTest):

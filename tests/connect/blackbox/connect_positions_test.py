@@ -2,9 +2,9 @@
 
 import json
 import os
-import subprocess
 import unittest
 
+from tests.harness.cases.node_case import run
 from tests.harness.connect.connect_api import (
     SINK,
     SOURCE,
@@ -23,7 +23,6 @@ from tests.harness.connect.connector_fixture import Lab
 from tests.harness.connect.connector_mocks import Bucket, FileSystem, Mock, data_files, elasticsearch, hdfs, numbered, s3
 from tests.harness.paths import BINARY
 from tests.harness.services import Platform
-from tests.harness.waiting import PATIENCE
 
 TOLERANCE = "highwater.missing.records.tolerance"
 LATEST = {"consumer.override.auto.offset.reset": "latest"}
@@ -134,25 +133,63 @@ class PositionsTest(unittest.TestCase):
         self.resume()
         self.expect("abcde")
 
+    def back_up(self, name):
+        done = run("backup", "-c", self.platform.node.config, "--copy", f"{self.file}.{name}")
+        self.assertEqual(done.returncode, 0, done.stderr)
+
+    def restore(self, name, *options, status=0):
+        done = run("topic", "restore", self.name, "--backup", f"{self.file}.{name}", "-b", self.platform.bootstrap, *options)
+        self.assertEqual(done.returncode, status, done.stderr)
+        return done.stderr
+
+    def test_a_running_sink_waits_for_a_restore_and_repeats_nothing(self):
+        self.send("ab")
+        self.send(["c" * 9000])
+        self.back_up("first")
+        # This worker commits only when a topic is deleted.
+        worker = self.platform.start("connect", cluster_settings("seldom") | {"highwater.file.allowed.paths": self.platform.folder, "offset.flush.interval.ms": 600_000})
+        self.addCleanup(worker.kill)
+        self.lab = Lab(self.platform.bootstrap, worker)
+        self.lab.create(self.name, self.sink | {"consumer.override.group.id": "other-name", "errors.retry.delay.max.ms": 100})
+        written = ["a", "b", "c" * 9000]
+
+        def add(line):
+            self.send(line)
+            written.append(line)
+            self.lab.wait(line, lambda: line in lines_in(self.file))
+            self.assertEqual(lines_in(self.file), written)
+
+        add("d")
+        self.topic("--delete")
+        small = ("--set", "internal.segment.bytes=5000")  # the long line does not fit
+        self.assertIn("run the command again", self.restore("first", *small, status=1))
+        self.lab.wait_for_trouble(self.name, "is being restored")
+        self.platform.tool("configs", "--alter", "--topic", self.name, "--add-config", "internal.segment.bytes=1000000")
+        self.lab.wait("the larger segments", lambda: "=1000000 " in self.platform.tool("configs", "--describe", "--topic", self.name))
+        self.restore("first", *small)
+        add("e")
+        self.back_up("second")
+        add("f")
+        self.recreate()
+        add("g")
+        self.topic("--delete")
+        self.restore("second", "--skip-active-groups", "--skip-offsets", "100")
+        add("h")
+        self.topic("--delete")
+        self.restore("first")
+        add("i")
+
     def test_a_restored_topic_is_continued_at_the_last_commit_or_at_its_end(self):
-        def run(*words):
-            done = subprocess.run([BINARY, *words], capture_output=True, text=True, timeout=PATIENCE)
-            self.assertEqual(done.returncode, 0, done.stderr)
-            return done.stdout + done.stderr
-
-        def back_up(name):
-            run("backup", "-c", self.platform.node.config, "--copy", f"{self.file}.{name}")
-
         def restore(name, lines):
             self.topic("--delete")
-            self.assertIn("its own last commit", run("topic", "restore", self.name, "--backup", f"{self.file}.{name}", "-b", self.platform.bootstrap))
+            self.assertIn("their own positions", self.restore(name))
             self.send(lines)
             self.resume()
 
         self.copy("ab")
         self.stop()
         self.send("cd")
-        back_up("behind")
+        self.back_up("behind")
         self.resume()
         self.expect("abcd")
         self.send("e")
@@ -162,7 +199,7 @@ class PositionsTest(unittest.TestCase):
         self.expect("abcdef")
         self.stop()
         self.send("gh")
-        back_up("ahead")
+        self.back_up("ahead")
         restore("ahead", "i")
         self.expect("abcdefghi")
 

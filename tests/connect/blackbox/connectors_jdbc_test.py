@@ -5,6 +5,7 @@ import subprocess
 import unittest
 
 from tests.connect.support.postgres_capture import Copy
+from tests.harness.cases.node_case import run
 from tests.harness.connect.connect_api import offsets, wait_for_states
 from tests.harness.connect.connector_fixture import Lab, with_schema, worker_settings
 from tests.harness.databases.pgbouncer import PGBOUNCER, PgBouncer
@@ -28,7 +29,7 @@ class Jdbc(unittest.TestCase):
     def setUpClass(cls):
         cls.database = cls.enterClassContext(Postgres())
         cls.pooler = cls.enterClassContext(PgBouncer(cls.database))
-        platform = cls.enterClassContext(Platform(BINARY))
+        cls.platform = platform = cls.enterClassContext(Platform(BINARY))
         cls.lab = Lab(platform.bootstrap, platform.start("connect", worker_settings("jdbc")))
         # The source's user has no privilege but SELECT.
         cls.database.run(f"CREATE USER reader PASSWORD '{PASSWORD}'; ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO reader")
@@ -56,6 +57,18 @@ class Jdbc(unittest.TestCase):
             self.lab.produce("orders", [keyed(3, v="order")])
             self.wait_for_rows("SELECT id FROM shop.orders ORDER BY id", [{"id": 1}, {"id": 3}])
         self.assertEqual(self.database.run(f"{SESSION_STATE}; {SESSION_STATE}", port=self.pooler.port), "")
+
+    def test_a_running_sink_inserts_no_row_of_a_restored_topic_again(self):
+        self.database.run("CREATE TABLE restored (id int, v text)")
+        self.lab.produce("restored", [keyed(1, v="saved")])
+        backup = f"{self.platform.folder}/backup"
+        self.assertEqual(run("backup", "-c", self.platform.node.config, "--copy", backup).returncode, 0)
+        self.feed("restored", [keyed(2, v="lost")], **{"insert.mode": "insert", "delete.enabled": "false"})
+        self.wait_for_rows("SELECT id FROM restored ORDER BY id", [{"id": 1}, {"id": 2}])
+        self.platform.tool("topics", "--delete", "--topic", "restored")
+        self.platform.tool("topic", "restore", "restored", "--backup", backup)
+        self.lab.produce("restored", [keyed(3, v="new")])
+        self.wait_for_rows("SELECT id FROM restored ORDER BY id", [{"id": 1}, {"id": 2}, {"id": 3}])
 
     def test_the_sink_follows_the_types_of_altered_columns(self):
         self.database.run("CREATE TABLE widened (id int PRIMARY KEY, f real, n int, flag text)")

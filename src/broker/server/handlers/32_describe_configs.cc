@@ -11,6 +11,7 @@
 #include "common/foundation/base/log_levels.h"
 #include "common/machines/configs/broker_settings.h"
 #include "common/protocol/api/error_code.h"
+#include "common/protocol/api/lineage.h"
 #include "common/protocol/api/topic_name.h"
 #include "common/protocol/messages/describe_configs_request.h"
 #include "common/protocol/messages/describe_configs_response.h"
@@ -50,6 +51,12 @@ bool is_known(const Asked& resource) {
   return false;
 }
 
+// Every reader needs it, and it has only ids and offsets, which DESCRIBE shows anyway.
+bool asks_only_for_lineage(const Asked& resource) {
+  const auto& keys = resource.configuration_keys;
+  return keys.has_value() && keys->size() == 1 && keys->front().view() == api::lineage_key;
+}
+
 class Describing {
  public:
   Describing(const DescribeConfigsRequest& request, RequestContext& context)
@@ -83,7 +90,8 @@ class Describing {
     const std::string_view name = resource.resource_name.view();
     switch (static_cast<ResourceType>(resource.resource_type)) {
       case ResourceType::topic:
-        return context_.allows(Operation::describe_configs, Resource::topic, name);
+        return (asks_only_for_lineage(resource) && context_.allows(Operation::describe, Resource::topic, name)) ||
+               context_.allows(Operation::describe_configs, Resource::topic, name);
       case ResourceType::group:
         return context_.allows(Operation::describe_configs, Resource::group, name);
       case ResourceType::broker:

@@ -31,7 +31,7 @@ ConfigMap single_node_with(const std::string& key, const std::string& value) {
 }  // namespace
 
 TEST_CASE("every key of kafka 4.4 is in the table once and its default is a legal value") {
-  CHECK(config_keys(Scope::topic).size() == 46);
+  CHECK(config_keys(Scope::topic).size() == 47);
   CHECK(config_keys(Scope::broker).size() == 441);
   for (const Scope scope : {Scope::broker, Scope::topic, Scope::group, Scope::client_metrics}) {
     const auto keys = config_keys(scope);

@@ -163,6 +163,7 @@ constexpr std::string_view topic_order[] = {
     "confluent.key.subject.name.strategy",
     "confluent.value.subject.name.strategy",
     "confluent.schema.validation.context.name",
+    "highwater.continues",
     "highwater.mirror",
     "highwater.restore",
     "internal.segment.bytes",

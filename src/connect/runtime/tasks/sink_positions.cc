@@ -5,9 +5,9 @@
 #include <utility>
 #include <vector>
 
+#include "client/internal/lineage.h"
 #include "common/foundation/base/try.h"
 #include "common/http/message.h"
-#include "common/protocol/api/restored_offset.h"
 #include "connect/api/table_sink.h"
 #include "connect/runtime/tasks/sink_gaps.h"
 #include "connect/runtime/tasks/task_runner.h"
@@ -71,7 +71,8 @@ TaskResult<> SinkPositions::load() {
         .partition_count = static_cast<std::int32_t>(number(entry.offset["partitions"])),
         .is_used = entry.offset["used"].as_bool().value_or(true),
         .mark = entry.offset["mark"].text(),
-        .appended = entry.offset["appended"].as_int().value_or(-1)};
+        .appended = entry.offset["appended"].as_int().value_or(-1),
+        .earlier = entry.offset["earlier"].text()};
   }
   is_loaded_ = true;
   return {};
@@ -86,6 +87,7 @@ Result<void> SinkPositions::write(const Entries& entries, const kafka::Partition
                                {"used", entry.is_used}});
     if (!entry.mark.empty()) value.add("mark", entry.mark);
     if (entry.appended >= 0) value.add("appended", entry.appended);
+    if (!entry.earlier.empty()) value.add("earlier", entry.earlier);
     changes.push_back({to_json(partition), std::move(value)});
   }
   for (const kafka::Partition& partition : removed) changes.push_back({to_json(partition), Json()});
@@ -156,11 +158,13 @@ TaskResult<std::optional<std::int64_t>> SinkPositions::verify(kafka::Consumer& c
   if (is_verified(partition, position.topic_id, reading)) return std::nullopt;
   const History history = history_of(partition, position.topic_id);
   HW_TRY(check_offset_use(partition, history));
-  Entry entry{.position = position, .is_used = reading == Reading::records || position.offset > 0};
+  HW_ASSIGN(const api::Continuation next, continue_in(partition, position.topic_id, runtime));
+  Entry entry{
+      .position = position, .is_used = reading == Reading::records || position.offset > 0, .earlier = next.earlier};
   const auto own = entries_.find(partition);
-  if (history.change == Change::recreated && own != entries_.end()) {
-    HW_ASSIGN(const auto resumed, resume_in_restored(consumer, partition, position.topic_id, runtime));
-    if (resumed) return resumed;
+  if (next.offset) {
+    HW_TRY(move_in_restored(consumer, partition, next, entry));
+  } else if (history.change == Change::recreated && own != entries_.end()) {
     warn_(fmt::format("Topic {} was recreated; reading the new one from its start", partition.topic));
     // The group may have an offset of the earlier topic.
     HW_ASSIGN(entry.position.offset, start_of_new_partition(consumer, partition));
@@ -181,33 +185,45 @@ TaskResult<std::optional<std::int64_t>> SinkPositions::verify(kafka::Consumer& c
     entry.partition_count = *count;
   }
   HW_TRY(stored(write({{partition, entry}})));
-  return entry.position == position ? std::nullopt : std::optional(entry.position.offset);
+  return entry.position == position && !next.offset ? std::nullopt : std::optional(entry.position.offset);
 }
 
-// Nothing unless a restore of the stored topic has set the group's offset. The stored position may be later than that.
-TaskResult<std::optional<std::int64_t>> SinkPositions::resume_in_restored(kafka::Consumer& consumer,
-                                                                          const kafka::Partition& partition,
-                                                                          const std::string& topic_id,
-                                                                          const kafka::Runtime& runtime) {
-  if (config_.type->stores_positions) return std::nullopt;
-  HW_ASSIGN(kafka::Admin admin, open_task_admin(config_.consumer, runtime, Milliseconds(10'000)));
-  auto committed = admin.group_offsets_with_metadata(config_.group());
-  if (!committed) return kafka_error("Reading the group's offsets", committed.error());
-  const auto restored = api::RestoredOffset::from_text((*committed)[partition].metadata);
-  Entry entry = entries_.at(partition);
-  if (!restored || restored->original_id != entry.position.topic_id) return std::nullopt;
-  const std::int64_t earlier = entry.position.offset;
-  entry.position = {topic_id, earlier < restored->end ? earlier : restored->next};
-  entry.mark.clear();
-  if (earlier >= restored->end) entry.appended = -1;
-  // The entry comes first, because the commit removes the restore's metadata.
-  HW_TRY(stored(write({{partition, entry}})));
+// It has an offset only if the topic continues one of which this partition has an entry.
+TaskResult<api::Continuation> SinkPositions::continue_in(const kafka::Partition& partition, const std::string& topic_id,
+                                                         const kafka::Runtime& runtime) {
+  const auto own = entries_.find(partition);
+  const Entry left = own != entries_.end() ? own->second : Entry();
+  if (config_.type->stores_positions || topic_id.empty() || left.position.topic_id == topic_id)
+    return api::Continuation{.earlier = left.earlier};
+  auto& [known_id, lineage] = lineages_[partition.topic];
+  if (known_id != topic_id) {
+    HW_ASSIGN(kafka::Admin admin, open_task_admin(config_.consumer, runtime, Milliseconds(10'000)));
+    const kafka::Result<api::Lineage> found = client::find_lineages(admin, {partition.topic})[partition.topic];
+    // A first position does not depend on the answer, and some brokers may not know a new topic yet.
+    if (!found && left.position.topic_id.empty()) return api::Continuation();
+    if (!found) return kafka_error("Looking up topic " + partition.topic, found.error());
+    if (found->is_unfinished) return retriable(fmt::format("Topic {} is being restored", partition.topic));
+    known_id = topic_id;
+    lineage = *found;
+  }
+  return api::continue_reading(lineage, partition.index, left.position.topic_id, left.position.offset, left.earlier);
+}
+
+// The group has no offset, or the backup's. It commits before the entry is stored, so that a failure repeats both.
+TaskResult<> SinkPositions::move_in_restored(kafka::Consumer& consumer, const kafka::Partition& partition,
+                                             const api::Continuation& next, Entry& entry) {
+  const Entry& left = entries_.at(partition);
+  entry.position.offset = next.offset.value_or(0);
+  entry.is_used = entry.is_used || left.is_used;
+  if (left.position.offset < next.shared_end) entry.appended = left.appended;
+  // A consumer that has read the deleted topic commits no offset beyond its position.
+  HW_TRY(positioned(consumer.seek_to(partition, entry.position)));
   if (const auto done = consumer.commit({{partition, entry.position.offset}}); !done)
     return kafka_error("Committing the position in " + describe(partition), done.error());
   warn_(fmt::format(
-      "The {} was restored up to offset {}; continuing at offset {}, after the original was written up to {}",
-      describe(partition), restored->end, entry.position.offset, earlier));
-  return entry.position.offset;
+      "The {} was restored up to offset {}; continuing at offset {}, after the deleted topic was written up to {}",
+      describe(partition), next.restored_end, entry.position.offset, left.position.offset));
+  return {};
 }
 
 TaskResult<> SinkPositions::store(const kafka::Offsets& offsets) {
@@ -247,15 +263,18 @@ TaskResult<std::int64_t> SinkPositions::exchange_appended(const kafka::Partition
   return earlier;
 }
 
-TaskResult<> SinkPositions::handle(kafka::Consumer& consumer, const kafka::TopicEvent& event) {
+TaskResult<> SinkPositions::handle(kafka::Consumer& consumer, const kafka::TopicEvent& event,
+                                   const kafka::Runtime& runtime) {
   HW_TRY(load());
-  const History history =
-      history_of(event.partition, event.next ? event.next->topic_id : consumer.topic_id(event.partition));
+  const std::string topic_id = event.next ? event.next->topic_id : consumer.topic_id(event.partition);
+  const History history = history_of(event.partition, topic_id);
   const bool is_missing = event.kind == kafka::TopicEvent::Kind::offset_missing;
   if (history.change == Change::none || (!is_missing && !entries_.contains(event.partition)))
     return is_missing ? handle_missing_offset(consumer, event) : handle_gap(consumer, event);
   // The sink is older than the partition, so auto.offset.reset must not skip anything.
   HW_TRY(check_offset_use(event.partition, history));
+  HW_ASSIGN(const api::Continuation next, continue_in(event.partition, topic_id, runtime));
+  if (next.offset) return positioned(consumer.seek(event.partition, kafka::earliest));  // verify() moves it
   HW_ASSIGN(const std::int64_t start, start_of_new_partition(consumer, event.partition));
   return positioned(consumer.seek(event.partition, start));
 }

@@ -9,7 +9,9 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
+#include "common/protocol/api/lineage.h"
 #include "connect/runtime/config/connector_config.h"
 #include "connect/runtime/storage/offset_store.h"
 
@@ -24,7 +26,7 @@ class SinkPositions {
   // Other tasks may have stored positions of these.
   void on_assigned(const kafka::Partitions& added);
   // For offset_missing, records_removed and log_truncated. Seeks, accepts the event's default, or fails.
-  TaskResult<> handle(kafka::Consumer& consumer, const kafka::TopicEvent& event);
+  TaskResult<> handle(kafka::Consumer& consumer, const kafka::TopicEvent& event, const kafka::Runtime& runtime);
 
   // Whether verify() has nothing to do.
   bool is_verified(const kafka::Partition& partition, const std::string& topic_id, Reading reading) const;
@@ -54,6 +56,7 @@ class SinkPositions {
     bool is_used = false;              // records of this topic may be in the target
     std::string mark;
     std::int64_t appended = -1;
+    std::string earlier;  // see api::continue_reading()
   };
   using Entries = std::map<kafka::Partition, Entry>;
   enum class Change : std::uint8_t { none, recreated, partition_added };
@@ -66,10 +69,10 @@ class SinkPositions {
   Result<void> write(const Entries& entries, const kafka::Partitions& removed = {});
   History history_of(const kafka::Partition& partition, const std::string& topic_id) const;
   TaskResult<> check_offset_use(const kafka::Partition& partition, History history) const;
-  TaskResult<std::optional<std::int64_t>> resume_in_restored(kafka::Consumer& consumer,
-                                                             const kafka::Partition& partition,
-                                                             const std::string& topic_id,
-                                                             const kafka::Runtime& runtime);
+  TaskResult<api::Continuation> continue_in(const kafka::Partition& partition, const std::string& topic_id,
+                                            const kafka::Runtime& runtime);
+  TaskResult<> move_in_restored(kafka::Consumer& consumer, const kafka::Partition& partition,
+                                const api::Continuation& next, Entry& entry);
   TaskResult<> tolerate_gap(std::string_view cause, std::optional<std::int64_t> next_offset);
   TaskResult<std::int64_t> start_of_new_partition(kafka::Consumer& consumer, const kafka::Partition& partition);
   TaskResult<> handle_missing_offset(kafka::Consumer& consumer, const kafka::TopicEvent& event);
@@ -81,6 +84,7 @@ class SinkPositions {
   std::string name_;  // in the store, in place of a source connector's
   Entries entries_;   // current for the verified partitions of this task
   bool is_loaded_ = false;
+  std::map<std::string, std::pair<std::string, api::Lineage>> lineages_;  // by topic, with its id
 };
 
 }  // namespace highwater::connect

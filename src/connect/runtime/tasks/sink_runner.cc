@@ -350,7 +350,7 @@ class SinkRunner final : public TaskRunner, public TableSinkContext {
       on_topic_gone(event);
       return {};
     }
-    TaskResult<> handled = positions_.handle(*consumer_, event);
+    TaskResult<> handled = positions_.handle(*consumer_, event, environment_.runtime);
     if (handled) {
       commits_.on_reset(event.partition);
       return {};
@@ -362,6 +362,10 @@ class SinkRunner final : public TaskRunner, public TableSinkContext {
   }
 
   void on_topic_gone(const kafka::TopicEvent& event) {
+    // The topic may be restored, and the stored position then says what was written.
+    const auto read = commits_.partitions().find(event.partition);
+    if (read != commits_.partitions().end() && read->second.next != read->second.committed && has_usable_task())
+      callback_result_ = commit();
     commits_.on_reset(event.partition);
     if (assigned_.contains(event.partition)) unverified_.insert(event.partition);
     lag_at_ms_ = 0;

@@ -7,6 +7,7 @@
 
 #include "common/foundation/base/try.h"
 #include "common/foundation/json/json.h"
+#include "common/protocol/api/lineage.h"
 
 namespace highwater::engine {
 namespace {
@@ -52,8 +53,12 @@ std::string encode_saved_partition(const SavedPartition& partition) {
                             {"offsetsTopicId", partition.offsets_topic.to_text()},
                             {"offsetsPartitions", partition.offsets_partitions},
                             {"nextProducerId", partition.next_producer_id}});
+  // Release 1.0.0 could not create a topic with this setting.
+  const auto lineage = partition.settings.find(api::lineage_key);
+  if (lineage != partition.settings.end()) root.add("continues", lineage->second);
   Json& settings = root.add("settings", Json::object());
-  for (const auto& [key, value] : partition.settings) settings.add(key, value);
+  for (const auto& [key, value] : partition.settings)
+    if (key != api::lineage_key) settings.add(key, value);
   return root.dump();
 }
 
@@ -76,6 +81,7 @@ Result<SavedPartition> parse_saved_partition(std::string_view text) {
   HW_ASSIGN(partition.next_producer_id, number("nextProducerId", 0, INT64_MAX / 2));
   HW_ASSIGN(partition.saved_ms, number("savedMs", 0, INT64_MAX));
   for (const Json::Member& setting : root["settings"].members()) partition.settings[setting.key] = setting.value.text();
+  if (root["continues"].is_string()) partition.settings[std::string(api::lineage_key)] = root["continues"].text();
   return partition;
 }
 

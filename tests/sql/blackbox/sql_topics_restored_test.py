@@ -1,0 +1,122 @@
+"""SQL queries whose source is deleted and restored from a backup count each record once."""
+
+import shutil
+import subprocess
+import unittest
+from pathlib import Path
+
+from tests.harness.cases.node_case import run
+from tests.sql.blackbox.sql_server_test import eventually, stream
+from tests.sql.blackbox.sql_topics import COUNT, TopicsTest
+
+
+class Restored(TopicsTest):
+    def back_up(self, name: str) -> None:
+        done = run("backup", "-c", self.platform.node.config, "--copy", f"{self.folder}/{name}")
+        self.assertEqual(done.returncode, 0, done.stderr)
+
+    def try_restore(self, topic: str, backup: str, *options: str) -> subprocess.CompletedProcess[str]:
+        done: subprocess.CompletedProcess[str] = run("topic", "restore", topic, "--backup", f"{self.folder}/{backup}", "-b", self.platform.bootstrap, *options)
+        return done
+
+    def restore(self, topic: str, backup: str, *options: str) -> None:
+        done = self.try_restore(topic, backup, *options)
+        self.assertEqual(done.returncode, 0, done.stderr)
+
+    def add(self, topic: str, count: int, total: int) -> None:
+        """The last record has another key. Once it is counted, the totals cannot be intermediate ones."""
+        last = f"Z{total}"
+        self.produce(topic, count)
+        self.platform.tool("console-producer", "--topic", topic, "--reader-property", "parse.key=true", input=f'{last}\t{{"v": 2}}\n')
+        for table, key in (("n", "a"), ("r", "A")):
+            eventually(f"{last} in {topic}_{table}", lambda table=table: self.rows(f"SELECT n FROM {topic}_{table} WHERE k = '{last}';"))
+            self.assertEqual(self.rows(f"SELECT n FROM {topic}_{table} WHERE k = '{key}';"), [[total]])
+        eventually(f"{last} in {topic}_c", lambda: self.rows(f"SELECT v FROM {topic}_c WHERE k = '{last}';"))
+        self.assertEqual(self.rows(f"SELECT v FROM {topic}_c WHERE k = 'a';"), [[1]] * total)
+
+    def test_stopped_queries_continue_at_their_positions_or_behind_the_restored_records(self) -> None:
+        self.start()
+        self.ksql(stream("halted", 1))
+        self.three_queries("halted")
+        self.add("halted", 2, 2)
+        self.stop()
+        self.produce("halted", 3)
+        self.back_up("ahead")
+        self.topic("--delete", "halted")
+        self.restore("halted", "ahead")
+        self.restart()
+        self.add("halted", 1, 6)
+        self.stop()
+        self.produce("halted", 2)
+        self.back_up("behind")
+        self.restart()
+        self.add("halted", 4, 12)
+        self.stop()
+        # The queries see only the second of two restores.
+        self.topic("--delete", "halted")
+        self.restore("halted", "behind", "--skip-offsets", "1000")
+        self.produce("halted", 1)
+        self.back_up("restored")
+        self.topic("--delete", "halted")
+        self.restore("halted", "restored")
+        self.restart()
+        self.add("halted", 1, 14)
+
+    def test_the_changelog_has_the_position_of_a_query_that_is_newer_than_the_backup(self) -> None:
+        self.start()
+        self.ksql(stream("newer", 1))
+        self.produce("newer", 3)
+        self.back_up("before")
+        query = self.create(COUNT.format("newer"), {"auto.offset.reset": "earliest"})
+        self.assert_rows("SELECT n FROM newer_n;", [[3]])
+        self.stop()
+        shutil.rmtree(next(Path(self.folder).glob("state*")))
+        self.topic("--delete", "newer")
+        self.restore("newer", "before")
+        self.restart()
+        self.await_warning(query, "'newer' was restored up to offset 3")
+        self.produce("newer", 1)
+        eventually("the commit", lambda: self.has_committed(query, 4))
+        self.assert_rows("SELECT n FROM newer_n;", [[4]])
+
+    def while_running(self, topic: str, guarantee: str) -> None:
+        self.start()
+        self.ksql(stream(topic, 1))
+        queries = self.three_queries(topic, {"processing.guarantee": guarantee})
+
+        def delete() -> None:
+            self.topic("--delete", topic)
+            for query in queries:
+                self.await_error(query, f"'{topic}' does not exist")
+
+        self.add(topic, 2, 2)
+        self.platform.tool("console-producer", "--topic", topic, "--reader-property", "parse.key=true", input=f'a\t{{"v": 1, "pad": "{"x" * 9000}"}}\n')
+        self.back_up("backup")
+        self.add(topic, 2, 5)
+        delete()
+        # The large record does not fit, which leaves the restore unfinished.
+        small = ("--set", "internal.segment.bytes=5000")
+        self.assertIn("run the command again", self.try_restore(topic, "backup", *small).stderr)
+        for query in queries:
+            self.await_error(query, f"'{topic}' is being restored")
+        self.platform.tool("configs", "--alter", "--topic", topic, "--add-config", "internal.segment.bytes=1000000")
+        eventually("the larger segments", lambda: "=1000000 " in self.platform.tool("configs", "--describe", "--topic", topic))
+        self.restore(topic, "backup", *small)
+        self.add(topic, 1, 6)
+        # A producer creates the topic again before the same backup is restored a second time.
+        delete()
+        self.topic("--create", topic, "--partitions", "1")
+        self.add(topic, 1, 7)
+        delete()
+        self.restore(topic, "backup")
+        self.add(topic, 1, 8)
+
+    def test_running_queries_wait_for_the_restore_and_continue(self) -> None:
+        self.while_running("live", "at_least_once")
+
+    def test_running_queries_continue_exactly_once(self) -> None:
+        self.while_running("exact", "exactly_once_v2")
+
+
+if __name__ == "__main__":
+    unittest.main()
