@@ -1,5 +1,5 @@
 """A broker that cannot write gives way and returns, and a leader that is cut off loses no acks=1 record. The times are
-measured by tests/broker/interop/unhealthy_nodes.py."""
+measured by bench/broker/unhealthy_nodes.py."""
 
 import unittest
 

@@ -25,7 +25,7 @@ from tests.harness.wire.kafka_wire import Connection
 BUSY = "import sys, time\nend = time.monotonic() + float(sys.argv[1])\nwhile time.monotonic() < end: pass"
 
 
-def changes(quorum):
+def changes(quorum: Cluster) -> Counter[str]:
     """Since the cluster was created, by its metadata log."""
     files = ",".join(sorted(glob.glob(f"{quorum.nodes[quorum.leader()].metadata}/*.log")))
     dump = subprocess.run([quorum.binary, "dump-log", "--cluster-metadata-decoder", "--files", files], capture_output=True, text=True,
@@ -38,11 +38,11 @@ def changes(quorum):
         "leader elections": sum('"leader":' in line for line in partition_changes),
         "fenced brokers": len(re.findall(r'"brokerEpoch":\d+,"fenced":1', dump)),
         "ISR changes": sum('"isr":' in line for line in partition_changes),
-        "suspicions": sum(member.process.output.count("has not responded for") for member in quorum.nodes.values()),
+        "suspicions": sum(node.process.output.count("has not responded for") for node in quorum.nodes.values() if node.process),
     })
 
 
-def write_for(quorum, seconds, writes_per_second):
+def write_for(quorum: Cluster, seconds: float, writes_per_second: float) -> tuple[list[float], int, list[float]]:
     """Returns the latency of each write, the number of failed ones, and the load averages."""
     latencies, failures, loads = [], 0, []
     with ExitStack() as stack:
@@ -58,11 +58,11 @@ def write_for(quorum, seconds, writes_per_second):
     return latencies, failures, loads
 
 
-def main():
+def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--binary", required=True)
     parser.add_argument("--seconds", type=float, default=600)
-    parser.add_argument("--busy", type=int, default=8 * os.cpu_count(), help="busy processes; by default 8 per CPU")
+    parser.add_argument("--busy", type=int, default=8 * (os.cpu_count() or 1), help="busy processes; by default 8 per CPU")
     parser.add_argument("--writes-per-second", type=float, default=100)
     arguments = parser.parse_args()
     with ExitStack() as stack:

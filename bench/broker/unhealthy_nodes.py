@@ -45,7 +45,7 @@ def one_bad_disk(cluster: FaultyCluster, fault: str, role: str) -> Finding:
 
 def controllers_elected(cluster: FaultyCluster) -> int:
     """Not the epoch, which also rises when a leader resigns."""
-    return sum(node.process.output.count(f": node {number} leads the metadata quorum") for number, node in cluster.nodes.items())
+    return sum(node.process.output.count(f": node {number} leads the metadata quorum") for number, node in cluster.nodes.items() if node.process)
 
 
 def no_chain(cluster: FaultyCluster, name: str, harm: Callable[[int], None]) -> Finding:
