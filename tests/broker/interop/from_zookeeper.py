@@ -17,7 +17,7 @@ from tests.broker.interop.rolling_takeover import QUESTIONS, WISHES, Operator, c
 from tests.harness.apache.interop_node import Conversation, run_alone
 from tests.harness.clusters import CONTROLLER, Cluster, placement_of
 from tests.harness.node import START_SECONDS, Node, Settings
-from tests.harness.servers import Apache, Server, apache_jars, free_port
+from tests.harness.servers import Apache, Server, apache_jars
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.group_client import Speaker
 from tests.harness.wire.kafka_wire import Connection, produce_when_led
@@ -131,13 +131,10 @@ def play(migration: Migration, zookeeper: Server, load: Conversation) -> str:
 
 
 def run(binary: str, apache: Apache, folder: str, log: TextIO) -> str:
-    jars, port = apache_jars("3.9"), free_port()
+    jars = apache_jars("3.9")
     last_with_zookeeper = Apache(jars, folder, ["-XX:TieredStopAtLevel=1"])
-    config = Path(folder, "zookeeper.properties")
-    config.write_text(f"clientPortAddress=127.0.0.1\nclientPort={port}\ndataDir={folder}/zookeeper\n", encoding="utf-8")
     with ExitStack() as stack:
-        zookeeper = Server(old_broker.java(jars, "-XX:TieredStopAtLevel=1", "org.apache.zookeeper.server.ZooKeeperServerMain", str(config)), port,
-                           os.path.join(folder, "zookeeper.log"))
+        zookeeper = old_broker.start_zookeeper(jars, folder)
         stack.callback(zookeeper.kill)
         roles = {**dict.fromkeys(BROKERS, "broker"), CONTROLLER: "controller"}
         cluster = stack.enter_context(closing(Cluster(folder, binary, last_with_zookeeper, dict.fromkeys(roles, "apache"), roles=roles)))

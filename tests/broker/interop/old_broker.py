@@ -7,6 +7,7 @@ node writes on in magic 2, and Apache's must show all of it. Once after the old 
 import glob
 import os
 import shutil
+from pathlib import Path
 
 from tests.broker.interop import log_files
 from tests.broker.interop.both_ways import SETTINGS, read_lines
@@ -17,8 +18,15 @@ FORMATS = {"magic-0": "0.9.0", "magic-1": "0.10.0"}
 
 
 def java(jars, *words):
-    return ["java", "-Xmx512m", "-XX:+UseSerialGC", "-Dzookeeper.admin.enableServer=false",
+    return ["java", "-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Dzookeeper.admin.enableServer=false",
             "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", f"{jars}/*", *words]
+
+
+def start_zookeeper(jars, folder):
+    """With only a port as its argument, it would listen on every address."""
+    port, config = free_port(), Path(folder, "zookeeper.properties")
+    config.write_text(f"clientPortAddress=127.0.0.1\nclientPort={port}\ndataDir={folder}/zookeeper\n", encoding="utf-8")
+    return Server(java(jars, "org.apache.zookeeper.server.ZooKeeperServerMain", str(config)), port, os.path.join(folder, "zookeeper.log"))
 
 
 class OldBroker:
@@ -27,12 +35,10 @@ class OldBroker:
     def __init__(self, jars, folder):
         self.jars, self.folder = jars, folder
         self.data = os.path.join(folder, "old")
-        self.port, keeper_port = free_port(), free_port()
-        self.keeper = Server(java(jars, "org.apache.zookeeper.server.ZooKeeperServerMain", str(keeper_port),
-                                  os.path.join(folder, "zookeeper")), keeper_port, os.path.join(folder, "zookeeper.log"), 60)
+        self.port, self.keeper = free_port(), start_zookeeper(jars, folder)
         config = os.path.join(folder, "old.properties")
         with open(config, "w", encoding="utf-8") as file:
-            file.write(f"broker.id=1\nzookeeper.connect=127.0.0.1:{keeper_port}\nlisteners=PLAINTEXT://127.0.0.1:{self.port}\n"
+            file.write(f"broker.id=1\nzookeeper.connect={self.keeper.bootstrap}\nlisteners=PLAINTEXT://127.0.0.1:{self.port}\n"
                        f"log.dirs={self.data}\noffsets.topic.replication.factor=1\nauto.create.topics.enable=false\n"
                        "offsets.topic.num.partitions=3\ngroup.initial.rebalance.delay.ms=0\ntransaction.state.log.num.partitions=3\n"
                        "transaction.state.log.replication.factor=1\ntransaction.state.log.min.isr=1\n")
