@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # interop.sh smoke | full [PART...] | parts: foreign clients, servers and Apache's own tools against build/release/bin/highwater.
 # A part is `apache`, `clients`, a run.sh (broker-tiered is tests/broker/interop/tiered/run.sh), or a part of connectors.sh.
+# ONLY selects checks of the part `apache`.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 binary=build/release/bin/highwater
@@ -12,7 +13,7 @@ list_parts() {
   $connectors parts | sed 's/^/connectors-/'
 }
 
-# beside_apache smoke|full
+# beside_apache smoke|full [CHECK,CHECK]
 beside_apache() {
   local jars classes=build/interop/classes
   if jars=$(tests/harness/apache/jars.sh); then
@@ -22,12 +23,12 @@ beside_apache() {
     echo "NOT RUN: everything that needs Apache's jars (the line above says what is missing)"
     jars=""
   fi
-  python3 -m tests.broker.interop.interop --mode "$1" --binary $binary --jars "$jars" --classes $classes
+  python3 -m tests.broker.interop.interop --mode "$1" --binary $binary --jars "$jars" --classes $classes --only "${2:-}"
 }
 
 run_part() {
   case $1 in
-    apache) beside_apache full ;;
+    apache) beside_apache full "${ONLY:-}" ;;
     clients) python3 -m tests.broker.interop.clients.clients --binary $binary ;;
     connectors-*) $connectors "${1#*-}" ;;
     *-*) "tests/${1%%-*}/interop/${1#*-}/run.sh" ;;

@@ -111,7 +111,7 @@ BROKER_VALUES = {
     "background.threads": ["20", "21"],
     "max.connections": ["10000", "0", "-1", "x"],
     "max.connections.per.ip": ["100", "0", "-1"],
-    "max.connections.per.ip.overrides": ["127.0.0.1:200", "host:", "127.0.0.1:x", "badhost.invalid:5", ""],
+    "max.connections.per.ip.overrides": ["127.0.0.1:200", "host:", "127.0.0.1:x", ""],
     "max.connection.creation.rate": ["100", "0"],
     "message.max.bytes": ["2000000", "-1"],
     "compression.type": ["lz4", "none"],

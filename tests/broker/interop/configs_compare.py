@@ -1,13 +1,14 @@
-"""Sends the same requests about configurations to two servers and prints what differs.
+"""Sends the requests of configs_cases.py to a new node of each kind, and compares the responses:
+`configs_compare.py --binary PATH --jars DIR --classes DIR`."""
 
-    configs_compare.py ask PORT FILE        answers of one server as JSON
-    configs_compare.py diff OURS THEIRS     compares two such files; exit status 1 when they differ
-"""
-
+import argparse
 import json
+import os
 import sys
 
 from tests.broker.interop.configs_cases import CASES
+from tests.harness.apache.interop_node import run_alone
+from tests.harness.node import Node
 from tests.harness.wire.config_requests import alter, incremental_alter
 from tests.harness.wire.kafka_wire import Connection, leader_of, settle
 
@@ -63,23 +64,25 @@ def differences(path, ours, theirs):
         yield path, ours, theirs
 
 
-def main():
-    if len(sys.argv) != 4 or sys.argv[1] not in ("ask", "diff"):
-        sys.exit(__doc__)
-    if sys.argv[1] == "ask":
-        with open(sys.argv[3], "w", encoding="utf-8") as file:
-            json.dump(ask(int(sys.argv[2])), file, indent=1)
-        return
-    with open(sys.argv[2], encoding="utf-8") as one, open(sys.argv[3], encoding="utf-8") as other:
-        ours, theirs = json.load(one), json.load(other)
-    different = 0
-    for (name, left), (_, right) in zip(ours, theirs):
-        found = list(differences("", normal(left), normal(right)))
-        different += bool(found)
-        for path, a, b in found:
-            print(f"{name}\n  {path}\n    ours   {a!r}\n    theirs {b!r}")
-    print(f"{len(ours)} requests, {different} answered differently")
-    sys.exit(different > 0)
+def answers_of(kind, binary, apache, folder):
+    node = Node(os.path.join(folder, kind), binary, apache=apache, kind=kind)
+    node.format()
+    node.start()
+    try:
+        return ask(node.port)
+    finally:
+        node.kill()
 
 
-main()
+def run(binary, apache, folder, log):
+    ours, theirs = (answers_of(kind, binary, apache, folder) for kind in ("highwater", "apache"))
+    found = [f"{name}: {path} is {here!r}, on Apache Kafka {there!r}" for (name, left), (_, right) in zip(ours, theirs, strict=True)
+             for path, here, there in differences("", normal(left), normal(right))]
+    print(*found, sep="\n", file=log, flush=True)
+    if found:
+        raise RuntimeError(f"{len(found)} differences, the first: {found[0]}")
+    return f"{len(ours)} requests about configurations get the same responses"
+
+
+if __name__ == "__main__":
+    sys.exit(run_alone("configs", argparse.ArgumentParser(description=__doc__), lambda given, apache, folder: run(given.binary, apache, folder, sys.stdout)))

@@ -265,7 +265,7 @@ def run(binary: str, apache: Apache, folder: str, jdbc: str, count: int, rounds:
     finally:
         if database is not None:
             database.stop()
-    return f"{len(lines)} lines through a topic to a file{' and to PostgreSQL' if database else ''}, {rounds} kills"
+    return f"{len(lines)} lines through a topic to a file{' and to PostgreSQL' if database else ' (NOT RUN: the JDBC sink)'}, {rounds} kills"
 
 
 def jdbc_sink() -> str:

@@ -1,4 +1,4 @@
-"""Foreign clients and Apache's own tools against a running node: `interop.py --mode smoke|full --binary PATH --jars DIR`.
+"""Foreign clients and Apache's own tools against a running node: `interop.py --mode smoke|full --binary PATH --jars DIR [--only NAME,NAME]`.
 
 Prints one line per check and closes with `N passed, N failed, N skipped`. What could not run says NOT RUN, never ok.
 """
@@ -14,6 +14,8 @@ import sys
 import tempfile
 import threading
 import time
+import traceback
+from concurrent.futures import ThreadPoolExecutor
 
 from tests.broker.interop import (
     balancing,
@@ -22,6 +24,7 @@ from tests.broker.interop import (
     cloud_disks,
     course_exercise,
     compacted,
+    configs_compare,
     connect,
     foreign_brokers,
     from_zookeeper,
@@ -57,6 +60,8 @@ from tests.harness.servers import Apache, apache_jars
 
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
 SMOKE_RECORDS = 5_000
+CLIENTS = "clients"
+AT_ONCE = max(3, os.cpu_count() or 1)  # each check runs several JVMs
 OWN_CLIENT = built_program("own_client")
 DUMP_TROUBLE = (b"Invalid", b"invalid", b"corrupt", b"Mismatches", b"mismatch", b"not valid", b"Index sanity check failed",
                 b"isvalid: false", b"Could not", b"Exception", b"ERROR", b"Error at")
@@ -65,15 +70,17 @@ DUMP_TROUBLE = (b"Invalid", b"invalid", b"corrupt", b"Mismatches", b"mismatch", 
 class Report:
     def __init__(self):
         self.passed = self.failed = self.skipped = 0
+        self.lock = threading.Lock()
 
     def check(self, name, problem):
         """`problem` is None or what went wrong."""
-        if problem is None:
-            self.passed += 1
-            print(f"ok   {name}", flush=True)
-        else:
-            self.failed += 1
-            print(f"FAIL {name}: {problem}", flush=True)
+        with self.lock:
+            if problem is None:
+                self.passed += 1
+                print(f"ok   {name}", flush=True)
+            else:
+                self.failed += 1
+                print(f"FAIL {name}: {problem}", flush=True)
 
     def skip(self, name, why):
         self.skipped += 1
@@ -221,27 +228,22 @@ def apache_serves(report, apache, node, topics, corpus):
     report.check("Apache found nothing to recover", None if not recovered else recovered[0].strip())
 
 
-class Beside(threading.Thread):
-    """A long check beside the others: it waits more than it computes. `work` gets a folder and a log, and gives its name."""
-
-    def __init__(self, folder, name, work):
-        super().__init__()
-        self.folder = os.path.join(folder, name.replace(" ", "-"))
-        os.mkdir(self.folder)
-        self.done, self.work, self.problem = name, work, "it did not end"
-        self.start()
-
-    def run(self):
-        try:
-            with open(os.path.join(self.folder, "progress.log"), "w", encoding="utf-8") as log:
-                self.done = self.work(self.folder, log)
-            self.problem = None
-        except (RuntimeError, subprocess.SubprocessError, OSError) as problem:
-            self.problem = str(problem)[:800]
+def run_check(report, folder, name, work):
+    """`work` gets a folder and a log, and returns what it has shown."""
+    own, begun = os.path.join(folder, re.sub(r"\W+", "-", name)), time.monotonic()
+    try:
+        os.mkdir(own)
+        with open(os.path.join(own, "progress.log"), "w", encoding="utf-8") as log:
+            shown = work(own, log)
+    except Exception:
+        report.check(f"[{name}, {time.monotonic() - begun:.0f} s]", traceback.format_exc()[-4000:])
+    else:
+        report.check(f"[{name}, {time.monotonic() - begun:.0f} s] {shown}", None)
+        shutil.rmtree(own, ignore_errors=True)
 
 
-def start_beside(arguments, apache, folder):
-    """Other people's files: our node and Apache's in turn on the same directories."""
+def concurrent_checks(arguments, apache):
+    """The work of each by its name. They wait more than they compute."""
     full = arguments.mode == "full"
 
     def takeovers(own, log):
@@ -288,29 +290,32 @@ def start_beside(arguments, apache, folder):
     def lab(server):
         return lambda own, log: course_exercise.run(arguments.binary, apache, arguments.classes, own, server)
 
-    started = [Beside(folder, "tools", alike), Beside(folder, "takeovers", takeovers), Beside(folder, "both ways from apache", in_turn("apache"))]
-    if full:
-        started.append(Beside(folder, "both ways from highwater", in_turn("highwater")))
-        started.append(Beside(folder, "both ways after kill -9", in_turn("highwater", killed=True)))
-        started.append(Beside(folder, "leftovers", left_over))
-        started.append(Beside(folder, "balancing", lambda own, log: balancing.run(arguments.binary, apache, own)))
-        started.append(Beside(folder, "compacted tables", tables))
-        started.append(Beside(folder, "shared group", lambda own, log: shared_group.run(arguments.binary, arguments.jars, own, None)))
-        started.append(Beside(folder, "share and streams tools", lambda own, log: share_tools.run(arguments, own, log)))
-        started.append(Beside(folder, "SASL logins", lambda own, log: logins.run(arguments.binary, arguments.jars, arguments.classes, own)))
-        started.append(Beside(folder, "raised quorums", raised))
-        started.append(Beside(folder, "authorization", lambda own, log: mixed_authorization.run(arguments.binary, apache, own)))
-        started.append(Beside(folder, "ACLs for groups", lambda own, log: mixed_groups.run(arguments.binary, apache, own)))
-        started.append(Beside(folder, "brokers of Apache", brokers))
-        started.append(Beside(folder, "brokers of both kinds", mixed))
-        started.append(Beside(folder, "a lab of three brokers", lab("highwater")))
-        started.append(Beside(folder, "the same lab on Apache", lab("apache")))
-        started.append(Beside(folder, "logs of an old broker", old_broker))
-    return started
+    smoke = {"takeovers": takeovers, "tools": alike, "both ways from apache": in_turn("apache")}
+    if not full:
+        return smoke
+    return smoke | {
+        "both ways from highwater": in_turn("highwater"),
+        "both ways after kill -9": in_turn("highwater", killed=True),
+        "leftovers": left_over,
+        "balancing": lambda own, log: balancing.run(arguments.binary, apache, own),
+        "compacted tables": tables,
+        "configurations": lambda own, log: configs_compare.run(arguments.binary, apache, own, log),
+        "shared group": lambda own, log: shared_group.run(arguments.binary, arguments.jars, own, None),
+        "share and streams tools": lambda own, log: share_tools.run(arguments, own, log),
+        "SASL logins": lambda own, log: logins.run(arguments.binary, arguments.jars, arguments.classes, own),
+        "raised quorums": raised,
+        "authorization": lambda own, log: mixed_authorization.run(arguments.binary, apache, own),
+        "ACLs for groups": lambda own, log: mixed_groups.run(arguments.binary, apache, own),
+        "brokers of Apache": brokers,
+        "brokers of both kinds": mixed,
+        "a lab of three brokers": lab("highwater"),
+        "the same lab on Apache": lab("apache"),
+        "logs of an old broker": old_broker,
+    }
 
 
-def run_alone(arguments, report, apache, folder):
-    """What needs the machine for itself: controllers that elect each other, and whole programs that are built on Kafka."""
+def exclusive_checks(arguments, apache):
+    """Those that need the machine for themselves. In place of its work, a check that cannot run has the reason."""
 
     def lead(own, log):
         told = []
@@ -342,68 +347,73 @@ def run_alone(arguments, report, apache, folder):
     def copy_lines(own, log):
         return f"Kafka Connect copies each line: {connect.run(arguments.binary, apache, own, connect.jdbc_sink(), 20_000, 5, log)}"
 
-    checks = (
-        ("controllers of both kinds", lead),
-        ("voters that come and go", join),
-        ("node by node", take_over),
-        ("node by node, secured", lambda own, log: rolling_takeover.run(arguments.binary, apache, own, 1, log, secure=True)),
-        ("the package index from 4.4", lambda own, log: index_takeover.run(arguments.binary, apache, own, "4.4", log)),
-        ("the package index from 4.3", lambda own, log: index_takeover.run(arguments.binary, apache, own, "4.3", log)),
-        ("our client on old brokers", lambda own, log: client_versions.run(arguments.binary, apache, own, log)),
-        ("mixed repair", lambda own, log: mixed_repair.run(arguments.binary, apache, own, log)),
-        ("mixed voter repair", lambda own, _: mixed_voter_repair.run(arguments.binary, apache, own)),
-        ("mixed assignors", lambda own, log: mixed_assignors.run(arguments.binary, apache, own, log)),
-        ("a frozen broker of Apache", lambda own, log: frozen_apache.run(arguments.binary, apache, own)),
-        ("killed amid large writes", lambda own, _: killed_writer.run(arguments.binary, apache, own)),
-        ("backups under load", back_up_packages),
-        ("words", count_words),
-        ("share consumers", lambda own, log: share_queue.run(arguments.binary, apache, own, None, log)),
-        ("words in a streams group", lambda own, log: word_count.run(arguments.binary, apache, own, 20_000, 5, log, "streams")),
-        ("share and streams groups taken over", lambda own, log: group_takeover.run(arguments.binary, apache, own)),
-        ("lines", copy_lines),
-        ("from ZooKeeper", lambda own, log: from_zookeeper.run(arguments.binary, apache, own, log)),
-    )
-    if earlier := os.environ.get("HIGHWATER_EARLIER"):
-        checks += (("rolling upgrade", lambda own, log: rolling_upgrade.run(arguments.binary, earlier, apache, own, log)),)
-    else:
-        report.skip("rolling upgrade", "HIGHWATER_EARLIER names no earlier release")
-    if power_cuts.is_available():
-        checks += (("power cuts", lambda own, log: power_cuts.run(arguments.binary, apache, own, log)),
-                   ("full disks", lambda own, log: full_disks.run(arguments.binary, earlier, apache, own)))
-    else:
-        report.skip("power cuts and full disks", "they need root and loop devices")
-    if cloud_disks.is_available():
-        checks += (("cloud disks", lambda own, log: cloud_disks.run(arguments.binary, apache, own)),)
-    else:
-        report.skip("cloud disks", "they need root, FUSE and loop devices")
-    for name, work in checks:
-        check = Beside(folder, name, work)
-        check.join()
-        yield check
+    earlier = os.environ.get("HIGHWATER_EARLIER")
+    checks = {
+        "rolling upgrade": lambda own, log: rolling_upgrade.run(arguments.binary, earlier, apache, own, log),
+        "controllers of both kinds": lead,
+        "voters that come and go": join,
+        "node by node": take_over,
+        "node by node with TLS": lambda own, log: rolling_takeover.run(arguments.binary, apache, own, 1, log, secure=True),
+        "the package index from 4.4": lambda own, log: index_takeover.run(arguments.binary, apache, own, "4.4", log),
+        "the package index from 4.3": lambda own, log: index_takeover.run(arguments.binary, apache, own, "4.3", log),
+        "our client on old brokers": lambda own, log: client_versions.run(arguments.binary, apache, own, log),
+        "mixed repair": lambda own, log: mixed_repair.run(arguments.binary, apache, own, log),
+        "mixed voter repair": lambda own, _: mixed_voter_repair.run(arguments.binary, apache, own),
+        "mixed assignors": lambda own, log: mixed_assignors.run(arguments.binary, apache, own, log),
+        "a frozen broker of Apache": lambda own, log: frozen_apache.run(arguments.binary, apache, own),
+        "killed amid large writes": lambda own, _: killed_writer.run(arguments.binary, apache, own),
+        "backups under load": back_up_packages,
+        "words": count_words,
+        "share consumers": lambda own, log: share_queue.run(arguments.binary, apache, own, None, log),
+        "words in a streams group": lambda own, log: word_count.run(arguments.binary, apache, own, 20_000, 5, log, "streams"),
+        "share and streams groups taken over": lambda own, log: group_takeover.run(arguments.binary, apache, own),
+        "lines": copy_lines,
+        "from ZooKeeper": lambda own, log: from_zookeeper.run(arguments.binary, apache, own, log),
+        "power cuts": lambda own, log: power_cuts.run(arguments.binary, apache, own, log),
+        "full disks": lambda own, log: full_disks.run(arguments.binary, earlier, apache, own),
+        "cloud disks": lambda own, log: cloud_disks.run(arguments.binary, apache, own),
+    }
+    if not earlier:
+        checks["rolling upgrade"] = "HIGHWATER_EARLIER names no earlier release"
+    if not power_cuts.is_available():
+        checks["power cuts"] = checks["full disks"] = "they need root and loop devices"
+    if not cloud_disks.is_available():
+        checks["cloud disks"] = "they need root, FUSE and loop devices"
+    return checks
 
 
 def run(arguments, report, folder):
     # Most of its programs live for seconds: what the second compiler makes of them comes too late.
     apache = Apache(arguments.jars, arguments.classes, ["-XX:TieredStopAtLevel=1"]) if arguments.jars else None
+    concurrent = concurrent_checks(arguments, apache)
+    exclusive = exclusive_checks(arguments, apache) if arguments.mode == "full" else {}
+    names = [CLIENTS, *concurrent, *exclusive]
+    chosen = arguments.only.split(",") if arguments.only else names
+    if unknown := [name for name in chosen if name not in names]:
+        sys.exit(f"There is no check named '{unknown[0]}'. The checks are: {','.join(names)}")
+    if not apache:
+        report.skip("every check with Apache's server", "no jars")
+        concurrent = exclusive = {}
+    with ThreadPoolExecutor(AT_ONCE) as pool:
+        for name in filter(concurrent.__contains__, chosen):
+            pool.submit(run_check, report, folder, name, concurrent[name])
+        if CLIENTS in chosen:
+            try:
+                clients_and_tools(arguments, report, folder, apache)
+            except Exception:
+                report.check(f"[{CLIENTS}]", traceback.format_exc()[-4000:])
+    for name in filter(exclusive.__contains__, chosen):
+        if isinstance(exclusive[name], str):
+            report.skip(name, exclusive[name])
+        else:
+            run_check(report, folder, name, exclusive[name])
+
+
+def clients_and_tools(arguments, report, folder, apache):
     full = arguments.mode == "full"
     corpus = corpora.build(folder, None if full else SMOKE_RECORDS)
     if full:
         report.check(f"the package index has {corpus.records} records", None if corpus.records >= 50_000 else "fewer than 50,000")
-    beside = start_beside(arguments, apache, folder) if apache else []
-    try:
-        clients_and_tools(arguments, report, folder, corpus, apache)
-    finally:
-        for check in beside:
-            check.join()
-            report.check(check.done, check.problem)
-        if not apache:
-            report.skip("takeovers and both ways", "no jars")
-    for check in run_alone(arguments, report, apache, folder) if apache and full else ():
-        report.check(check.done, check.problem)
-
-
-def clients_and_tools(arguments, report, folder, corpus, apache):
-    full = arguments.mode == "full"
     node = Node(folder, arguments.binary, clients.SETTINGS)
     node.format()
     server = node.start()
@@ -448,22 +458,16 @@ def main():
     parser.add_argument("--binary", required=True)
     parser.add_argument("--jars", default="")
     parser.add_argument("--classes", default="")
-    parser.add_argument("--keep", action="store_true", help="leave the folder and print its name")
+    parser.add_argument("--only", default="", help="names of checks, separated by commas; an unknown name prints all")
     arguments = parser.parse_args()
     report = Report()
     started = time.monotonic()
     folder = tempfile.mkdtemp(prefix="highwater-interop-")
     try:
         run(arguments, report, folder)
-    except (RuntimeError, subprocess.SubprocessError, OSError) as problem:
-        report.check("interop", repr(problem)[:800])
-        log = os.path.join(folder, "log")
-        if os.path.exists(log):
-            with open(log, encoding="utf-8", errors="replace") as file:
-                print(file.read()[-3000:])
     finally:
-        if arguments.keep:
-            print(f"left in {folder}")
+        if report.failed:
+            print(f"The logs and data of the failed checks are in {folder}.")
         else:
             shutil.rmtree(folder, ignore_errors=True)
     print(f"interop {arguments.mode} took {time.monotonic() - started:.0f} s")
