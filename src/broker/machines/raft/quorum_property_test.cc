@@ -7,7 +7,6 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <queue>
 #include <set>
 #include <string>
 #include <vector>
@@ -40,11 +39,10 @@ class Quorum {
 
   void run_for(std::int64_t ms) {
     const Instant end = after(now_, ms);
-    while (!events_.empty() && events_.top().at <= end) {
-      Event event = events_.top();
-      events_.pop();
-      now_ = event.at;
-      event.run();
+    while (!events_.empty() && events_.begin()->first <= end) {
+      const auto event = events_.extract(events_.begin());
+      now_ = event.key();
+      event.mapped()();
     }
     now_ = end;
   }
@@ -54,7 +52,8 @@ class Quorum {
     if (node.raft == nullptr) return;
     node.raft.reset();
     ++node.life;
-    node.log.resize(node.durable);
+    node.timer = Instant::never();
+    node.cut(node.durable);
   }
   void start(std::size_t id) {
     Node& node = nodes_[id];
@@ -101,7 +100,7 @@ class Quorum {
     };
     if (id < first_voters_.size() || std::ranges::any_of(nodes_, votes_on)) return;
     crash(id);
-    nodes_[id].log.clear();
+    nodes_[id].cut(0);
     nodes_[id].durable = 0;
     nodes_[id].election = {};
     nodes_[id].key.directory = Uuid::from_halves(random_.next(), id + 1);
@@ -137,15 +136,16 @@ class Quorum {
     bool is_cut = false;
     Epoch led = 0;  // its first record is in the log
     std::vector<Entry> log;
+    std::size_t checked = 0;           // entries that were compared with the committed ones
+    Instant timer = Instant::never();  // the earliest that is set
     // On the disk:
     std::size_t durable = 0;
     ElectionState election;
-  };
-  struct Event {
-    Instant at;
-    std::uint64_t number;
-    std::function<void()> run;
-    bool operator<(const Event& other) const { return at != other.at ? other.at < at : other.number < number; }
+
+    void cut(std::size_t end) {
+      log.resize(end);
+      checked = std::min(checked, end);
+    }
   };
 
   Voter voter(std::size_t id) const { return {nodes_[id].key, {}, 0, 1}; }
@@ -165,7 +165,7 @@ class Quorum {
   static LogEnd end_of(const Node& node) {
     return {static_cast<Offset>(node.log.size()), node.log.empty() ? 0 : node.log.back().epoch};
   }
-  void at(Instant when, std::function<void()> run) { events_.push({when, ++last_event_, std::move(run)}); }
+  void at(Instant when, std::function<void()> run) { events_.emplace(when, std::move(run)); }
   // On that node, if it lives on until then.
   void on(std::size_t id, std::int64_t ms, std::function<void(Raft&)> run) {
     at(after(now_, ms), [this, id, life = nodes_[id].life, run = std::move(run)] {
@@ -202,13 +202,20 @@ class Quorum {
       if (!output.to_persist.has_value()) break;
       node.raft->on_persisted(*output.to_persist, now_);
     }
-    const Instant due = node.raft->next_deadline();
-    if (due != Instant::never())
-      at(std::max(due, now_), [this, id, life = node.life] {
-        if (nodes_[id].life != life || nodes_[id].raft == nullptr || now_ < nodes_[id].raft->next_deadline()) return;
-        nodes_[id].raft->tick(now_);
-        pump(id);
-      });
+    set_timer(id);
+  }
+  void set_timer(std::size_t id) {
+    Node& node = nodes_[id];
+    const Instant due = std::max(node.raft->next_deadline(), now_);
+    if (node.timer <= due) return;
+    node.timer = due;
+    at(due, [this, id, &node] {
+      if (node.timer != now_) return;
+      node.timer = Instant::never();
+      if (now_ < node.raft->next_deadline()) return set_timer(id);
+      node.raft->tick(now_);
+      pump(id);
+    });
   }
 
   void ask_vote(std::size_t id, const VoteAsk& ask) {
@@ -310,7 +317,7 @@ class Quorum {
       case Raft::Step::cut: {
         std::size_t end = std::min(node.log.size(), static_cast<std::size_t>(verdict->to.offset));
         while (end > 0 && node.log[end - 1].epoch > verdict->to.epoch) --end;
-        node.log.resize(end);
+        node.cut(end);
         break;
       }
       case Raft::Step::look_for_leader:
@@ -325,9 +332,9 @@ class Quorum {
   }
 
   void check(std::size_t id) {
-    const Node& node = nodes_[id];
+    Node& node = nodes_[id];
     const auto end = std::min<std::size_t>(static_cast<std::size_t>(node.raft->committed()), node.log.size());
-    for (std::size_t at = 0; at < end; ++at) {
+    for (std::size_t& at = node.checked; at < end; ++at) {
       if (at == committed_.size()) committed_.push_back(node.log[at]);
       if (!(committed_[at] == node.log[at])) violations_.insert("what was committed is another record elsewhere");
     }
@@ -336,8 +343,7 @@ class Quorum {
   Random random_;
   Voters first_voters_;
   std::vector<Node> nodes_;
-  std::priority_queue<Event> events_;
-  std::uint64_t last_event_ = 0;
+  std::multimap<Instant, std::function<void()>> events_;
   std::uint64_t last_value_ = 0;
   std::size_t changes_ = 0;
   Instant now_;
