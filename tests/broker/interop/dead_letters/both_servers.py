@@ -13,6 +13,7 @@ from tests.harness.apache.interop_node import run_alone
 from tests.harness.clusters import CONTROLLER, Cluster, placement_of
 from tests.harness.servers import Apache, free_port
 from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import Connection
 
 
 def secure(cluster: Cluster) -> None:
@@ -62,6 +63,8 @@ def run(binary: str, apache: Apache, folder: str) -> str:
             reject_one(client, "local")
             client.finish("local", [Letter(1, 7)])
             cluster.start([2])
+            with Connection(cluster.nodes[1].port) as connection:
+                until(PATIENCE, "the registration of broker 2", lambda: len(connection.metadata([])[0]) == 2)
             for source, target in ((1, 2), (2, 1)):
                 name = f"from-{source}"
                 client("topic", f"dlq.{name}", target, ENABLED)
