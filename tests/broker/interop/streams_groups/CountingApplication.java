@@ -1,3 +1,4 @@
+import java.io.File;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -25,6 +26,7 @@ import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.errors.GroupIdNotFoundException;
 import org.apache.kafka.common.serialization.Serdes;
 import org.apache.kafka.common.serialization.StringSerializer;
+import org.apache.kafka.common.utils.Utils;
 import org.apache.kafka.streams.CloseOptions;
 import org.apache.kafka.streams.CloseOptions.GroupMembershipOperation;
 import org.apache.kafka.streams.KafkaStreams;
@@ -81,6 +83,14 @@ abstract class CountingApplication implements AutoCloseable {
 
     void stop(String name, GroupMembershipOperation how) {
         instances.remove(name).close(CloseOptions.groupMembershipOperation(how).withTimeout(PATIENCE));
+    }
+
+    void deleteStateExcept(String name, Set<Integer> tasks) throws Exception {
+        for (int task = 0; task < PARTITIONS; task++) {
+            if (!tasks.contains(task)) {
+                Utils.delete(new File(folder + "/" + name + "/" + id + "/0_" + task));
+            }
+        }
     }
 
     /** Writes to every partition, and waits until each count includes exactly what was ever written. */

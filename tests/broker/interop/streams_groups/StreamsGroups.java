@@ -27,7 +27,7 @@ public final class StreamsGroups extends CountingApplication {
                 switch (scenario) {
                     case "static" -> app.staticMembers();
                     case "standby" -> app.standbys();
-                    case "restart" -> app.restart();
+                    case "restart" -> app.restart(isHighwater);
                     case "tags" -> app.tags(isHighwater);
                     case "warmup" -> app.warmup(isHighwater);
                     default -> throw new IllegalArgumentException(scenario);
@@ -103,7 +103,7 @@ public final class StreamsGroups extends CountingApplication {
     }
 
     /** After a stop of all instances, tasks return to the state on disk. */
-    private void restart() throws Exception {
+    private void restart(boolean isHighwater) throws Exception {
         List<String> names = List.of("a", "b", "c");
         names.forEach(this::start);
         StreamsGroupDescription before = awaitBalance(0);
@@ -113,6 +113,12 @@ public final class StreamsGroups extends CountingApplication {
         configure("streams.initial.rebalance.delay.ms", "10000");
         names.forEach(name -> stop(name, GroupMembershipOperation.LEAVE_GROUP));
         awaitGroup("an empty group", group -> group.groupState() == GroupState.EMPTY && group.targetAssignmentEpoch() == group.groupEpoch());
+        // An instance has empty state for a task that it had briefly. Apache Kafka may prefer that to the full state.
+        if (!isHighwater) {
+            for (String name : names) {
+                deleteStateExcept(name, active(member(before, name)));
+            }
+        }
         names.forEach(this::start);
         StreamsGroupDescription after = awaitBalance(0);
         for (String name : names) {
