@@ -1,11 +1,14 @@
 """Sends the Debian package index with librdkafka's defaults through a filter, left joins, counts and a top-N. While it is arriving, pull
-queries with GROUP BY must equal DuckDB on what was sent up to three seconds before. With two servers, one is also killed and restarted."""
+queries with GROUP BY must come to equal DuckDB on what was sent. With two servers, one is also killed and restarted.
+
+The input gets at most three seconds ahead of the answers, so the test does not depend on the machine's speed. From there on it alternately
+pauses and slows down: an answer may wait neither for later records nor for a pause."""
 
 import argparse
 import itertools
 import json
 import signal
-import sys
+import statistics
 import threading
 import time
 from collections.abc import Iterator
@@ -24,9 +27,8 @@ downloads.make_importable("confluent-kafka")
 import duckdb  # noqa: E402
 from confluent_kafka import Producer  # noqa: E402
 
-DELAY_SECONDS, TICK_SECONDS = 3, 0.2
-# While answers are later than this, the input pauses, because an overloaded machine would never catch up.
-MAX_LATE_SECONDS = 15
+TICK_SECONDS, LEAD_TICKS, CHECK_TICKS = 0.2, 15, 3
+SLOW_SIZE = 10  # packages in a tick
 SOURCES = {"packages": "name VARCHAR, tick BIGINT, section VARCHAR, bytes BIGINT", "homepages": "name VARCHAR, host VARCHAR",
            "installs": "name VARCHAR, kibibytes BIGINT"}
 # Every package is installed, so no row has to wait for the window of that join.
@@ -63,15 +65,17 @@ class Feed(threading.Thread):
     def __init__(self, bootstrap: str, rate: int) -> None:
         super().__init__(daemon=True)
         self.producer, self.size = Producer({"bootstrap.servers": bootstrap}), int(rate * TICK_SECONDS)
-        self.stopped, self.errors, self.is_paused = threading.Event(), [], False
+        self.stopped, self.errors = threading.Event(), []
+        self.limit = (LEAD_TICKS, 0)  # the last full tick, and the size of later ones
         self.ticks: list[tuple[float, dict[str, list[dict]]]] = []  # when its first record was sent, and its rows by topic
 
     def run(self) -> None:
         index = endless_index()
         while not self.stopped.wait(TICK_SECONDS):
-            if self.is_paused:
+            last_full, later_size = self.limit
+            packages = list(itertools.islice(index, self.size if len(self.ticks) <= last_full else later_size))
+            if not packages:
                 continue
-            packages = list(itertools.islice(index, self.size))
             rows = {topic: [each[topic] for each in packages if topic in each] for topic in SOURCES}
             rows["packages"] = [row | {"tick": len(self.ticks)} for row in rows["packages"]]
             self.send(rows, "homepages")  # a lookup finds only what has arrived
@@ -86,18 +90,13 @@ class Feed(threading.Thread):
                 self.producer.produce(topic, json.dumps(row), row["name"], on_delivery=lambda error, _: error and self.errors.append(error))
         self.producer.flush()
 
-    def last_due_tick(self) -> int:
-        due = time.monotonic() - DELAY_SECONDS
-        return sum(begun <= due for begun, _ in self.ticks) - 1
-
 
 class Checker:
     def __init__(self, feed: Feed) -> None:
         self.feed, self.database = feed, duckdb.connect(config={"threads": 1})
         self.loaded = 0  # ticks in DuckDB
         self.confirmed = -1  # the last tick whose results were right
-        self.next_tick = 2  # the least one for the next check
-        self.delays: list[float] = []  # beyond DELAY_SECONDS; 0 if the first answers were right
+        self.delays: list[float] = []  # from the start of each checked tick to its right answers
         for topic, columns in SOURCES.items():
             self.database.execute(f"CREATE TABLE {topic} ({columns})")
         for name, select in VIEWS.items():
@@ -118,26 +117,22 @@ class Checker:
         assert all(response.status in (200, 503) for response in responses), responses
         return [list(map(json.loads, each.text.splitlines()[1:])) if each.status == 200 else None for each in responses]
 
-    def check(self, server: Service) -> float:
-        """Returns how late the right answers were."""
-        until(PATIENCE, "more input", lambda: self.feed.last_due_tick() >= self.next_tick)
-        tick, begun, delay = self.feed.last_due_tick(), time.monotonic(), 0.0
-        actual, expected = self.answers(server, tick), self.expected(tick)
+    def check(self, server: Service, later_size: int) -> None:
+        tick = max(self.confirmed, len(self.feed.ticks) - 1 - LEAD_TICKS) + CHECK_TICKS
+        self.feed.limit = (tick + LEAD_TICKS, later_size)
+        until(PATIENCE, "more input", lambda: len(self.feed.ticks) > tick)
+        expected, deadline = self.expected(tick), time.monotonic() + PATIENCE
         assert all(expected), "a query has no rows"
-        while actual != expected:
-            time.sleep(0.2)
-            delay = time.monotonic() - begun
-            self.feed.is_paused = delay > MAX_LATE_SECONDS
-            assert delay < PATIENCE, f"up to tick {tick}: {actual} instead of {expected}"
-            actual = self.answers(server, tick)
-        self.confirmed, self.next_tick = tick, len(self.feed.ticks) if self.feed.is_paused else tick + 3
-        self.feed.is_paused = False
-        return delay
+        while (actual := self.answers(server, tick)) != expected:
+            assert time.monotonic() < deadline, f"up to tick {tick}, with later ticks of {later_size}: {actual} instead of {expected}"
+            time.sleep(TICK_SECONDS)
+        self.confirmed = tick
+        self.delays.append(time.monotonic() - self.feed.ticks[tick][0])
 
     def observe(self, servers: list[Service], checks: int) -> None:
-        """Begins when the servers have caught up."""
-        until(PATIENCE, "timely answers", lambda: self.check(servers[0]) == 0)
-        self.delays += [self.check(servers[number % len(servers)]) for number in range(checks)]
+        for _, (later_size, server) in zip(range(checks), itertools.cycle(itertools.product((0, SLOW_SIZE), servers))):
+            self.check(server, later_size)
+        self.feed.limit = (len(self.feed.ticks) + LEAD_TICKS, SLOW_SIZE)  # input also arrives while a server is killed or starts
 
     def check_old_rows(self, server: Service) -> None:
         """While partitions move, an answer is whole or refused."""
@@ -168,7 +163,7 @@ def await_shared_tasks(servers: list[Service]) -> None:
                   lambda on=server, name=query["id"]: execute(on, f"EXPLAIN {name};")[0]["queryDescription"]["tasksMetadata"])
 
 
-def run(binary: str, count: int, rate: int, checks: int) -> bool:
+def run(binary: str, count: int, rate: int, checks: int) -> None:
     # After a crash, the default guarantee would count records twice.
     settings = EXACTLY_ONCE | SHORT_SESSIONS if count > 1 else {}
     with Platform(binary, BROKER) as platform:
@@ -192,15 +187,11 @@ def run(binary: str, count: int, rate: int, checks: int) -> bool:
             feed.stopped.set()
             feed.join(PATIENCE)
     assert not feed.errors, feed.errors
-    # Every answer has become right. A busy machine may pause a server, so some may be late.
-    timely = checker.delays.count(0)
-    passes = 2 * timely > len(checker.delays)
-    print(f"{'PASS' if passes else 'FAIL'}: {count} server(s), {len(feed.ticks) * feed.size} packages; {timely} of {len(checker.delays)} "
-          f"checks were right after {DELAY_SECONDS} s, and all after {DELAY_SECONDS + max(checker.delays):.1f} s", flush=True)
-    return passes
+    print(f"PASS: {count} server(s), {sum(len(rows['packages']) for _, rows in feed.ticks)} packages; half of {len(checker.delays)} checks "
+          f"were right after {statistics.median(checker.delays):.1f} s, and all after {max(checker.delays):.1f} s", flush=True)
 
 
-def main() -> int:
+def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--binary", default=BINARY)
     parser.add_argument("--servers", type=int, nargs="+", default=[1, 2], help="a run for each")
@@ -208,9 +199,9 @@ def main() -> int:
     parser.add_argument("--checks", type=int, default=50)
     options = parser.parse_args()
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that the servers are stopped
-    results = [run(options.binary, count, options.rate, options.checks) for count in options.servers]
-    return int(not all(results))
+    for count in options.servers:
+        run(options.binary, count, options.rate, options.checks)
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()
