@@ -92,14 +92,15 @@ class MirrorCopyTest(unittest.TestCase):
         mirror.wait("still being promoted", lambda report: report["state"] == "promoted")
 
     def test_topics_partitions_settings_and_acls_follow_the_source(self) -> None:
-        self.source.create("grow", settings={"segment.ms": "7000", "min.insync.replicas": "1"})
+        self.source.create("grow", settings={"segment.ms": "7000", "min.insync.replicas": "1", "highwater.continues": "original 0"})
         acls = [Right(operation, Kind.TOPIC, "gr").acl("*", pattern=PREFIXED) for operation in (Op.ALL, Op.WRITE)]
         create_acls(self.speaker(self.source), [*acls, Right(Op.ALL, Kind.TOPIC, "unrelated").acl("*")])
         create_acls(self.speaker(self.target), acls[:1])
         mirror = self.mirror("grow", {"sync.topic.acls.enabled": True})
         report = mirror.wait("the ACL", lambda report: report["acls"]["copied"] == 2)
-        self.assertEqual(list(report["topics"][0]["skipped_settings"]), ["min.insync.replicas"])
+        self.assertEqual(list(report["topics"][0]["skipped_settings"]), ["highwater.continues", "min.insync.replicas"])
         settings = self.target.settings("grow")
+        self.assertNotIn("highwater.continues", settings)
         self.assertEqual((settings["segment.ms"], settings["retention.ms"]), ("7000", "-1"))
 
         self.source.create("grow-later")

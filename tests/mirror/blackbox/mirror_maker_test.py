@@ -67,7 +67,7 @@ class Records(TwoSites):
     broker = {"group.min.session.timeout.ms": 2000}
 
     def test_records_partitions_settings_and_heartbeats_follow_in_both_directions(self):
-        self.a.create(self.topic, 3, "retention.ms=123456789", "min.insync.replicas=1", "cleanup.policy=compact,delete")
+        self.a.create(self.topic, 3, "retention.ms=123456789", "min.insync.replicas=1", "cleanup.policy=compact,delete", "highwater.continues=original 0")
         produce(self.a.bootstrap, self.topic, [f"k{n}:{'v' * n}" for n in range(200)], "-K:", "-Z", "-H", "h=1", "-H", "none", "-z", "zstd")
         process = self.start({"tasks.max": 2, f"B->{self.alias}.enabled": "true", "emit.heartbeats.enabled": "true", "topics": f".*{self.topic}.*"})
 
