@@ -1,6 +1,7 @@
 #include <fmt/core.h>
 
 #include "connect/connectors/postgres/catalog/tables.h"
+#include "connect/connectors/postgres/source/log_end.h"
 #include "connect/connectors/postgres/source/position.h"
 #include "connect/connectors/postgres/source/publication.h"
 #include "connect/connectors/postgres/source/visibility.h"
@@ -9,12 +10,6 @@
 
 namespace highwater::connect::verify {
 namespace {
-
-// Every visible transaction has committed before this position. The log may end within a record, which a stream cannot
-// pass, so the query takes a transaction id: its own commit record then follows.
-constexpr char log_end_query[] =
-    "SELECT CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() "
-    "WHEN txid_current() > 0 THEN pg_current_wal_insert_lsn() END - '0/0'";
 
 class PostgresCapture final : public CaptureSource {
  public:
@@ -37,10 +32,8 @@ class PostgresCapture final : public CaptureSource {
   }
 
   TaskResult<> mark(const SourceTable& /*table*/) override {
-    HW_ASSIGN(const postgres::Rows rows, database_->with_connection([](postgres::Connection& connection) {
-      return connection.query(log_end_query);
-    }));
-    mark_ = rows.integer(0, 0);
+    HW_ASSIGN(mark_, database_->with_connection(
+                         [](postgres::Connection& connection) { return postgres_source::LogEnd().read(connection); }));
     return {};
   }
 

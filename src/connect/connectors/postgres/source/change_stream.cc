@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "common/foundation/base/try.h"
+#include "connect/connectors/postgres/source/log_end.h"
 
 namespace highwater::connect::postgres_source {
 namespace {
@@ -48,6 +49,11 @@ TaskResult<ChangeStream> ChangeStream::start(Replication replication, Position p
   if (!position.last || position.last->publication != options.publication)
     position.last = {.commit = position.lsn, .publication = options.publication};
   const ReplayCheck replay(position, confirmed);
+  Lsn repeats_end = replication.server.log_end;
+  // A snapshot may have seen commits beyond the flushed log.
+  if (incremental.repeats().is_open()) {
+    HW_ASSIGN(repeats_end, LogEnd().read(replication.connection));
+  }
   HW_TRY(replication.connection.execute(
       fmt::format("START_REPLICATION SLOT {} LOGICAL {} (proto_version '1', publication_names {})",
                   postgres::quote_name(options.slot), format_lsn(replay.start()),
@@ -55,7 +61,7 @@ TaskResult<ChangeStream> ChangeStream::start(Replication replication, Position p
   context.log().info("Reading the replication slot {} from {}", options.slot, format_lsn(position.lsn));
   incremental.on_new_stream(*position.last);
   ChangeStream stream(std::move(replication.connection), position, replay, incremental, options, gaps, context);
-  stream.repeats_end_ = replication.server.log_end;
+  stream.repeats_end_ = repeats_end;
   return stream;
 }
 

@@ -13,8 +13,7 @@ namespace {
 
 constexpr std::size_t max_streamed_ids = 1 << 16;
 constexpr Milliseconds retry_delay{100};
-// The log may end within a record, which the stream cannot pass. Given the prerequisites, an early chunk is valid too.
-constexpr Milliseconds longest_standstill{1000};
+constexpr Milliseconds lock_retry_delay{1000};
 // As SnapshotProgress::definition, it tells the next task that the read cannot be continued.
 constexpr std::string_view whole_read_mark = "whole";
 
@@ -110,6 +109,7 @@ void IncrementalSnapshot::suspend() {
   chunk_.reset();
   whole_.reset();
   prerequisites_.reset();
+  log_end_ = {};
 }
 
 void IncrementalSnapshot::forget_transactions() {
@@ -134,17 +134,17 @@ bool IncrementalSnapshot::sees_streamed(const Visibility& visibility) {
 }
 
 Clock::time_point IncrementalSnapshot::due() const {
-  if (whole_) return {};
-  const bool waits_for_stream = prerequisites_ && reached_ < prerequisites_->lsn;
+  if (whole_ && (!whole_->has_all_rows() || blocks_stream())) return {};
+  const bool waits_for_stream = chunk_ || whole_ || (prerequisites_ && reached_ < prerequisites_->lsn);
   return queue_.has_work() && !waits_for_stream ? due_ : Clock::time_point::max();
 }
 
 TaskResult<> IncrementalSnapshot::advance(Lsn lsn, std::vector<Record>& records) {
-  if (std::exchange(reached_, lsn) != lsn && chunk_) due_ = Clock::now() + longest_standstill;
+  reached_ = lsn;
   points_.pass(lsn);
   if (!chunk_ && !whole_ && queue_.has_work() && Clock::now() >= due()) HW_TRY(read_next(records));
   if (whole_) return continue_whole_read(records);
-  if (chunk_ && (lsn >= chunk_->lsn || Clock::now() >= due_)) deliver(records);
+  if (chunk_ && lsn >= read_end_) deliver(records);
   return {};
 }
 
@@ -174,7 +174,6 @@ TaskResult<> IncrementalSnapshot::read_next(std::vector<Record>& records) {
   capture::mark_repair(request, chunk.records);
   if (marks_.is_due()) begin_replacement(scan_->table(), records);
   chunk_ = std::move(chunk);
-  due_ = Clock::now() + longest_standstill;
   return {};
 }
 
@@ -194,8 +193,8 @@ TaskResult<IncrementalSnapshot::Wait> IncrementalSnapshot::try_read(Chunk& chunk
   const CapturedTable& captured = scan_->captured();
   const postgres_catalog::TableId named(quoted_name(captured.relation));
   HW_ASSIGN(const postgres::Rows begun,
-            connection_->query(
-                fmt::format(begin_chunk, captured.source(), Visibility::expression, log_end_expression, named.sql())));
+            connection_->query(fmt::format(begin_chunk, captured.source(), Visibility::expression,
+                                           visible_end_expression, named.sql())));
   chunk.visibility = Visibility(begun.text(0, 0));
   chunk.lsn = begun.integer(0, 1);
   Wait reason = Wait::next_attempt;
@@ -206,6 +205,9 @@ TaskResult<IncrementalSnapshot::Wait> IncrementalSnapshot::try_read(Chunk& chunk
     prerequisites_.reset();
   }
   HW_TRY(connection_->execute("COMMIT"));
+  if (reason == Wait::none) {
+    HW_ASSIGN(read_end_, log_end_.read(*connection_));
+  }
   return reason;
 }
 
@@ -213,8 +215,8 @@ TaskResult<IncrementalSnapshot::Wait> IncrementalSnapshot::check_prerequisites()
   if (!prerequisites_ || !prerequisites_->writers.empty()) {
     HW_ASSIGN(std::set<std::string> writers, postgres_catalog::list_writers(*connection_, scan_->captured().ids()));
     if (!prerequisites_) {
-      HW_ASSIGN(const postgres::Rows end, connection_->query(fmt::format("SELECT {}", log_end_expression)));
-      prerequisites_ = {end.integer(0, 0), writers};
+      HW_ASSIGN(const Lsn end, log_end_.read(*connection_));
+      prerequisites_ = {end, writers};
     }
     std::erase_if(prerequisites_->writers, [&](const std::string& id) { return !writers.contains(id); });
   }
@@ -253,7 +255,7 @@ void IncrementalSnapshot::wait(Wait reason) {
       cause.empty() ? queue_.refusal
                     : fmt::format("The incremental snapshot of {} waits for {}", queue_.requests.front().table, cause));
   if (reason != Wait::none && reason != Wait::stream)
-    due_ = Clock::now() + (reason == Wait::lock ? longest_standstill : retry_delay);
+    due_ = Clock::now() + (reason == Wait::lock ? lock_retry_delay : retry_delay);
 }
 
 TaskResult<> IncrementalSnapshot::reject(std::span<const std::string> bad_rows) {
@@ -335,7 +337,8 @@ void IncrementalSnapshot::begin_replacement(const Table& table, std::vector<Reco
 
 TaskResult<> IncrementalSnapshot::continue_whole_read(std::vector<Record>& records) {
   std::vector<std::string> bad_rows;
-  const TaskResult<bool> is_complete = whole_->read(records, bad_rows);
+  const TaskResult<bool> is_complete =
+      whole_->read(records, bad_rows, MayEnd{reached_ >= read_end_ || blocks_stream()});
   if (!is_complete) return on_failure(is_complete.error());
   if (const TaskResult<> rejected = reject(bad_rows); !rejected) return on_failure(rejected.error());
   if (whole_->table().has_loss()) gaps_.on_unsent(whole_->table().full_name(), whole_->take_loss());

@@ -3,7 +3,7 @@
 //
 // A chunk is valid if its query saw every transaction that is delivered before it. So it is read again if it missed a
 // streamed one, and it is delivered before the first one that it does not see. Until then it waits for the stream to
-// reach the time of the query, so that no older change follows its rows.
+// reach the end of the query, so that no older change follows its rows, and no crash of the server undoes them.
 #pragma once
 
 #include <cstdint>
@@ -18,16 +18,13 @@
 #include "connect/connectors/capture/repeats.h"
 #include "connect/connectors/capture/reread_marks.h"
 #include "connect/connectors/postgres/source/chunk_scan.h"
+#include "connect/connectors/postgres/source/log_end.h"
 #include "connect/connectors/postgres/source/position.h"
 #include "connect/connectors/postgres/source/whole_read.h"
 
 namespace highwater::connect::postgres_source {
 
 using Clock = std::chrono::steady_clock;
-
-// As a number, also on a standby.
-inline constexpr std::string_view log_end_expression =
-    "CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END - '0/0'";
 
 class IncrementalSnapshot {
  public:
@@ -125,7 +122,9 @@ class IncrementalSnapshot {
   std::optional<ChunkScan> scan_;
   std::optional<Chunk> chunk_;  // at most one of these two exists
   std::optional<WholeRead> whole_;
-  Clock::time_point due_;  // of the next query, or of the chunk if the stream does not move
+  LogEnd log_end_;
+  Lsn read_end_ = 0;       // neither is complete before the stream is there
+  Clock::time_point due_;  // of the next query
   Lsn reached_ = 0;
 };
 

@@ -10,6 +10,7 @@
 #include "connect/connectors/postgres/catalog/locks.h"
 #include "connect/connectors/postgres/catalog/tables.h"
 #include "connect/connectors/postgres/source/left_out_columns.h"
+#include "connect/connectors/postgres/source/log_end.h"
 #include "connect/connectors/postgres/source/row_evidence.h"
 
 namespace highwater::connect::postgres_source {
@@ -519,8 +520,8 @@ TaskResult<bool> TableWatch::follow_files(Check& check, const CapturedTable& tab
   if (is_followed && sum != columns.files) return false;
   if (!changed.empty()) {
     if (known.new_files.second != sum) {
-      HW_ASSIGN(const postgres::Rows end, check.connection.query(fmt::format("SELECT {}", log_end_expression)));
-      known.new_files = {end.integer(0, 0), sum};
+      HW_ASSIGN(const Lsn end, LogEnd().read(check.connection));
+      known.new_files = {end, sum};
     }
     if (check.streamed < known.new_files.first) {
       awaited_ = std::max(awaited_.value_or(0), known.new_files.first);
@@ -565,10 +566,12 @@ TaskResult<> TableWatch::follow_missing(Check& check, const std::set<std::string
       continue;
     }
     if (!known.gone_at) {
-      HW_ASSIGN(const postgres::Rows end, check.connection.query(fmt::format("SELECT {}", log_end_expression)));
-      known.gone_at = end.integer(0, 0);
+      HW_ASSIGN(known.gone_at, LogEnd().read(check.connection));
     }
-    if (check.streamed < known.gone_at) continue;
+    if (check.streamed < known.gone_at) {
+      awaited_ = std::max(awaited_, known.gone_at);
+      continue;
+    }
     HW_ASSIGN(const capture::Decision decision,
               gaps_.on_event(name, TableEvent::dropped, capture::HasKey::yes, name + " was dropped or renamed"));
     if (decision.truncates) HW_TRY(append_truncate(check.connection, table, check.streamed.value_or(0), check.records));

@@ -22,6 +22,8 @@ class Visibility {
   bool misses_streamed(std::uint32_t id) const;
   // All transactions below it had ended.
   std::uint32_t oldest_running() const { return oldest_; }
+  // On a primary, a number that rises with each transaction that ends. It wraps around.
+  std::uint32_t ended_transactions() const { return end_ - static_cast<std::uint32_t>(running_.size()); }
   bool is_standby() const { return is_standby_; }
 
  private:

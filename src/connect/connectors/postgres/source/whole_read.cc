@@ -6,16 +6,13 @@
 #include <iterator>
 
 #include "common/foundation/base/try.h"
+#include "connect/connectors/postgres/source/log_end.h"
 
 namespace highwater::connect::postgres_source {
 namespace {
 
 constexpr int max_snapshot_attempts = 20;
 constexpr Milliseconds row_wait{10};  // the stream waits too
-
-// A commit may be visible before it is flushed.
-constexpr std::string_view visible_end_expression =
-    "CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_insert_lsn() END - '0/0'";
 
 // A standby does not list its running transactions, so only its position tells what a snapshot sees.
 TaskResult<std::optional<ReadPoint>> take_snapshot(postgres::Connection& connection) {
@@ -42,24 +39,25 @@ TaskResult<std::optional<WholeRead>> WholeRead::begin(postgres::Connection conne
   return WholeRead(std::move(connection), std::move(table), std::move(*point));
 }
 
-TaskResult<bool> WholeRead::read(std::vector<Record>& records, std::vector<std::string>& bad_rows) {
+TaskResult<bool> WholeRead::read(std::vector<Record>& records, std::vector<std::string>& bad_rows, MayEnd may_end) {
   const Origin origin = Origin::incremental(point_.end);
   const std::size_t first = records.size();
   if (last_row_) records.push_back(std::move(*last_row_));
   last_row_.reset();
   std::string buffer;
   Tuple cells;
-  for (std::size_t bytes = 0; bytes < capture::batch_bytes;) {
+  for (std::size_t bytes = 0; !has_all_rows_ && bytes < capture::batch_bytes;) {
     HW_ASSIGN(const auto data, connection_.read_copy(row_wait));
-    if (data.is_end) {
-      std::ranges::move(held_, std::back_inserter(records));
-      return true;
-    }
+    has_all_rows_ = data.is_end;
     if (data.bytes.empty()) break;
     bytes += data.bytes.size() + capture::event_overhead_bytes;
     parse_copy_row(data.bytes, buffer, cells);
     if (const auto appended = table_.append_events({.after = &cells}, origin, records); !appended)
       bad_rows.push_back(fmt::format("a row of {}: {}", table_.full_name(), appended.error().text));
+  }
+  if (has_all_rows_ && may_end == MayEnd::yes) {
+    std::ranges::move(held_, std::back_inserter(records));
+    return true;
   }
   if (records.size() == first) return false;
   last_row_ = std::move(records.back());

@@ -12,6 +12,8 @@
 
 namespace highwater::connect::postgres_source {
 
+enum class MayEnd : bool { no, yes };
+
 class WholeRead {
  public:
   // Beyond it, the stream must wait for the end of the read.
@@ -25,9 +27,10 @@ class WholeRead {
   const Table& table() const { return table_; }
   std::string take_loss() { return table_.take_loss(); }
   const ReadPoint& point() const { return point_; }
-  // Appends some rows, and after the last ones the changes that have waited. Then it returns true, and has appended a
-  // record unless the table has had none since begin().
-  TaskResult<bool> read(std::vector<Record>& records, std::vector<std::string>& bad_rows);
+  // Appends some rows, and after the last ones, if it may end, the changes that have waited. Then it returns true, and
+  // has appended a record unless the table has had none since begin().
+  TaskResult<bool> read(std::vector<Record>& records, std::vector<std::string>& bad_rows, MayEnd may_end);
+  bool has_all_rows() const { return has_all_rows_; }
   // Takes those records of a change, from `first` on, that must wait.
   void hold(const Message& change, std::vector<Record>& records, std::size_t first);
   bool is_full() const { return held_bytes_ > max_held_bytes; }
@@ -39,6 +42,7 @@ class WholeRead {
   postgres::Connection connection_;
   Table table_;
   ReadPoint point_;
+  bool has_all_rows_ = false;
   std::optional<Record> last_row_;  // kept for the mark at the end, since no row may be sent twice
   std::vector<Record> held_;
   std::size_t held_bytes_ = 0;

@@ -1,0 +1,128 @@
+"""The PostgreSQL source with synchronous_commit=off, where queries see a commit before it is flushed and streamed."""
+
+import contextlib
+import json
+import os
+import signal
+import unittest
+
+from tests.connect.support.postgres_capture import COPY, CaptureTest
+from tests.harness.paths import BINARY
+from tests.harness.servers import is_stopped
+
+UNFLUSHED = "SET synchronous_commit = off;"
+BEATING = {"heartbeat.interval.ms": 500}
+LISTENING = {"signal.enabled.channels": "kafka", "signal.kafka.topic": "signals", "snapshot.mode": "no_data"}
+
+
+class Unflushed(CaptureTest):
+    binary = BINARY
+
+    @contextlib.contextmanager
+    def paused_wal_writer(self, then=signal.SIGCONT):
+        """After SIGKILL, the server starts again without the commits that were not flushed."""
+        query = "SELECT pid FROM pg_stat_activity WHERE backend_type = 'walwriter' AND wait_event = 'WalWriterMain'"
+
+        def pause():
+            pid = int(self.lab.wait("the WAL writer", lambda: self.database.run(query, check=False)))
+            os.kill(pid, signal.SIGSTOP)
+            self.lab.wait("its pause", lambda: is_stopped(pid))
+            return pid if self.database.run(query) else os.kill(pid, signal.SIGCONT)  # it may hold a lock
+
+        writer = self.lab.wait("an idle WAL writer", pause)
+        try:
+            yield
+        finally:
+            os.kill(writer, then)
+
+    def let_task_run(self, name):
+        """For several checks of the catalog."""
+        topic = f"__debezium-heartbeat.{name}"
+        self.records(topic, len(self.lab.consume(topic)) + 6)
+
+    def ask_for_rows(self, name):
+        self.lab.produce("signals", [(name, {"type": "execute-snapshot", "data": {"data-collections": [f"public.{name}"]}})])
+
+    def replaced_rows(self, name):
+        """Those after the last truncate event, once the table has been read again."""
+        self.wait_for_log(f"snapshot of public.{name} is complete")
+        self.lab.wait("the commit of its rows", lambda: "snapshot_queue" not in self.offset(name))
+        self.database.run(f"INSERT INTO {name} VALUES (-1)")
+        self.wait_for_offset(name)
+        events = [json.loads(record["payload"]) for record in self.lab.consume(f"{name}.public.{name}")]
+        last = max(place for place, event in enumerate(events) if event["op"] == "t")
+        return [event["after"]["id"] for event in events[last + 1:-1]]
+
+    def test_rows_that_are_read_after_alter_table_follow_older_changes(self):
+        self.database.run("CREATE TABLE altered (id int PRIMARY KEY, n int)")
+        self.stream("altered", config=COPY | BEATING)
+        with self.paused_wal_writer():
+            self.database.run(f"{UNFLUSHED} INSERT INTO altered VALUES (1, 1); ALTER TABLE altered RENAME n TO m")
+            self.wait_for_log("may have changed values of public.altered")
+            self.let_task_run("altered")
+        self.assertEqual(self.rows("altered", 2), [("c", {"id": 1, "n": 1}), ("r", {"id": 1, "m": 1})])
+
+    def test_the_truncate_event_of_a_renamed_table_follows_its_last_change(self):
+        self.database.run("CREATE TABLE renamed (id int PRIMARY KEY)")
+        self.stream("renamed", config=COPY | BEATING)
+        with self.paused_wal_writer():
+            self.database.run(f"{UNFLUSHED} INSERT INTO renamed VALUES (1); ALTER TABLE renamed RENAME TO elsewhere")
+            self.let_task_run("renamed")
+        self.assertEqual(self.rows("renamed", 2)[:2], [("c", {"id": 1}), ("t", None)])
+
+    def test_a_chunk_follows_the_changes_that_it_has_seen(self):
+        self.database.run("CREATE TABLE asked (id int PRIMARY KEY, n int); INSERT INTO asked VALUES (1, 0)")
+        self.stream("asked", config=LISTENING | BEATING)
+        with self.paused_wal_writer():
+            self.database.run(f"{UNFLUSHED} UPDATE asked SET n = 1; UPDATE asked SET n = 2")
+            self.ask_for_rows("asked")
+            self.let_task_run("asked")
+        self.assertEqual([(operation, row["n"]) for operation, row in self.rows("asked", 3)], [("u", 1), ("u", 2), ("r", 2)])
+
+    def test_a_chunk_has_no_change_that_a_crash_undoes(self):
+        self.database.run("CREATE TABLE undone (id int PRIMARY KEY, n int); INSERT INTO undone VALUES (1, 0)")
+        self.stream("undone", config=LISTENING | BEATING)
+        with self.paused_wal_writer(then=signal.SIGKILL):
+            self.database.run(f"{UNFLUSHED} UPDATE undone SET n = 1")
+            self.ask_for_rows("undone")
+            self.let_task_run("undone")
+        rows = self.rows("undone", 1)
+        self.lab.wait("the server", lambda: self.database.rows("TABLE undone"))
+        self.assertEqual([row for _, row in rows[-1:]], self.database.rows("TABLE undone"))
+
+    def test_a_table_without_a_key_keeps_no_row_that_a_crash_undoes(self):
+        self.database.run("CREATE TABLE loose (id int); INSERT INTO loose VALUES (1); CREATE PUBLICATION loose")
+        self.stream("loose", "public.loos.", COPY | BEATING | {"publication.autocreate.mode": "disabled"})
+        with contextlib.ExitStack() as paused:
+            with self.database.transaction(f"{UNFLUSHED} INSERT INTO loose VALUES (2)"):
+                self.database.run("ALTER PUBLICATION loose ADD TABLE loose")
+                self.lab.wait_for_trouble("loose", "the end of a transaction that has written to it")
+                paused.enter_context(self.paused_wal_writer(then=signal.SIGKILL))
+            self.let_task_run("loose")
+        rows = self.lab.wait("the server", lambda: "database system was interrupted" in self.database.server.output and self.database.rows("TABLE loose"))
+        self.assertEqual(self.replaced_rows("loose"), [row["id"] for row in rows])
+
+    def test_a_table_without_a_key_is_replaced_if_the_stream_repeats_a_row_of_its_snapshot(self):
+        self.database.run("CREATE TABLE twice (id int); CREATE PUBLICATION twice FOR TABLE twice")
+        self.stream("twice", config=COPY | BEATING | {"snapshot.mode": "always", "publication.autocreate.mode": "disabled"})
+        self.stop("twice")
+        self.wait_for_slot("twice", False)
+        with self.paused_wal_writer():
+            self.database.run(f"{UNFLUSHED} INSERT INTO twice VALUES (1)")
+            self.resume("twice")
+            self.let_task_run("twice")
+        self.assertEqual(self.replaced_rows("twice"), [1])
+
+    def test_chunks_do_not_wait_for_the_log_that_their_own_queries_write(self):
+        # The first query that reads a page prunes it.
+        self.database.run("""CREATE TABLE pruned (id int PRIMARY KEY, body char(500)) WITH (autovacuum_enabled = off);
+                             INSERT INTO pruned SELECT generate_series(1, 3000), ''; DELETE FROM pruned WHERE id % 2 = 0""")
+        self.stream("pruned", config=LISTENING | {"incremental.snapshot.chunk.size": 15})
+        first = int(self.database.run("SELECT txid_current()"))
+        self.ask_for_rows("pruned")
+        self.rows("pruned", 1500)
+        self.assertLess(int(self.database.run("SELECT txid_current()")) - first, 20, "transaction ids for 100 chunks")
+
+
+if __name__ == "__main__":
+    unittest.main()
