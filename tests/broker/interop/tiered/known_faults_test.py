@@ -276,7 +276,9 @@ class KnownFaults(unittest.TestCase):
         until(PATIENCE, "the uploads", lambda: self.on(1).offset(LAST_UPLOADED) == 23)
         self.assertEqual(self.on(1).values(), self.written)
         self.on(1).configure({"retention.bytes": 13 * BATCH_BYTES})
-        until(PATIENCE, "retention by size", lambda: self.starts() == [12, 18])
+        # Around a change of leader, both may finish a copy of the same segment.
+        until(PATIENCE, "retention by size", lambda: set(self.starts()) == {12, 18})
+        self.assertEqual(self.on(1).offset(EARLIEST), 12)
         self.assertEqual(self.on(1).values(12), self.written[12:])
 
     def test_the_copy_lag_rises_while_uploads_fail_and_returns_to_zero(self):
