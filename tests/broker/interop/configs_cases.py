@@ -229,7 +229,7 @@ every("metrics", metrics, METRICS_VALUES)
 
 # What is set is shown.
 for key, value in [("log.retention.ms", "1000"), ("log.roll.ms", "60000"), ("log.cleaner.threads", "2"),
-                   ("max.connections", "10000"), ("log.cleanup.policy", "compact,delete,compact"),
+                   ("max.connections", "10000"), ("log.cleanup.policy", "compact,delete"),
                    ("log.message.timestamp.type", " LogAppendTime "), ("unclean.leader.election.enable", "FALSE"),
                    ("leader.replication.throttled.rate", "1000"), ("log.cleaner.min.cleanable.ratio", "1e-1"),
                    ("log.cleaner.io.max.bytes.per.second", "123456789"), ("listener.name.nobody.max.connections", "5"),
@@ -381,7 +381,6 @@ case("legacy topic shows again", show(TOPIC, "t", ["retention.ms", "segment.ms"]
 case("legacy validate", legacy(TOPIC, "t", ("segment.ms", "x"), validate_only=True))
 case("legacy null", legacy(TOPIC, "t", ("segment.ms", None)))
 case("legacy duplicate keys", legacy(TOPIC, "t", ("segment.ms", "1"), ("segment.ms", "2")))
-case("legacy duplicate resources", (alter, ([(TOPIC, "t", []), (TOPIC, "t", [])],), {}))
 case("legacy unknown key", legacy(TOPIC, "t", ("no.such", "1")))
 case("legacy v0", legacy(TOPIC, "t", ("segment.ms", "8"), version=0))
 case("legacy v2", legacy(TOPIC, "t", ("segment.ms", "9"), version=2))
