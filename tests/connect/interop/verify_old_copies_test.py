@@ -1,6 +1,6 @@
-"""Release a8d7c01f left three kinds of wrong copies while its tasks were RUNNING. After an upgrade, `connector verify` must find and repair each.
+"""Builds before 1.0.0 left three kinds of wrong copies while their tasks were RUNNING. After an upgrade, `connector verify` must find and repair each.
 
-HIGHWATER_FAULTY names the `highwater` of that release, with `highwater-services` beside it.
+HIGHWATER_EARLIER names the `highwater` of 1.0.0, with `highwater-services` beside it. It lacks those faults, so each case leads it to write the same events.
 """
 
 import json
@@ -16,11 +16,11 @@ from tests.harness.paths import BINARY
 from tests.harness.services import Platform
 from tests.harness.waiting import PATIENCE
 
-FAULTY = os.environ.get("HIGHWATER_FAULTY")
+EARLIER = os.environ.get("HIGHWATER_EARLIER")
 SIGNALS = {"signal.enabled.channels": "kafka"}
 
 
-@unittest.skipUnless(FAULTY, "needs HIGHWATER_FAULTY")
+@unittest.skipUnless(EARLIER, "needs HIGHWATER_EARLIER")
 class OldCopies(unittest.TestCase):
     maxDiff = None
 
@@ -28,7 +28,7 @@ class OldCopies(unittest.TestCase):
     def setUpClass(cls):
         cls.postgres, cls.mysql = cls.enterClassContext(Postgres()), cls.enterClassContext(MySql("mysql", gtids=True))
         cls.platform = cls.enterClassContext(Platform(BINARY))
-        cls.old = cls.enterClassContext(Platform(FAULTY, bootstrap=cls.platform.bootstrap))
+        cls.old = cls.enterClassContext(Platform(EARLIER, bootstrap=cls.platform.bootstrap))
 
     def setUp(self):
         self.settings = worker_settings(self.id().rpartition(".")[2]) | {"consumer.metadata.max.age.ms": 200}
@@ -48,20 +48,24 @@ class OldCopies(unittest.TestCase):
     def wait_for_rows(self, table, rows):
         self.lab.wait(f"{table} = {rows}", lambda: self.postgres.rows(f"SELECT * FROM {table} ORDER BY id") == rows)
 
-    def test_columns_that_a_repeated_create_table_has_swapped(self):
-        create = "CREATE TABLE IF NOT EXISTS goods (id int PRIMARY KEY, price int, cost int)"
-        self.mysql.sql(f"CREATE TABLE first (id int PRIMARY KEY); INSERT INTO first VALUES (1); {create}; ALTER TABLE goods MODIFY cost int AFTER id")
-        source = self.mysql.source("swap", "shop.first") | SIGNALS | {"schema.history.internal.store.only.captured.tables.ddl": "true"}
+    def test_columns_that_the_schema_history_has_swapped(self):
+        self.mysql.sql("CREATE TABLE goods (id int PRIMARY KEY, price int, cost int)")
+        source = self.mysql.source("swap", "shop.goods") | SIGNALS
         self.lab.create("source", source)
         self.lab.wait("the snapshot", lambda: "Reading the binlog" in self.lab.worker.output)
-        self.lab.create("source", source | {"table.include.list": "shop.first,shop.goods"})
-        self.lab.wait("the new task", lambda: self.lab.worker.output.count("Reading the binlog") == 2)
-        self.mysql.sql(f"{create}; INSERT INTO goods (id, price, cost) VALUES (1, 100, 60)")
+        # Those builds believed a CREATE TABLE IF NOT EXISTS that had changed nothing, so their history had another order too.
+        self.mysql.sql("SET sql_log_bin = 0; ALTER TABLE goods MODIFY cost int AFTER id; SET sql_log_bin = 1; INSERT INTO goods (id, price, cost) VALUES (1, 100, 60)")
         self.lab.create("copy", self.postgres.change_event_sink("goods") | {"topics": "swap.shop.goods"})
         self.wait_for_rows("goods", [{"id": 1, "price": 60, "cost": 100}])
+        self.lab.worker.put("/connectors/source/stop")
+        wait_for_states(self.lab.worker, "source", "STOPPED")
+        stored = self.lab.worker.get("/connectors/source/offsets").json()
+        del stored["offsets"][0]["offset"]["history_filter"]  # which their offsets lack
+        self.assertEqual(self.lab.worker.request("PATCH", "/connectors/source/offsets", stored).status, 200)
         self.upgrade()
-        self.assertIn("snapshot.mode=recovery", self.lab.wait_for_failure("source"))
-        self.lab.create("source", source | {"table.include.list": "shop.first,shop.goods", "snapshot.mode": "recovery"})
+        self.lab.worker.put("/connectors/source/resume")
+        self.lab.wait_for_trouble("source", "snapshot.mode=recovery")
+        self.lab.create("source", source | {"snapshot.mode": "recovery"})
         self.lab.worker.post("/connectors/source/restart?includeTasks=true")
         wait_for_states(self.lab.worker, "source", "RUNNING", "RUNNING")
         self.assertEqual(self.verify(), [("different", "id=1: differs in cost, price")])
@@ -73,12 +77,10 @@ class OldCopies(unittest.TestCase):
     def test_two_tables_that_shared_a_topic(self):
         self.mysql.sql("".join(f"CREATE TABLE {name} (id int PRIMARY KEY, n int); INSERT INTO {name} VALUES (1, {n});" for n, name in enumerate(["用户", "订单"])))
         source = self.mysql.source("names", "shop.订单,shop.用户") | SIGNALS
-        self.lab.create("source", source)
+        self.lab.create("source", source | {"highwater.incomplete.tables": ".*"})
         self.lab.create("copy", self.postgres.change_event_sink("${topic}") | {"topics.regex": r"names\.shop\..*"})
         self.wait_for_rows("names_shop___", [{"id": 1, "n": 1}])
         self.upgrade()
-        self.lab.create("source", source | {"highwater.incomplete.tables": ".*"})
-        self.lab.worker.post("/connectors/source/restart?includeTasks=true")
         wait_for_states(self.lab.worker, "source", "RUNNING", "RUNNING")
         self.assertEqual(self.verify(), [("different", "several tables write rows with the same key to names_shop___",
                                           "id=1: rows with this key: 2 in the source, 1 in the copy")])
@@ -88,12 +90,16 @@ class OldCopies(unittest.TestCase):
         self.assertEqual([self.postgres.rows(f"TABLE names_shop_{name}") for name in ("_u7528_u6237", "_u8ba2_u5355")], [[{"id": 1, "n": 0}], [{"id": 1, "n": 1}]])
 
     def test_rows_that_a_deferrable_key_has_lost(self):
-        self.postgres.run("CREATE TABLE moved (id int PRIMARY KEY DEFERRABLE, n int); ALTER TABLE moved REPLICA IDENTITY FULL; INSERT INTO moved VALUES (1, 1), (2, 2), (3, 3)")
-        self.lab.create("source", self.postgres.source("moved", "public.moved") | SIGNALS | {"status.update.interval.ms": 100})
+        # Those builds did not order the events by a DEFERRABLE key, and no release does by message.key.columns.
+        self.postgres.run("CREATE TABLE moved (id int NOT NULL, n int); ALTER TABLE moved REPLICA IDENTITY FULL; INSERT INTO moved VALUES (1, 1), (2, 2), (3, 3)")
+        source = self.postgres.source("moved", "public.moved") | SIGNALS | {"status.update.interval.ms": 100}
+        self.lab.create("source", source | {"message.key.columns": "public.moved:id"})
         self.lab.create("copy", self.postgres.change_event_sink("moved_copy") | {"topics": "moved.public.moved"})
         self.wait_for_rows("moved_copy", [{"id": n, "n": n} for n in (1, 2, 3)])
         self.postgres.run("UPDATE moved SET id = id + 1")
         self.wait_for_rows("moved_copy", [{"id": 4, "n": 3}])
+        self.postgres.run("ALTER TABLE moved ADD PRIMARY KEY (id) DEFERRABLE")
+        self.lab.create("source", source)
         self.upgrade()
         self.assertEqual(self.verify(), [("different", "id=2: missing in the copy", "id=3: missing in the copy")])
         self.assertEqual(self.verify("--repair")[0][0], "equal")
