@@ -211,7 +211,7 @@ def main():
     parser.add_argument("--only", action="append", metavar="PATTERN", help="cases whose name contains it, such as 'kill/plain/*.log'; repeatable")
     parser.add_argument("--list", action="store_true", help="print the names of the cases")
     parser.add_argument("--jobs", type=int, default=4, help="clusters at a time")
-    parser.add_argument("--patience", type=int, default=PATIENCE, metavar="SECONDS", help="how long a run may make no progress")
+    parser.add_argument("--patience", type=int, default=30, metavar="SECONDS", help="how long a run may make no progress")
     parser.add_argument("--keep", metavar="FOLDER", help="where to keep the logs and data of failed runs")
     options = parser.parse_args()
     cases = [Case(stop, place, kind, damage) for stop in STOPS for place, kinds in PLACES.items() for kind in kinds for damage in DAMAGES]

@@ -171,7 +171,7 @@ def java_example(report, apache, server, folder):
     source = os.path.join(folder, "First.java")
     with open(source, "w", encoding="utf-8") as file:
         file.write(program.replace("localhost:9092", server.bootstrap))
-    run = apache.run(source, timeout=300)
+    run = apache.run(source, timeout=60)
     report.check("the documented Java program", None if b"hello: from Java" in run.stdout else f"{run.stdout[-300:]!r} {run.stderr[-500:]!r}")
 
 
