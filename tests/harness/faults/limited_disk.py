@@ -24,6 +24,7 @@ from pathlib import Path
 from typing import Self
 
 from tests.harness.faults.power_cut import unmount
+from tests.harness.waiting import PATIENCE, until
 
 SOURCE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "limited_disk.c")
 BLOCK_BYTES, OPERATION_BYTES_MAX, MIB = 4096, 256 << 10, 1 << 20
@@ -151,6 +152,16 @@ class LimitedDisk:
             unmount(self.path)
             self.is_mounted = False
 
+    def is_released(self) -> bool:
+        """A mount namespace that was created meanwhile has a copy of the mount. Until it ends, a new mount gets the old file system."""
+        try:
+            os.close(os.open(self.device, os.O_RDONLY | os.O_EXCL))
+        except OSError as problem:
+            if problem.errno != errno.EBUSY:
+                raise
+            return False
+        return True
+
     def command(self, *words: object) -> Counts:
         assert self.server.stdin is not None and self.server.stdout is not None
         self.server.stdin.write(" ".join(map(str, words)) + "\n")
@@ -184,6 +195,7 @@ class LimitedDisk:
     def restore(self) -> None:
         """After a cut, once no process uses the disk."""
         self.unmount()
+        until(PATIENCE, f"the release of {self.device} by other mount namespaces", self.is_released)
         run("blockdev", "--flushbufs", self.device)
         self.command("restore")
         self.mount()
