@@ -10,7 +10,7 @@ from dataclasses import dataclass
 
 AFTERMATH_SECONDS = 5
 LINE = re.compile(r"\[(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d),\d+\] (\w+) (.*)")
-CRASH = re.compile(r"\bFATAL\b|Sanitizer|runtime error:|terminate called")
+CRASH = re.compile(r"\bFATAL |Sanitizer|runtime error:|terminate called")  # not "FATAL:", which is quoted from PostgreSQL
 
 
 @dataclass

@@ -55,7 +55,8 @@ class Explanations(unittest.TestCase):
         findings = Findings(os.devnull)
         findings.faults.append(Period("kill", 1000, 1020))
         with contextlib.redirect_stdout(io.StringIO()):
-            for second, text in (990, "ERROR early"), (1010, "ERROR during"), (1010, "FATAL crashed"), (1040, "ERROR late"), (1040, "WARN slow"):
+            for second, text in ((990, "ERROR early"), (1010, "ERROR during"), (1010, "FATAL crashed"), (1040, "ERROR late"), (1040, "WARN slow"),
+                                 (1010, "WARN PostgreSQL: FATAL:  57P03: the database system is shutting down")):
                 findings.read_line("node", "node-1", time.strftime(f"[%Y-%m-%d %H:%M:%S,000] {text}", time.localtime(second)))
         self.assertEqual([line.split()[-1] for line in findings.summary(explained=False)], ["early", "late"])
         self.assertEqual([line.split()[-1] for line in findings.summary(explained=True)], ["during"])
