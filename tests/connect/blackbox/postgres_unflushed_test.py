@@ -40,6 +40,14 @@ class Unflushed(CaptureTest):
         topic = f"__debezium-heartbeat.{name}"
         self.records(topic, len(self.lab.consume(topic)) + 6)
 
+    def let_snapshot_run(self, name: str) -> None:
+        """Until it waits, or has sent a row."""
+        self.lab.wait("the snapshot", lambda: "has flushed its log" in self.lab.worker.get(f"/connectors/{name}/status").text or self.lab.consume(f"{name}.public.{name}"))
+
+    def assert_only_the_surviving_row(self, name: str) -> None:
+        self.lab.wait("the server", lambda: self.database.run("SELECT 1", check=False))
+        self.assertEqual([row for _, row in self.rows(name, 1)], self.lab.wait("the table", lambda: self.database.rows(f"TABLE {name}")))
+
     def ask_for_rows(self, name):
         self.lab.produce("signals", [(name, {"type": "execute-snapshot", "data": {"data-collections": [f"public.{name}"]}})])
 
@@ -90,6 +98,33 @@ class Unflushed(CaptureTest):
         self.lab.wait("the server", lambda: self.database.rows("TABLE undone"))
         self.assertEqual([row for _, row in rows[-1:]], self.database.rows("TABLE undone"))
 
+    def test_a_snapshot_without_a_slot_has_no_row_that_a_crash_undoes(self) -> None:
+        self.database.run("CREATE TABLE once (id int PRIMARY KEY); INSERT INTO once VALUES (1)")
+        with self.paused_wal_writer(then=signal.SIGKILL):
+            self.database.run(f"{UNFLUSHED} UPDATE once SET id = 2")
+            self.capture("once", config={"snapshot.mode": "initial_only"})
+            self.let_snapshot_run("once")
+        self.assert_only_the_surviving_row("once")
+
+    def test_a_snapshot_beside_an_existing_slot_has_no_row_that_a_crash_undoes(self) -> None:
+        self.drop_idle_slots()
+        self.database.run("CREATE TABLE slotted (id int PRIMARY KEY); INSERT INTO slotted VALUES (1); CREATE PUBLICATION slotted FOR TABLE slotted")
+        self.database.run("SELECT pg_create_logical_replication_slot('slotted', 'pgoutput')")
+        with self.paused_wal_writer(then=signal.SIGKILL):
+            self.database.run(f"{UNFLUSHED} UPDATE slotted SET id = 2")
+            self.capture("slotted", config={"publication.autocreate.mode": "disabled"})
+            self.let_snapshot_run("slotted")
+        self.assert_only_the_surviving_row("slotted")
+
+    def test_a_snapshot_without_a_slot_needs_no_right_to_see_the_log(self) -> None:
+        self.database.run("""CREATE TABLE blind (id int PRIMARY KEY); INSERT INTO blind VALUES (1);
+                             CREATE USER blind PASSWORD 'blind'; GRANT SELECT ON blind TO blind;
+                             REVOKE EXECUTE ON FUNCTION pg_current_wal_insert_lsn FROM PUBLIC""")
+        self.addCleanup(self.database.run, "GRANT EXECUTE ON FUNCTION pg_current_wal_insert_lsn TO PUBLIC")
+        self.capture("blind", config={"snapshot.mode": "initial_only", "database.user": "blind", "database.password": "blind"})
+        self.assertEqual(self.rows("blind", 1), [("r", {"id": 1})])
+        self.wait_for_log("may have commits that the server has not flushed")
+
     def test_a_table_without_a_key_keeps_no_row_that_a_crash_undoes(self):
         self.database.run("CREATE TABLE loose (id int); INSERT INTO loose VALUES (1); CREATE PUBLICATION loose")
         self.stream("loose", "public.loos.", COPY | BEATING | {"publication.autocreate.mode": "disabled"})
@@ -110,7 +145,7 @@ class Unflushed(CaptureTest):
         with self.paused_wal_writer():
             self.database.run(f"{UNFLUSHED} INSERT INTO twice VALUES (1)")
             self.resume("twice")
-            self.let_task_run("twice")
+            self.let_snapshot_run("twice")
         self.assertEqual(self.replaced_rows("twice"), [1])
 
     def test_chunks_do_not_wait_for_the_log_that_their_own_queries_write(self):

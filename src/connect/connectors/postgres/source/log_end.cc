@@ -7,6 +7,14 @@
 
 namespace highwater::connect::postgres_source {
 
+TaskResult<bool> is_flushed(postgres::Connection& connection, Lsn end) {
+  HW_ASSIGN(
+      const postgres::Rows rows,
+      connection.query(fmt::format(
+          "SELECT CASE WHEN pg_is_in_recovery() THEN true ELSE pg_current_wal_flush_lsn() - '0/0' >= {} END", end)));
+  return rows.flag(0, 0);
+}
+
 TaskResult<Lsn> LogEnd::read(postgres::Connection& connection) {
   HW_ASSIGN(const postgres::Rows rows,
             connection.query(fmt::format(

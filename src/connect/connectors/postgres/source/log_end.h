@@ -15,6 +15,9 @@ namespace highwater::connect::postgres_source {
 inline constexpr std::string_view visible_end_expression =
     "CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_insert_lsn() END - '0/0'";
 
+// Whether no crash can undo what precedes `end`. A standby has replayed only what its primary had flushed.
+TaskResult<bool> is_flushed(postgres::Connection& connection, Lsn end);
+
 // Of one server.
 class LogEnd {
  public:

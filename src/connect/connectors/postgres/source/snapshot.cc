@@ -6,21 +6,23 @@
 
 #include "common/foundation/base/try.h"
 #include "connect/connectors/postgres/source/column_state.h"
+#include "connect/connectors/postgres/source/log_end.h"
 
 namespace highwater::connect::postgres_source {
 namespace {
 
+constexpr std::int64_t reported_wait_us = 1'000'000;
+
 // A query uses a table's present name, columns and file, whatever its snapshot. After a rewrite, it finds no rows.
 // The locks prevent such changes from now on, and a second connection shows those since the snapshot.
-TaskResult<> lock_unchanged(postgres::Connection& connection, const std::vector<CapturedTable>& tables,
-                            const Options& options, const SourceContext& context) {
+TaskResult<> lock_unchanged(postgres::Connection& connection, postgres::Connection& other,
+                            const std::vector<CapturedTable>& tables, const Options& options) {
   HW_ASSIGN(auto earlier, read_column_states(connection, tables));
   std::string locks;
   for (const CapturedTable& table : tables) locks += fmt::format("SELECT FROM {} LIMIT 0;", table.source());
   TaskResult<> locked = connection.execute(locks);
   if (!locked && locked.error().is_retriable()) return locked;
 
-  HW_ASSIGN(postgres::Connection other, open_database(options, context));
   HW_ASSIGN(const std::vector<CapturedTable> listed, list_tables(other, options));
   HW_ASSIGN(auto present, read_column_states(other, tables));
   std::set<std::pair<std::uint32_t, std::string>> names;
@@ -53,13 +55,34 @@ TaskResult<Snapshot> Snapshot::begin(const std::string& exported, Lsn lsn, const
   // Otherwise the TableWatch finds these.
   if (capture::TopicOwners topics; !options.streams())
     for (const CapturedTable& table : tables) HW_TRY(topics.claim(full_name(table.relation), gaps));
-  HW_TRY(lock_unchanged(connection, tables, options, context));
+  HW_ASSIGN(postgres::Connection other, open_database(options, context));
+  HW_TRY(lock_unchanged(connection, other, tables, options));
 
   Snapshot snapshot(std::move(connection), options, gaps, context);
   snapshot.earlier_ = &earlier;
   snapshot.tables_ = std::move(tables);
   snapshot.origin_ = {.time_us = capture::wall_clock_us(), .transaction = begun.integer(0, 0), .lsn = lsn};
+  // The snapshot of a new slot sees only commits that the server has decoded, and therefore flushed.
+  if (!exported.empty()) return snapshot;
+  const TaskResult<Lsn> end = LogEnd().read(other);
+  // Without a stream, nothing else needs the server's log.
+  if (!end && (options.streams() || end.error().is_retriable())) return std::unexpected(end.error());
+  if (end) {
+    snapshot.unflushed_end_ = *end;
+  } else {
+    context.log().warn("The snapshot may have commits that the server has not flushed: {}", end.error().text);
+  }
   return snapshot;
+}
+
+// A crash ends this connection, so the log of the restarted server cannot pass for the one that the snapshot has seen.
+TaskResult<bool> Snapshot::is_durable() {
+  if (!unflushed_end_) return true;
+  HW_ASSIGN(const bool is_reached, is_flushed(connection_, *unflushed_end_));
+  if (is_reached) unflushed_end_.reset();
+  if (is_reached || capture::wall_clock_us() - origin_.time_us >= reported_wait_us)
+    context_->report_waiting(is_reached ? "" : "The snapshot waits until the server has flushed its log");
+  return is_reached;
 }
 
 TaskResult<> Snapshot::start_table(const CapturedTable& captured, std::vector<Record>& records) {

@@ -19,6 +19,8 @@ class Snapshot {
   static TaskResult<Snapshot> begin(const std::string& exported, Lsn lsn, const capture::EarlierRows& earlier,
                                     const Options& options, capture::Gaps& gaps, SourceContext& context);
 
+  // Call read() only after it has returned true: until then, a crash of the server could undo commits that it sees.
+  TaskResult<bool> is_durable();
   // True once all rows are read.
   TaskResult<bool> read(std::vector<Record>& records);
 
@@ -36,6 +38,7 @@ class Snapshot {
   capture::Gaps* gaps_;
   SourceContext* context_;
   const capture::EarlierRows* earlier_ = nullptr;
+  std::optional<Lsn> unflushed_end_;
   std::vector<CapturedTable> tables_;
   std::size_t next_table_ = 0;
   Origin origin_;

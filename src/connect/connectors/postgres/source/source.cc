@@ -18,6 +18,7 @@ namespace highwater::connect::postgres_source {
 namespace {
 
 constexpr Milliseconds longest_unread_stream{10'000};
+constexpr Milliseconds flush_check_interval{50};
 
 KeyFormat key_format_of(const Json& offset) {
   if (const auto stated = offset["key_format"].as_int())
@@ -198,6 +199,11 @@ class ChangeSource final : public CaptureTask {
   }
 
   TaskResult<> poll_snapshot(SourceBatch& batch) {
+    HW_ASSIGN(const bool is_durable, snapshot_->is_durable());
+    if (!is_durable) {
+      batch.idle_time = flush_check_interval;
+      return {};
+    }
     HW_ASSIGN(const bool is_complete, snapshot_->read(batch.records));
     if (!is_complete) return {};
     snapshot_.reset();
