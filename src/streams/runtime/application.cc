@@ -125,6 +125,7 @@ Result<Application> Application::start(const Graph& graph, const Config& config,
   auto body = std::make_unique<ApplicationBody>(*options.runtime);
   Instance& instance = body->instance;
   instance.is_paused = options.starts_paused;
+  instance.logs_positions = needs_position_log(plan, settings);
   instance.plan = std::move(plan);
   instance.settings = std::move(settings);
   instance.layout = std::move(layout);

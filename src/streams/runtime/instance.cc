@@ -194,6 +194,12 @@ void Instance::warn(const std::string& text) const {
   std::fprintf(stderr, "highwater streams: %s: %s\n", settings.application_id.c_str(), text.c_str());
 }
 
+void Instance::give_up_position_log(const Error& cause) {
+  if (!logs_positions.exchange(false)) return;
+  warn("It cannot keep its positions in topic '" + layout.position_log.name +
+       "', so it may repeat records if a source is restored from a backup: " + cause.text);
+}
+
 State Instance::state_locked() const {
   if (failure_) return State::failed;
   if (is_closed_) return State::closed;

@@ -70,6 +70,7 @@ class Instance {
   std::vector<std::function<void()>> wakers;  // of all jobs
 
   std::atomic<bool> is_paused = false;
+  std::atomic<bool> logs_positions = false;     // see PositionLog
   std::atomic<std::uint64_t> lag_requests = 0;  // paused partitions are not fetched, so their ends must be listed
   std::atomic<std::uint64_t> restored = 0;
   std::atomic<std::uint64_t> commits = 0;
@@ -93,6 +94,8 @@ class Instance {
   void publish(std::int64_t job, JobStatus status, const TaskCounters& added = {});
   void publish_health(std::int64_t job, JobHealth health);
   void warn(const std::string& text) const;
+  // Warns, and goes on without it until the application is started again.
+  void give_up_position_log(const Error& cause);
   Status status() const;
   bool wait(State state, Milliseconds limit) const;
   bool has_global_tables_loaded() const;

@@ -22,6 +22,9 @@ bool is_replaced(const InputFacts& input, const std::optional<kafka::Position>& 
   return position && !position->topic_id.empty() && position->topic_id != input.topic_id;
 }
 
+// This instance's own position may be older than its last commit, or than another instance's.
+bool knows_last_commit(const InputFacts& input) { return input.remembered && (input.is_stateful || input.is_logged); }
+
 bool has_lost_offset(const InputFacts& input) {
   return !input.committed && input.remembered && !is_replaced(input, input.remembered);
 }
@@ -49,24 +52,22 @@ Result<api::Continuation> continuation_of(const InputFacts& input) {
 }
 
 InputStart start_in_restored(const InputFacts& input, const api::Continuation& next, std::int64_t offset) {
-  const bool may_repeat = !input.remembered && offset < next.restored_end;
-  return {
-      offset,
-      fmt::format("Topic '{}' was restored up to offset {}: {} continues at offset {}{}", input.partition.topic,
-                  next.restored_end, name_of(input.partition), offset,
-                  may_repeat ? ". This instance has no position of its own, so records may be processed again" : "")};
+  const bool may_repeat = !knows_last_commit(input) && offset < next.restored_end;
+  return {offset, fmt::format("Topic '{}' was restored up to offset {}: {} continues at offset {}{}",
+                              input.partition.topic, next.restored_end, name_of(input.partition), offset,
+                              may_repeat ? ". Its last commit may be unknown, so records may be processed again" : "")};
 }
 
 Result<InputStart> choose_start(const InputFacts& input, const api::Continuation& next, bool has_group_lost_offsets) {
   const bool was_replaced = is_replaced(input, input.remembered);
   const std::int64_t remembered = input.remembered.value_or(kafka::Position()).offset;
   // Group offsets have no topic id, and a commit can arrive after the brokers have dropped those of the old topic.
-  // Only a changelog can show that: this instance's own position may be older than another's on the new topic.
-  const bool is_stale = input.is_stateful && was_replaced && input.committed == remembered && remembered > 0;
+  const bool is_stale = knows_last_commit(input) && was_replaced && input.committed == remembered && remembered > 0;
   // The group has the backup's offset, unless another instance has continued already.
-  if (was_replaced && next.offset && (input.is_stateful || input.committed <= next.offset))
+  if (was_replaced && next.offset && (knows_last_commit(input) || input.committed <= next.offset))
     return start_in_restored(input, next, std::max(*next.offset, is_stale ? 0 : input.committed.value_or(0)));
-  if (input.committed && !input.remembered && *input.committed < next.restored_end)
+  const bool has_continued = input.remembered && !was_replaced;
+  if (input.committed && !knows_last_commit(input) && !has_continued && *input.committed < next.restored_end)
     return start_in_restored(input, next, *input.committed);
   if (input.committed && !is_stale) return InputStart{input.committed};
   if (was_replaced) return start_after_replacement(input, remembered);
@@ -75,6 +76,7 @@ Result<InputStart> choose_start(const InputFacts& input, const api::Continuation
                       fmt::format("The group has lost its offset for {}. It continues at offset {}, {}",
                                   name_of(input.partition), remembered,
                                   input.is_stateful ? "where the state ends"
+                                  : input.is_logged ? "that of its last commit"
                                                     : "the last that this instance has saved; records after "
                                                       "it may be processed again")};
   if (input.has_state_without_positions || (has_group_lost_offsets && !input.is_stateful && !input.is_new))
@@ -98,6 +100,14 @@ std::string cursor_topic(const kafka::Partition& partition) {
 
 kafka::Partition earlier_partition(const kafka::Partition& partition) {
   return {partition.topic + "/earlier", partition.index};
+}
+
+Positions positions_of(const kafka::Partition& partition, const Positions& positions) {
+  const std::string cursors = cursor_topic(partition);
+  Positions own(positions.lower_bound({cursors, 0}), positions.upper_bound({cursors, INT32_MAX}));
+  for (const kafka::Partition& key : {partition, earlier_partition(partition)})
+    if (const auto found = positions.find(key); found != positions.end()) own.insert(*found);
+  return own;
 }
 
 std::string encode_positions(const Positions& positions) {

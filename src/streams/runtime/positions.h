@@ -19,6 +19,8 @@ using Positions = std::map<kafka::Partition, kafka::Position>;
 std::string cursor_topic(const kafka::Partition& partition);
 // Likewise `earlier`, as the topic id of this partition.
 kafka::Partition earlier_partition(const kafka::Partition& partition);
+// Those of one input: its position, its earlier topics and its cursors.
+Positions positions_of(const kafka::Partition& partition, const Positions& positions);
 std::string encode_positions(const Positions& positions);
 std::optional<Positions> decode_positions(std::string_view bytes);
 
@@ -36,9 +38,10 @@ struct InputFacts {
   bool is_internal = false;
   bool is_new = false;  // the partition or its topic was created after the application first ran
   bool is_stateful = false;
+  bool is_logged = false;                    // `remembered` is from the PositionLog
   bool has_state_without_positions = false;  // from an earlier release, and no input of its task has an offset
   std::optional<std::int64_t> committed = {};
-  std::optional<kafka::Position> remembered = {};  // of a commit: from the changelog, or else from this instance
+  std::optional<kafka::Position> remembered = {};  // of a commit: from a log, or else from this instance
   std::optional<kafka::Position> configured = {};
   std::string earlier = {};           // as it was stored with `remembered`
   Result<api::Lineage> lineage = {};  // an error counts only if the topic was replaced

@@ -10,6 +10,7 @@
 
 #include "common/foundation/base/try.h"
 #include "streams/runtime/interval_timer.h"
+#include "streams/runtime/position_log.h"
 
 namespace highwater::streams {
 namespace {
@@ -123,6 +124,59 @@ TEST_CASE("a task without a position warns that it may repeat restored records")
   CHECK(start_of(input).value().warning.contains("processed again"));
   input.committed = 6;
   CHECK(start_of(input).value().warning.empty());
+}
+
+TEST_CASE("a task without a store warns of repeated records unless its position is from the log") {
+  for (const std::int64_t committed : {2, 5}) {
+    InputFacts input{.partition = only,
+                     .topic_id = "b",
+                     .committed = committed,
+                     .remembered = kafka::Position{"a", 4},
+                     .lineage = api::Lineage::parse("a 6")};
+    CHECK(start_of(input).value().warning.contains("processed again"));
+    input.is_logged = true;
+    CHECK(!start_of(input).value().warning.contains("processed again"));
+    input.is_logged = false;
+    input.remembered = {"b", 2};
+    CHECK(start_of(input).value().warning.empty());
+  }
+}
+
+void append(PositionLog& log, const Positions& positions, PositionLog::Earlier earlier) {
+  const PositionLog::Record record = PositionLog::record_of(only, positions, earlier);
+  log.add(record.key, record.value);
+}
+
+TEST_CASE("the position log gives the last position of a partition with its cursors") {
+  PositionLog log;
+  const kafka::Partition other{"topic", 1};
+  const Positions last{{only, {"a", 4}}, {{cursor_topic(only), 1000}, {"", 7}}};
+  append(log, {{only, {"a", 2}}, {{cursor_topic(only), 1001}, {"", 3}}}, PositionLog::Earlier::unknown);
+  Positions all = last;
+  all.insert({{other, {"a", 9}}, {{cursor_topic(other), 1000}, {"", 1}}});
+  append(log, all, PositionLog::Earlier::unknown);
+  log.add("", "");
+  log.add(encode_positions({{only, {"a", 0}}}), encode_positions({{other, {"a", 1}}}));
+  CHECK(log.find(only) == last);
+  CHECK(log.find(other).empty());
+}
+
+TEST_CASE("the position log remembers what was read before a topic was recreated") {
+  PositionLog log;
+  const kafka::Partition earlier = earlier_partition(only);
+  append(log, {{only, {"a", 2}}}, PositionLog::Earlier::unknown);
+  // "b" was restored from "a". Then a producer created "c", whose reader had an outdated state directory.
+  append(log, {{only, {"b", 5}}, {earlier, {"a:2:6", 0}}}, PositionLog::Earlier::known);
+  append(log, {{only, {"c", 1}}, {earlier, {"a:1:0", 0}}}, PositionLog::Earlier::unknown);
+  const Positions found = log.find(only);
+  const InputFacts input{.partition = only,
+                         .topic_id = "d",
+                         .is_logged = true,
+                         .committed = 0,
+                         .remembered = found.at(only),
+                         .earlier = found.at(earlier).topic_id,
+                         .lineage = api::Lineage::parse("a 8")};
+  CHECK(start_of(input).value().offset == 5);
 }
 
 TEST_CASE("only a task whose topic was replaced needs its lineage") {

@@ -13,6 +13,13 @@ std::unexpected<Error> discard_state(SharedTask& task, const std::string& topic)
 
 }  // namespace
 
+Result<kafka::Offsets> uncommitted_ends(const Instance& instance, const kafka::Partitions& partitions) {
+  Config config = instance.settings.restore_consumer;
+  config["isolation.level"] = "read_uncommitted";
+  HW_ASSIGN(kafka::Consumer uncommitted, kafka::Consumer::open(config, instance.runtime));
+  return uncommitted.offsets_for(partitions, kafka::latest);
+}
+
 kafka::Partitions Restorer::partitions_of(const SharedTask& task) const {
   kafka::Partitions partitions;
   for (const std::size_t store : task.task->subtopology().stores)
@@ -39,12 +46,8 @@ Result<void> Restorer::follow(std::span<SharedTask* const> tasks) {
   return changelogs_.empty() ? Result<void>() : list_ends();
 }
 
-// The ends include open transactions: one that commits is part of the state.
 Result<void> Restorer::list_ends() {
-  Config config = instance_.settings.restore_consumer;
-  config["isolation.level"] = "read_uncommitted";
-  HW_ASSIGN(kafka::Consumer uncommitted, kafka::Consumer::open(config, instance_.runtime));
-  HW_ASSIGN(kafka::Offsets ends, uncommitted.offsets_for(all_partitions(), kafka::latest));
+  HW_ASSIGN(kafka::Offsets ends, uncommitted_ends(instance_, all_partitions()));
   for (auto& [partition, changelog] : changelogs_) {
     changelog.end = ends[partition];
     if (changelog.store->offset() > changelog.end) return discard_state(*changelog.task, partition.topic);

@@ -27,6 +27,9 @@ void for_each_run(const kafka::Records& records, Visit visit) {
   }
 }
 
+// They include open transactions: one that commits is part of the state.
+Result<kafka::Offsets> uncommitted_ends(const Instance& instance, const kafka::Partitions& partitions);
+
 class Restorer {
  public:
   // `wake` announces that poll() has work.

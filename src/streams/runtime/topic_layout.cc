@@ -24,6 +24,8 @@ TopicLayout name_topics(const Plan& plan, const std::string& application) {
   for (const StoreDefinition& store : plan.graph.stores)
     layout.changelogs.push_back(
         {store.subtopology == global_subtopology ? "" : application + "-" + store.name + "-changelog"});
+  // By this suffix, tools recognize an application's state.
+  layout.position_log = {application + "-highwater.positions-changelog", "", 1};
   return layout;
 }
 
@@ -152,6 +154,25 @@ bool is_source(const Plan& plan, std::size_t topic) {
                              [topic](const auto& entry) { return std::ranges::count(entry.second.inputs, topic) > 0; });
 }
 
+bool needs_position_log(const Plan& plan, const Settings& settings) {
+  const auto is_external = [&](std::size_t topic) { return !plan.graph.topics[topic].is_internal; };
+  return settings.is_exactly_once && std::ranges::any_of(plan.subtopologies, [&](const auto& entry) {
+           return entry.second.stores.empty() && std::ranges::any_of(entry.second.inputs, is_external);
+         });
+}
+
+Result<void> ensure_position_log(kafka::Admin& admin, const Settings& settings, ClusterTopic& topic) {
+  if (!topic.id.empty()) {
+    const Result<kafka::TopicFacts> facts = admin.describe_topic(topic.name);
+    if (facts && facts->id == topic.id) return {};
+    if (!facts && !is_missing_topic(facts.error())) return std::unexpected(facts.error());
+  }
+  // After a deletion, a write may have created it with the brokers' settings and more partitions, which stay unused.
+  const Result<void> ensured = ensure_topic(admin, settings, topic, {{"cleanup.policy", "compact"}},
+                                            {{"cleanup.policy", "compact"}, {"segment.bytes", "1048576"}});
+  return !ensured && has_moved_keys(ensured.error()) ? Result<void>() : ensured;
+}
+
 bool is_missing_topic(const Error& error) {
   return error.code == api::wire_code(api::ErrorCode::unknown_topic_or_partition);
 }
@@ -226,7 +247,12 @@ Result<void> delete_internal_topics_and_group(kafka::Admin& admin, const Plan& p
   // First, since the brokers refuse this while an instance runs.
   const Result<void> ended = admin.delete_group(settings.application_id);
   if (!ended && !failed_with(ended, api::ErrorCode::group_id_not_found)) return ended;
-  for (const ClusterTopic& topic : name_topics(plan, settings.application_id).internal_topics(plan)) {
+  const TopicLayout layout = name_topics(plan, settings.application_id);
+  std::vector<ClusterTopic> topics = layout.internal_topics(plan);
+  // It may stem from a run with another guarantee. An application without it needs no right on it.
+  const Result<kafka::TopicFacts> log = admin.describe_topic(layout.position_log.name);
+  if (log || log.error().is_transient()) topics.push_back(layout.position_log);
+  for (const ClusterTopic& topic : topics) {
     const Result<void> deleted = admin.delete_topic(topic.name);
     if (!deleted && !is_missing_topic(deleted.error())) return deleted;
   }

@@ -23,6 +23,7 @@ struct ClusterTopic {
 struct TopicLayout {
   std::vector<ClusterTopic> topics;      // indexed like the plan's topics
   std::vector<ClusterTopic> changelogs;  // like its stores; unnamed for a global one
+  ClusterTopic position_log;             // has an id after ensure_position_log()
 
   // Checks the source topics and creates the missing internal ones.
   static Result<TopicLayout> prepare(kafka::Admin& admin, const Plan& plan, const Settings& settings);
@@ -33,6 +34,9 @@ struct TopicLayout {
 };
 
 bool is_source(const Plan& plan, std::size_t topic);
+bool needs_position_log(const Plan& plan, const Settings& settings);
+// Creates it, also after a deletion: the workers write their positions again.
+Result<void> ensure_position_log(kafka::Admin& admin, const Settings& settings, ClusterTopic& topic);
 bool is_missing_topic(const Error& error);
 std::unexpected<Error> lost_internal_topic(const std::string& name);
 // Sets the id and the partition count. `role` begins the error's text, as "Source".

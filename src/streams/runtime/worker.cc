@@ -196,6 +196,7 @@ void Worker::commit() {
     if (entry.second->merge)
       for (const auto& [lane, offset] : entry.second->merge->cursors())
         logged[{cursor_topic(partition), lane}].offset = offset;
+  if (ok() && has_uncommitted_work_) log_positions(logged);
   if (ok() && has_uncommitted_work_ && ok(writer_->commit(tasks_in(Role::active), offsets, logged))) {
     for (const auto& [partition, entry] : active_inputs_) entry.second->committed = entry.second->position();
     instance_.history->note_commit(positions);

@@ -96,6 +96,12 @@ class Worker final : public Job {
   void warn_of_empty_stores(Task& task) const;
   Result<void> seek_to_starts(std::span<OwnedTask* const> tasks);
 
+  // worker_position_log.cc: the positions of tasks without a store
+  Result<void> look_up_position_log(kafka::Admin& admin, ClusterTopic& topic);
+  bool may_be_restored(const std::string& topic) const;
+  Result<void> read_position_log();
+  void log_positions(const Positions& positions);
+
   // worker_progress.cc: stating progress, and waiting for it
   Result<void> read_statements();
   void resume_progress(OwnedTask& owned);
@@ -158,6 +164,7 @@ class Worker final : public Job {
   std::map<TaskId, OwnedTask> tasks_;
   std::map<kafka::Partition, std::pair<OwnedTask*, TaskInput*>> active_inputs_;
   kafka::Offsets committed_at_start_;
+  Positions logged_at_start_;  // from the PositionLog, for sources that were restored
   std::map<kafka::Partition, Statement> stated_at_start_;
   std::shared_ptr<const Writers> writers_;  // for which routes_ and the parts' progress were made; null if outdated
   Routes routes_;

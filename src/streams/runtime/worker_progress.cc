@@ -22,9 +22,7 @@ constexpr std::int64_t max_early_commit_ms = 1'000;
 constexpr std::int64_t min_backlog_records = 1'000;
 
 // Cursors count unless the group's offset was moved back, and in a restored topic only below `shared_end`.
-Cursors logged_cursors(const SharedTask& shared, const TaskInput& input, std::int64_t shared_end) {
-  if (shared.stores().empty()) return {};
-  const Positions saved = decode_positions(shared.stores().front()->inputs().value_or("")).value_or(Positions());
+Cursors logged_cursors(const Positions& saved, const TaskInput& input, std::int64_t shared_end) {
   const auto own = saved.find(input.partition);
   Cursors cursors;
   if (own == saved.end() || own->second.offset > input.fetched) return cursors;
@@ -59,6 +57,10 @@ void Worker::resume_progress(OwnedTask& owned) {
   Task& task = *owned.shared->task;
   const Plan& plan = instance_.plan;
   const Subtopology& part = task.subtopology();
+  const Positions saved =
+      part.stores.empty()
+          ? logged_at_start_
+          : decode_positions(task.store(part.stores.front()).inputs().value_or("")).value_or(Positions());
   TaskTime stated;
   for (TaskInput& input : owned.inputs.partitions) {
     const std::size_t topic = part.inputs[input.index];
@@ -73,7 +75,7 @@ void Worker::resume_progress(OwnedTask& owned) {
     if (!ok(start)) return;
     input.set_fetched(*start);
     const std::int64_t shared_end = owned.shared_ends[input.partition];
-    Cursors cursors = logged_cursors(*owned.shared, input, shared_end);
+    Cursors cursors = logged_cursors(saved, input, shared_end);
     const auto found = stated_at_start_.find(input.partition);
     const bool has_stated = found != stated_at_start_.end() && input.committed == *start;
     if (has_stated) {

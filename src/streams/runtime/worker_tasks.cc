@@ -142,7 +142,7 @@ void Worker::apply_assignment() {
   const Result<kafka::Offsets> committed = owned_.empty() ? kafka::Offsets() : consumer_->committed(owned_);
   if (!ok(committed)) return;
   committed_at_start_ = *committed;
-  if (!ok(read_statements()) || !ok(restorer_.follow(tasks_in(Role::standby)))) return;
+  if (!ok(read_statements()) || !ok(read_position_log()) || !ok(restorer_.follow(tasks_in(Role::standby)))) return;
   for (const auto& [id, task] : tasks_)
     if (assigned.at(id) == Affinity::active) task.shared->role = Role::restoring;
   state_ = State::restoring;

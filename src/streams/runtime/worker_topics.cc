@@ -33,6 +33,7 @@ Result<TopicLayout> Worker::look_up_topics(const Config& admin_config) {
     instance_.history->note_loss();
     if (const Result<void> saved = instance_.history->save(); !saved) instance_.warn(saved.error().text);
   }
+  if (now) HW_TRY(look_up_position_log(admin, now->position_log));
   return now;
 }
 
@@ -103,6 +104,8 @@ void Worker::check_new_partitions() {
 Result<void> Worker::check_topics() {
   const Result<TopicLayout> now = look_up_topics(settings_.impatient_admin);
   if (!now && (is_missing_topic(now.error()) || needs_repair(now.error()))) return std::unexpected(now.error());
+  if (now && !topics_.position_log.id.empty() && now->position_log != topics_.position_log)
+    return failure(Error::Kind::closed, fmt::format("Topic '{}' was deleted", topics_.position_log.name));
   for (std::size_t i = 0; now && i < now->topics.size(); ++i) {
     ClusterTopic& known = topics_.topics[i];
     if (known == now->topics[i] || is_source(instance_.plan, i)) continue;
@@ -151,15 +154,16 @@ std::vector<InputFacts> Worker::describe_inputs(OwnedTask& task) const {
   const auto logged = std::ranges::find_if(stores, [](const Store* store) { return store->inputs().has_value(); });
   const std::optional<Positions> in_state =
       logged == stores.end() ? Positions() : decode_positions((*logged)->inputs().value_or(""));
-  const auto remembered = [&](const kafka::Partition& partition) {
-    return stores.empty() ? instance_.history->position(partition)
-                          : find_position(in_state.value_or(Positions()), partition);
-  };
   task.kept.clear();
   std::vector<InputFacts> inputs;
   for (const std::size_t index : operators.subtopology().inputs) {
     const ClusterTopic& topic = topics_.topics[index];
     const kafka::Partition partition{topic.name, operators.options().partition};
+    const bool is_logged = logged_at_start_.contains(partition);
+    const auto remembered = [&](const kafka::Partition& key) {
+      if (!stores.empty()) return find_position(in_state.value_or(Positions()), key);
+      return is_logged ? find_position(logged_at_start_, key) : instance_.history->position(key);
+    };
     if (!owned_.contains(partition)) {
       for (const kafka::Partition& key : {partition, earlier_partition(partition)})
         if (const auto position = remembered(key); position && !stores.empty()) task.kept[key] = *position;
@@ -171,6 +175,7 @@ std::vector<InputFacts> Worker::describe_inputs(OwnedTask& task) const {
                    .is_internal = instance_.plan.graph.topics[index].is_internal,
                    .is_new = instance_.history->is_new(partition, topic.id),
                    .is_stateful = !stores.empty(),
+                   .is_logged = is_logged,
                    .remembered = remembered(partition),
                    .configured = find_position(instance_.options.start_positions, partition),
                    .earlier = remembered(earlier_partition(partition)).value_or(kafka::Position()).topic_id});

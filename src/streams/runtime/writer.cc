@@ -20,13 +20,8 @@ records::Codec codec_of(const Config& config) {
 
 std::string encode_inputs(const Task& task, const TopicLayout& layout, const Positions& positions) {
   Positions own;
-  for (const std::size_t input : task.subtopology().inputs) {
-    const kafka::Partition partition{layout.topics[input].name, task.options().partition};
-    for (const kafka::Partition& key : {partition, earlier_partition(partition)})
-      if (const auto found = positions.find(key); found != positions.end()) own.insert(*found);
-    const std::string cursors = cursor_topic(partition);
-    own.insert(positions.lower_bound({cursors, 0}), positions.upper_bound({cursors, INT32_MAX}));
-  }
+  for (const std::size_t input : task.subtopology().inputs)
+    own.merge(positions_of({layout.topics[input].name, task.options().partition}, positions));
   return encode_positions(own);
 }
 
@@ -119,6 +114,12 @@ std::optional<Error> Writer::foresee_refusal(std::size_t topic, const kafka::Rec
 
 Error Writer::reconsider(Error error) {
   const api::ErrorCode code = api::error_from_wire(error.code);
+  // Its first commit has no results. If another topic was the cause, the next worker fails.
+  if (!logged_positions_.empty() && !has_logged_positions_ &&
+      (code == api::ErrorCode::topic_authorization_failed || code == api::ErrorCode::policy_violation)) {
+    instance_.give_up_position_log(error);
+    return {.kind = Error::Kind::closed, .text = error.text};
+  }
   if (error.kind != Error::Kind::refused ||
       (code != api::ErrorCode::message_too_large && code != api::ErrorCode::invalid_timestamp &&
        code != api::ErrorCode::invalid_record))
@@ -223,6 +224,11 @@ void Writer::log_progress(std::span<SharedTask* const> tasks, const Positions& p
   }
 }
 
+void Writer::log_position(const ClusterTopic& log, const PositionLog::Record& record) {
+  if (std::exchange(logged_positions_[log.id + record.key], record.value) != record.value)
+    record_result(produce({log.name, record.key, record.value, {}, 0}));
+}
+
 Result<void> Writer::advance_changelogs() {
   std::unique_lock lock(mutex_);
   const std::map<Store*, std::int64_t> ends = std::exchange(changelog_ends_, {});
@@ -253,6 +259,7 @@ Result<void> Writer::commit(std::span<SharedTask* const> tasks, const kafka::Com
   }
   HW_TRY(flush());
   HW_TRY(advance_changelogs());
+  has_logged_positions_ = !logged_positions_.empty();
   ++instance_.commits;
   return {};
 }

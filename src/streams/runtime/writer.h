@@ -14,6 +14,7 @@
 
 #include "streams/runtime/instance.h"
 #include "streams/runtime/partitioner_guess.h"
+#include "streams/runtime/position_log.h"
 #include "streams/runtime/topic_limits.h"
 
 namespace highwater::streams {
@@ -35,12 +36,14 @@ class Writer {
   // The topic refuses later ones.
   std::int64_t latest_timestamp(std::size_t topic);
 
+  // As part of the next commit, unless the record repeats the last one of its key.
+  void log_position(const ClusterTopic& log, const PositionLog::Record& record);
   // The tasks are flushed. `offsets` go to the group, and each task's part of `positions` to its changelogs.
   Result<void> commit(std::span<SharedTask* const> tasks, const kafka::CommittedOffsets& offsets,
                       const Positions& positions);
   // The first failure of the producer. After one, nothing is committed.
   Result<void> check();
-  // Makes a broker's refusal of a record transient, if the next worker can foresee it.
+  // Makes a broker's refusal of a record transient, if the next worker can foresee or avoid it.
   Error reconsider(Error error);
 
  private:
@@ -70,6 +73,8 @@ class Writer {
   std::map<Store*, std::int64_t> logged_;                 // changes in the current commit
   std::map<std::size_t, KnownLimits> limits_;
   std::map<std::size_t, PartitionerGuess> partitioners_;
+  std::map<std::string, std::string> logged_positions_;  // by the log's id and the key
+  bool has_logged_positions_ = false;                    // a commit with some has succeeded
   records::Codec codec_;
   std::int64_t wall_clock_ = wall_clock_ms();  // as of the last check()
   bool in_transaction_ = false;

@@ -4,8 +4,8 @@ import shutil
 import unittest
 from pathlib import Path
 
-from tests.fixtures.record import queries
-from tests.harness.cases.node_case import NodeTest
+from tests.fixtures.record import position_log, queries
+from tests.harness.cases.node_case import NodeTest, run
 from tests.harness.node import Node
 from tests.harness.paths import BINARY
 from tests.harness.releases import RELEASES, unpack
@@ -36,6 +36,22 @@ class OldState(NodeTest):
         for release in RELEASES:
             with self.subTest(release):
                 self.continue_queries(release)
+
+    def test_a_query_continues_in_a_restored_topic_at_its_logged_position(self) -> None:
+        for release in RELEASES[1:]:
+            with self.subTest(release):
+                folder = Path(self.folder, release)
+                unpack(release, "position_log", folder)
+                node = Node(str(folder), BINARY, queries.BROKER)
+                self.addCleanup(node.kill)
+                node.start()
+                with Platform(BINARY, bootstrap=node.bootstrap) as platform:
+                    backup = run("backup", "-c", node.config, "--copy", f"{folder}/backup")
+                    self.assertEqual(backup.returncode, 0, backup.stderr)
+                    platform.tool("topics", "--delete", "--topic", "numbers")
+                    platform.tool("topic", "restore", "numbers", "--backup", f"{folder}/backup")
+                    self.assertEqual(position_log.copy(queries.start_server(platform, folder), 4), [*position_log.RECORDED, 4])
+                node.kill()
 
 
 if __name__ == "__main__":

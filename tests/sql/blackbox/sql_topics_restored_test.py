@@ -7,7 +7,12 @@ from pathlib import Path
 
 from tests.harness.cases.node_case import run
 from tests.sql.blackbox.sql_server_test import eventually, stream
-from tests.sql.blackbox.sql_topics import COUNT, TopicsTest
+from tests.sql.blackbox.sql_topics import COPY, COUNT, TopicsTest
+
+# The state directory gets positions only at the start and the stop of a query.
+EXACTLY_ONCE = {"ksql.streams.processing.guarantee": "exactly_once_v2", "ksql.streams.state.checkpoint.interval.ms": 3_600_000,
+                "ksql.streams.consumer.session.timeout.ms": 6000}
+LOG = "-highwater.positions-changelog"
 
 
 class Restored(TopicsTest):
@@ -79,6 +84,74 @@ class Restored(TopicsTest):
         eventually("the commit", lambda: self.has_committed(query, 4))
         self.assert_rows("SELECT n FROM newer_n;", [[4]])
 
+    def position_logs(self, source: str) -> list[str]:
+        return [name for name in self.topics() if f"_{source.upper()}_" in name and name.endswith(LOG)]
+
+    def test_tasks_without_a_store_repeat_nothing_after_a_crash(self) -> None:
+        self.start(EXACTLY_ONCE)
+        self.ksql(stream("crashed", 1))
+        self.three_queries("crashed")
+        self.add("crashed", 2, 2)
+        self.ksql("PAUSE ALL;")
+        self.produce("crashed", 3)
+        self.back_up("backup")
+        self.ksql("RESUME ALL;")
+        self.add("crashed", 1, 6)
+        self.sql.kill()
+        self.topic("--delete", "crashed")
+        self.restore("crashed", "backup")
+        self.restart()
+        self.add("crashed", 1, 7)
+        self.assertEqual(len(self.position_logs("crashed")), 2, "the count has its position in its changelog")
+        self.ksql("DROP STREAM crashed_c; DROP TABLE crashed_r;")
+        eventually("no logs", lambda: not self.position_logs("crashed"))
+
+    def test_tasks_without_a_store_repeat_nothing_on_another_server(self) -> None:
+        def move() -> None:
+            self.sql = self.start(EXACTLY_ONCE)
+
+        move()
+        self.ksql(stream("moved", 1))
+        self.produce("moved", 3)
+        self.back_up("before")
+        self.three_queries("moved", {"auto.offset.reset": "earliest"})
+        self.add("moved", 1, 4)
+        self.stop()
+        self.topic("--delete", "moved")
+        self.restore("moved", "before")
+        move()
+        self.add("moved", 1, 5)
+        self.stop()
+        # A producer creates the topic again, which the next server reads without knowing of the earlier ones.
+        self.recreate("moved")
+        move()
+        self.add("moved", 1, 6)
+        self.stop()
+        self.topic("--delete", "moved")
+        self.restore("moved", "before")
+        move()
+        self.add("moved", 1, 7)
+
+    def test_a_deleted_position_log_is_written_again(self) -> None:
+        self.start(EXACTLY_ONCE)
+        self.ksql(stream("healed", 1))
+        self.produce("healed", 3)
+        self.back_up("before")
+        self.three_queries("healed", {"auto.offset.reset": "earliest"})
+        self.add("healed", 1, 4)
+        logs = self.position_logs("healed")
+        self.assertEqual(len(logs), 2)
+        self.topic("--delete", logs[0])
+        self.recreate(logs[1], 3)
+        self.add("healed", 1, 5)
+        self.sql.kill()
+        self.topic("--delete", "healed")
+        self.restore("healed", "before")
+        self.restart()
+        self.add("healed", 1, 6)
+        for log in logs:
+            self.assertIn("cleanup.policy=compact", self.platform.tool("topics", "--describe", "--topic", log))
+
     def while_running(self, topic: str, guarantee: str) -> None:
         self.start()
         self.ksql(stream(topic, 1))
@@ -116,6 +189,27 @@ class Restored(TopicsTest):
 
     def test_running_queries_continue_exactly_once(self) -> None:
         self.while_running("exact", "exactly_once_v2")
+
+
+class WithoutRights(TopicsTest):
+    secure = True
+
+    def test_a_query_that_may_not_keep_a_position_log_warns_and_runs(self) -> None:
+        user, password = self.platform.add_user("limited")
+        for resource in (("--topic", "*"), ("--group", "*"), ("--transactional-id", "*"), ("--cluster",)):
+            self.platform.allow(user, "All", *resource)
+        login = f'org.apache.kafka.common.security.scram.ScramLoginModule required username="{user}" password="{password}";'
+        denied = {"hidden": "Describe", "closed": "Write"}
+        for name, operation in denied.items():
+            self.platform.tool("acls", "--add", "--deny-principal", f"User:{user}", "--operation", operation,
+                               "--topic", f"_confluent-ksql-limitedquery_CSAS_{name.upper()}_C", "--resource-pattern-type", "prefixed")
+        self.start(EXACTLY_ONCE | {"ksql.service.id": "limited", "sasl.mechanism": "SCRAM-SHA-512", "sasl.jaas.config": login})
+        for name in denied:
+            self.ksql(stream(name, 1))
+            query = self.create(COPY.format(name))
+            self.await_warning(query, "cannot keep its positions")
+            self.produce(name, 2)
+            self.assert_rows(f"SELECT v FROM {name}_c;", [[1]] * 2)
 
 
 if __name__ == "__main__":
