@@ -65,7 +65,7 @@ Result<void> validate_listener(const ListenerTls& listener, const configs::Broke
 CertificateReloader::CertificateReloader(io::Reactor& reactor, const configs::BrokerSettings& settings,
                                          const NodeSecurity& security, Logger log)
     : reactor_(reactor), settings_(settings), log_(std::move(log)) {
-  for (const auto& listener : security.tls_listeners()) watched_.push_back({listener, {}, {}});
+  for (const auto& listener : security.tls_listeners()) watched_.emplace_back().listener = listener;
 }
 
 io::Task<void> CertificateReloader::run(const metadata::ImageHandle& image) {
@@ -75,6 +75,7 @@ io::Task<void> CertificateReloader::run(const metadata::ImageHandle& image) {
     next_round_.emplace(std::move(promise));
     for (Watched& watched : watched_) {
       const Result<void> reloaded = co_await reload(watched, image);
+      watched.has_refused = !reloaded;
       const std::string error = reloaded ? "" : reloaded.error().text;
       if (std::exchange(watched.logged_error, error) != error && !reloaded)
         log_.error("Listener {} keeps its previous TLS configuration: {}", watched.listener->name(), error);
@@ -165,6 +166,13 @@ Result<void> CertificateReloader::validate(const configs::BrokerLayers& current,
       return failure(fmt::format("Invalid TLS configuration for listener {}: {}", listener.name(), valid.error().text));
   }
   return {};
+}
+
+std::vector<std::string> CertificateReloader::listeners_with_refused_stores() const {
+  std::vector<std::string> names;
+  for (const Watched& watched : watched_)
+    if (watched.has_refused) names.push_back(watched.listener->name());
+  return names;
 }
 
 }  // namespace highwater::node

@@ -2,6 +2,8 @@
 // certificate expires. Lives on core 0 and loads stores on its worker thread.
 #pragma once
 
+#include <atomic>
+#include <deque>
 #include <memory>
 #include <optional>
 #include <string>
@@ -29,12 +31,14 @@ class CertificateReloader final : public server::ConfigValidator, public engine:
   io::Task<Result<void>> finish_start(const metadata::ImageHandle& image);
 
   Result<void> validate(const configs::BrokerLayers& current, const Properties& proposed, WallTime now) const override;
+  std::vector<std::string> listeners_with_refused_stores() const override;
 
  private:
   struct Watched {
     std::shared_ptr<ListenerTls> listener;
     std::string logged_error;
     Instant next_expiry_check;
+    std::atomic<bool> has_refused = false;  // read by all cores
   };
 
   io::Task<Result<void>> reload(Watched& watched, const metadata::ImageHandle& image);
@@ -45,7 +49,7 @@ class CertificateReloader final : public server::ConfigValidator, public engine:
   io::Reactor& reactor_;
   const configs::BrokerSettings& settings_;
   Logger log_;
-  std::vector<Watched> watched_;
+  std::deque<Watched> watched_;
   bool serving_ = false;
   std::optional<io::Promise<io::Done>> next_round_;
 };

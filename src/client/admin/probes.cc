@@ -5,6 +5,8 @@
 #include "client/admin/call.h"
 #include "client/consumer/list_offsets.h"
 #include "common/protocol/api/internal_topics.h"
+#include "common/protocol/messages/describe_cluster_request.h"
+#include "common/protocol/messages/describe_cluster_response.h"
 #include "common/protocol/messages/describe_quorum_request.h"
 #include "common/protocol/messages/describe_quorum_response.h"
 #include "common/protocol/messages/list_offsets_request.h"
@@ -46,6 +48,18 @@ io::Task<Result<bool>> is_quorum_out_of_space(Client client) {
     return unless_failed(partition, partition.is_out_of_space);
   };
   return call<messages::DescribeQuorumResponse, bool>(client, Target::any_broker(), std::move(request), parse);
+}
+
+io::Task<Result<std::vector<std::string>>> list_refused_stores(Client client, NodeId broker) {
+  using Listeners = std::vector<std::string>;
+  messages::DescribeClusterRequest request;
+  request.include_faults = true;
+  const auto parse = [](const auto& response, NodeId) {
+    Listeners listeners;
+    for (const auto& name : response.listeners_with_refused_stores) listeners.push_back(name.str());
+    return unless_failed(response, std::move(listeners));
+  };
+  return call<messages::DescribeClusterResponse, Listeners>(client, Target::node(broker), std::move(request), parse);
 }
 
 }  // namespace highwater::client::admin

@@ -1,4 +1,4 @@
-// Admin calls that find out whether partitions and the metadata quorum work. They write nothing.
+// Admin calls that find out whether partitions, brokers and the metadata quorum work. They write nothing.
 #pragma once
 
 #include <span>
@@ -16,5 +16,9 @@ io::Task<Result<PartitionErrors>> probe_leader(Client client, NodeId leader, std
 // Whether the active controller has dropped records for lack of space, and has committed none since. Only Highwater's
 // controller reports that; Apache's stops instead.
 io::Task<Result<bool>> is_quorum_out_of_space(Client client);
+
+// The listeners of `broker` that use their previous TLS stores, because they have refused the present ones. Apache
+// Kafka and Highwater 1.0.0 report none.
+io::Task<Result<std::vector<std::string>>> list_refused_stores(Client client, NodeId broker);
 
 }  // namespace highwater::client::admin

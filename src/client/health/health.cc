@@ -60,6 +60,10 @@ constexpr Rule disks_full{Status::degraded, "disks_almost_full", "Log directorie
 constexpr Rule restore_unfinished{
     Status::degraded, "restore_unfinished", "Topics whose restore has not finished",
     "Unless it is still running, repeat highwater tiered restore or highwater topic restore with the same options."};
+constexpr Rule tls_stores_refused{
+    Status::degraded, "tls_stores_refused",
+    "Listeners that refused new TLS stores, so their broker may not start again",
+    "The broker's log says why. Correct the key store or trust store, or put the previous one back."};
 constexpr Rule state_unknown{Status::degraded, "state_unknown", "Checks that failed, so the state is unknown",
                              "Run the command again. If this lasts, read the brokers' logs."};
 
@@ -297,6 +301,17 @@ void check_broker(const Observation& seen, BrokerHealth& broker, Health& health)
   }
 }
 
+void check_stores(const Observation& seen, Health& health) {
+  for (const auto& [broker, listeners] : seen.refused_stores) {
+    if (!listeners) {
+      report(health, state_unknown, fmt::format("TLS stores of broker {}", broker));
+      continue;
+    }
+    for (const std::string& name : *listeners)
+      report(health, tls_stores_refused, fmt::format("{} on broker {}", name, broker));
+  }
+}
+
 // Only if these controllers would make the quorum tolerate a failure. A spare one beside three voters is no fault.
 void check_missing_voters(const Observation& seen, std::int64_t leader_time, Health& health) {
   const std::size_t voters = seen.quorum->voters.size();
@@ -397,6 +412,7 @@ Health evaluate(const Observation& seen) {
     broker.node.id = id;
     check_broker(seen, broker, health);
   }
+  check_stores(seen, health);
   for (const std::string& topic : seen.restoring) report(health, restore_unfinished, topic);
   if (seen.are_restores_unknown) report(health, state_unknown, "settings of the topics");
   std::ranges::sort(health.problems, [](const Problem& left, const Problem& right) {

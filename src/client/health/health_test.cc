@@ -82,6 +82,14 @@ TEST_CASE("each fault is reported with its severity") {
     add_fault(1, api::ReplicaFault::unchecked);
     CHECK(verdict() == "degraded logs_unchecked");
   }
+  SUBCASE("TLS stores") {
+    seen.refused_stores[1]->clear();
+    CHECK(verdict() == "healthy");
+    seen.refused_stores[2]->push_back("SSL");
+    CHECK(verdict() == "degraded tls_stores_refused");
+    seen.refused_stores[2] = timeout;
+    CHECK(verdict() == "degraded state_unknown");
+  }
   SUBCASE("partitions") {
     partition.isr = {1, 2};
     CHECK(verdict() == "degraded under_replicated");

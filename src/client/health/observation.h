@@ -24,6 +24,8 @@ struct Observation {
   bool are_roles_unknown = false;
   // Of live brokers. They list the logs with a fault; all logs, if one of several directories cannot be written.
   admin::Results<NodeId, Directories> directories;
+  // The names of the listeners, of the brokers that report the faults of their directories.
+  admin::Results<NodeId, std::vector<std::string>> refused_stores;
   admin::PartitionErrors refused;  // by their leaders
   std::set<NodeId> silent_leaders;
   std::set<std::string> restoring;  // the topics whose restore has not finished

@@ -52,6 +52,11 @@ bool is_full_with_space(const admin::Result<Directories>& directories) {
          });
 }
 
+// The broker is Highwater's, and lets the caller describe the cluster.
+bool reports_faults(const admin::Result<Directories>& directories) {
+  return directories && !directories->empty() && directories->front().fault != api::DirectoryFault::unknown;
+}
+
 bool shows_restore(const admin::ConfigEntry& entry) {
   const std::string value = entry.value.value_or("");
   return entry.name == configs::restore_key ? !value.empty() : value.starts_with(api::restore_lock_prefix);
@@ -216,6 +221,13 @@ class Observer {
       co_await describe_directories(broker, no_logs);
     }
     if (has_unwritable(directories) && directories->size() > 1) co_await describe_directories(broker, all_logs);
+    if (reports_faults(directories)) co_await observe_stores(broker);
+  }
+
+  io::Task<void> observe_stores(NodeId broker) {
+    TimedCalls calls(reactor_);
+    calls.add(admin::list_refused_stores(client_, broker), seen_.refused_stores[broker] = no_response());
+    co_await calls.wait(timeout_);
   }
 
   io::Task<void> probe(NodeId leader, std::span<const admin::Partition> partitions) {

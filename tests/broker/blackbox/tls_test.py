@@ -1,5 +1,6 @@
 """TLS on real nodes: clients, links between nodes, bad certificates, reloading, and limits."""
 
+import json
 import os
 import random
 import re
@@ -193,6 +194,21 @@ class Reload(TlsTest):
         self.node.wait_for("Listener SSL reloaded")
         self.assertEqual(self.serial(), self.ca.issued)
         self.assertTrue(established.api_versions())
+
+    def test_status_reports_a_refused_store_until_it_is_corrected(self):
+        def status():
+            done = self.tool({"ssl.truststore.type": "PEM", "ssl.truststore.location": self.ca.certificate}, "status", "-o", "json")
+            return done.returncode, [(problem["code"], problem["examples"]) for problem in json.loads(done.stdout)["problems"]]
+
+        outside = self.ca.issue("/CN=outside")
+        previous = Path(outside).read_bytes()
+        self.start(listeners="SSL://127.0.0.1:0,OUTSIDE://127.0.0.1:0,CONTROLLER://127.0.0.1:0", listener_name_outside_ssl_keystore_location=outside)
+        until(PATIENCE, "a healthy cluster", lambda: status() == (0, []))
+        os.truncate(outside, 500)
+        self.node.wait_for("Listener OUTSIDE keeps its previous TLS configuration")
+        self.assertEqual(status(), (2, [("tls_stores_refused", ["OUTSIDE on broker 1"])]))
+        Path(outside).write_bytes(previous)
+        until(PATIENCE, "a healthy cluster again", lambda: status() == (0, []))
 
     def test_the_authority_is_rotated_by_dynamic_configuration_and_survives_a_restart(self):
         self.start(ssl_allow_dn_changes="true")

@@ -10,6 +10,7 @@
 #include "broker/server/handlers/cluster_view.h"
 #include "broker/server/handlers/describe_access.h"
 #include "broker/server/handlers/handlers.h"
+#include "broker/server/network/config_validator.h"
 #include "common/io/reactor.h"
 #include "common/machines/configs/broker_settings.h"
 #include "common/machines/metadata/features.h"
@@ -97,6 +98,16 @@ std::optional<DescribeClusterResponse> refuse_at_controller(const RequestContext
                  std::string(api::error_text(api::ErrorCode::cluster_authorization_failed)));
 }
 
+// docs/formats/wire.md
+api::ErrorCode add_node_faults(const RequestContext& context, DescribeClusterResponse& response) {
+  if (!context.allows(Operation::describe, Resource::cluster, cluster_resource))
+    return api::ErrorCode::cluster_authorization_failed;
+  if (context.doors.config_validator != nullptr)
+    for (const std::string& name : context.doors.config_validator->listeners_with_refused_stores())
+      response.listeners_with_refused_stores.emplace_back(name);
+  return api::ErrorCode::none;
+}
+
 }  // namespace
 
 io::Task<DescribeClusterResponse> describe_cluster(const DescribeClusterRequest& request, RequestContext& context) {
@@ -118,7 +129,8 @@ io::Task<DescribeClusterResponse> describe_cluster(const DescribeClusterRequest&
                                                  ? context.authorized_operations(Resource::cluster, cluster_resource)
                                                  : 0;
   }
-  const api::ErrorCode error = co_await describe_access(request, context, response);
+  api::ErrorCode error = co_await describe_access(request, context, response);
+  if (error == api::ErrorCode::none && request.include_faults) error = add_node_faults(context, response);
   if (error != api::ErrorCode::none) co_return refused(error, api::error_text(error));
   co_return response;
 }

@@ -1,5 +1,8 @@
-// Checks the parts of a dynamic broker configuration that depend on this machine, such as key stores. Thread-safe.
+// Checks the parts of a broker configuration that depend on this machine, such as key stores. Thread-safe.
 #pragma once
+
+#include <string>
+#include <vector>
 
 #include "common/foundation/base/properties.h"
 #include "common/foundation/base/result.h"
@@ -16,6 +19,8 @@ class ConfigValidator {
   // `proposed` would replace this broker's own layer of `current`.
   virtual Result<void> validate(const configs::BrokerLayers& current, const Properties& proposed,
                                 WallTime now) const = 0;
+  // Those that use their previous TLS stores, because they have refused the present files or settings.
+  virtual std::vector<std::string> listeners_with_refused_stores() const = 0;
 
  protected:
   ~ConfigValidator() = default;
