@@ -36,8 +36,8 @@ def ask(port):
 
 
 PLACES = ("advertised.listeners", "controller.quorum.bootstrap.servers", "controller.quorum.voters", "listeners", "log.dirs")
-# Both servers refuse these requests. The fields that differ: 2 is the error code, and 3 the message.
-KNOWN = {"broker log.cleaner.threads='0' validate": ["/0/3"], "cluster log.cleaner.threads='0' validate": ["/0/3"], "logger unknown op": ["/0/2", "/0/3"]}
+# Both servers refuse these requests. The field that differs, 3, is the message.
+KNOWN = {"broker log.cleaner.threads='0' validate": ["/0/3"], "cluster log.cleaner.threads='0' validate": ["/0/3"]}
 
 
 def own(key):

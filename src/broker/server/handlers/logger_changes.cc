@@ -28,7 +28,10 @@ std::optional<ChangeVerdict> check_level(const AskedChange::Key& key, const LogL
 
 std::optional<ChangeVerdict> check(const AskedChange::Key& key, const LogLevels& levels) {
   const auto op = configs::alter_op(key.operation);
-  if (!op) return ChangeVerdict{ErrorCode::unknown_server_error, std::nullopt};
+  if (!op)
+    return refused(
+        ErrorCode::invalid_request,
+        fmt::format("Unknown operation type {} is not allowed for the BROKER_LOGGER resource", key.operation));
   switch (*op) {
     case AlterOp::set:
       return check_level(key, levels);
