@@ -120,6 +120,7 @@ Outcome<std::unique_ptr<Session>> Session::open(const Connection& connection) {
   session->for_people_ = connection.audience == Connection::Audience::people;
   if (session->for_people_) session->options_.unreachable_timeout = absence_max;
   session->servers_ = connection.servers;
+  session->config_option_ = connection.config_option;
   session->cluster_ = std::make_unique<client::Cluster>(*session->reactor_, std::move(options));
   return session;
 }
@@ -194,8 +195,10 @@ std::string Session::trouble(NodeId node, link::LinkError error) const {
   const auto known = cluster_->brokers().find(node);
   const bool is_told = known != cluster_->brokers().end();
   const std::string place = is_told ? io::address_text(known->second) : servers_;
+  const std::string hint =
+      fmt::format(" If it requires TLS or SASL, set security.protocol in the file of {}.", config_option_);
   if (error == link::LinkError::malformed)
-    return fmt::format("{} does not answer as Kafka does: is it a port for TLS, or another program's?", place);
+    return fmt::format("{} does not answer as Kafka does: is it a port for TLS, or another program's?{}", place, hint);
   const link::Security& security = cluster_->options().channel.security;
   if (error == link::LinkError::disconnected && !is_told && security.tls != nullptr)
     return fmt::format("{} closed the connection: check security.protocol. The listener may {}be a PLAINTEXT listener",
@@ -204,12 +207,11 @@ std::string Session::trouble(NodeId node, link::LinkError error) const {
     return fmt::format("Node {} is not among the live nodes of the cluster: is it running?", node);
   if (is_told)
     return fmt::format("Broker {} advertises {}, which cannot be reached: check its advertised.listeners", node, place);
-  return fmt::format(
-      "No answer from {}: is the server running, and is this its port?{}{}", place,
-      error == link::LinkError::disconnected ? " If it requires TLS or SASL, set security.protocol." : "",
-      for_people_ || options_.call_timeout == Duration{}
-          ? ""
-          : fmt::format(" Trying for {} s", options_.call_timeout.ms() / 1000));
+  return fmt::format("No answer from {}: is the server running, and is this its port?{}{}", place,
+                     error == link::LinkError::disconnected ? hint : "",
+                     for_people_ || options_.call_timeout == Duration{}
+                         ? ""
+                         : fmt::format(" Trying for {} s", options_.call_timeout.ms() / 1000));
 }
 
 }  // namespace highwater::tools

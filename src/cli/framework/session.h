@@ -33,6 +33,7 @@ struct Connection {
   bool creates_topics = false;  // brokers may make a topic that is asked for, as for producers and consumers
   // Scripts get what Apache's tools say when no node answers, after the whole time of a call; people soon a sentence.
   enum class Audience : std::uint8_t { scripts, people } audience = Audience::scripts;
+  std::string_view config_option = "--command-config";  // a literal, for hints
 };
 
 // The file of --command-config and options like it.
@@ -151,6 +152,7 @@ class Session final : private admin::RetryListener {
   std::unique_ptr<client::Cluster> cluster_;
   Connection::To to_ = Connection::To::brokers;
   std::string servers_;  // as they were typed
+  std::string_view config_option_;
   admin::Options options_;
   bool for_people_ = false;
   bool trouble_told_ = false;

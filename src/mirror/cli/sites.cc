@@ -52,7 +52,8 @@ bool is_self_contained(const Properties& login) {
 }
 
 Result<tools::Connection> source_connection(const tools::Arguments& arguments, const Json& config) {
-  tools::Connection connection{.servers = {}, .properties = {}, .audience = tools::Connection::Audience::people};
+  tools::Connection connection{
+      .servers = {}, .properties = {}, .audience = tools::Connection::Audience::people, .config_option = "--source"};
   if (const auto path = arguments.text("--source")) {
     HW_ASSIGN(SourceFile file, read_source_file(*path, arguments.text("--source-server")));
     connection.properties = std::move(file.cluster);

@@ -11,6 +11,7 @@ import unittest
 
 from tests.harness.cases.node_case import NodeTest
 from tests.harness.paths import BINARY
+from tests.harness.wire.sasl_client import jaas
 from tests.harness.servers import free_port, free_ports
 from tests.harness.waiting import PATIENCE
 
@@ -43,9 +44,17 @@ class CommonMistakes(NodeTest):
             connection, _ = secured.accept()
             connection.recv(1000)
             connection.sendall(b"\x15\x03\x01\x00\x02\x02\x46")  # how TLS refuses what is no handshake
-            self.assertIn("is it a port for TLS", running.communicate(timeout=PATIENCE)[1])
+            self.assertRegex(running.communicate(timeout=PATIENCE)[1], "is it a port for TLS.* in the file of --command-config")
             self.assertEqual(running.returncode, 1)
             connection.close()
+
+    def test_a_port_that_requires_a_login(self) -> None:
+        config = self.config(listeners="PLAINTEXT://127.0.0.1:0,SASL://127.0.0.1:0,CONTROLLER://127.0.0.1:0", sasl_enabled_mechanisms="PLAIN",
+                             listener_name_sasl_plain_sasl_jaas_config=jaas("PLAIN", user_alice="alice-secret"),
+                             listener_security_protocol_map="PLAINTEXT:PLAINTEXT,SASL:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT")
+        self.format(config)
+        place = f"127.0.0.1:{self.server(config).port_of('SASL')}"
+        self.refused(self.told(place, "topic"), 1, "set security.protocol in the file of --command-config")
 
     def test_a_server_that_nobody_knows(self) -> None:
         self.refused(self.told(NOWHERE, "topic"), 1, "Cannot resolve the host 'nowhere.invalid'")

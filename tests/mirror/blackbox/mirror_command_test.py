@@ -189,6 +189,8 @@ class Commands(MirrorTest):
         self.addCleanup(self.mirror, "delete", "mutual", "--yes")
         self.mirror("status", "mutual", "--wait")
         self.assertRegex(self.mirror("verify", "mutual"), r"(?m)^mutual-0 +equal +1 +0$")
+        plaintext = write_properties(identity + ".plaintext", {"bootstrap.servers": node.bootstrap})
+        self.assertIn("set security.protocol in the file of --source", self.mirror("verify", "mutual", "--source", plaintext, status=1))
         shown = self.target.command("connector", "show", "mutual", "--url", self.worker.url).stdout
         self.assertIn("ssl.keystore.key=[hidden]", shown)
         self.assertNotRegex(shown + self.worker.output, "PRIVATE KEY|store-secret")
