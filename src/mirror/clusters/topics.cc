@@ -220,6 +220,25 @@ std::optional<LossySetting> SettingCopier::find_lossy_default(const kafka::Setti
   });
 }
 
+std::string SettingCopier::describe_different_defaults(const kafka::Settings& source,
+                                                       const kafka::Settings& current) const {
+  const auto is_inherited = [](const kafka::Setting& one) {
+    return one.value && one.source != kafka::SettingSource::topic;
+  };
+  const kafka::Config copied = values_of(wanted(source));
+  std::string text;
+  for (const auto& [key, original] : source) {
+    const auto copy = current.find(key);
+    if (copy == current.end() || copied.contains(key) || !is_inherited(original) || !is_inherited(copy->second) ||
+        original.value == copy->second.value)
+      continue;
+    text +=
+        fmt::format("{}{} is {} on the source, and {} on the target",
+                    text.empty() ? "The brokers' defaults differ: " : "; ", key, *original.value, *copy->second.value);
+  }
+  return text;
+}
+
 std::vector<std::string> SettingCopier::take_newly_refused() { return std::exchange(newly_refused_, {}); }
 
 TaskResult<std::vector<kafka::Acl>> copy_acls(

@@ -64,6 +64,8 @@ class SettingCopier {
   std::optional<LossySetting> find_lossy_setting(const kafka::Settings& source, const kafka::Settings& current) const;
   // Among those that are left to the target's defaults, and not excluded.
   std::optional<LossySetting> find_lossy_default(const kafka::Settings& source, const kafka::Settings& current) const;
+  // A sentence with the settings that neither topic has set, that are not copied, and whose values differ; or empty.
+  std::string describe_different_defaults(const kafka::Settings& source, const kafka::Settings& current) const;
 
   // KEY=VALUE, of all topics so far.
   const std::set<std::string>& refused() const { return refused_; }

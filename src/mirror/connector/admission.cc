@@ -62,9 +62,9 @@ class Admission {
       kafka::Settings& own = source_settings_.at(name);
       pin_defaults(own);
       // The source's defaults remove what an existing topic has set for itself.
-      if (!exists || !candidates_.follows_settings)
-        std::erase_if(own, [](const auto& entry) { return entry.second.is_default; });
-      admitted.settings = std::move(own);
+      const bool omits_defaults = !exists || !candidates_.follows_settings;
+      for (auto& [key, setting] : own)
+        (omits_defaults && setting.is_default ? admitted.defaults : admitted.settings).emplace(key, std::move(setting));
       verdicts.emplace(name, std::move(admitted));
     }
     source_settings_.clear();

@@ -17,6 +17,7 @@ namespace highwater::connect::offset_mirror {
 struct Admitted {
   mirroring::FoundTopic source;
   kafka::Settings settings;   // of the source; for a new topic, without most defaults
+  kafka::Settings defaults;   // those that `settings` lacks
   bool exists = false;        // on the target
   bool is_initial = false;    // the source had it when the mirror was created
   int lookups = 0;            // that have not found it on the target

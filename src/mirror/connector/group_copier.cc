@@ -31,6 +31,10 @@ TaskError group_failure(const std::string& name, Side side, const kafka::Error& 
   return cause;
 }
 
+void append_sentence(std::string& text, const std::string& sentence) {
+  text += (text.empty() || sentence.empty() ? "" : ". ") + sentence;
+}
+
 }  // namespace
 
 // -- From the source --
@@ -94,8 +98,9 @@ void GroupCopier::read_group(Group& group, const mirroring::TopicScope& scope, c
     return;
   }
   group.topics.clear();
+  group.other_topics.clear();
   for (const auto& entry : *offsets)
-    if (scope.has(entry.first.topic)) group.topics.insert(entry.first.topic);
+    (scope.has(entry.first.topic) ? group.topics : group.other_topics).insert(entry.first.topic);
   group.is_unrelated = group.topics.empty() && !offsets->empty();
   const auto is_other = [&](const auto& entry) { return !scope.mirrored.contains(entry.first.topic); };
   std::erase_if(*offsets, is_other);
@@ -211,7 +216,7 @@ TaskResult<std::optional<std::string>> GroupCopier::find_readers(const CopiedRan
     if (!mirroring::is_share_group(group.name) || group.is_excluded || group.topics.empty()) continue;
     const std::string repeats = mirroring::describe_share_repeats(
         mirroring::read_share_offsets(clusters_->source, name).value_or(mirroring::ShareOffsets()), ends);
-    group.remark += (group.remark.empty() || repeats.empty() ? "" : ". ") + repeats;
+    append_sentence(group.remark, repeats);
   }
   return std::nullopt;
 }
@@ -372,7 +377,10 @@ std::optional<mirroring::Items> GroupCopier::items(const std::string& waiting, c
     } else if (item.state == ItemState::copied && differs(group)) {
       item.reason = overdue;
     }
-    if (!group.remark.empty()) item.reason += (item.reason.empty() ? "" : ". ") + group.remark;
+    append_sentence(item.reason, group.remark);
+    if (item.state == ItemState::copied && !group.other_topics.empty())
+      append_sentence(item.reason, "Its offsets in topics that this mirror does not copy stay on the source: " +
+                                       mirroring::listed_names({group.other_topics.begin(), group.other_topics.end()}));
     item.topics = group.topics;
     items.emplace(name, std::move(item));
   }

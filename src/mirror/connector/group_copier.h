@@ -66,6 +66,7 @@ class GroupCopier {
     bool is_excluded = false;
     std::optional<mirroring::GroupOffsets> offsets;  // on the source, of mirrored topics
     mirroring::TopicNames topics;                    // of the mirror, in which it has offsets
+    mirroring::TopicNames other_topics;              // in which it has offsets too
     mirroring::TopicNames moved;                     // while this task has watched
     bool is_unrelated = false;
     bool was_given = false;                          // offsets of a mirrored topic, as of the last reading

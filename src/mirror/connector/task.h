@@ -53,6 +53,7 @@ class MirrorTask final : public SelfWritingSourceTask {
     Step step = Step::look;
     std::string error;
     std::map<std::string, std::string> skipped_settings;
+    std::string different_defaults;
     bool has_settings = false;  // this task has read them
   };
   struct Promotion {

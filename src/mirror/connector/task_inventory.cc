@@ -306,6 +306,7 @@ mirroring::Evidence MirrorTask::topic_evidence() const {
       shown.trouble = mirror::describe_fault(name, static_cast<std::int32_t>(i), topic.partitions[i]);
     shown.is_copy_gone = notes.is_copy_gone;
     shown.skipped_settings = notes.skipped_settings;
+    shown.different_defaults = notes.different_defaults;
     if (!notes.has_settings) shown.skipped_settings.reset();
   }
   return evidence;

@@ -373,13 +373,16 @@ TaskResult<> MirrorTask::create_topics() {
   if (prepared_.empty()) return {};
   const auto described = clusters_.target.describe_topics(prepared_);
   if (!described) return cluster_error(Side::target, described.error());
+  const auto copies = clusters_.target.describe_settings_of(kafka::Owner::topic, prepared_);
   for (const auto& [name, facts] : described->topics) {
     const auto entry = admitted_.find(name);
     if (entry == admitted_.end()) continue;
     Admitted& admitted = entry->second;
     // Brokers learn of it later than the controller. If it is gone, the next discovery finds that.
     const bool is_known = facts && (admitted.exists || !admitted.tail || uuid_of(facts->id) != admitted.tail->topic_id);
-    if (!is_known && ++admitted.lookups < lookups_max) continue;
+    const auto& copy = copies.at(name);
+    const bool lacks_settings = !copy && mirroring::is_missing_topic(copy.error());
+    if ((!is_known || lacks_settings) && ++admitted.lookups < lookups_max) continue;
     if (is_known) {
       TopicState& topic =
           state().topics[name] = {.source_id = admitted.source.id,
@@ -392,6 +395,8 @@ TaskResult<> MirrorTask::create_topics() {
         topic.partitions[static_cast<std::size_t>(index)].set_aside = range;
       notes_[name] = {};
       note_skipped_settings(name, admitted.settings);
+      admitted.settings.merge(admitted.defaults);
+      if (copy) notes_[name].different_defaults = settings_.describe_different_defaults(admitted.settings, *copy);
       context_.log().info("Mirroring topic {} with {} partitions", name, admitted.source.partitions);
       acl_job_.due_at = {};
       store_.save_soon();
@@ -451,6 +456,7 @@ TaskResult<bool> MirrorTask::sync_settings() {
     if (const auto changed = settings_.update(name, *original, *copy); !changed)
       failed = cluster_error(Side::target, changed.error()).error();
     note_skipped_settings(name, *original);
+    notes_.at(name).different_defaults = settings_.describe_different_defaults(*original, *copy);
   }
   if (failed) return std::unexpected(std::move(*failed));
   return settings_done_.empty();

@@ -66,10 +66,12 @@ Items setting_items(const Evidence& evidence, const Items& earlier) {
     items[name].topics = {name};
     const std::string prefix = name + ' ';
     if (topic.skipped_settings) {
+      items[name].reason = topic.different_defaults;
       for (const auto& [key, reason] : *topic.skipped_settings)
         items[prefix + key] = {ItemState::left_out, reason, {name}};
       continue;
     }
+    if (const Item* known = find_item(earlier, name)) items[name].reason = known->reason;
     for (auto item = earlier.lower_bound(prefix); item != earlier.end() && item->first.starts_with(prefix); ++item)
       items.insert(*item);
   }
@@ -91,12 +93,6 @@ Items carried_over(ItemKind kind, const Evidence& evidence, const Inventory& ear
     item.reason = "Its offsets have not been copied since the mirror began again";
   }
   return items;
-}
-
-std::string listed_names(const std::vector<std::string>& names) {
-  const std::size_t shown = std::min(names.size(), names_per_line);
-  std::string text = fmt::format("{}", fmt::join(std::span(names).first(shown), ", "));
-  return shown == names.size() ? text : fmt::format("{} and {} more", text, names.size() - shown);
 }
 
 std::string line_text(ItemKind kind, ItemState state, const std::string& key, const std::string& reason,
@@ -184,6 +180,12 @@ Inventory take_inventory(Evidence evidence, const Inventory& earlier) {
   }
   std::erase_if(inventory, [](const auto& entry) { return entry.second.empty(); });
   return inventory;
+}
+
+std::string listed_names(const std::vector<std::string>& names) {
+  const std::size_t shown = std::min(names.size(), names_per_line);
+  std::string text = fmt::format("{}", fmt::join(std::span(names).first(shown), ", "));
+  return shown == names.size() ? text : fmt::format("{} and {} more", text, names.size() - shown);
 }
 
 std::vector<InventoryLine> describe_inventory(const Inventory& inventory, const TopicNames& selection) {

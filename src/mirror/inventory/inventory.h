@@ -73,7 +73,8 @@ struct TopicEvidence {
   std::string trouble;  // why it is refused, or the first fault of its partitions
   // With the reasons. Nothing until this task has read the topic's settings.
   std::optional<std::map<std::string, std::string>> skipped_settings;
-  bool is_copy_gone = false;  // this task has ended the topic, and found that the target lacks it
+  bool is_copy_gone = false;       // this task has ended the topic, and found that the target lacks it
+  std::string different_defaults;  // a remark on its settings; known with skipped_settings
 };
 
 struct Evidence {
@@ -87,6 +88,9 @@ struct Evidence {
 
 // What the evidence does not cover stays as in `earlier`, so a task that cannot reach the source forgets nothing.
 Inventory take_inventory(Evidence evidence, const Inventory& earlier);
+
+// The first ten, and the count of the others.
+std::string listed_names(const std::vector<std::string>& names);
 
 // One line for the items of a kind that have the same state and reason. Without copied ones that have no remark.
 struct InventoryLine {

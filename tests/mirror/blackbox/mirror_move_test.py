@@ -304,6 +304,34 @@ class MoveTest(unittest.TestCase):
         self.source.commit("busy-group", "busy", {0: 3})
         self.assertEqual(self.findings("busy"), {"groups": ["busy-group is at offset 3 of busy-0 on the source, and at 1 on the target"]})
 
+    def expect_remark(self, name: str, remark: str) -> None:
+        """Each command before and at the move prints it, and succeeds."""
+        for words in ("status", "--wait"), ("verify",), ("promote", "--dry-run"), ("promote",):
+            self.assertIn(remark + "\n", self.mirror(words[0], name, *words[1:]))
+
+    def test_offsets_in_topics_that_are_not_mirrored_are_named(self) -> None:
+        self.source.create("part", "other-part")
+        for topic in "part", "other-part":
+            self.source.write(topic, "a")
+            self.source.commit("part-reader", topic, {0: 1})
+        self.source.commit("part-only", "part", {0: 1})
+        self.create("part")
+        self.expect_remark("part", "groups: part-reader: Its offsets in topics that this mirror does not copy stay on the source: other-part")
+
+    def test_different_defaults_of_the_brokers_are_named(self) -> None:
+        there = self.enterContext(Platform(BINARY, BROKER | {"compression.type": "zstd", "log.retention.ms": "123456789"}))
+        self.source = Site(there.node.port)
+        self.source.create("usual", "usual-too")
+        self.source.create("usual-own", settings={"compression.type": "gzip"})
+        remark = "The brokers' defaults differ: compression.type is zstd on the source, and producer on the target"
+        # Without a later look at the settings.
+        self.create("usual", "--set=sync.topic.configs.enabled=false")
+        self.assertIn(f"settings: usual, usual-too: {remark}\n", self.mirror("status", "usual", "--wait"))
+        self.create("usual", "--replace")
+        self.source.configure("usual-too", "compression.type", "zstd")
+        until(PATIENCE, "the end of one remark", lambda: f"settings: usual: {remark}" in self.mirror("status", "usual"))
+        self.expect_remark("usual", f"settings: usual: {remark}")
+
     def test_the_registry_answers_as_the_sources(self) -> None:
         theirs, ours = registries = self.registries("same")
         schema_registry.ok(theirs.put("/config", {"compatibility": "NONE"}))
