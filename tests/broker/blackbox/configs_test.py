@@ -6,7 +6,7 @@ import unittest
 from tests.harness.cases.node_case import NodeTest
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.config_requests import APPEND, BROKER, BROKER_LOGGER, DELETE, SET, TOPIC, describe, incremental_alter
-from tests.harness.wire.kafka_wire import Connection, leader_of, produce_when_led, record_batch, string
+from tests.harness.wire.kafka_wire import leader_of, produce_when_led, record_batch, string
 
 OK, MESSAGE_TOO_LARGE, INVALID_TIMESTAMP, INVALID_CONFIG, INVALID_REQUEST, INVALID_RECORD = 0, 10, 32, 40, 42, 87
 
@@ -109,15 +109,6 @@ class Configs(NodeTest):
 
     def test_an_unknown_operation_on_a_logger_is_an_invalid_request(self):
         self.assertEqual(incremental_alter(self.connection, [(BROKER_LOGGER, "1", [("root", 9, "INFO")])])[0][2], INVALID_REQUEST)
-
-    def test_a_list_with_duplicates_is_refused_unless_it_is_stored(self):
-        change = [(BROKER, "1", [("log.cleanup.policy", SET, "compact,delete,compact")])]
-        self.assertEqual(incremental_alter(self.connection, change)[0][2:],
-                         (INVALID_REQUEST, "Configuration 'log.cleanup.policy' values must not be duplicated."))
-        with Connection(self.node.port_of("CONTROLLER")) as controller:  # stores it unchecked, as 1.0.0's brokers did
-            self.assertEqual(incremental_alter(controller, change)[0][2:], (OK, None))
-        until(PATIENCE, "the stored policy", lambda: self.value_of(TOPIC, "topic", "cleanup.policy") == "compact,delete")
-        self.alter(BROKER, "1", ("log.retention.ms", SET, "100000000"))
 
     def test_loggers_follow_the_level_of_their_parent(self):
         children = {"kafka": "kafka.server.BrokerServer", "org.apache.kafka": "org.apache.kafka.raft.KafkaRaftClient", "highwater": "highwater.DiskMonitor"}

@@ -115,7 +115,7 @@ BROKER_VALUES = {
     "max.connection.creation.rate": ["100", "0"],
     "message.max.bytes": ["2000000", "-1"],
     "compression.type": ["lz4", "none"],
-    "log.cleanup.policy": ["compact", "bogus", "compact,delete,compact", "bogus, bogus"],
+    "log.cleanup.policy": ["compact", "bogus"],
     "min.insync.replicas": ["1", "2", "0"],
     "unclean.leader.election.enable": ["true", "maybe"],
     "log.message.timestamp.type": ["LogAppendTime", "x"],
@@ -335,9 +335,6 @@ case("broker shows", show(BROKER, "1", ["log.retention.ms", "log.retention.hours
 case("cluster shows", show(BROKER, ""))
 case("cluster shows one", show(BROKER, "", ["message.max.bytes", "nope"]))
 case("topic u shows broker", show(TOPIC, "u"))
-for key in ("metric.reporters", "ssl.cipher.suites", "listener.name.plaintext.ssl.enabled.protocols", "sasl.enabled.mechanisms",
-            "sasl.kerberos.principal.to.local.rules", "cordoned.log.dirs", "listeners"):
-    case(f"broker duplicates in {key}", broker((key, SET, "a,a"), validate_only=True))
 case("broker subtract", broker(("log.cleanup.policy", SUBTRACT, "delete")))
 case("broker subtract scalar", broker(("log.retention.ms", SUBTRACT, "5")))
 case("broker append unknown", broker(("no.such.key", APPEND, "5")))

@@ -105,20 +105,6 @@ Result<void> check_types(const ConfigMap& proposed) {
   return {};
 }
 
-// A list that is stored with duplicates stays in force, and blocks no other change.
-Result<void> check_new_lists(const ConfigMap& stored, const ConfigMap& proposed) {
-  for (const auto& [name, value] : proposed) {
-    const std::string_view base = listener_key(name);
-    const ConfigKey* key = find_exactly(base.empty() ? name : base);
-    if (key == nullptr || key->type != ValueType::list || (stored.contains(name) && stored.at(name) == value)) continue;
-    std::vector<std::string> items = parse_list(value);
-    std::ranges::sort(items);
-    if (std::ranges::adjacent_find(items) != items.end())
-      return failure(fmt::format("Configuration '{}' values must not be duplicated.", key->name));
-  }
-  return {};
-}
-
 void cover(ConfigMap& below, const ConfigMap& above) {
   for (const auto& [name, value] : above) {
     for (const std::string_view member : broker_key_family(name))
@@ -178,8 +164,6 @@ Result<void> check_broker_change(const BrokerLayers& layers, BrokerLevel level, 
                                   "listener prefix");
       !checked)
     return checked;
-  const bool one = level == BrokerLevel::one_broker;
-  if (auto checked = check_new_lists(one ? layers.this_broker : layers.all_brokers, proposed); !checked) return checked;
   if (auto checked = check_types(proposed); !checked) return checked;
   if (level == BrokerLevel::all_brokers) {
     auto checked = refuse_those(proposed, is_for_one_broker,
@@ -187,6 +171,7 @@ Result<void> check_broker_change(const BrokerLayers& layers, BrokerLevel level, 
     if (!checked) return checked;
   }
   const ConfigMap before = effective_broker_configs(layers);
+  const bool one = level == BrokerLevel::one_broker;
   const ConfigMap after =
       effective_broker_configs({layers.file, one ? layers.all_brokers : proposed, one ? proposed : layers.this_broker});
   if (auto checked = check_connection_overrides(after); !checked) return checked;
