@@ -9,9 +9,11 @@ import tempfile
 from tests.harness.clusters import BOTH, Cluster
 from tests.harness.paths import BINARY, built_program
 from tests.harness.servers import Apache
+from tests.harness.services import NO_RETENTION_CHECK
 
-BROKER = {"offsets.topic.num.partitions": "1", "offsets.topic.replication.factor": "1", "transaction.state.log.num.partitions": "1",
-          "transaction.state.log.replication.factor": "1", "transaction.state.log.min.isr": "1", "group.initial.rebalance.delay.ms": "0"}
+BROKER = NO_RETENTION_CHECK | {
+    "offsets.topic.num.partitions": "1", "offsets.topic.replication.factor": "1", "transaction.state.log.num.partitions": "1",
+    "transaction.state.log.replication.factor": "1", "transaction.state.log.min.isr": "1", "group.initial.rebalance.delay.ms": "0"}
 
 
 def main() -> None:
