@@ -71,7 +71,8 @@ def main() -> int:
     binary = parser.parse_args().binary
     with tempfile.TemporaryDirectory() as folder, ThreadingHTTPServer(("127.0.0.1", 0), Listings) as store:
         threading.Thread(target=store.serve_forever, daemon=True).start()
-        node = Node(os.path.join(folder, "node"), binary, {"highwater.remote.storage.url": f"file://{folder}",
+        # In its next round, the node would find that its own store lacks the segments, and mark them as incomplete.
+        node = Node(os.path.join(folder, "node"), binary, {"highwater.remote.storage.url": f"file://{folder}", "remote.log.manager.task.interval.ms": 86_400_000,
                                                            "rlmm.config.remote.log.metadata.topic.num.partitions": 1})
         node.format()
         node.start()
