@@ -13,6 +13,9 @@ constexpr std::int32_t no_session = 0;
 constexpr std::int32_t initial_epoch = 0;
 constexpr std::int32_t final_epoch = -1;
 
+// Many clients never close their sessions. By default, the broker has closed an unused connection after this time.
+constexpr Duration abandoned_after = Duration::from_seconds(600);
+
 bool is_full(const FetchSessions::Request& request) {
   return request.epoch == initial_epoch || request.epoch == final_epoch;
 }
@@ -146,6 +149,8 @@ std::int32_t FetchSessions::epoch_after(std::int32_t epoch) {
 }
 
 bool FetchSessions::make_room(FetchSession::Owner owner, std::size_t size, Instant now) {
+  while (!by_last_use_.empty() && now - by_last_use_.begin()->first.first > abandoned_after)
+    remove(by_last_use_.begin()->second->id_);
   if (sessions_.size() < options_.slots) return true;
   if (by_last_use_.empty()) return false;
   const auto& [oldest, stale] = *by_last_use_.begin();

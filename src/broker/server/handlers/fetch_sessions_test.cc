@@ -120,6 +120,19 @@ TEST_CASE("a full table gives a slot to who is worth more and never takes a fres
   CHECK(table.sessions.evictions() == 1);
 }
 
+TEST_CASE("abandoned sessions are dropped although the table has room") {
+  Table table(100);
+  const std::int32_t abandoned = table.create(1, Owner::consumer, at(0));
+  table.create(1, Owner::replica, at(0));
+  const std::int32_t slow = table.create(1, Owner::consumer, at(0));
+  CHECK(table.resume(slow, 1, at(300)).has_value());
+  CHECK(table.create(1, Owner::consumer, at(601)) > 0);
+  CHECK(table.sessions.size() == 2);
+  CHECK(table.sessions.evictions() == 0);
+  CHECK(table.resume(abandoned, 1, at(601)).error() == api::ErrorCode::fetch_session_id_not_found);
+  CHECK(table.resume(slow, 2, at(601)).has_value());
+}
+
 TEST_CASE("a session that was not used for long gives way to any other") {
   Table table(1);
   const std::int32_t old = table.create(100, Owner::replica, at(0));
