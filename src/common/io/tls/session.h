@@ -49,6 +49,8 @@ class Session {
   // Puts what could not be sent in front of output().
   void keep_output(ByteView ciphertext) { output_.insert(0, as_text(ciphertext)); }
   void write_close_notify();
+  // Frees OpenSSL's state. Afterwards only state(), error(), peer_subject() and output() may be called.
+  void release() { ssl_.reset(); }
 
   // Ciphertext for the peer. Its memory is released when all of it is consumed.
   ByteView output() const { return as_bytes(output_).subspan(output_consumed_); }

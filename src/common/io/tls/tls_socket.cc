@@ -245,6 +245,8 @@ void TlsSocket::shutdown_write() {
 void TlsSocket::close() {
   notify_close();
   closed_ = true;
+  // A client keeps a closed channel until it needs that peer again. During the handshake, the worker may use the state.
+  if (established_) session_->release();
   transport_->close();
 }
 

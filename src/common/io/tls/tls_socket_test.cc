@@ -1,6 +1,7 @@
 #include "common/io/tls/tls_socket.h"
 
 #include <doctest/doctest.h>
+#include <openssl/ssl.h>
 
 #include <algorithm>
 #include <vector>
@@ -137,6 +138,21 @@ TEST_CASE_FIXTURE(TlsPair, "a corrupt record ends the stream") {
   run(receive_to_end(*server, received, Random(1)));
   CHECK(received == "good");
   CHECK(server->error().contains("bad record mac"));
+}
+
+TEST_CASE_FIXTURE(TlsPair, "a closed socket has freed its TLS state, and still names its peer") {
+  REQUIRE(connect());
+  int freed = 0;
+  const auto count = [](void*, void*, CRYPTO_EX_DATA*, int, auto, void* counter) { ++*static_cast<int*>(counter); };
+  const int index = CRYPTO_get_ex_new_index(CRYPTO_EX_INDEX_SSL, 0, &freed, nullptr, nullptr, count);
+  server->close();
+  CRYPTO_free_ex_index(CRYPTO_EX_INDEX_SSL, index);
+  CHECK(freed == 1);
+  server->close();
+  server->shutdown_write();
+  CHECK_FALSE(server->try_read({}));
+  CHECK_FALSE(server->try_write({}));
+  CHECK(server->peer_subject() == "CN=alice");
 }
 
 TEST_CASE_FIXTURE(TlsPair, "the client checks the host name unless that is turned off") {
