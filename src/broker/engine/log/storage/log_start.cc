@@ -264,6 +264,7 @@ io::Task<void> LogStore::remove_below_start() {
     segments_.erase(segments_.begin());
   }
   const Offset begins = segments_.front()->base;
+  tail_.forget_below(begins);
   io::FileSystem& files = shared_.files.file_system();
   std::vector<std::string> leaving;
   for (std::string& path : paths) {

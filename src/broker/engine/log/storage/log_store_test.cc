@@ -257,6 +257,24 @@ TEST_CASE("segments below the start go away and a log can begin anew elsewhere")
   CHECK(box.machine.disk().content("/log/00000000000000000500.log").has_value());
 }
 
+io::Task<void> advance_past_tail(StoreProgram& p) {
+  auto opened = co_await open_log(p.store, unclean(0));
+  REQUIRE(opened.has_value());
+  p.append(16, 0, 8'000);
+  auto flushed = co_await p.store.flush();
+  REQUIRE(flushed.has_value());
+  const std::size_t before = p.shared.tails.used();
+  auto advanced = co_await p.store.advance_start(12);
+  REQUIRE(advanced.has_value());
+  REQUIRE(p.store.first_segment_base() > 0);
+  CHECK(p.shared.tails.used() < before);
+}
+
+TEST_CASE("the tail frees the records of deleted segments") {
+  Box box;
+  run(box.machine, advance_past_tail);
+}
+
 io::Task<void> page_cache(StoreProgram& p) {
   auto opened = co_await open_log(p.store, unclean(0));
   REQUIRE(opened.has_value());
