@@ -1,4 +1,4 @@
-"""The PostgreSQL source with synchronous_commit=off, where queries see a commit before it is flushed and streamed."""
+"""The PostgreSQL and JDBC sources with synchronous_commit=off, where queries see a commit before it is flushed and streamed."""
 
 import contextlib
 import json
@@ -7,6 +7,7 @@ import signal
 import unittest
 
 from tests.connect.support.postgres_capture import COPY, CaptureTest
+from tests.harness.databases.postgres import PASSWORD, USER
 from tests.harness.paths import BINARY
 from tests.harness.servers import is_stopped
 
@@ -157,6 +158,44 @@ class Unflushed(CaptureTest):
         self.ask_for_rows("pruned")
         self.rows("pruned", 1500)
         self.assertLess(int(self.database.run("SELECT txid_current()")) - first, 20, "transaction ids for 100 chunks")
+
+    def poll(self, name, mode, **config):
+        self.lab.create(name, {"connector.class": "io.confluent.connect.jdbc.JdbcSourceConnector", "mode": mode, "topic.prefix": name, "table.whitelist": "polled",
+                               "connection.url": f"jdbc:postgresql://127.0.0.1:{self.database.port}/postgres", "connection.user": USER, "connection.password": PASSWORD,
+                               "poll.interval.ms": 600_000, "errors.retry.delay.max.ms": 100} | ({"timestamp.column.name": "at"} if "timestamp" in mode else {}) | config)
+
+    def create_polled(self):
+        self.database.run("DROP TABLE IF EXISTS polled; CREATE TABLE polled (id serial PRIMARY KEY, at timestamp NOT NULL DEFAULT '2020-01-01', n int); "
+                          "INSERT INTO polled (n) VALUES (1)")
+
+    def first_polled(self, name):
+        return json.loads(self.lab.wait_for_records(f"{name}polled", 1)[0]["payload"])["n"]
+
+    def test_a_poll_has_no_row_that_a_crash_undoes(self):
+        self.create_polled()
+        modes = ("bulk", "incrementing", "timestamp")
+        with self.paused_wal_writer(then=signal.SIGKILL):
+            self.database.run(f"{UNFLUSHED} UPDATE polled SET n = 2")
+            for mode in modes:
+                self.poll(mode, mode)
+            for mode in modes:
+                self.lab.wait("the poll", lambda mode=mode: "flush of its log" in self.lab.worker.get(f"/connectors/{mode}/status").text or self.lab.consume(f"{mode}polled"))
+        rows = self.lab.wait("the server", lambda: self.database.run("SELECT 1", check=False) and self.database.rows("SELECT n FROM polled"))
+        self.assertEqual([self.first_polled(mode) for mode in modes], [rows[0]["n"]] * 3)
+
+    def test_a_poll_does_not_wait_for_the_log_of_an_open_transaction(self):
+        self.create_polled()
+        with self.database.transaction("CREATE TABLE uncommitted (id int)"):
+            self.poll("beside", "bulk")
+            self.assertEqual(self.first_polled("beside"), 1)
+
+    def test_a_poll_needs_no_right_to_see_the_log(self):
+        self.create_polled()
+        self.database.run("CREATE USER poller PASSWORD 'poller'; GRANT SELECT ON polled TO poller; REVOKE EXECUTE ON FUNCTION pg_current_wal_flush_lsn FROM PUBLIC")
+        self.addCleanup(self.database.run, "GRANT EXECUTE ON FUNCTION pg_current_wal_flush_lsn TO PUBLIC")
+        self.poll("unseeing", "bulk", **{"connection.user": "poller", "connection.password": "poller"})
+        self.assertEqual(self.first_polled("unseeing"), 1)
+        self.wait_for_log("a crash of the server can undo rows that were read")
 
 
 if __name__ == "__main__":

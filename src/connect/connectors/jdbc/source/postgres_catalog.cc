@@ -26,11 +26,11 @@ TaskResult<std::vector<TableName>> list_tables(postgres::Connection& connection,
 
 TaskResult<std::vector<ResultColumn>> begin_reading(postgres::Connection& connection, const std::string& relation,
                                                     const Options& options) {
-  // Each statement needs a new snapshot.
-  HW_TRY(
-      connection.execute(fmt::format("BEGIN ISOLATION LEVEL READ COMMITTED READ ONLY; {} {}, {}",
-                                     postgres::format_settings(postgres::Scope::transaction),
-                                     jdbc::transaction_settings(options.address), postgres_catalog::mark_as_reader())));
+  // Each statement needs a new snapshot. The cursor is read to its end.
+  HW_TRY(connection.execute(
+      fmt::format("BEGIN ISOLATION LEVEL READ COMMITTED READ ONLY; SET LOCAL cursor_tuple_fraction = 1; {} {}, {}",
+                  postgres::format_settings(postgres::Scope::transaction), jdbc::transaction_settings(options.address),
+                  postgres_catalog::mark_as_reader())));
   auto shape = connection.query(fmt::format("SELECT * FROM {} LIMIT 0", relation));
   // The table may be created later, or have been dropped since the search for tables.
   if (!shape && shape.error().sql_state == postgres::sql_states::undefined_table) return retriable(shape.error().text);

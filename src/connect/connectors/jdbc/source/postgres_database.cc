@@ -10,6 +10,7 @@
 #include "connect/connectors/jdbc/source/hidden_rows.h"
 #include "connect/connectors/jdbc/source/numbering.h"
 #include "connect/connectors/jdbc/source/postgres_catalog.h"
+#include "connect/connectors/jdbc/source/postgres_cursor.h"
 #include "connect/connectors/postgres/catalog/tables.h"
 
 namespace highwater::connect::jdbc_source {
@@ -39,9 +40,10 @@ std::string describe_transaction(const OpenTransaction& transaction) {
 class PostgresReader final : public TableReader {
  public:
   PostgresReader(TableName table, const Options& options, SourceContext& context,
-                 std::optional<postgres::Connection>& connection)
+                 std::optional<postgres::Connection>& connection, PostgresCursor& cursor)
       : TableReader(std::move(table), options, context),
         connection_(connection),
+        cursor_(cursor),
         late_commits_(options.open_transaction_wait_ms) {}
 
  private:
@@ -55,21 +57,22 @@ class PostgresReader final : public TableReader {
     } else {
       sql = (table_.name.empty() ? options_->query : "SELECT * FROM " + relation_) + "\n" + options_->suffix;
     }
-    if (PQsendQueryParams(connection_->native(), sql.c_str(), 0, nullptr, nullptr, nullptr, nullptr, 0) == 0 ||
-        PQsetSingleRowMode(connection_->native()) == 0)
-      return connection_->lost();
-    HW_TRY(connection_->flush());
-    return true;
+    const TaskResult<bool> has_rows = cursor_.open(*connection_, sql);
+    if (!has_rows) return cannot_read(has_rows.error());
+    // Only a search for late rows changes the offset without any.
+    if (!*has_rows && !is_behind_) return false;
+    HW_ASSIGN(const bool is_flushed, cursor_.await_flush(*connection_));
+    unflushed_since_ms_ = is_flushed ? std::nullopt : std::optional(unflushed_since_ms_.value_or(now_ms));
+    if (!is_flushed) wait_for("the server's flush of its log", now_ms - *unflushed_since_ms_, now_ms);
+    return is_flushed;
   }
 
   TaskResult<bool> fetch() override {
-    for (;;) {
-      HW_ASSIGN(row_, connection_->next_result());
-      if (!row_ && is_behind_) abandoned_.pop_back();
-      if (!row_) return false;
-      if (row_.status() == PGRES_SINGLE_TUPLE) break;
-      if (row_.status() != PGRES_TUPLES_OK) return cannot_read(row_.error());
-    }
+    auto next = cursor_.next(*connection_);
+    if (!next) return cannot_read(std::move(next.error()));
+    row_ = std::move(*next);
+    if (!row_ && is_behind_) abandoned_.pop_back();
+    if (!row_) return false;
     const PGresult* row = row_.native();
     cells_.clear();
     for (int i = 0; i < PQnfields(row); ++i) {
@@ -213,6 +216,8 @@ class PostgresReader final : public TableReader {
   }
 
   std::optional<postgres::Connection>& connection_;
+  PostgresCursor& cursor_;
+  std::optional<std::int64_t> unflushed_since_ms_;
   Numbering numbering_;  // only with mode=incrementing
   LateCommits late_commits_;
   std::vector<Abandoned> abandoned_;  // while is_behind_, the rows of the last one are being read
@@ -239,19 +244,20 @@ class PostgresDatabase final : public Database {
           "The server is a standby, which sees a transaction only once it has written. Rows whose id or time was taken "
           "long before that are not read; use timestamp.delay.interval.ms, or the primary");
     }
-    return {};
+    return cursor_.check_server(*connection_, context_.log());
   }
 
   TaskResult<std::vector<TableName>> list_tables() override { return jdbc_source::list_tables(*connection_, options_); }
 
   std::unique_ptr<TableReader> make_reader(TableName table) override {
-    return std::make_unique<PostgresReader>(std::move(table), options_, context_, connection_);
+    return std::make_unique<PostgresReader>(std::move(table), options_, context_, connection_, cursor_);
   }
 
  private:
   const Options& options_;
   SourceContext& context_;
   std::optional<postgres::Connection> connection_;
+  PostgresCursor cursor_;
 };
 
 }  // namespace

@@ -38,7 +38,7 @@ class TableReader {
   // `table` has no name for the query.
   TableReader(TableName table, const Options& options, SourceContext& context);
 
-  // Begins the transaction and sends the query, unless there is nothing to read.
+  // Begins the transaction and sends the query, unless there is nothing to read yet.
   virtual TaskResult<bool> start_query(SourceBatch& batch, std::int64_t now_ms) = 0;
   // Puts the next row into cells_, which stay valid until the next call. False at the end.
   virtual TaskResult<bool> fetch() = 0;
