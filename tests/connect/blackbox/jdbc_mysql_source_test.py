@@ -48,6 +48,10 @@ class Source(JdbcTest):
         self.poll("zeros", "bulk", **{"query": "SELECT zero FROM typed", "topic.prefix": "q-zeros"})
         self.assertIn("zeroDateTimeBehavior", self.lab.wait_for_failure("zeros"))
 
+    def test_a_server_that_does_not_sync_commits_is_reported(self):
+        self.poll("unsynced", "bulk")
+        self.lab.wait("the warning", lambda: "The server has innodb_flush_log_at_trx_commit=2, so a crash can undo" in self.lab.worker.output)
+
     def poll_in_each_mode(self, table, **config):
         """Returns the names of the topics."""
         self.database.sql(f"CREATE TABLE {table} (id int AUTO_INCREMENT PRIMARY KEY, at timestamp(2) NOT NULL DEFAULT now(2), n int)")

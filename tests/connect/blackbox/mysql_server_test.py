@@ -46,6 +46,10 @@ class Servers(CaptureTest):
         self.database.sql("INSERT INTO outage VALUES (3, 0)")
         self.assertEqual(self.ids("outage", 3), [1, 2, 3])
 
+    def test_settings_that_do_not_sync_commits_are_reported(self):
+        self.follow("unsynced")
+        self.wait_for_log("The server has innodb_flush_log_at_trx_commit=2 and sync_binlog=0, so a crash can undo")
+
     def test_a_second_stream_with_the_same_server_id_is_no_gap(self):
         self.follow("first", config={"database.server.id": 77})
         self.capture("second", config={"database.server.id": 77})

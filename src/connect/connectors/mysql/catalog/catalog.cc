@@ -29,6 +29,24 @@ ORDER BY CAST(table_schema AS BINARY), CAST(table_name AS BINARY), constraint_na
 
 }  // namespace
 
+TaskResult<std::string> describe_unsynced_commits(mysql::Connection& connection, Reads reads) {
+  HW_ASSIGN(
+      const mysql::Rows rows,
+      connection.query(fmt::format("SHOW GLOBAL VARIABLES WHERE Variable_name IN ('innodb_flush_log_at_trx_commit'{})",
+                                   reads == Reads::tables ? "" : ", 'sync_binlog'")));
+  std::string settings;
+  for (int row = 0; row < rows.size(); ++row) {
+    const std::string setting = rows.text(row, 0) + "=" + rows.text(row, 1);
+    // MariaDB's 3 syncs more often than 1.
+    if (!setting.ends_with("=1") && setting != "innodb_flush_log_at_trx_commit=3")
+      settings += (settings.empty() ? "" : " and ") + setting;
+  }
+  if (settings.empty()) return "";
+  return fmt::format(
+      "The server has {}, so a crash can undo commits that this source has already sent. With 1, it syncs each commit",
+      settings);
+}
+
 TaskResult<std::vector<Database>> list_databases(mysql::Connection& connection) {
   HW_ASSIGN(
       const mysql::Rows rows,

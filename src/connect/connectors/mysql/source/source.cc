@@ -10,6 +10,7 @@
 
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/whole_number.h"
+#include "connect/connectors/mysql/catalog/catalog.h"
 #include "connect/connectors/mysql/client/tls_files.h"
 #include "connect/connectors/mysql/source/added_tables.h"
 #include "connect/connectors/mysql/source/change_stream.h"
@@ -46,6 +47,9 @@ class BinlogSource final : public CaptureTask {
     }
     if (const std::vector<std::string> problems = find_binlog_problems(server_, options_); !problems.empty())
       return fatal(fmt::to_string(fmt::join(problems, ". ")));
+    const auto reads = options_.streams() ? mysql_catalog::Reads::tables_and_binlog : mysql_catalog::Reads::tables;
+    HW_ASSIGN(const std::string unsynced, mysql_catalog::describe_unsynced_commits(connection, reads));
+    if (!unsynced.empty()) context_.log().warn("{}", unsynced);
     schemas_.emplace(server_, options_, gaps_, context_);
     incremental_.emplace(context_.offset(partition_), *schemas_, options_, gaps_, context_);
     HW_TRY(incremental_->open_signal_topic(context_.offset(partition_)));
