@@ -291,7 +291,7 @@ class InCluster(GuardTest):
         self.assertEqual(append(self.log), 12)
         self.assertEqual(self.log.values(), [*self.written[:12], b"new"])
 
-    def test_an_unclean_election_loses_no_uploaded_record(self) -> None:
+    def stop_the_leader_ahead_of_its_follower(self) -> None:
         self.start([1, 2], {"unclean.leader.election.enable": "true"})
         self.wait_in_sync(1, 2)
         self.cluster.end(2)
@@ -299,11 +299,26 @@ class InCluster(GuardTest):
         self.write(18)
         self.log.wait_tiered(29)
         self.cluster.end(1)
+
+    def elect_the_follower(self) -> Partition:
         self.cluster.start([2])
         self.wait_in_sync(2)
-        log = Partition(self.nodes[2].port, TOPIC)
+        return Partition(self.nodes[2].port, TOPIC)
+
+    def test_an_unclean_election_loses_no_uploaded_record(self) -> None:
+        self.stop_the_leader_ahead_of_its_follower()
+        log = self.elect_the_follower()
         self.assertEqual(append(log), 30)
         self.assertEqual(log.values(), [*self.written[:30], b"new"])
+
+    def test_offsets_that_an_unclean_leader_skips_do_not_hide_their_missing_objects(self) -> None:
+        self.stop_the_leader_ahead_of_its_follower()
+        for path in self.root.glob(f"**/{TOPIC}-*/0/*"):
+            if int(path.name[:20]) >= 12:
+                path.unlink()
+        self.assertEqual(append(self.elect_the_follower()), 30)
+        (row,) = rows_of(tiered(BINARY, "verify", self.nodes[2].config, self.nodes[2].port), 1)
+        self.assertRegex(str(row["findings"]), "offsets 24 to 29: .* is missing")
 
     def test_a_log_that_only_the_metadata_of_the_backups_has_is_compared_with_the_bucket(self) -> None:
         self.start([1], {}, BOTH)
