@@ -50,7 +50,7 @@ class Source(JdbcTest):
 
     def test_a_server_that_does_not_sync_commits_is_reported(self):
         self.poll("unsynced", "bulk")
-        self.lab.wait("the warning", lambda: "The server has innodb_flush_log_at_trx_commit=2, so a crash can undo" in self.lab.worker.output)
+        self.lab.wait("the warning", lambda: "The server has innodb_flush_log_at_trx_commit=2 and sync_binlog=0, so a crash can undo" in self.lab.worker.output)
 
     def poll_in_each_mode(self, table, **config):
         """Returns the names of the topics."""

@@ -349,8 +349,7 @@ class MysqlDatabase final : public Database {
   void disconnect() override { connections_ = {}; }
 
   TaskResult<> check_server() override {
-    HW_ASSIGN(const std::string unsynced,
-              mysql_catalog::describe_unsynced_commits(*connections_.committed, mysql_catalog::Reads::tables));
+    HW_ASSIGN(const std::string unsynced, mysql_catalog::describe_unsynced_commits(*connections_.committed));
     if (!unsynced.empty()) context_.log().warn("{}", unsynced);
     if (options_.is_bulk() || options_.delay_ms > 0) return {};
     HW_ASSIGN(const mysql::Rows replica, connections_.committed->query("SELECT @@read_only + 0"));

@@ -29,11 +29,11 @@ ORDER BY CAST(table_schema AS BINARY), CAST(table_name AS BINARY), constraint_na
 
 }  // namespace
 
-TaskResult<std::string> describe_unsynced_commits(mysql::Connection& connection, Reads reads) {
-  HW_ASSIGN(
-      const mysql::Rows rows,
-      connection.query(fmt::format("SHOW GLOBAL VARIABLES WHERE Variable_name IN ('innodb_flush_log_at_trx_commit'{})",
-                                   reads == Reads::tables ? "" : ", 'sync_binlog'")));
+TaskResult<std::string> describe_unsynced_commits(mysql::Connection& connection) {
+  // Recovery rolls back the transactions that the binlog has lost.
+  HW_ASSIGN(const mysql::Rows rows,
+            connection.query("SHOW GLOBAL VARIABLES WHERE Variable_name = 'innodb_flush_log_at_trx_commit' OR "
+                             "(Variable_name = 'sync_binlog' AND @@log_bin)"));
   std::string settings;
   for (int row = 0; row < rows.size(); ++row) {
     const std::string setting = rows.text(row, 0) + "=" + rows.text(row, 1);

@@ -16,11 +16,9 @@ namespace highwater::connect::mysql_catalog {
 
 // -- The server --
 
-enum class Reads : bool { tables, tables_and_binlog };
-
 // A warning that names the settings with which a crash can undo commits that a client has read. Empty if there are
 // none.
-TaskResult<std::string> describe_unsynced_commits(mysql::Connection& connection, Reads reads);
+TaskResult<std::string> describe_unsynced_commits(mysql::Connection& connection);
 
 // -- Databases and tables --
 

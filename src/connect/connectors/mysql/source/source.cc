@@ -47,8 +47,7 @@ class BinlogSource final : public CaptureTask {
     }
     if (const std::vector<std::string> problems = find_binlog_problems(server_, options_); !problems.empty())
       return fatal(fmt::to_string(fmt::join(problems, ". ")));
-    const auto reads = options_.streams() ? mysql_catalog::Reads::tables_and_binlog : mysql_catalog::Reads::tables;
-    HW_ASSIGN(const std::string unsynced, mysql_catalog::describe_unsynced_commits(connection, reads));
+    HW_ASSIGN(const std::string unsynced, mysql_catalog::describe_unsynced_commits(connection));
     if (!unsynced.empty()) context_.log().warn("{}", unsynced);
     schemas_.emplace(server_, options_, gaps_, context_);
     incremental_.emplace(context_.offset(partition_), *schemas_, options_, gaps_, context_);
