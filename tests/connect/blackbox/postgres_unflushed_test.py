@@ -189,6 +189,16 @@ class Unflushed(CaptureTest):
             self.poll("beside", "bulk")
             self.assertEqual(self.first_polled("beside"), 1)
 
+    def test_polls_cause_one_flush_for_all_that_an_open_transaction_writes(self):
+        self.create_polled()
+        with self.database.transaction("CREATE TABLE growing (id int)") as run:
+            first = int(self.database.run("SELECT txid_snapshot_xmax(txid_current_snapshot())"))
+            self.poll("often", "bulk", **{"poll.interval.ms": 20})
+            for _ in range(30):
+                run("INSERT INTO growing VALUES (1)")
+                self.lab.wait_for_records("oftenpolled", len(self.lab.consume("oftenpolled")) + 2)
+            self.assertLess(int(self.database.run("SELECT txid_current()")) - first, 20, "transaction ids, with those of autovacuum")
+
     def test_a_poll_needs_no_right_to_see_the_log(self):
         self.create_polled()
         self.database.run("CREATE USER poller PASSWORD 'poller'; GRANT SELECT ON polled TO poller; REVOKE EXECUTE ON FUNCTION pg_current_wal_flush_lsn FROM PUBLIC")

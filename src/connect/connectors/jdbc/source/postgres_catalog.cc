@@ -26,9 +26,10 @@ TaskResult<std::vector<TableName>> list_tables(postgres::Connection& connection,
 
 TaskResult<std::vector<ResultColumn>> begin_reading(postgres::Connection& connection, const std::string& relation,
                                                     const Options& options) {
-  // Each statement needs a new snapshot. The cursor is read to its end.
+  // Each statement needs a new snapshot. The cursor is read to its end, and is idle while Kafka is slow.
   HW_TRY(connection.execute(
-      fmt::format("BEGIN ISOLATION LEVEL READ COMMITTED READ ONLY; SET LOCAL cursor_tuple_fraction = 1; {} {}, {}",
+      fmt::format("BEGIN ISOLATION LEVEL READ COMMITTED READ ONLY; SET LOCAL cursor_tuple_fraction = 1; "
+                  "SET LOCAL idle_in_transaction_session_timeout = 0; {} {}, {}",
                   postgres::format_settings(postgres::Scope::transaction), jdbc::transaction_settings(options.address),
                   postgres_catalog::mark_as_reader())));
   auto shape = connection.query(fmt::format("SELECT * FROM {} LIMIT 0", relation));

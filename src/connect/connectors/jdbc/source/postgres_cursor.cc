@@ -3,10 +3,10 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <thread>
 #include <utility>
 
 #include "common/foundation/base/try.h"
-#include "common/foundation/base/whole_number.h"
 
 namespace highwater::connect::jdbc_source {
 namespace {
@@ -18,9 +18,12 @@ constexpr std::size_t fetch_bytes = 2 << 20;
 constexpr std::size_t row_overhead_bytes = 48;
 constexpr std::size_t max_fetch_growth = 32;  // the first rows may be the smallest
 
-// Null if all is flushed. A standby has replayed only what its primary had flushed.
-constexpr char unflushed_end_query[] = R"(
-SELECT CASE WHEN NOT pg_is_in_recovery() THEN nullif(pg_current_wal_insert_lsn(), pg_current_wal_flush_lsn()) - '0/0' END)";
+// A number that rises with each transaction that ends, and the end of the log. That is null if all is flushed, and on
+// a standby, which has replayed only what its primary had flushed.
+constexpr char log_end_query[] = R"(
+SELECT txid_snapshot_xmax(snapshot) - (SELECT count(*) FROM txid_snapshot_xip(snapshot)),
+       CASE WHEN NOT pg_is_in_recovery() THEN nullif(pg_current_wal_insert_lsn(), pg_current_wal_flush_lsn()) - '0/0' END
+FROM txid_current_snapshot() snapshot)";
 
 std::size_t bytes_of(const postgres::Rows& row) {
   std::size_t bytes = row_overhead_bytes;
@@ -31,7 +34,7 @@ std::size_t bytes_of(const postgres::Rows& row) {
 }  // namespace
 
 TaskResult<> PostgresCursor::check_server(postgres::Connection& connection, const Logger& log) {
-  const TaskResult<> shown = connection.execute(unflushed_end_query);
+  const TaskResult<> shown = connection.execute(log_end_query);
   if (!shown && shown.error().is_retriable()) return shown;
   sees_log_ = shown.has_value();
   if (!shown)
@@ -41,12 +44,6 @@ TaskResult<> PostgresCursor::check_server(postgres::Connection& connection, cons
 
 TaskResult<bool> PostgresCursor::open(postgres::Connection& connection, const std::string& sql) {
   HW_TRY(connection.query_one("DECLARE highwater_rows NO SCROLL CURSOR FOR " + sql));
-  unflushed_end_.reset();
-  // Before the query runs, which may itself write to the log.
-  if (sees_log_) {
-    HW_ASSIGN(const postgres::Rows end, connection.query(unflushed_end_query));
-    unflushed_end_ = whole_number<std::int64_t>(end.text(0, 0));
-  }
   HW_ASSIGN(first_, connection.query("FETCH 1 FROM highwater_rows"));
   if (first_.size() == 0) first_ = postgres::Rows();
   is_fetching_ = false;
@@ -57,18 +54,27 @@ TaskResult<bool> PostgresCursor::open(postgres::Connection& connection, const st
 }
 
 TaskResult<bool> PostgresCursor::await_flush(postgres::Connection& connection) {
-  for (std::int64_t waited_ms = 0, pause_ms = 0; unflushed_end_; waited_ms += pause_ms) {
+  if (!sees_log_) return true;
+  HW_ASSIGN(const postgres::Rows now, connection.query(log_end_query));
+  // Open transactions and queries write to the log too. That needs no wait while no transaction ends.
+  if (now.integer(0, 0) != ended_transactions_ || now.is_null(0, 1)) unflushed_end_ = now.integer(0, 1);
+  ended_transactions_ = now.integer(0, 0);
+  for (std::int64_t waited_ms = 0; unflushed_end_ != 0;) {
+    HW_ASSIGN(const postgres::Rows flushed,
+              connection.query(fmt::format("SELECT pg_current_wal_flush_lsn() - '0/0' >= {}", unflushed_end_)));
+    if (flushed.flag(0, 0)) break;
     if (waited_ms >= patience_ms_) {
       patience_ms_ = std::min(2 * patience_ms_, max_patience_ms);
-      HW_TRY(connection.execute("SELECT txid_current()"));
+      // The commit must not wait for a synchronous standby.
+      HW_TRY(connection.execute("SET LOCAL synchronous_commit = off; SELECT txid_current()"));
+      ++ended_transactions_;
       return false;
     }
-    pause_ms = std::clamp<std::int64_t>(waited_ms, 1, max_pause_ms);
-    HW_ASSIGN(const postgres::Rows flushed,
-              connection.query(fmt::format("SELECT pg_current_wal_flush_lsn() - '0/0' >= {}", *unflushed_end_)));
-    if (flushed.flag(0, 0)) break;
-    HW_TRY(connection.execute(fmt::format("SELECT pg_sleep({} / 1000.0)", pause_ms)));
+    const std::int64_t pause_ms = std::clamp<std::int64_t>(waited_ms, 1, max_pause_ms);
+    std::this_thread::sleep_for(Milliseconds(pause_ms));
+    waited_ms += pause_ms;
   }
+  unflushed_end_ = 0;
   patience_ms_ = min_patience_ms;
   return true;
 }

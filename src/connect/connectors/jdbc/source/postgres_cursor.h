@@ -5,7 +5,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 #include <string>
 
 #include "connect/connectors/postgres/client/connection.h"
@@ -16,6 +15,8 @@ class PostgresCursor {
  public:
   // Call it outside a transaction. If the server does not show its log's positions, it warns, and no query waits.
   TaskResult<> check_server(postgres::Connection& connection, const Logger& log);
+  // It may have reached another server, or one that has crashed.
+  void on_new_connection() { ended_transactions_ = 0; }
 
   // Returns whether the query has rows. The end of the transaction closes the cursor.
   TaskResult<bool> open(postgres::Connection& connection, const std::string& sql);
@@ -32,7 +33,8 @@ class PostgresCursor {
 
   bool sees_log_ = true;
   std::int64_t patience_ms_ = min_patience_ms;
-  std::optional<std::int64_t> unflushed_end_;  // of the log, after the snapshot was taken
+  std::int64_t ended_transactions_ = 0;
+  std::int64_t unflushed_end_ = 0;  // of their commits in the log; 0 if they are flushed
   postgres::Rows first_;
   bool is_fetching_ = false;
   // Of the last FETCH.

@@ -232,6 +232,7 @@ class PostgresDatabase final : public Database {
   TaskResult<> connect() override {
     if (connection_) return {};
     HW_ASSIGN(connection_, jdbc::open_connection(options_.address, context_));
+    cursor_.on_new_connection();
     return {};
   }
 
