@@ -75,8 +75,9 @@ class ChartTest(unittest.TestCase):
     def tearDown(self):
         if not self._outcome.success or any(test is self for test, _ in self._outcome.result.failures + self._outcome.result.errors):
             for pod in self.pods(""):
-                notable = [line for line in pod.log.read_text().splitlines() if " INFO " not in line]
-                print(f"--- {pod.folder.name}, exits {pod.exits}", *notable[-12:], sep="\n")
+                # Each message once, or its repetitions would hide the cause.
+                notable = {re.sub(r"^\[.*?\]", "", line): line for line in pod.log.read_text().splitlines() if " INFO " not in line}
+                print(f"--- {pod.folder.name}, exits {pod.exits}", *list(notable.values())[-12:], sep="\n")
         self.uninstall()
         self.assertEqual(agent.failures, [])
 
