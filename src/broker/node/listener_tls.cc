@@ -6,6 +6,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "common/foundation/base/try.h"
 #include "common/io/tls/session.h"
 #include "common/io/tls/stores.h"
 
@@ -79,8 +80,7 @@ Result<void> ListenerTls::load(const Properties& config, std::vector<std::string
 
 // Other nodes probably still have stores like our old ones. If those did not accept each other (say, the certificate
 // has expired), there is nothing to preserve.
-Result<void> ListenerTls::check_peers(const Contexts& next) const {
-  const Contexts previous = current();
+Result<void> ListenerTls::check_peers(const Contexts& previous, const Contexts& next) const {
   if (!usage_.accepts || !usage_.connects || !try_handshake(*previous.client, *previous.server)) return {};
   Result<void> accepted = try_handshake(*previous.client, *next.server);
   if (accepted) accepted = try_handshake(*next.client, *previous.server);
@@ -88,26 +88,50 @@ Result<void> ListenerTls::check_peers(const Contexts& next) const {
   return failure("nodes with the old and the new stores could not connect to each other: " + accepted.error().text);
 }
 
-Result<ListenerTls::Contexts> ListenerTls::create(const io::tls::Settings& settings, Phase phase, WallTime now) const {
+// Two steps of a change of CA can fall between two checks of the files. A refusal would be final, and leave this node
+// behind those that saw each step.
+bool ListenerTls::peers_accept_two_steps(const io::tls::Settings& settings, io::tls::Store& store,
+                                         const Contexts& next) {
+  const auto leads_to_next = [&](const io::tls::Store& half_changed) {
+    const auto between = create(settings, half_changed);
+    return between && check_peers(current(), *between) && check_peers(*between, next);
+  };
+  store.trusted.swap(store_.trusted);
+  const bool accepted = leads_to_next(store_) || leads_to_next(store);
+  store.trusted.swap(store_.trusted);
+  return accepted;
+}
+
+Result<ListenerTls::Contexts> ListenerTls::create(const io::tls::Settings& settings,
+                                                  const io::tls::Store& store) const {
   using io::tls::Context;
   using io::tls::Role;
-  const auto store = load_stores(settings);
-  if (!store) return std::unexpected(store.error());
-  const auto server = usage_.accepts ? Context::create(Role::server, settings, *store) : io::tls::ContextHandle();
+  const auto server = usage_.accepts ? Context::create(Role::server, settings, store) : io::tls::ContextHandle();
   if (!server) return std::unexpected(server.error());
-  const auto client = usage_.connects ? Context::create(Role::client, settings, *store) : io::tls::ContextHandle();
+  const auto client = usage_.connects ? Context::create(Role::client, settings, store) : io::tls::ContextHandle();
   if (!client) return std::unexpected(client.error());
-  Contexts next{*server, *client};
-  if (phase == Phase::starting) return next;
-  Result<void> checked = check_identity(current().either(), next.either(), settings, now);
-  if (checked) checked = check_peers(next);
-  if (!checked) return std::unexpected(checked.error());
-  return next;
+  return Contexts{*server, *client};
 }
 
 Result<void> ListenerTls::validate(const Properties& config, WallTime now) const {
-  const auto next = create(settings_from(config), Phase::serving, now);
-  if (!next) return std::unexpected(next.error());
+  const io::tls::Settings settings = settings_from(config);
+  HW_ASSIGN(const io::tls::Store store, load_stores(settings));
+  HW_ASSIGN(const Contexts next, create(settings, store));
+  HW_TRY(check_identity(current().either(), next.either(), settings, now));
+  return check_peers(current(), next);
+}
+
+Result<void> ListenerTls::replace(const io::tls::Settings& settings, Phase phase, WallTime now) {
+  HW_ASSIGN(io::tls::Store store, load_stores(settings));
+  HW_ASSIGN(const Contexts next, create(settings, store));
+  if (phase == Phase::serving) {
+    HW_TRY(check_identity(current().either(), next.either(), settings, now));
+    if (auto accepted = check_peers(current(), next); !accepted && !peers_accept_two_steps(settings, store, next))
+      return accepted;
+  }
+  server_->replace(next.server);
+  client_->replace(next.client);
+  store_ = std::move(store);
   return {};
 }
 
@@ -117,13 +141,10 @@ Result<ListenerTls::Reload> ListenerTls::reload(const Properties& config, Phase 
   if (inputs == loaded_) return Reload::unchanged;
   if (failed_ && failed_->inputs == inputs && std::abs(now.ms - failed_->time.ms) < reload_retry_interval.ms())
     return std::unexpected(failed_->failure);
-  const auto next = create(settings, phase, now);
-  if (!next) {
-    failed_ = FailedReload{std::move(inputs), next.error(), now};
-    return std::unexpected(next.error());
+  if (const auto replaced = replace(settings, phase, now); !replaced) {
+    failed_ = FailedReload{std::move(inputs), replaced.error(), now};
+    return std::unexpected(replaced.error());
   }
-  server_->replace(next->server);
-  client_->replace(next->client);
   loaded_ = std::move(inputs);
   failed_.reset();
   return Reload::replaced;

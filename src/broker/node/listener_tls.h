@@ -34,7 +34,7 @@ class ListenerTls {
 
   // Replaces the contexts if the settings or files have changed; a failure keeps the old ones. One thread at a time.
   Result<Reload> reload(const Properties& config, Phase phase, WallTime now);
-  // Whether a serving node would accept this configuration. Thread-safe, like everything below.
+  // Whether a serving node would accept this configuration as one step. Thread-safe, like everything below.
   Result<void> validate(const Properties& config, WallTime now) const;
 
   const std::string& name() const { return usage_.name; }
@@ -66,13 +66,16 @@ class ListenerTls {
   };
 
   Contexts current() const { return {server_->current(), client_->current()}; }
-  Result<Contexts> create(const io::tls::Settings& settings, Phase phase, WallTime now) const;
-  Result<void> check_peers(const Contexts& next) const;
+  Result<Contexts> create(const io::tls::Settings& settings, const io::tls::Store& store) const;
+  Result<void> check_peers(const Contexts& previous, const Contexts& next) const;
+  bool peers_accept_two_steps(const io::tls::Settings& settings, io::tls::Store& store, const Contexts& next);
+  Result<void> replace(const io::tls::Settings& settings, Phase phase, WallTime now);
 
   Usage usage_;
   std::shared_ptr<io::tls::ContextSource> server_;
   std::shared_ptr<io::tls::ContextSource> client_;
   std::shared_ptr<const io::tls::PrincipalMapper> principal_mapper_;
+  io::tls::Store store_;  // of the current contexts; only for reload()
   std::optional<Inputs> loaded_;
   std::optional<FailedReload> failed_;
 };

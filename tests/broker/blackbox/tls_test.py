@@ -6,9 +6,11 @@ import random
 import re
 import resource
 import select
+import shutil
 import socket
 import ssl
 import subprocess
+import tempfile
 import time
 import unittest
 from pathlib import Path
@@ -229,6 +231,43 @@ class Reload(TlsTest):
         self.node.stop()
         self.start()
         self.assertEqual(self.serial(), 77)
+
+    def start_with_a_secret(self, trusted):
+        """Returns a function that replaces both stores at once, as Kubernetes does with the files of a Secret."""
+        def publish(keystore, authorities):
+            version = Path(tempfile.mkdtemp(dir=self.folder))
+            shutil.copy(keystore, version / "keys.pem")
+            (version / "trust.pem").write_bytes(b"".join(Path(each.certificate).read_bytes() for each in authorities))
+            (version / "link").symlink_to(version)
+            os.replace(version / "link", secret)
+
+        secret = Path(self.folder, "secret")
+        publish(self.keystore, trusted)
+        self.start(ssl_keystore_location=secret / "keys.pem", ssl_truststore_location=secret / "trust.pem", ssl_client_auth="requested")
+        self.context.load_verify_locations(self.foreign.certificate)
+        self.foreign.issued = 76
+        return publish
+
+    def test_a_new_authority_and_its_certificate_may_arrive_between_two_checks(self):
+        publish = self.start_with_a_secret([self.ca])
+        renewed = self.foreign.issue("/CN=node")
+        publish(renewed, [self.foreign])
+        self.node.wait_for("could not connect to each other")
+        publish(self.foreign.issue("/CN=other"), [self.ca, self.foreign])
+        self.node.wait_for("ssl.allow.dn.changes")
+        self.assertEqual(self.serial(), 1)
+        publish(renewed, [self.ca, self.foreign])
+        self.node.wait_for("Listener SSL reloaded")
+        self.assertEqual(self.serial(), 77)
+        self.assertTrue(self.connect(self.foreign.context(renewed)).api_versions())
+
+    def test_a_new_certificate_and_the_removal_of_the_old_authority_may_arrive_between_two_checks(self):
+        publish = self.start_with_a_secret([self.ca, self.foreign])
+        publish(self.foreign.issue("/CN=node"), [self.foreign])
+        self.node.wait_for("Listener SSL reloaded")
+        self.assertEqual(self.serial(), 77)
+        with self.assertRaises(OSError):
+            self.connect(self.foreign.context(self.keystore)).api_versions()
 
     def test_a_dynamic_change_does_not_wait_for_the_next_check_of_the_files(self):
         def changes_twice_within_one_interval():
