@@ -30,8 +30,8 @@ def settings_of(container: Container) -> dict[str, str]:
 def client_options(broker: Container, settings: dict[str, str]) -> list[str]:
     """For a client in the broker's container that connects as the other brokers do."""
     name = settings.get("inter.broker.listener.name") or settings.get("security.inter.broker.protocol", "PLAINTEXT")
-    addresses = dict(re.findall(r"(\w+)://([^, ]*)", f"{settings.get('listeners', '')},{settings.get('advertised.listeners', '')}"))
-    protocol = dict(re.findall(r"(\w+):(\w+)", settings.get("listener.security.protocol.map", ""))).get(name, name)
+    addresses = dict(re.findall(r"([\w-]+)://([^, ]*)", f"{settings.get('listeners', '')},{settings.get('advertised.listeners', '')}"))
+    protocol = dict(re.findall(r"([\w-]+):(\w+)", settings.get("listener.security.protocol.map", ""))).get(name, name)
     prefix = f"listener.name.{name.lower()}."
     own = settings | {key.removeprefix(prefix): value for key, value in settings.items() if key.startswith(prefix)}
     client = {key: value for key, value in own.items() if key.startswith("ssl.") and key != "ssl.client.auth" and "SSL" in protocol}
