@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <thread>
 #include <utility>
 
 #include "common/foundation/base/try.h"
@@ -34,7 +33,7 @@ std::size_t bytes_of(const postgres::Rows& row) {
 }  // namespace
 
 TaskResult<> PostgresCursor::check_server(postgres::Connection& connection, const Logger& log) {
-  const TaskResult<> shown = connection.execute(log_end_query);
+  const TaskResult<> shown = connection.execute(fmt::format("SELECT pg_sleep(0); {}", log_end_query));
   if (!shown && shown.error().is_retriable()) return shown;
   sees_log_ = shown.has_value();
   if (!shown)
@@ -71,7 +70,7 @@ TaskResult<bool> PostgresCursor::await_flush(postgres::Connection& connection) {
       return false;
     }
     const std::int64_t pause_ms = std::clamp<std::int64_t>(waited_ms, 1, max_pause_ms);
-    std::this_thread::sleep_for(Milliseconds(pause_ms));
+    HW_TRY(connection.execute(fmt::format("SELECT pg_sleep({} / 1000.0)", pause_ms)));
     waited_ms += pause_ms;
   }
   unflushed_end_ = 0;

@@ -13,7 +13,7 @@ namespace highwater::connect::jdbc_source {
 
 class PostgresCursor {
  public:
-  // Call it outside a transaction. If the server does not show its log's positions, it warns, and no query waits.
+  // Call it outside a transaction. If the server refuses what a wait needs, it warns, and no query waits.
   TaskResult<> check_server(postgres::Connection& connection, const Logger& log);
   // It may have reached another server, or one that has crashed.
   void on_new_connection() { ended_transactions_ = 0; }
