@@ -12,7 +12,7 @@ from tests.harness.databases.postgres import PASSWORD, PROGRAMS, Postgres
 from tests.harness.paths import BINARY
 from tests.harness.services import Platform
 from tests.harness.waiting import PATIENCE
-from tests.harness.wire.kafka_wire import Connection
+from tests.harness.wire.kafka_wire import Connection, delete_records
 from tests.harness.wire.wide_topics import end_offsets
 
 ROUTER = {"transforms": "merge", "transforms.merge.type": "org.apache.kafka.connect.transforms.RegexRouter", "transforms.merge.regex": r"(.*)_\d+",
@@ -118,6 +118,89 @@ class Origins(unittest.TestCase):
     def create_shards(self, name):
         self.mysql.sql("".join(f"CREATE TABLE {name}_{shard} (id int PRIMARY KEY, n int);" for shard in (1, 2, 3)) +
                        f"INSERT INTO {name}_1 VALUES (1, 1), (2, 1), (3, 1); INSERT INTO {name}_2 VALUES (4, 2), (5, 2), (6, 2)")
+
+    def copy_two_rows(self, name, **config):
+        self.mysql.sql(f"CREATE TABLE {name} (id int PRIMARY KEY, n int); INSERT INTO {name} VALUES (1, 0), (2, 0)")
+        self.capture(name, name, [name])
+        self.copy(name, [name], **config)
+        self.expect(f"SELECT * FROM {name}", [(1, 0), (2, 0)])
+
+    def stop_sinks(self):
+        for name in self.sinks:
+            self.lab.worker.put(path_of(name, "stop"))
+            wait_for_states(self.lab.worker, name, "STOPPED")
+
+    def resume_sinks(self, offset=None):
+        for name, (topic,) in self.sinks.items():
+            if offset is not None:
+                body = {"offsets": [{"partition": {"kafka_topic": topic, "kafka_partition": 0}, "offset": {"kafka_offset": offset}}]}
+                self.assertEqual(self.lab.worker.request("PATCH", path_of(name, "offsets"), body).status, 200)
+            self.lab.worker.put(path_of(name, "resume"))
+
+    def update_both_rows(self, name, removed_below=0):
+        """At the offsets 2 and 3."""
+        self.mysql.sql(f"UPDATE {name} SET n = 1 ORDER BY id")
+        self.lab.wait_for_records(f"{name}.shop.{name}", 4)
+        with Connection(int(self.lab.bootstrap.rpartition(":")[2])) as connection:
+            self.assertEqual(delete_records(connection, f"{name}.shop.{name}", 0, removed_below), (0, removed_below))
+
+    def expect_repair(self, name, words, rows):
+        self.expect_gap(words)
+        for sink in self.sinks:
+            self.assertNotIn("reports a gap", self.repair(sink))
+        self.expect(f"SELECT * FROM {name}", rows)
+
+    def test_a_copy_that_is_dropped_under_a_running_sink_has_a_gap(self):
+        self.copy_two_rows("dropped")
+        self.in_copies("DROP TABLE dropped")
+        self.mysql.sql("INSERT INTO dropped VALUES (3, 0)")
+        self.expect("SELECT * FROM dropped", [(3, 0)])
+        self.expect_repair("dropped", "was dropped or replaced", [(1, 0), (2, 0), (3, 0)])
+
+    def test_a_copy_that_is_replaced_under_a_stopped_sink_has_a_gap_unless_the_topic_is_read_again(self):
+        self.copy_two_rows("renewed")
+        self.stop_sinks()
+        self.in_copies("DROP TABLE renewed")
+        self.resume_sinks(0)
+        self.expect("SELECT * FROM renewed", [(1, 0), (2, 0)])
+        self.assertNotRegex(self.lab.worker.output, "renewed.? has a gap")
+        self.stop_sinks()
+        self.in_copies("DROP TABLE renewed; CREATE TABLE renewed (id int PRIMARY KEY, n int)")
+        self.resume_sinks()
+        self.mysql.sql("INSERT INTO renewed VALUES (3, 0)")
+        self.expect_gap("was dropped or replaced")
+
+    def test_removed_changes_leave_a_gap_if_they_are_tolerated(self):
+        self.copy_two_rows("tolerated", **{"highwater.missing.records.tolerance": "all"})
+        self.stop_sinks()
+        self.update_both_rows("tolerated", 3)
+        self.resume_sinks()
+        self.expect("SELECT * FROM tolerated", [(1, 0), (2, 1)])
+        self.expect_repair("tolerated", "has not read all changes", [(1, 1), (2, 1)])
+
+    def test_removed_changes_leave_a_gap_if_the_offset_was_set_before_them(self):
+        self.copy_two_rows("chosen")
+        self.stop_sinks()
+        self.update_both_rows("chosen", 3)
+        self.resume_sinks(2)
+        self.expect_gap("has not read all changes")
+
+    def test_an_offset_that_skips_changes_leaves_a_gap(self):
+        self.copy_two_rows("skipped")
+        self.stop_sinks()
+        self.update_both_rows("skipped")
+        self.resume_sinks(3)
+        self.expect("SELECT * FROM skipped", [(1, 0), (2, 1)])
+        self.expect_repair("skipped", "has not read all changes", [(1, 1), (2, 1)])
+
+    def test_the_gap_of_a_recreated_topic_shows_before_its_first_row(self):
+        self.copy_two_rows("again")
+        self.platform.tool("topic", "delete", "again.shop.again")
+        self.platform.tool("topic", "create", "again.shop.again")
+        self.mysql.sql("INSERT INTO again VALUES (3, 0)")
+        self.lab.wait("the row", lambda: all((3, 0) in rows for rows in self.copies("SELECT * FROM again")))
+        self.assertEqual(self.lab.worker.output.count("The copy of again.shop.again has a gap"), 2)
+        self.expect_gap("was recreated, and its last changes")
 
     def test_shards_that_the_source_merges_into_several_partitions(self):
         self.create_shards("routed")

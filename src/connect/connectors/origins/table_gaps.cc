@@ -48,6 +48,11 @@ TaskResult<> TableGaps::store_once(const Id& id, const std::string& text) {
   return {};
 }
 
+TaskResult<> TableGaps::report_replacement(const std::string& table) {
+  return store({table, "replaced"},
+               with_repair("Rows may be missing: it was dropped or replaced after the sink had written it"));
+}
+
 // -- Truncate events --
 
 TaskResult<> TableGaps::set_truncate(const std::string& table, const std::string& origin, std::string_view reason) {

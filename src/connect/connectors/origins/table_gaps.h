@@ -25,6 +25,9 @@ class TableGaps {
   void review(std::int64_t steady_ms);
   std::int64_t review_ms() const { return review_ms_; }
 
+  // For an empty table in the place of one that the sink has written.
+  TaskResult<> report_replacement(const std::string& table);
+
   // -- Truncate events --
 
   // For one that was not fully applied. An empty reason ends the gap.

@@ -78,7 +78,7 @@ ApiResult<> reset_sink(const TaskEnvironment& environment, const ConnectorConfig
     return failed(config, deleted.error());
   HW_TRY(checked(config, SinkGaps(environment.offsets, config).remove_if([](const auto&) { return true; })));
   HW_TRY(checked(config, KeySchemas(environment.offsets, config).clear()));
-  return checked(config, SinkPositions(environment.offsets, config, {}).clear());
+  return checked(config, SinkPositions(environment.offsets, config).clear());
 }
 
 ApiResult<> alter_sink(const TaskEnvironment& environment, const ConnectorConfig& config, const Offsets& changes) {
@@ -100,9 +100,12 @@ ApiResult<> alter_sink(const TaskEnvironment& environment, const ConnectorConfig
     }
   }
   HW_ASSIGN(kafka::Admin admin, open_admin(environment, config));
+  SinkPositions positions(environment.offsets, config);
+  HW_ASSIGN(const kafka::Offsets committed, checked(config, admin.group_offsets(config.group())));
+  HW_TRY(checked(config, positions.report_skips(altered, committed)));
   if (!altered.empty()) HW_TRY(checked(config, admin.set_group_offsets(config.group(), altered)));
   if (!removed.empty()) HW_TRY(checked(config, admin.delete_group_offsets(config.group(), removed)));
-  return checked(config, SinkPositions(environment.offsets, config, {}).overwrite(altered, removed));
+  return checked(config, positions.overwrite(altered, removed));
 }
 
 bool is_flat(const Json& json) {

@@ -16,6 +16,9 @@ namespace highwater::connect {
 namespace {
 
 constexpr std::string_view tolerance_key = "highwater.missing.records.tolerance";
+constexpr char unread_cause[] = "unread";
+constexpr char unread_reason[] =
+    "Rows may be outdated: the sink has not read all changes. Run `highwater connector verify --repair`";
 
 Json to_json(const kafka::Partition& partition) {
   return Json::object({{"kafka_partition", partition.index}, {"kafka_topic", partition.topic}});
@@ -50,8 +53,12 @@ TaskResult<> stored(const Result<void>& written) {
 
 }  // namespace
 
-SinkPositions::SinkPositions(OffsetStore& store, const ConnectorConfig& config, Warn warn)
-    : store_(store), config_(config), warn_(std::move(warn)), name_("highwater.group:" + config.group()) {}
+SinkPositions::SinkPositions(OffsetStore& store, const ConnectorConfig& config, Warn warn, OnGap on_gap)
+    : store_(store),
+      config_(config),
+      warn_(std::move(warn)),
+      on_gap_(std::move(on_gap)),
+      name_("highwater.group:" + config.group()) {}
 
 void SinkPositions::on_assigned(const kafka::Partitions& added) {
   for (const kafka::Partition& partition : added) entries_.erase(partition);
@@ -116,8 +123,12 @@ SinkPositions::History SinkPositions::history_of(const kafka::Partition& partiti
   return own == entries_.end() && smaller.change != Change::none ? smaller : older;
 }
 
+OffsetUse SinkPositions::offset_use() const {
+  return config_.type->offset_use != nullptr ? config_.type->offset_use(config_.own) : OffsetUse{};
+}
+
 TaskResult<> SinkPositions::check_offset_use(const kafka::Partition& partition, History history) const {
-  const OffsetUse use = config_.type->offset_use != nullptr ? config_.type->offset_use(config_.own) : OffsetUse{};
+  const OffsetUse use = offset_use();
   const bool is_recreated = history.change == Change::recreated;
   if (!history.is_used || use.purpose.empty() || (!is_recreated && !use.orders_keys)) return {};
   if (use.purpose == order_of_upserts) {
@@ -125,7 +136,7 @@ TaskResult<> SinkPositions::check_offset_use(const kafka::Partition& partition, 
         "Rows may be outdated: the topic {}. Run `highwater connector verify --repair`",
         is_recreated ? "was recreated, and its last changes may be lost"
                      : "has got more partitions, so a key's new changes may have overtaken its earlier ones");
-    return stored(SinkGaps(store_, config_).set({{partition.topic, reason}, "topic", 0, wall_clock_ms()}));
+    return on_gap_(partition.topic, "topic", reason);
   }
   if (use.purpose == order_of_changes) {
     return fatal(fmt::format(
@@ -283,13 +294,23 @@ TaskResult<std::int64_t> SinkPositions::start_of_new_partition(kafka::Consumer& 
                                                                const kafka::Partition& partition) {
   HW_ASSIGN(const std::int64_t start, first_offset(consumer, partition));
   if (start > 0)
-    HW_TRY(tolerate_gap(fmt::format("The records of the new {} below offset {} were removed before they were read",
+    HW_TRY(tolerate_gap(partition,
+                        fmt::format("The records of the new {} below offset {} were removed before they were read",
                                     describe(partition), start),
                         start));
   return start;
 }
 
-TaskResult<> SinkPositions::tolerate_gap(std::string_view cause, std::optional<std::int64_t> next_offset) {
+TaskResult<> SinkPositions::report_unread(const kafka::Partition& partition) {
+  const std::string_view purpose = offset_use().purpose;
+  if (purpose != order_of_upserts && purpose != order_of_changes) return {};
+  return on_gap_(partition.topic, unread_cause, unread_reason);
+}
+
+TaskResult<> SinkPositions::tolerate_gap(const kafka::Partition& partition, std::string_view cause,
+                                         std::optional<std::int64_t> next_offset) {
+  // Also before a failure, since no offset that the user sets then brings the records back.
+  HW_TRY(report_unread(partition));
   if (config_.common.text(tolerance_key) == "all") {
     warn_(fmt::format("{}; continuing because of {}=all", cause, tolerance_key));
     return {};
@@ -330,13 +351,14 @@ TaskResult<> SinkPositions::handle_gap(kafka::Consumer& consumer, const kafka::T
       found != entries_.end() && event.position &&
       found->second.position == kafka::Position{.offset = event.position->offset}) {
     warn_(cause);
+    if (event.position->offset > 0) HW_TRY(report_unread(event.partition));
     return event.kind == kafka::TopicEvent::Kind::records_removed
                ? positioned(consumer.seek(event.partition, kafka::earliest))
                : TaskResult<>();
   }
   // auto.offset.reset could skip records that still exist, so it does not decide.
   if (event.kind == kafka::TopicEvent::Kind::log_truncated) {
-    HW_TRY(tolerate_gap(cause, std::nullopt));
+    HW_TRY(tolerate_gap(event.partition, cause, std::nullopt));
     const bool goes_back = event.next && event.position && event.next->offset < event.position->offset;
     return goes_back ? TaskResult<>() : positioned(consumer.seek(event.partition, kafka::earliest));
   }
@@ -350,9 +372,23 @@ TaskResult<> SinkPositions::handle_gap(kafka::Consumer& consumer, const kafka::T
   if (may_be_marker) {
     warn_(fmt::format("{}; continuing, because that offset may have been a transaction marker", cause));
   } else if ((*committed)[event.partition] < start) {
-    HW_TRY(tolerate_gap(cause, start));
+    HW_TRY(tolerate_gap(event.partition, cause, start));
   }
   return positioned(consumer.seek(event.partition, start));
+}
+
+// A partition without a position has none to skip from, as after a reset.
+Result<void> SinkPositions::report_skips(const kafka::Offsets& altered, const kafka::Offsets& committed) {
+  if (offset_use().purpose != order_of_upserts) return {};
+  if (const auto loaded = load(); !loaded) return failure(loaded.error().text);
+  std::string_view reported;
+  for (const auto& [partition, offset] : altered) {
+    std::int64_t read_end = committed.contains(partition) ? committed.at(partition) : -1;
+    if (read_end < 0 && entries_.contains(partition)) read_end = entries_.at(partition).position.offset;
+    if (read_end < 0 || offset <= read_end || std::exchange(reported, partition.topic) == partition.topic) continue;
+    HW_TRY(SinkGaps(store_, config_).set({{partition.topic, unread_reason}, unread_cause, 0, wall_clock_ms()}));
+  }
+  return {};
 }
 
 Result<void> SinkPositions::overwrite(const kafka::Offsets& altered, const kafka::Partitions& removed) {

@@ -21,7 +21,10 @@ class SinkPositions {
  public:
   enum class Reading : std::uint8_t { idle, records };
   using Warn = std::function<void(std::string_view)>;
-  SinkPositions(OffsetStore& store, const ConnectorConfig& config, Warn warn);
+  // Stores a gap of the topic's copy, as TableSinkContext::set_gap().
+  using OnGap =
+      std::function<TaskResult<>(const std::string& topic, std::string_view cause, const std::string& reason)>;
+  SinkPositions(OffsetStore& store, const ConnectorConfig& config, Warn warn = {}, OnGap on_gap = {});
 
   // Other tasks may have stored positions of these.
   void on_assigned(const kafka::Partitions& added);
@@ -46,6 +49,8 @@ class SinkPositions {
   TaskResult<std::int64_t> exchange_appended(const kafka::Partition& partition, std::int64_t offset);
 
   // For a user's change of a stopped sink's offsets, after which any topic is accepted.
+  // Call report_skips() before the group gets them, with the offsets that it has.
+  Result<void> report_skips(const kafka::Offsets& altered, const kafka::Offsets& committed);
   Result<void> overwrite(const kafka::Offsets& altered, const kafka::Partitions& removed);
   Result<void> clear();
 
@@ -73,7 +78,10 @@ class SinkPositions {
                                             const kafka::Runtime& runtime);
   TaskResult<> move_in_restored(kafka::Consumer& consumer, const kafka::Partition& partition,
                                 const api::Continuation& next, Entry& entry);
-  TaskResult<> tolerate_gap(std::string_view cause, std::optional<std::int64_t> next_offset);
+  OffsetUse offset_use() const;
+  TaskResult<> report_unread(const kafka::Partition& partition);
+  TaskResult<> tolerate_gap(const kafka::Partition& partition, std::string_view cause,
+                            std::optional<std::int64_t> next_offset);
   TaskResult<std::int64_t> start_of_new_partition(kafka::Consumer& consumer, const kafka::Partition& partition);
   TaskResult<> handle_missing_offset(kafka::Consumer& consumer, const kafka::TopicEvent& event);
   TaskResult<> handle_gap(kafka::Consumer& consumer, const kafka::TopicEvent& event);
@@ -81,6 +89,7 @@ class SinkPositions {
   OffsetStore& store_;
   const ConnectorConfig& config_;
   Warn warn_;
+  OnGap on_gap_;
   std::string name_;  // in the store, in place of a source connector's
   Entries entries_;   // current for the verified partitions of this task
   bool is_loaded_ = false;

@@ -3,7 +3,9 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <functional>
 #include <map>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -565,6 +567,13 @@ class SinkRunner final : public TaskRunner, public TableSinkContext {
     return false;
   }
 
+  TaskResult<> on_topic_gap(const std::string& topic, std::string_view cause, const std::string& reason) {
+    HW_TRY(set_gap(topic, cause, reason));
+    if (gap_topics_.insert(topic).second) log().warn("The copy of {} has a gap. {}", topic, reason);
+    static_cast<void>(show_gaps());  // otherwise the task's next review shows it
+    return {};
+  }
+
   TaskResult<> commit_offsets(const kafka::Offsets& offsets) {
     const auto committed = consumer_->commit(offsets);
     if (!committed && !committed.error().is_transient()) return kafka_error("Committing offsets", committed.error());
@@ -624,7 +633,9 @@ class SinkRunner final : public TaskRunner, public TableSinkContext {
   }
 
   DeadLetters dead_letters_{spec_, environment_.runtime};
-  SinkPositions positions_{environment_.offsets, config(), [this](std::string_view text) { warn(text); }};
+  SinkPositions positions_{environment_.offsets, config(), [this](std::string_view text) { warn(text); },
+                           std::bind_front(&SinkRunner::on_topic_gap, this)};
+  std::set<std::string> gap_topics_;  // that were logged
   kafka::Partitions assigned_;
   kafka::Partitions unverified_;  // of assigned_: not yet compared with the stored positions
   SinkCommits commits_;           // of assigned_

@@ -141,7 +141,7 @@ class IcebergSink final : public SinkTask, private origins::RemovalTargets {
   TaskResult<> load_marks(const kafka::Partition& partition) {
     HW_ASSIGN(const SinkMark stored, task_.context.stored_mark(partition));
     auto& topics = task_.marks[partition];
-    if (stored.text.empty()) return {};
+    if (!stored.text.starts_with('{')) return {};  // none, or that of an earlier sink of another class
     auto marks = Marks::parse(stored.text);
     if (!marks)
       return fatal(

@@ -46,7 +46,7 @@ class TableSink final : public SinkTask, private origins::RemovalTargets {
 
   TaskResult<> connect() {
     HW_ASSIGN(auto database, dialect_of(options_).open(options_, context_));
-    writer_.emplace(std::move(database), options_, context_, removals_.gaps());
+    writer_.emplace(std::move(database), options_, context_, removals_.gaps(), written_);
     return {};
   }
 
@@ -78,6 +78,10 @@ class TableSink final : public SinkTask, private origins::RemovalTargets {
     return {};
   }
 
+  std::string mark(const kafka::Partition& partition, const std::string& /*topic_id*/) const override {
+    return written_.mark(partition);
+  }
+
   TaskResult<> drain(const kafka::Partition& partition) override {
     for (bool has_progress = true; has_progress;) {
       HW_ASSIGN(has_progress, retry_conflicts(Attempt::last));
@@ -87,7 +91,10 @@ class TableSink final : public SinkTask, private origins::RemovalTargets {
   }
 
   void close(const kafka::Partitions& removed) override {
-    for (const kafka::Partition& partition : removed) waiting_.take(partition);
+    for (const kafka::Partition& partition : removed) {
+      waiting_.take(partition);
+      written_.close(partition);
+    }
     removals_.close(removed);
   }
 
@@ -451,6 +458,7 @@ class TableSink final : public SinkTask, private origins::RemovalTargets {
   Options options_;
   TableSinkContext& context_;
   Planner planner_{options_};
+  WrittenTables written_{context_};
   std::optional<TableWriter> writer_;
   std::vector<Change> changes_;
   std::deque<Record> completed_;  // of some of changes_

@@ -78,6 +78,7 @@ TaskResult<bool> TableWriter::record_origins(std::span<const Change> changes) {
       continue;
     Table* table = table_of(*change.statement);
     if (table == nullptr) continue;
+    if (!table->origins.first.empty()) HW_TRY(written_.add(*change.record, change.statement->table));
     const origins::Origin& origin = change.origin;
     table->has_events = table->has_events || (origin.is_exact && !origin.name.empty());
     const bool is_tombstone = change.statement->removes() && !origin.is_exact;
@@ -162,6 +163,11 @@ TaskResult<bool> TableWriter::store_origins(const Change& change, Table& table, 
   if (table.origins.first.empty()) {
     HW_ASSIGN(const Database::Answer row, database_->run(fmt::format("SELECT 1 FROM {} LIMIT 1", name)));
     wanted.first_has_rest = !row.refusal && row.number == 0;
+    // A repair sends the missing rows.
+    if (wanted.first_has_rest && !change.origin.is_repair) {
+      HW_ASSIGN(const bool is_replaced, written_.contains(*change.record, name));
+      if (is_replaced) HW_TRY(gaps_.report_replacement(name));
+    }
   }
   if (!table.origins.first.empty() && !table.origins.is_shared) {
     wanted.since_us = origins::Removals::now_us();

@@ -15,6 +15,7 @@
 
 #include "connect/api/table_sink.h"
 #include "connect/connectors/jdbc/sink/side_tables.h"
+#include "connect/connectors/jdbc/sink/written_tables.h"
 #include "connect/connectors/origins/table_gaps.h"
 
 namespace highwater::connect::jdbc_sink {
@@ -23,12 +24,13 @@ class TableWriter {
  public:
   // All but the database outlive it.
   TableWriter(std::unique_ptr<Database> database, const Options& options, TableSinkContext& context,
-              origins::TableGaps& gaps)
+              origins::TableGaps& gaps, WrittenTables& written)
       : database_(std::move(database)),
         options_(options),
         dialect_(dialect_of(options)),
         context_(context),
-        gaps_(gaps) {}
+        gaps_(gaps),
+        written_(written) {}
 
   // As Database::BeforeCommit, with the changes that the transaction has. It may be empty.
   using BeforeCommit = std::function<TaskResult<>(std::span<const Change>, const Outcome&)>;
@@ -105,6 +107,7 @@ class TableWriter {
   const Dialect& dialect_;
   TableSinkContext& context_;
   origins::TableGaps& gaps_;
+  WrittenTables& written_;
   std::map<std::string, Table> tables_;
   // By the list too, because the database remembers each statement. Nothing if their keys differ.
   std::map<std::pair<const Statement*, std::string>, std::optional<ListStatements>> list_statements_;
