@@ -157,6 +157,13 @@ class Origins(unittest.TestCase):
         self.expect("SELECT * FROM dropped", [(3, 0)])
         self.expect_repair("dropped", "was dropped or replaced", [(1, 0), (2, 0), (3, 0)])
 
+    def test_a_dropped_copy_has_a_gap_if_its_next_row_is_from_the_repair_of_another(self):
+        self.copy_two_rows("beside")
+        self.postgres.run("DROP TABLE beside")
+        self.mysql.sql("DELETE FROM beside WHERE id = 1", "copies")
+        self.repair("beside-my")
+        self.lab.wait_for_trouble("beside-pg", "was dropped or replaced")
+
     def test_a_copy_that_is_replaced_under_a_stopped_sink_has_a_gap_unless_the_topic_is_read_again(self):
         self.copy_two_rows("renewed")
         self.stop_sinks()

@@ -48,9 +48,11 @@ TaskResult<> TableGaps::store_once(const Id& id, const std::string& text) {
   return {};
 }
 
-TaskResult<> TableGaps::report_replacement(const std::string& table) {
-  return store({table, "replaced"},
-               with_repair("Rows may be missing: it was dropped or replaced after the sink had written it"));
+TaskResult<> TableGaps::report_replacement(const std::string& table, Remedy remedy) {
+  const std::string text = "Rows may be missing: it was dropped or replaced after the sink had written it";
+  return store({table, "replaced"}, remedy == Remedy::repair
+                                        ? with_repair(text)
+                                        : text + ". Stop the sink, empty the table, and reset the offsets");
 }
 
 // -- Truncate events --

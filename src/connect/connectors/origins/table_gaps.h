@@ -26,7 +26,8 @@ class TableGaps {
   std::int64_t review_ms() const { return review_ms_; }
 
   // For an empty table in the place of one that the sink has written.
-  TaskResult<> report_replacement(const std::string& table);
+  enum class Remedy : std::uint8_t { repair, reset };
+  TaskResult<> report_replacement(const std::string& table, Remedy remedy);
 
   // -- Truncate events --
 

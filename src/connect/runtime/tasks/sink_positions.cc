@@ -20,6 +20,8 @@ constexpr char unread_cause[] = "unread";
 constexpr char unread_reason[] =
     "Rows may be outdated: the sink has not read all changes. Run `highwater connector verify --repair`";
 
+bool keeps_copy(const OffsetUse& use) { return use.purpose == order_of_upserts || use.purpose == order_of_changes; }
+
 Json to_json(const kafka::Partition& partition) {
   return Json::object({{"kafka_partition", partition.index}, {"kafka_topic", partition.topic}});
 }
@@ -302,9 +304,7 @@ TaskResult<std::int64_t> SinkPositions::start_of_new_partition(kafka::Consumer& 
 }
 
 TaskResult<> SinkPositions::report_unread(const kafka::Partition& partition) {
-  const std::string_view purpose = offset_use().purpose;
-  if (purpose != order_of_upserts && purpose != order_of_changes) return {};
-  return on_gap_(partition.topic, unread_cause, unread_reason);
+  return keeps_copy(offset_use()) ? on_gap_(partition.topic, unread_cause, unread_reason) : TaskResult<>();
 }
 
 TaskResult<> SinkPositions::tolerate_gap(const kafka::Partition& partition, std::string_view cause,
@@ -379,7 +379,7 @@ TaskResult<> SinkPositions::handle_gap(kafka::Consumer& consumer, const kafka::T
 
 // A partition without a position has none to skip from, as after a reset.
 Result<void> SinkPositions::report_skips(const kafka::Offsets& altered, const kafka::Offsets& committed) {
-  if (offset_use().purpose != order_of_upserts) return {};
+  if (!keeps_copy(offset_use())) return {};
   if (const auto loaded = load(); !loaded) return failure(loaded.error().text);
   std::string_view reported;
   for (const auto& [partition, offset] : altered) {

@@ -163,10 +163,11 @@ TaskResult<bool> TableWriter::store_origins(const Change& change, Table& table, 
   if (table.origins.first.empty()) {
     HW_ASSIGN(const Database::Answer row, database_->run(fmt::format("SELECT 1 FROM {} LIMIT 1", name)));
     wanted.first_has_rest = !row.refusal && row.number == 0;
-    // A repair sends the missing rows.
-    if (wanted.first_has_rest && !change.origin.is_repair) {
+    if (wanted.first_has_rest) {
+      using Remedy = origins::TableGaps::Remedy;
       HW_ASSIGN(const bool is_replaced, written_.contains(*change.record, name));
-      if (is_replaced) HW_TRY(gaps_.report_replacement(name));
+      if (is_replaced)
+        HW_TRY(gaps_.report_replacement(name, options_.only_adds_rows() ? Remedy::reset : Remedy::repair));
     }
   }
   if (!table.origins.first.empty() && !table.origins.is_shared) {

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include <algorithm>
 #include <utility>
 
 #include "common/foundation/base/try.h"
@@ -35,13 +34,14 @@ TaskResult<> WrittenTables::add(const Record& record, const std::string& table) 
     HW_ASSIGN(Digests earlier, stored(partition));
     own = digests_.emplace(partition, std::move(earlier)).first;
   }
-  if (own->second.size() < max_tables) own->second.insert(digest_of_table(table));
+  const std::string& digest = *written_.insert(digest_of_table(table)).first;
+  if (own->second.size() < max_tables) own->second.insert(digest);
   return {};
 }
 
 TaskResult<bool> WrittenTables::contains(const Record& record, const std::string& table) {
   const std::string digest = digest_of_table(table);
-  if (std::ranges::any_of(digests_, [&](const auto& entry) { return entry.second.contains(digest); })) return true;
+  if (written_.contains(digest)) return true;
   const std::string topic(record.origin->topic);
   HW_ASSIGN(const std::int32_t count, context_.partition_count(topic));
   for (std::int32_t index = 0; index < count; ++index) {

@@ -32,6 +32,7 @@ class WrittenTables {
   TaskResult<Digests> stored(const kafka::Partition& partition);
 
   TableSinkContext& context_;
+  Digests written_;                              // by this task
   std::map<kafka::Partition, Digests> digests_;  // with the stored ones
 };
 
