@@ -12,6 +12,7 @@
 #include "sql/execution/relational_operators.h"
 #include "sql/execution/row_functions.h"
 #include "sql/execution/source_reader.h"
+#include "sql/execution/union_cycles.h"
 #include "sql/formats/internal_format.h"
 #include "sql/plan/row_order.h"
 #include "sql/plan/shared_topics.h"
@@ -286,7 +287,9 @@ class TopologyBuilder {
                   ? read_topic(read)
                   : map_stream(built->second, row_reader(source, source.columns_of(RecordPart::value), read.columns)));
     // A recomputed table may share a topic with any other step, and a task cannot wait for itself.
-    if (shared_.query.recomputed.empty() && (plan_.is_legacy || !meets_own_repartition(plan_, source))) return node;
+    if (shared_.query.recomputed.empty() && (plan_.is_legacy || !meets_own_repartition(plan_, source)) &&
+        !closes_union_cycle(plan_, nodes_.size()))
+      return node;
     const streams::StoreSpec rows{fmt::format("source-{}", nodes_.size()), stored_format(step)};
     node = graph_.repartition(node, rows.name, rows.format, source.partitions);
     const auto is_moved_again = [this](const Step& next) {

@@ -7,6 +7,8 @@ from tests.harness.paths import BINARY
 from tests.sql.oracle.chains import Chain, run_together
 from tests.sql.oracle.scenario import Arrival, Scenario
 
+UNION_WITH_A_JOINED_SOURCE = 450  # a seed
+
 
 @unittest.skipUnless(PROGRAMS, "needs Debian's postgresql")
 class Oracle(unittest.TestCase):
@@ -27,7 +29,7 @@ class Oracle(unittest.TestCase):
         self.check(Scenario(7, Arrival.SKEWED))
 
     def test_chains_of_queries(self) -> None:
-        outcomes = list(run_together(BINARY, self.database, [Chain(seed) for seed in range(10)]))
+        outcomes = list(run_together(BINARY, self.database, [Chain(seed) for seed in (*range(10), UNION_WITH_A_JOINED_SOURCE)]))
         if failures := [text for outcome in outcomes for text in outcome.failures]:
             self.fail("\n".join(failures))
         self.assertLess(sum(each.empty_results for each in outcomes), sum(each.queries for each in outcomes) / 5)

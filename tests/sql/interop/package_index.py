@@ -26,7 +26,7 @@ SOURCES = [PACKAGES, DEPENDENCIES]
 def hourly(name: str, inputs: list[Relation], rows: str, batch_rows: str, is_final: bool) -> Query:
     columns = [Column("section", Type.STRING), *(Column(each, Type.BIGINT) for each in ("since", "before", "n", "bytes"))]
     return Query(
-        name=name, is_table=True, columns=columns, partitions=PARTITIONS, inputs=inputs, window="TUMBLING", is_final=is_final,
+        name=name, is_table=True, columns=columns, partitions=PARTITIONS, inputs=inputs, window="TUMBLING", is_final=is_final, holds_rows=is_final,
         select=f"SELECT p.section AS section, WINDOWSTART AS since, WINDOWEND AS before, COUNT(*) AS n, SUM(p.bytes) AS bytes FROM {rows} "
                f"WINDOW TUMBLING (SIZE 1 HOUR, RETENTION 30 DAYS, GRACE PERIOD 1 MINUTE) GROUP BY p.section EMIT {'FINAL' if is_final else 'CHANGES'}",
         batch=f"SELECT section, ts / {HOUR} * {HOUR} AS since, (ts / {HOUR} + 1) * {HOUR} AS before, COUNT(*) AS n, SUM(bytes) AS bytes "
