@@ -405,6 +405,28 @@ TEST_CASE(
   CHECK((!done.shows_outlier(3, 60'000) && !done.shows_outlier(2, 30)));
 }
 
+TEST_CASE("another partition's time counts only behind a step that moves records between partitions") {
+  const auto group = [](const std::string& input, const std::string& output, const std::set<std::string>& writers,
+                        const std::vector<TaskTime>& tasks) {
+    const Route route{0, 2, false, false, std::set{name_hash(output)}, writers};
+    return kafka::CommittedOffsets{{{input, 0}, {5, Statement{1, 1, 1, route, tasks[0]}.encode()}},
+                                   {{input, 1}, {5, Statement{1, 1, 1, route, tasks[1]}.encode()}}};
+  };
+  // Partition 1 has results up to time 90, and partition 0 up to time 10.
+  const auto newest_behind = [&](const TaskTime& first) {
+    ProgressTracker tracker({.inputs = {{"c", 0}}, .writers = {{"c", {"second"}}}});
+    const TaskTime ahead{.time = 90, .newest = 90};
+    observe_once(tracker, 1,
+                 {{"first", group("a", "b", {}, {first, ahead})},
+                  {"second", group("b", "c", {"first"}, {{.time = 10, .newest = 10}, ahead})}});
+    return tracker.frontier({"c", 0}).value().newest;
+  };
+  CHECK(newest_behind({.time = 10, .newest = 10}) == 10);
+  CHECK(newest_behind({.time = 50, .newest = 10}) == 50);  // a filter has dropped the later records
+  CHECK(newest_behind({.time = 99, .newest = 10}) == 90);
+  CHECK(newest_behind({.time = 10, .newest = 10, .mixes = true}) == 90);
+}
+
 TEST_CASE("a statement fits the brokers' limit, and any other text is none") {
   Statement statement{UINT32_MAX, INT32_MAX, 5'000, {4'999, 100'000, true, true}, {max_timestamp, 7, 8, 9, true, true}};
   for (std::int32_t lane = 0; lane <= max_stated_lanes; ++lane) statement.cursors[lane] = 999'999'999'999'999;

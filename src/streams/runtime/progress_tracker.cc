@@ -186,6 +186,23 @@ void ProgressTracker::follow_offsets(Follower& follower, const Report& report, c
   own.waiting = std::min(own.waiting, earlier_by(read.time, node.is_internal ? 0 : report.task.disorder));
 }
 
+void ProgressTracker::follow_task_time(TopicNode& node, const TopicNode& input, std::size_t index, const TaskTime& task,
+                                       bool has_read_all) {
+  const std::int64_t disorder = node.is_internal ? 0 : task.disorder;
+  Frontier& own = node.frontier;
+  own.newest = std::max(own.newest, earlier_by(task.newest, disorder));
+  own.highest = std::max(own.highest, task.newest);
+  own.passed = std::max(own.passed, own.newest);
+  std::int64_t passed = task.retimes ? task.newest : std::max(task.newest, task.time);
+  if (has_read_all && !task.retimes) {
+    own.passed = std::max(own.passed, earlier_by(input.frontier.passed, disorder));
+    if (index < input.passed_by_task.size()) passed = std::max(passed, input.passed_by_task[index]);
+  }
+  if (index == node.passed_by_task.size()) node.passed_by_task.push_back(-1);
+  node.passed_by_task[index] = std::max(node.passed_by_task[index], earlier_by(passed, disorder));
+  node.is_repartitioned = node.is_repartitioned || task.mixes;
+}
+
 void ProgressTracker::follow_tasks(TopicNode& node, const Feed& feed, const TopicNode& input) {
   Upstream& upstream = upstreams_[feed.application];
   const Route& route = routes_of(feed.application).at(feed.topic);
@@ -210,12 +227,8 @@ void ProgressTracker::follow_tasks(TopicNode& node, const Feed& feed, const Topi
     if (end && report.waiting.end >= *end) time = std::max(time, std::min(report.waiting.time, input.frontier.time));
     if (has_read_all) time = input.frontier.time;
     if (task.retimes && time != max_time) time = -1;
-    const std::int64_t disorder = node.is_internal ? 0 : task.disorder;
-    own.time = std::min(own.time, earlier_by(time, disorder));
-    own.newest = std::max(own.newest, earlier_by(task.newest, disorder));
-    own.highest = std::max(own.highest, task.newest);
-    own.passed = std::max(own.passed, own.newest);
-    if (has_read_all && !task.retimes) own.passed = std::max(own.passed, earlier_by(input.frontier.passed, disorder));
+    own.time = std::min(own.time, earlier_by(time, node.is_internal ? 0 : task.disorder));
+    follow_task_time(node, input, static_cast<std::size_t>(index), task, has_read_all);
     own.is_mixed = own.is_mixed || (task.mixes && !node.is_internal);
     own.has_stream_writer = own.has_stream_writer || task.writes_stream;
     own.has_regressed = own.has_regressed || task.regresses;
@@ -255,6 +268,9 @@ void ProgressTracker::evaluate(TopicNode& node, std::int64_t epoch) {
     if (input.obstacle && (!node.obstacle || (node.is_known && !input.is_known))) node.obstacle = input.obstacle;
     node.is_known = node.is_known && input.is_known;
     follow_tasks(node, feed, input);
+    // A single task may write any partition.
+    node.is_repartitioned =
+        node.is_repartitioned || node.is_internal || input.is_repartitioned || route.partitions == 1;
     std::int32_t& count = tasks[{feed.application, route.subtopology}];
     count = std::max(count, route.partitions);
     own.may_mix = own.may_mix || (input.frontier.may_mix && !route.keeps_order);
@@ -287,6 +303,9 @@ std::optional<Frontier> ProgressTracker::frontier(const kafka::Partition& input)
   if (node == nullptr || !node->is_known || end == ends_.end() || !end->second) return std::nullopt;
   Frontier found = node->frontier;
   found.end = *end->second;
+  // Producers fill partitions unevenly, so the time of another one would make this one's records late.
+  if (!node->is_repartitioned && input.index < std::ssize(node->passed_by_task))
+    found.newest = std::min(found.newest, node->passed_by_task[static_cast<std::size_t>(input.index)]);
   return found;
 }
 

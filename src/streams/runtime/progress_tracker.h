@@ -31,9 +31,9 @@ struct Frontier {
   std::int64_t held = max_time;     // nor is any that waits for a window to close
   std::int64_t read = 0;            // the writers have read what stems from this epoch, which is at least `complete`,
   std::int64_t waiting = max_time;  // and what they have not processed of it is no earlier
-  std::int64_t newest = -1;         // the writers' results have reached this time, in any partition
-  std::int64_t passed = -1;         // the same with the records that they have dropped
-  std::int64_t highest = -1;        // as `newest`, without the allowance for their disorder
+  std::int64_t newest = -1;         // the writers' results have reached this time, and so has this partition's source
+  std::int64_t passed = -1;         // the writers have reached this time in any partition, also with dropped records
+  std::int64_t highest = -1;        // their results have reached it, without the allowance for their disorder
   std::int32_t writers = 0;         // tasks
   bool may_mix = false;             // the records before `end` may be from several tasks
   bool is_mixed = false;            // and they are; implies may_mix
@@ -144,6 +144,9 @@ class ProgressTracker {
     std::vector<Feed> feeds = {};
     bool is_known = true;
     Frontier frontier = {};  // without an end
+    // Unless it is set, each partition has the records of the source partitions with its index, and no others.
+    bool is_repartitioned = false;
+    std::vector<std::int64_t> passed_by_task = {};  // as Frontier::passed
     std::optional<Obstacle> obstacle = {};
     std::optional<Obstacle> holder = {};
   };
@@ -161,6 +164,8 @@ class ProgressTracker {
   void add_feeds(TopicNode& node, const std::string& application, NodeIndex& index);
   void evaluate(TopicNode& node, std::int64_t epoch);
   static void follow_offsets(Follower& follower, const Report& report, const Frontier& input, TopicNode& node);
+  static void follow_task_time(TopicNode& node, const TopicNode& input, std::size_t index, const TaskTime& task,
+                               bool has_read_all);
   void follow_tasks(TopicNode& node, const Feed& feed, const TopicNode& input);
   const TopicNode* node_of(const std::string& input) const;
 

@@ -232,7 +232,7 @@ void Worker::observe_writers(std::int32_t subtopology) {
   }
 }
 
-// A task that gets no records closes the windows that it would close if it had those of all partitions.
+// A task that gets no records closes the windows whose end its writers have reached.
 void Worker::follow_writers(OwnedTask& owned, std::int64_t now) {
   const std::lock_guard lock(owned.shared->mutex);
   Task& task = *owned.shared->task;
