@@ -82,41 +82,25 @@ Result<Offset> checkpointed_end(const Backup& one, std::size_t directory, const 
   return end;
 }
 
-// A missing segment in the middle shows when it is read. Those at the end are left out, and their offsets are lost.
+// Only a lost end shows here. Damage before the last segment shows when it is read.
 Result<backup::FolderCopy> describe_partition(const Backup& one, std::size_t directory, const std::string& folder,
                                               Findings& findings) {
   backup::Manifest part = one.manifest;
-  std::map<Offset, const backup::StoredFile*> segments;
-  for (const backup::StoredFile& file : one.folders.at(folder)) {
-    if (file.directory != directory) continue;
-    const auto name = engine::parse_offset_file_name(std::string_view(file.path).substr(folder.size() + 1));
-    if (name.has_value() && name->suffix == engine::suffix::log) {
-      segments[name->offset] = &file;
-    } else {
-      part.files.push_back(file);
-    }
-  }
-  Offset known_end = 0;
-  const std::string last = segments.empty() ? "" : path_in(one, directory, segments.rbegin()->second->path);
-  while (!segments.empty()) {
-    const auto [base, file] = *segments.rbegin();
-    HW_ASSIGN(const auto facts, backup::facts_at(path_in(one, directory, file->path)));
-    if (facts.has_value()) break;
-    known_end = std::max(known_end, file->size > 0 ? base + 1 : base);
-    segments.erase(base);
-  }
-  for (const auto& [base, file] : segments) part.files.push_back(*file);
+  const std::vector<backup::StoredFile>& files = one.folders.at(folder);
+  part.files.insert(part.files.end(), files.begin(), files.end());
   HW_ASSIGN(backup::FolderCopy found,
             backup::describe_folder(backup::StoredBackup(one.path, std::move(part)), directory, folder));
   restore::Copy& copy = found.copy;
-  copy.known_end = std::max(copy.known_end, known_end);
-  if (last.empty() || copy.known_end <= (copy.extents.empty() ? 0 : copy.extents.back().end)) return found;
+  if (copy.extents.empty() || copy.known_end <= copy.extents.back().end) return found;
   HW_ASSIGN(const Offset checkpointed, checkpointed_end(one, directory, folder));
   copy.known_end = std::max(copy.known_end, checkpointed);
-  findings.notes.push_back(fmt::format(
-      "{} is missing, cut short or damaged. It went on to offset {} or further; unless another copy has its end, "
-      "--skip-offsets keeps later offsets from being given out again",
-      last, copy.known_end - 1));
+  std::string note = found.segment_paths.back() + " is missing, cut short or damaged";
+  if (copy.known_end > found.noted_end)
+    note += fmt::format(
+        ". The backup does not show where it ended, so offsets from {} on may be lost too; unless another copy has "
+        "its end, --skip-offsets keeps them from being given out again",
+        copy.known_end);
+  findings.notes.push_back(std::move(note));
   return found;
 }
 

@@ -23,7 +23,7 @@ from tests.harness.storage.tiering import EARLIEST, LATEST, TIERED_TOPIC, FetchE
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.access_control import STANDARD_AUTHORIZER, Kind, Op, Right, create_acls, errors, fields
 from tests.harness.wire.group_client import ClassicMember, Speaker, commit, gather
-from tests.harness.wire.kafka_wire import Connection, delete_records, record_batch
+from tests.harness.wire.kafka_wire import Connection, crc32c, delete_records, record_batch
 from tests.harness.wire.txn_client import Producer
 
 TOPIC, POLICY_VIOLATION = "orders", 44
@@ -35,6 +35,13 @@ HOUR_MS = 3_600_000
 def value(number: int) -> bytes:
     """Six fill a segment."""
     return b"%05d" % number * 114
+
+
+def forget_log_ends(backup: str) -> None:
+    """Makes it a backup of 1.0.0."""
+    manifest = Path(backup, "highwater-backup")
+    body = b"".join(line for line in manifest.read_bytes().splitlines(keepends=True)[:-1] if b"/highwater-end-" not in line)
+    manifest.write_bytes(body + b"crc %d\n" % crc32c(body))
 
 
 def records(*numbers: range) -> list[tuple[int, bytes]]:
@@ -188,24 +195,25 @@ class FromBackups(RestoreTest):
         self.not_restored("no copy has offsets 0 to 5", "--backup", older)
         self.assertEqual(self.restore("--backup", older, "--accept-loss"), [("restored", 6, 9)])
 
-    def test_a_backup_that_has_lost_its_end_names_the_file_and_the_offsets_that_it_knows(self) -> None:
+    def test_an_old_backup_that_has_lost_its_end_names_the_file_and_the_offsets_that_it_knows(self) -> None:
         self.log().create({})
         self.write(9)
         self.assertEqual(self.node.stop(), 0)
         self.node.start()
-        self.back_up()
+        forget_log_ends(self.back_up())
         file = Path(self.backup, "dir-0", "orders-0", f"{0:020}.log")
         os.truncate(file, file.stat().st_size // 9)
         self.delete_topic()
         self.not_restored("no copy has offsets 1 to 8", "--backup", self.backup)
         self.assertEqual(self.restore("--backup", self.backup, "--accept-loss"), [("restored", 0, 0)])
-        self.assertIn(f"{file} is missing, cut short or damaged", " ".join(self.rows[0]["notes"]))
+        self.assertRegex(" ".join(self.rows[0]["notes"]), f"{file} is missing, cut short or damaged.*offsets from 9 on may be lost too")
         self.assertEqual(self.log().offset(LATEST), 9)
 
         self.write(5)
         with closing(Speaker(self.node.port)) as speaker:
             commit(speaker, "reader", {TOPIC: {0: 12}})
         later = self.back_up("later")
+        forget_log_ends(later)
         for path in Path(later, "dir-0").glob("re*-offset-checkpoint"):
             path.unlink()
         os.truncate(max(Path(later, "dir-0", "orders-0").glob("*.log")), 10)
@@ -298,6 +306,61 @@ class FromBackups(RestoreTest):
         os.utime(damage.segments(self.node, "orders-3")[1], (time.time() - 7200,) * 2)
         self.log().configure({"retention.ms": HOUR_MS})
         until(PATIENCE, "the expiry", lambda: self.log(3).offset(EARLIEST) >= 12)
+
+
+class DamagedBackups(RestoreTest):
+    """The segments begin at 0, 6 and 12, the log ends at 17, and no checkpoint shows that."""
+
+    def settings(self) -> dict[str, object]:
+        return dict.fromkeys(damage.QUICK_CHECKPOINTS, HOUR_MS)
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.log().create(SMALL_SEGMENTS, [[1]] * 4)
+        self.write(17, 3)
+        self.segments = sorted(Path(self.back_up(), "dir-0", "orders-3").glob("*.log"))
+        self.batch = self.segments[0].stat().st_size // 6
+
+    def test_the_plan_names_every_offset_of_a_segment_that_is_cut_or_missing(self) -> None:
+        def lost() -> list[str]:
+            done = self.tool("--backup", self.backup, "--dry-run", "--accept-loss")
+            self.assertNotIn("may be lost", done.stdout)
+            notes = rows_of(done)[3]["notes"]
+            self.assertIn("writing continues at offset 17", notes)
+            return [note for note in notes if note.endswith("are lost")]
+
+        self.delete_topic()
+        self.assertEqual(lost(), [])
+        for file, (base, last) in zip(self.segments, [(0, 5), (6, 11), (12, 16)], strict=True):
+            sound = file.read_bytes()
+            for size in (None, 0, 2 * self.batch, 2 * self.batch + 100):
+                file.unlink()
+                if size is not None:
+                    file.write_bytes(sound[:size])
+                with self.subTest(base=base, size=size):
+                    self.assertEqual(lost(), [f"offsets {base + (size or 0) // self.batch} to {last} are lost"])
+                file.write_bytes(sound)
+        shutil.rmtree(self.segments[0].parent)
+        self.not_restored("no copy has offsets 0 to 16", "--backup", self.backup, "--dry-run")
+        self.restore("--backup", self.backup, "--accept-loss")
+        self.assertEqual(self.log(3).offset(LATEST), 17)
+
+    def test_the_commands_for_a_stopped_node_name_the_whole_lost_end(self) -> None:
+        self.assertEqual(self.node.stop(), 0)
+        shutil.rmtree(self.data)
+        self.assertEqual(run("restore", "-c", self.node.config, self.backup).returncode, 0)
+        for path in Path(self.data, "orders-3").glob(f"{12:020}.*"):
+            path.unlink()
+        sound = self.segments[2].read_bytes()
+        self.segments[2].write_bytes(sound[:2 * self.batch].ljust(len(sound), b"\0"))
+        fill = ("accept-loss", "-c", self.node.config, "orders-3", "--backup", self.backup)
+        for command in [("restore", "-c", self.node.config, self.backup, "--dry-run"), (*fill, "--dry-run"), fill]:
+            with self.subTest(command=command):
+                self.assertIn("orders-3: offsets 14 to 16 are lost", run(*command).stdout)
+        self.node.start()
+        until(PATIENCE, "the skipped offsets", lambda: self.log(3).offset(LATEST) == 17)
+        self.assertEqual(list(shown(self.log(3))), records(range(14)))
+        self.assertEqual(list(Path(self.data).glob("orders-3/highwater-end-*")), [])
 
 
 class WithAcls(RestoreTest):

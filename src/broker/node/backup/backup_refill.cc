@@ -95,6 +95,13 @@ class BackupRefill final : public LogRefill {
     return refilled;
   }
 
+  Offset lost_end() const override {
+    Offset end = 0;
+    for (const Source& source : sources_)
+      if (source.found.copy.extents.back().end < source.found.noted_end) end = std::max(end, source.found.noted_end);
+    return end;
+  }
+
   Result<void> put_back() override {
     if (whole_.has_value()) return copy_folder(sources_[*whole_]);
     for (std::span<const Patch> rest = patches_; !rest.empty();) {

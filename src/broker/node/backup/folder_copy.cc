@@ -49,6 +49,7 @@ class StoredFolders {
     FolderCopy found{std::move(folder), {}};
     LogFiles log;
     for (const auto& [name, file] : files) {
+      found.noted_end = parse_end_note_name(name).value_or(found.noted_end);
       const auto parsed = engine::parse_offset_file_name(name);
       if (!parsed.has_value() || parsed->suffix != engine::suffix::log) continue;
       log.bases.push_back(parsed->offset);
@@ -67,6 +68,7 @@ class StoredFolders {
     }
     found.copy = copy_of(log);
     if (!is_whole) ++found.copy.known_end;  // at least one record is lost
+    found.copy.known_end = std::max(found.copy.known_end, found.noted_end);
     found.copy.name = "the backup";
     found.copy.cluster_id = cluster_id_;
     return found;
@@ -87,11 +89,10 @@ class StoredFolders {
 
   // The checkpoint may lack the epochs that began in that segment. False if the log ends early, at damage.
   Result<bool> read_last_segment(const StoredFile& file, LogFiles& log) const {
-    const std::string path = stored_.path_of(file);
-    HW_ASSIGN(const auto source, BlockingFile::open_to_read(path));
-    if (!source.has_value()) return failure(path + " is missing");
-    log::EpochCache epochs = log::EpochCache::from_checkpoint_text(log.epochs).value_or(log::EpochCache());
     log.end = log.bases.back();
+    HW_ASSIGN(const auto source, BlockingFile::open_to_read(stored_.path_of(file)));
+    if (!source.has_value()) return file.size == 0;
+    log::EpochCache epochs = log::EpochCache::from_checkpoint_text(log.epochs).value_or(log::EpochCache());
     bool is_whole = true;
     for (BatchReader reader(*source, 0, file.size); reader.position() < file.size;) {
       HW_ASSIGN(const auto batch, reader.next());

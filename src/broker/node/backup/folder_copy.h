@@ -17,6 +17,7 @@ struct FolderCopy {
   // Both by extent. Bytes of a file behind the size in `segments` do not belong to the backup.
   std::vector<std::string> segment_paths = {};
   std::vector<StoredFile> segments = {};
+  Offset noted_end = 0;  // of the log when the backup was taken; 0 if the manifest lacks it, as those of 1.0.0 do
 };
 
 // `directory` is the number in the manifest. Without such a folder, the copy has no extents.

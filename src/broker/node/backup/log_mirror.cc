@@ -56,6 +56,26 @@ Offset offset_behind(const records::RawBatch& batch) {
   return std::min<Offset>(batch.has_header() ? batch.view().last_offset() : batch.first_field(), INT64_MAX - 1) + 1;
 }
 
+// Behind the last sound batch from `position` on.
+Result<std::optional<Offset>> end_of_batches(const SegmentCopy& segment, std::uint64_t position) {
+  HW_ASSIGN(const BlockingFile file, BlockingFile::open_to_write(segment.target()));
+  std::optional<Offset> end;
+  for (BatchReader reader(file, position, segment.facts().size); reader.position() < segment.facts().size;) {
+    HW_ASSIGN(const auto batch, reader.next());
+    if (!batch.has_value()) break;
+    if (!batch->is_current()) end = std::min<Offset>(batch->first_field(), INT64_MAX - 1) + 1;
+    if (batch->is_current() && batch->view().crc_ok()) end = offset_behind(*batch);
+  }
+  return end;
+}
+
+// All of the segment is read only if it was cut, or ends in damage.
+Result<std::optional<Offset>> end_of_segment(const SegmentCopy& segment) {
+  HW_ASSIGN(const auto end, end_of_batches(segment, segment.last_batch()));
+  if (end.has_value()) return end;
+  return end_of_batches(segment, 0);
+}
+
 }  // namespace
 
 std::string LogMirror::segment_source(Offset base) const {
@@ -271,12 +291,16 @@ Result<void> LogMirror::cut(const LogPlace& end) {
 
 Result<void> LogMirror::list_files(std::size_t directory, const std::string& folder, Copier& copier,
                                    std::vector<StoredFile>& files) const {
+  const auto add_note = [&](std::string_view name, std::string_view text) {
+    files.push_back({directory, join_path(folder, name), text.size(), crypto::crc32c(as_bytes(text)), -1});
+    return write_whole(join_path(target_, name), text);
+  };
+  const bool is_partition = !folder.starts_with("__cluster_metadata-");
   // Otherwise a folder that is restored alone looks like a copy that has left its journal behind.
-  if (!folder.starts_with("__cluster_metadata-")) {
-    const std::string_view note = engine::backup_note_text;
-    HW_TRY(write_whole(join_path(target_, engine::replay_note_name), note));
-    files.push_back(
-        {directory, join_path(folder, engine::replay_note_name), note.size(), crypto::crc32c(as_bytes(note)), -1});
+  if (is_partition) HW_TRY(add_note(engine::replay_note_name, engine::backup_note_text));
+  if (is_partition && has_segments()) {
+    HW_ASSIGN(const auto end, end_of_segment(segments_.rbegin()->second));
+    if (end.has_value()) HW_TRY(add_note(end_note_name(*end), ""));
   }
   for (const auto& [name, other] : others_)
     files.push_back({directory, join_path(folder, name), other.facts.size, other.crc, other.facts.modified_ns});

@@ -18,6 +18,8 @@ constexpr int manifest_version = 1;
 constexpr std::size_t log_dirs_max = 4096;
 constexpr std::int64_t time_ms_max = 253'402'300'799'999;  // the end of the year 9999
 constexpr std::string_view linked_word = "linked";
+constexpr std::string_view end_note_prefix = "highwater-end-";
+constexpr std::string_view end_note_suffix = ".deleted";  // so whatever loads the log removes it
 
 std::string checksum_line(std::string_view body) { return fmt::format("crc {}\n", crypto::crc32c(as_bytes(body))); }
 
@@ -61,6 +63,17 @@ std::optional<StoredFile> parse_file_line(std::string_view line, const Layout& l
 }  // namespace
 
 std::string directory_name(std::size_t number) { return fmt::format("dir-{}", number); }
+
+std::string end_note_name(Offset end) { return fmt::format("{}{}{}", end_note_prefix, end, end_note_suffix); }
+
+std::optional<Offset> parse_end_note_name(std::string_view name) {
+  if (!name.starts_with(end_note_prefix) || !name.ends_with(end_note_suffix)) return std::nullopt;
+  name.remove_prefix(end_note_prefix.size());
+  name.remove_suffix(end_note_suffix.size());
+  const auto end = whole_number<Offset>(name);
+  if (!end || *end < 0 || *end > INT64_MAX / 2) return std::nullopt;
+  return *end;
+}
 
 std::string manifest_text(const Manifest& manifest) {
   std::string text = fmt::format("version {}\nnode.id {}\ntime.ms {}\nowner {}\nlog.dirs {}\nmetadata.dir {}\n",

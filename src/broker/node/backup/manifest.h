@@ -40,6 +40,11 @@ struct StoredFile {
   bool operator==(const StoredFile&) const = default;
 };
 
+// An empty file in a partition's folder. Its name gives the end of the log, which the manifest thus keeps if the last
+// segment is lost. Release 1.0.0 would refuse a new kind of line.
+std::string end_note_name(Offset end);
+std::optional<Offset> parse_end_note_name(std::string_view name);
+
 struct Manifest {
   NodeId node_id = no_node;
   WallTime time;            // it has what was acknowledged before

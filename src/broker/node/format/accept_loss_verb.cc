@@ -177,6 +177,7 @@ class AcceptLoss {
     const std::string marker = co_await read_text(engine::join_path(log.root, log.name), engine::suspect_marker_name);
     ends.push_back(engine::parse_next_offset(marker));
     ends.push_back(resume_notes_[log.id].next_offset);
+    if (refill_ != nullptr) ends.push_back(refill_->lost_end());
     std::erase_if(ends, [end](Offset former) { return former <= end || former - end > engine::skipped_offsets_max; });
     co_return ends.empty() ? end : std::ranges::max(ends);
   }
