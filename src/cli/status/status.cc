@@ -1,9 +1,12 @@
 #include "cli/status/status.h"
 
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
+#include <cstring>
 #include <nlohmann/json.hpp>
 
 #include "cli/commands/target.h"
@@ -21,7 +24,17 @@ namespace {
 
 namespace health = client::health;
 
-constexpr std::array status_rules = {usage::connect_rule, usage::sql_rule, server_rule, config_rule, output_rule};
+constexpr std::array status_rules = {
+    usage::connect_rule,
+    usage::sql_rule,
+    ArgumentRule{"--controllers", "", Takes::text, Need::none,
+                 "HOST:PORT of a controller: also check the TLS stores of the nodes that are only controllers."},
+    ArgumentRule{"--controller-config", "", Takes::text, Need::none,
+                 "A file of properties for the controllers' listener (that of --command-config)."},
+    server_rule,
+    config_rule,
+    output_rule,
+};
 constexpr ProgramRule status_program{"highwater status",
                                      "Checks the health of a cluster and its connectors, queries and mirrors. Exit "
                                      "status: 0 healthy, 1 error, 2 degraded, 3 critical.",
@@ -112,6 +125,32 @@ std::vector<std::string> check_work(Session& session, usage::Services services, 
   return add_work_problems(dependents, map.gaps(), cluster);
 }
 
+// Null without --controllers. Their listener often has another network and login, so it is never tried unasked.
+Outcome<std::unique_ptr<Session>> open_controllers(const Arguments& arguments, const Target& target) {
+  const auto servers = arguments.text("--controllers");
+  const auto path = arguments.text("--controller-config");
+  if (!servers && path) return terse("--controller-config needs --controllers");
+  if (!servers) return std::unique_ptr<Session>();
+  if (servers->empty()) return terse("--controllers is empty: it takes HOST:PORT, such as localhost:9093");
+  if (path && ::access(path->c_str(), R_OK) != 0)
+    return terse(printable(fmt::format("'{}' cannot be read: {}", *path, std::strerror(errno))));
+  const Outcome<Properties> properties = path ? read_command_config(path) : Outcome<Properties>(target.properties);
+  if (!properties) return std::unexpected(properties.error());
+  return Session::open({.to = Connection::To::controllers,
+                        .servers = *servers,
+                        .properties = *properties,
+                        .audience = Connection::Audience::people,
+                        .config_option = "--controller-config"});
+}
+
+void check_controllers(Session& session, health::Health& cluster, std::vector<std::string>& notes) {
+  const health::ControllerObservation seen = session.wait(health::observe_controllers(session.admin(), cluster));
+  health::add_controllers(seen, cluster);
+  if (!seen.cluster)
+    notes.push_back(printable("The controllers were not checked: " +
+                              session.refusal(seen.cluster.error(), "describeCluster").text));
+}
+
 }  // namespace
 
 int run_status(std::span<const std::string> words) {
@@ -121,9 +160,12 @@ int run_status(std::span<const std::string> words) {
   if (!target) return tell_person(target.error());
   const Outcome<usage::Services> services = services_of(*target, *arguments);
   if (!services) return tell_person(services.error());
+  const Outcome<std::unique_ptr<Session>> controllers = open_controllers(*arguments, *target);
+  if (!controllers) return tell_person(controllers.error());
   auto cluster = target->session->call("describeCluster", health::check_health(target->session->admin()));
   if (!cluster) return tell_person(cluster.error());
-  const std::vector<std::string> notes = check_work(*target->session, *services, *cluster);
+  std::vector<std::string> notes = check_work(*target->session, *services, *cluster);
+  if (*controllers != nullptr) check_controllers(**controllers, *cluster, notes);
   if (target->output == Output::json) {
     highwater::Json json = health::to_json(*cluster);
     highwater::Json& list = json.add("notes", highwater::Json::array());

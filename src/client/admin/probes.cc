@@ -53,6 +53,8 @@ io::Task<Result<bool>> is_quorum_out_of_space(Client client) {
 io::Task<Result<std::vector<std::string>>> list_refused_stores(Client client, NodeId broker) {
   using Listeners = std::vector<std::string>;
   messages::DescribeClusterRequest request;
+  constexpr std::int8_t controller_endpoints = 2;
+  if (client.talks_to_controllers()) request.endpoint_type = controller_endpoints;
   request.include_faults = true;
   const auto parse = [](const auto& response, NodeId) {
     Listeners listeners;

@@ -61,9 +61,8 @@ constexpr Rule restore_unfinished{
     Status::degraded, "restore_unfinished", "Topics whose restore has not finished",
     "Unless it is still running, repeat highwater tiered restore or highwater topic restore with the same options."};
 constexpr Rule tls_stores_refused{
-    Status::degraded, "tls_stores_refused",
-    "Listeners that refused new TLS stores, so their broker may not start again",
-    "The broker's log says why. Correct the key store or trust store, or put the previous one back."};
+    Status::degraded, "tls_stores_refused", "Listeners that refused new TLS stores, so their node may not start again",
+    "The node's log says why. Correct the key store or trust store, or put the previous one back."};
 constexpr Rule state_unknown{Status::degraded, "state_unknown", "Checks that failed, so the state is unknown",
                              "Run the command again. If this lasts, read the brokers' logs."};
 
@@ -301,14 +300,15 @@ void check_broker(const Observation& seen, BrokerHealth& broker, Health& health)
   }
 }
 
-void check_stores(const Observation& seen, Health& health) {
-  for (const auto& [broker, listeners] : seen.refused_stores) {
+void check_stores(const admin::Results<NodeId, std::vector<std::string>>& refused, std::string_view role,
+                  Health& health) {
+  for (const auto& [node, listeners] : refused) {
     if (!listeners) {
-      report(health, state_unknown, fmt::format("TLS stores of broker {}", broker));
+      report(health, state_unknown, fmt::format("TLS stores of {} {}", role, node));
       continue;
     }
     for (const std::string& name : *listeners)
-      report(health, tls_stores_refused, fmt::format("{} on broker {}", name, broker));
+      report(health, tls_stores_refused, fmt::format("{} on {} {}", name, role, node));
   }
 }
 
@@ -412,13 +412,25 @@ Health evaluate(const Observation& seen) {
     broker.node.id = id;
     check_broker(seen, broker, health);
   }
-  check_stores(seen, health);
+  check_stores(seen.refused_stores, "broker", health);
   for (const std::string& topic : seen.restoring) report(health, restore_unfinished, topic);
   if (seen.are_restores_unknown) report(health, state_unknown, "settings of the topics");
   std::ranges::sort(health.problems, [](const Problem& left, const Problem& right) {
     return left.severity != right.severity ? left.severity > right.severity : left.code < right.code;
   });
   return health;
+}
+
+void add_controllers(const ControllerObservation& seen, Health& health) {
+  if (!seen.cluster && is_denied(seen.cluster.error())) {
+    health.skipped.insert("TLS stores of the controllers");
+  } else if (!seen.cluster) {
+    report(health, state_unknown, "TLS stores of the controllers");
+  } else if (seen.cluster->id != health.cluster_id) {
+    report(health, state_unknown, fmt::format("the named controllers are of the cluster {}", seen.cluster->id));
+  } else {
+    check_stores(seen.refused_stores, "controller", health);
+  }
 }
 
 Json to_json(const Health& health) {

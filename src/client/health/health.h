@@ -55,8 +55,12 @@ struct Health {
 // Fails only if no broker returns the metadata. Waits at most `timeout` for each response, and asks brokers
 // concurrently. A partition counts as offline only if it stays so for about two seconds, which an election does not.
 io::Task<admin::Result<Health>> check_health(admin::Client client, Duration timeout = Duration::from_seconds(5));
+// No broker knows the TLS stores of a node that is only a controller. `client` was bootstrapped with the controllers.
+io::Task<ControllerObservation> observe_controllers(admin::Client client, const Health& health,
+                                                    Duration timeout = Duration::from_seconds(5));
 
 Health evaluate(const Observation& seen);
+void add_controllers(const ControllerObservation& seen, Health& health);
 Json to_json(const Health& health);
 
 }  // namespace highwater::client::health

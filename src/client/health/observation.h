@@ -32,6 +32,12 @@ struct Observation {
   bool are_restores_unknown = false;
 };
 
+// What the controllers have answered on their own listeners.
+struct ControllerObservation {
+  admin::Result<admin::ClusterDescription> cluster;
+  admin::Results<NodeId, std::vector<std::string>> refused_stores;  // of those that are no brokers
+};
+
 inline bool tolerates_failure(std::size_t voters) { return voters >= 3; }
 
 // A Highwater broker does not count its reserve as usable.

@@ -57,6 +57,12 @@ bool reports_faults(const admin::Result<Directories>& directories) {
   return directories && !directories->empty() && directories->front().fault != api::DirectoryFault::unknown;
 }
 
+// A controller that was removed stays registered.
+bool is_in_quorum(const admin::QuorumDescription& quorum, NodeId node) {
+  const auto is_node = [node](const admin::QuorumReplica& replica) { return replica.id == node; };
+  return std::ranges::any_of(quorum.voters, is_node) || std::ranges::any_of(quorum.observers, is_node);
+}
+
 bool shows_restore(const admin::ConfigEntry& entry) {
   const std::string value = entry.value.value_or("");
   return entry.name == configs::restore_key ? !value.empty() : value.starts_with(api::restore_lock_prefix);
@@ -307,6 +313,26 @@ io::Task<admin::Result<Health>> check_health(admin::Client client, Duration time
   co_await observer.observe_controller();
   co_await observer.observe_roles();
   co_return evaluate(seen);
+}
+
+io::Task<ControllerObservation> observe_controllers(admin::Client client, const Health& health, Duration timeout) {
+  client.listener = nullptr;
+  ControllerObservation seen;
+  admin::Result<admin::QuorumDescription> quorum = no_response();
+  {
+    TimedCalls calls(client.cluster->reactor());
+    calls.add(admin::describe_cluster(client), seen.cluster = no_response());
+    calls.add(admin::describe_quorum(client), quorum);
+    co_await calls.wait(timeout);
+  }
+  if (seen.cluster) {
+    TimedCalls calls(client.cluster->reactor());
+    for (const admin::Node& node : seen.cluster->nodes)
+      if (!health.brokers.contains(node.id) && (!quorum || is_in_quorum(*quorum, node.id)))
+        calls.add(admin::list_refused_stores(client, node.id), seen.refused_stores[node.id] = no_response());
+    co_await calls.wait(timeout);
+  }
+  co_return seen;
 }
 
 }  // namespace highwater::client::health

@@ -13,6 +13,7 @@ import subprocess
 import tempfile
 import time
 import unittest
+from contextlib import closing
 from pathlib import Path
 
 from tests.harness.cases.node_case import NodeTest, run
@@ -211,6 +212,30 @@ class Reload(TlsTest):
         self.assertEqual(status(), (2, [("tls_stores_refused", ["OUTSIDE on broker 1"])]))
         Path(outside).write_bytes(previous)
         until(PATIENCE, "a healthy cluster again", lambda: status() == (0, []))
+
+    def test_status_reports_a_store_that_a_controller_has_refused(self):
+        def status(*options):
+            done = run("status", "-b", quorum.nodes[3].bootstrap, "-o", "json", "--controllers", quorum.nodes[1].controller, *options)
+            self.assertIn(done.returncode, (0, 2, 3), done.stderr)
+            self.report = json.loads(done.stdout)
+            return done.returncode, [(problem["code"], problem["examples"]) for problem in self.report["problems"]]
+
+        own = self.ca.issue("/CN=controller")
+        previous = Path(own).read_bytes()
+        login = "--controller-config", write_properties(os.path.join(self.folder, "admin.properties"), {"security.protocol": "SSL", **self.ca.pem_settings()})
+        settings = {"listener.security.protocol.map": "CONTROLLER:SSL,PLAINTEXT:PLAINTEXT", **self.ca.pem_settings(self.keystore)}
+        roles = {1: "controller", 2: "controller", 3: "broker"}
+        with closing(Cluster(self.folder, BINARY, None, dict.fromkeys(roles, "highwater"), settings, roles=roles)) as quorum:
+            quorum.nodes[2].add_settings({"ssl.keystore.location": own})
+            quorum.start()
+            until(PATIENCE, "a healthy cluster", lambda: status(*login) == (0, []))
+            os.truncate(own, 500)
+            quorum.nodes[2].process.wait_for("Listener CONTROLLER keeps its previous TLS configuration")
+            until(PATIENCE, "the report", lambda: status(*login) == (2, [("tls_stores_refused", ["CONTROLLER on controller 2"])]))
+            self.assertEqual(status(), (2, [("state_unknown", ["TLS stores of the controllers"])]))
+            self.assertIn("--controller-config", " ".join(self.report["notes"]))
+            Path(own).write_bytes(previous)
+            until(PATIENCE, "a healthy cluster again", lambda: status(*login) == (0, []))
 
     def test_the_authority_is_rotated_by_dynamic_configuration_and_survives_a_restart(self):
         self.start(ssl_allow_dn_changes="true")
