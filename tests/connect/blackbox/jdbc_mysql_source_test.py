@@ -7,6 +7,7 @@ import subprocess
 import unittest
 
 from tests.connect.support.mysql_jdbc import JdbcTest
+from tests.connect.support.refused_queries import QueryRefuser
 from tests.harness.connect.connect_api import offsets, wait_for_states
 from tests.harness.databases.postgres import PASSWORD, USER
 from tests.harness.paths import BINARY
@@ -48,9 +49,33 @@ class Source(JdbcTest):
         self.poll("zeros", "bulk", **{"query": "SELECT zero FROM typed", "topic.prefix": "q-zeros"})
         self.assertIn("zeroDateTimeBehavior", self.lab.wait_for_failure("zeros"))
 
-    def test_a_server_that_does_not_sync_commits_is_reported(self):
-        self.poll("unsynced", "bulk")
-        self.lab.wait("the warning", lambda: "The server has innodb_flush_log_at_trx_commit=2 and sync_binlog=0, so a crash can undo" in self.lab.worker.output)
+    def test_a_row_that_a_crash_undoes_is_not_sent(self):
+        self.database.sql("CREATE TABLE undone (id int AUTO_INCREMENT PRIMARY KEY, v text); INSERT INTO undone (v) VALUES ('first')")
+        self.poll("undone", "incrementing")
+        self.polled("undone", 1)
+        try:
+            self.database.sql("SET GLOBAL innodb_flush_log_at_trx_commit = 0, GLOBAL innodb_flush_log_at_timeout = 2700; INSERT INTO undone (v) VALUES ('doubtful')")
+            self.lab.wait("the wait or the row", lambda: "flush of its redo log" in self.lab.worker.get("/connectors/undone/status").text or
+                          len(self.lab.consume("q-undone")) > 1, interval=0.2)
+        finally:
+            self.database.kill()
+            self.database.start()
+        self.database.sql("INSERT INTO undone (v) VALUES ('last')")
+        rows = self.database.rows("SELECT * FROM undone")
+        self.assertEqual(self.polled("undone", len(rows)), rows)
+        self.assertNotRegex(self.lab.worker.output, r"\[undone.*a crash can undo")
+
+    def test_a_server_that_hides_its_redo_log_or_its_settings_is_reported(self):
+        self.database.sql("CREATE TABLE hidden (id int AUTO_INCREMENT PRIMARY KEY); INSERT INTO hidden () VALUES ()")
+        log, settings = b"'Innodb_lsn_current'", b"'innodb_flush_log_at_trx_commit'"
+        for name, refused, words in (("no_log", [log], "has innodb_flush_log_at_trx_commit=2 and sync_binlog=0, so a crash can undo"),
+                                     ("no_settings", [log, settings], "does not show whether it syncs commits")):
+            relay = QueryRefuser(self.database.port, *refused)
+            self.addCleanup(relay.close)
+            self.poll(name, "incrementing", **{"table.whitelist": "hidden", "topic.prefix": f"q-{name}-",
+                                               "connection.url": f"jdbc:mysql://127.0.0.1:{relay.port}/shop?sslMode=DISABLED&allowPublicKeyRetrieval=true"})
+            self.assertEqual(self.ids(f"{name}-hidden", 1), [1])
+            self.assertIn(words, self.lab.worker.output)
 
     def poll_in_each_mode(self, table, **config):
         """Returns the names of the topics."""

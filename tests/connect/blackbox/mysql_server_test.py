@@ -7,6 +7,7 @@ import subprocess
 import unittest
 
 from tests.connect.support.mysql_capture import IS_MARIADB, CaptureTest
+from tests.connect.support.refused_queries import QueryRefuser
 from tests.harness.databases.mysql import MySql
 from tests.harness.databases.postgres import PASSWORD, USER
 from tests.harness.paths import BINARY
@@ -49,6 +50,12 @@ class Servers(CaptureTest):
     def test_settings_that_do_not_sync_commits_are_reported(self):
         self.follow("unsynced")
         self.wait_for_log("The server has innodb_flush_log_at_trx_commit=2 and sync_binlog=0, so a crash can undo")
+
+    def test_a_proxy_may_refuse_to_show_those_settings(self):
+        relay = QueryRefuser(self.database.port, b"'innodb_flush_log_at_trx_commit'")
+        self.addCleanup(relay.close)
+        self.follow("proxied", config={"database.port": relay.port, "database.ssl.mode": "disabled"})
+        self.wait_for_log("The server does not show whether it syncs commits")
 
     def test_a_second_stream_with_the_same_server_id_is_no_gap(self):
         self.follow("first", config={"database.server.id": 77})

@@ -11,6 +11,7 @@
 #include "connect/connectors/jdbc/source/mysql_catalog.h"
 #include "connect/connectors/jdbc/source/mysql_columns.h"
 #include "connect/connectors/jdbc/source/mysql_order.h"
+#include "connect/connectors/jdbc/source/mysql_redo_log.h"
 #include "connect/connectors/mysql/catalog/catalog.h"
 #include "connect/connectors/mysql/client/quoting.h"
 
@@ -27,6 +28,7 @@ struct Connections {
   std::optional<mysql::Connection> written;  // none with mode=bulk
   std::int64_t first_id = 1;                 // auto_increment_increment
   std::int64_t server_start = 0;
+  MysqlRedoLog redo_log;
 };
 
 // The keys of one query, which is sent when the first is asked for.
@@ -75,6 +77,7 @@ class MysqlReader final : public TableReader {
   TaskResult<bool> start_query(SourceBatch& batch, std::int64_t now_ms) override {
     fetched_.reset();
     HW_TRY(describe());
+    const RowSamples earlier_samples = samples_;
     std::string sql;
     if (order_) {
       HW_ASSIGN(const std::string condition, safe_condition(batch, now_ms));
@@ -84,6 +87,12 @@ class MysqlReader final : public TableReader {
     } else {
       // A derived table may lose the query's order.
       sql = table_.name.empty() && !converts_ ? options_->query : fmt::format("SELECT {} FROM {}", list_, relation_);
+    }
+    HW_ASSIGN(const bool is_flushed, connections_.redo_log.await_flush(connection(), context_->log()));
+    if (!is_flushed) {
+      samples_ = earlier_samples;  // a crash that undoes the new ones is no restore
+      wait_for("the server's flush of its redo log", MysqlRedoLog::min_patience_ms, now_ms);
+      return false;
     }
     if (const auto sent = connection().stream(sql + "\n" + options_->suffix); !sent) return cannot_read(sent.error());
     return true;
@@ -349,8 +358,6 @@ class MysqlDatabase final : public Database {
   void disconnect() override { connections_ = {}; }
 
   TaskResult<> check_server() override {
-    HW_ASSIGN(const std::string unsynced, mysql_catalog::describe_unsynced_commits(*connections_.committed));
-    if (!unsynced.empty()) context_.log().warn("{}", unsynced);
     if (options_.is_bulk() || options_.delay_ms > 0) return {};
     HW_ASSIGN(const mysql::Rows replica, connections_.committed->query("SELECT @@read_only + 0"));
     if (replica.text(0, 0) != "0") {

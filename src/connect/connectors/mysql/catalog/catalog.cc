@@ -31,9 +31,16 @@ ORDER BY CAST(table_schema AS BINARY), CAST(table_name AS BINARY), constraint_na
 
 TaskResult<std::string> describe_unsynced_commits(mysql::Connection& connection) {
   // Recovery rolls back the transactions that the binlog has lost.
-  HW_ASSIGN(const mysql::Rows rows,
-            connection.query("SHOW GLOBAL VARIABLES WHERE Variable_name = 'innodb_flush_log_at_trx_commit' OR "
-                             "(Variable_name = 'sync_binlog' AND @@log_bin)"));
+  const auto shown = connection.query(
+      "SHOW GLOBAL VARIABLES WHERE Variable_name = 'innodb_flush_log_at_trx_commit' OR "
+      "(Variable_name = 'sync_binlog' AND @@log_bin)");
+  if (!shown && shown.error().is_retriable()) return std::unexpected(shown.error());
+  if (!shown) {
+    return "The server does not show whether it syncs commits. If not, a crash can undo commits that this source has "
+           "already sent. " +
+           shown.error().text;
+  }
+  const mysql::Rows& rows = *shown;
   std::string settings;
   for (int row = 0; row < rows.size(); ++row) {
     const std::string setting = rows.text(row, 0) + "=" + rows.text(row, 1);
