@@ -74,6 +74,11 @@ class TableSinkContext : public SinkContext {
                                        const OnOtherKeys& on_other) = 0;
   // Stores an offset whose record may be in a table without a key. Returns the one that was stored before, or -1.
   virtual TaskResult<std::int64_t> exchange_appended(const kafka::Partition& partition, std::int64_t offset) = 0;
+  // Stores that the table has records of the partition, unless that is known. flush() may call it too.
+  virtual TaskResult<> note_table(const kafka::Partition& partition, const std::string& table) = 0;
+  // Whether a new table of this name would lack rows: any task has noted it, for a partition that the sink is not about
+  // to read again from offset 0.
+  virtual TaskResult<bool> has_written(const std::string& table) = 0;
   // Of all connectors of the cluster, this one too, by their names. Variables are not resolved.
   virtual std::map<std::string, Properties> connector_configs() const = 0;
   // The records with reread_end_header or operation_header that a transform has dropped from those of this call.

@@ -8,12 +8,13 @@ import time
 import unittest
 import urllib.parse
 
-from tests.harness.connect.connect_api import offsets, path_of, wait_for_states
+from tests.harness.connect.connect_api import offsets, path_of, produce, wait_for_states
 from tests.harness.connect.connector_fixture import PLAIN, Lab, worker_settings
 from tests.harness.connect.connector_mocks import Bucket, Mock, numbered, s3_error
 from tests.harness.paths import BINARY, DOCS
 from tests.harness.security.certificates import Authority
 from tests.harness.services import Platform
+from tests.harness.wire.kafka_wire import Connection, delete_records
 
 KEYS = {"iceberg.catalog.s3.access-key-id": "own", "iceberg.catalog.s3.secret-access-key": "hunter2"}
 COMMIT = r"POST .*/tables/t$"
@@ -268,6 +269,57 @@ class Iceberg(unittest.TestCase):
             self.lab.produce("chosen", numbered(3))
             self.wait_for_offset("chosen", end)
             self.assertEqual(table.rows, rows)
+
+    def test_a_damaged_mark_fails_the_task(self):
+        table = Table(f"file://{self.platform.folder}")
+        self.feed("damaged", sink(self.mock(table).url))
+        self.wait_for_offset("damaged", 3)
+
+        def damage():
+            last = [record for record in self.lab.consume("iceberg-offset") if "highwater.group:connect-damaged" in record["key"]][-1]
+            position = json.loads(last["payload"])
+            produce(self.lab.bootstrap, "iceberg-offset", [f"{last['key']}|{json.dumps(position | {'mark': position['mark'][1:]})}"], "-K|", f"-p{last['partition']}")
+
+        self.restore("damaged", table, table.metadata, damage)
+        self.assertIn("Cannot read the mark", self.lab.wait_for_failure("damaged"))
+
+    def change_stopped_copy(self, name, change, is_dropped=False):
+        """The sink has upserted the offsets 0 to 2, and gets 3 to 5 while it is stopped."""
+        table = Table(f"file://{self.platform.folder}")
+        empty = table.metadata | {"table-uuid": "new"}
+        self.feed(name, sink(self.mock(table).url) | {"iceberg.tables.upsert-mode-enabled": "true", "iceberg.tables.default-id-columns": "n"})
+        self.wait_for_offset(name, 3)
+
+        def produce_and_change():
+            self.lab.produce(name, numbered(6)[3:])
+            change()
+
+        self.restore(name, table, empty if is_dropped else table.metadata, produce_and_change)
+        self.wait_for_offset(name, 6)
+
+    def patch(self, name, offset):
+        body = {"offsets": [{"partition": {"kafka_topic": name, "kafka_partition": 0}, "offset": {"kafka_offset": offset}}]}
+        self.assertEqual(self.lab.worker.request("PATCH", path_of(name, "offsets"), body).status, 200)
+
+    def test_upserts_that_are_skipped_or_removed_leave_a_gap(self):
+        def remove():
+            with Connection(int(self.lab.bootstrap.rpartition(":")[2])) as connection:
+                self.assertEqual(delete_records(connection, "removed", 0, 4), (0, 4))
+            self.patch("removed", 0)
+
+        def move():
+            self.platform.tool("consumer-groups", "--group", "connect-moved", "--reset-offsets", "--all-topics", "--to-offset", "4", "--execute")
+
+        for name, change in {"skipped": lambda: self.patch("skipped", 4), "removed": remove, "moved": move}.items():
+            with self.subTest(name):
+                self.change_stopped_copy(name, change)
+                self.lab.wait_for_trouble(name, "has not read all changes")
+
+    def test_a_recreated_table_of_upserts_has_a_gap_unless_the_topic_is_read_again(self):
+        self.change_stopped_copy("rebuilt", lambda: self.patch("rebuilt", 0), is_dropped=True)
+        self.assertNotRegex(self.lab.worker.output, r"\[rebuilt.*has a gap")
+        self.change_stopped_copy("renewed", lambda: self.patch("renewed", 3), is_dropped=True)
+        self.lab.wait_for_trouble("renewed", "was dropped or replaced")
 
     def test_a_rollback_that_the_next_commit_and_expiry_follow_fails_the_task(self):
         table = Table(f"file://{self.platform.folder}")

@@ -1,17 +1,19 @@
 """The JDBC sink removes only the rows of the origin concerned. MariaDB or MySQL is captured into copies in itself and in PostgreSQL."""
 
+import json
 import subprocess
 import unittest
 
 from tests.connect.support.key_orders import overtaken_key
 from tests.connect.support.lost_commits import CommitLoser
-from tests.harness.connect.connect_api import offsets, path_of, wait_for_states
+from tests.harness.connect.connect_api import offsets, path_of, produce, wait_for_states
 from tests.harness.connect.connector_fixture import Lab, worker_settings
 from tests.harness.databases.mysql import MARIADB, MySql
 from tests.harness.databases.postgres import PASSWORD, PROGRAMS, Postgres
 from tests.harness.paths import BINARY
 from tests.harness.services import Platform
 from tests.harness.waiting import PATIENCE
+from tests.harness.wire.group_client import ClassicMember, gather
 from tests.harness.wire.kafka_wire import Connection, delete_records
 from tests.harness.wire.wide_topics import end_offsets
 
@@ -130,12 +132,21 @@ class Origins(unittest.TestCase):
             self.lab.worker.put(path_of(name, "stop"))
             wait_for_states(self.lab.worker, name, "STOPPED")
 
-    def resume_sinks(self, offset=None):
-        for name, (topic,) in self.sinks.items():
-            if offset is not None:
-                body = {"offsets": [{"partition": {"kafka_topic": topic, "kafka_partition": 0}, "offset": {"kafka_offset": offset}}]}
-                self.assertEqual(self.lab.worker.request("PATCH", path_of(name, "offsets"), body).status, 200)
+    def patch(self, name, offset):
+        """None removes it. Returns the response's status."""
+        entry = {"partition": {"kafka_topic": self.sinks[name][0], "kafka_partition": 0}, "offset": None if offset is None else {"kafka_offset": offset}}
+        return self.lab.worker.request("PATCH", path_of(name, "offsets"), {"offsets": [entry]}).status
+
+    def resume_sinks(self, *offsets):
+        for name in self.sinks:
+            for offset in offsets:
+                self.assertEqual(self.patch(name, offset), 200)
             self.lab.worker.put(path_of(name, "resume"))
+
+    def assert_no_gap(self):
+        """Of those that were ever stored, since the status shows one only later."""
+        stored = [record for record in self.lab.consume("origins-offset") if record["payload"]]
+        self.assertEqual([record for record in stored for name in self.sinks if f'"highwater.gaps:connect-{name}"' in record["key"]], [])
 
     def update_both_rows(self, name, removed_below=0):
         """At the offsets 2 and 3."""
@@ -170,11 +181,58 @@ class Origins(unittest.TestCase):
         self.in_copies("DROP TABLE renewed")
         self.resume_sinks(0)
         self.expect("SELECT * FROM renewed", [(1, 0), (2, 0)])
-        self.assertNotRegex(self.lab.worker.output, "renewed.? has a gap")
+        self.assert_no_gap()
         self.stop_sinks()
         self.in_copies("DROP TABLE renewed; CREATE TABLE renewed (id int PRIMARY KEY, n int)")
         self.resume_sinks()
         self.mysql.sql("INSERT INTO renewed VALUES (3, 0)")
+        self.expect_gap("was dropped or replaced")
+
+    def test_a_copy_that_is_dropped_after_its_offset_was_set_has_a_gap(self):
+        self.copy_two_rows("patched")
+        self.stop_sinks()
+        self.resume_sinks(2)
+        self.in_copies("DROP TABLE patched")
+        self.mysql.sql("INSERT INTO patched VALUES (3, 0)")
+        self.expect_gap("was dropped or replaced")
+
+    def test_a_copy_that_is_rebuilt_from_a_topic_without_its_first_records_has_a_gap(self):
+        self.copy_two_rows("partial")
+        self.update_both_rows("partial", 3)
+        self.expect("SELECT * FROM partial", [(1, 1), (2, 1)])
+        self.stop_sinks()
+        self.in_copies("DROP TABLE partial")
+        self.resume_sinks(0)
+        self.expect("SELECT * FROM partial", [(2, 1)])
+        self.expect_gap("was dropped or replaced")
+
+    def copy_with_a_task_for_each_topic(self, name):
+        """Only the first of the two topics has a row."""
+        self.mysql.sql(f"CREATE TABLE {name}_1 (id int PRIMARY KEY); CREATE TABLE {name}_2 LIKE {name}_1; INSERT INTO {name}_1 VALUES (1)")
+        self.capture(name, f"{name}_.", [f"{name}_1", f"{name}_2"])
+        self.copy(name, [f"{name}_1", f"{name}_2"], **{
+            "tasks.max": 2, "consumer.override.partition.assignment.strategy": "org.apache.kafka.clients.consumer.RoundRobinAssignor"})
+        self.expect(f"SELECT * FROM {name}", [(1,)])
+
+    def test_a_dropped_copy_has_a_gap_if_a_task_that_has_not_written_it_comes_first(self):
+        self.copy_with_a_task_for_each_topic("unseen")
+        self.in_copies("DROP TABLE unseen")
+        self.mysql.sql("INSERT INTO unseen_2 VALUES (2)")
+        self.expect_gap("was dropped or replaced")
+
+    def test_a_copy_that_is_rebuilt_after_its_group_was_deleted_has_no_gap(self):
+        self.copy_with_a_task_for_each_topic("rebuilt")
+        self.mysql.sql("INSERT INTO rebuilt_2 VALUES (2)")
+        self.expect("SELECT * FROM rebuilt", [(1,), (2,)])
+        self.stop_sinks()
+        self.in_copies("DROP TABLE rebuilt")
+        for name in self.sinks:
+            self.platform.tool("group", "delete", f"connect-{name}")
+        self.resume_sinks()
+        self.expect("SELECT * FROM rebuilt", [(1,), (2,)])
+        self.assert_no_gap()
+        self.in_copies("DROP TABLE rebuilt")
+        self.mysql.sql("INSERT INTO rebuilt_1 VALUES (3)")
         self.expect_gap("was dropped or replaced")
 
     def test_removed_changes_leave_a_gap_if_they_are_tolerated(self):
@@ -185,12 +243,51 @@ class Origins(unittest.TestCase):
         self.expect("SELECT * FROM tolerated", [(1, 0), (2, 1)])
         self.expect_repair("tolerated", "has not read all changes", [(1, 1), (2, 1)])
 
-    def test_removed_changes_leave_a_gap_if_the_offset_was_set_before_them(self):
-        self.copy_two_rows("chosen")
+    def test_removed_changes_leave_a_gap_if_the_offset_was_set_before_them_or_removed(self):
+        for name, offset in (("chosen", 2), ("zero", 0), ("nulled", None)):
+            with self.subTest(name):
+                self.sinks.clear()
+                self.copy_two_rows(name)
+                self.stop_sinks()
+                self.update_both_rows(name, 3)
+                self.resume_sinks(offset)
+                self.expect_gap("has not read all changes")
+
+    def test_a_group_that_another_tool_moves_forward_leaves_a_gap(self):
+        self.copy_two_rows("forward")
         self.stop_sinks()
-        self.update_both_rows("chosen", 3)
-        self.resume_sinks(2)
-        self.expect_gap("has not read all changes")
+        self.update_both_rows("forward")
+        for name in self.sinks:
+            self.platform.tool("consumer-groups", "--group", f"connect-{name}", "--reset-offsets", "--all-topics", "--to-latest", "--execute")
+        self.resume_sinks()
+        self.expect_repair("forward", "has not read all changes", [(1, 1), (2, 1)])
+
+    def test_a_crash_after_the_commit_of_the_group_leaves_no_gap(self):
+        self.copy_two_rows("crashed")
+        self.stop_sinks()
+        for name in self.sinks:
+            *_, before, _ = (record for record in self.lab.consume("origins-offset") if f'"highwater.group:connect-{name}"' in record["key"])
+            self.assertLess(json.loads(before["payload"])["kafka_offset"], 2)
+            produce(self.lab.bootstrap, "origins-offset", [f"{before['key']}|{before['payload']}"], "-K|", f"-p{before['partition']}")
+        self.resume_sinks()
+        self.update_both_rows("crashed")
+        self.expect("SELECT * FROM crashed", [(1, 1), (2, 1)])
+        self.assert_no_gap()
+
+    def test_offsets_that_are_refused_or_taken_back_leave_no_gap(self):
+        self.copy_two_rows("refused")
+        self.stop_sinks()
+        self.update_both_rows("refused", 2)
+        for name, topics in self.sinks.items():
+            member = ClassicMember(int(self.lab.bootstrap.rpartition(":")[2]), f"connect-{name}", "other", topics)
+            self.addCleanup(member.speaker.close)
+            gather([member], [{}])
+            self.assertEqual(self.patch(name, 4), 500)
+            member.leave()
+        self.assert_no_gap()
+        self.resume_sinks(4, 1)
+        self.expect("SELECT * FROM refused", [(1, 1), (2, 1)])
+        self.assert_no_gap()
 
     def test_an_offset_that_skips_changes_leaves_a_gap(self):
         self.copy_two_rows("skipped")

@@ -4,7 +4,7 @@ import json
 import unittest
 from pathlib import Path
 
-from tests.fixtures.record import connectors
+from tests.fixtures.record import connectors, sink_progress
 from tests.harness.cases.node_case import NodeTest
 from tests.harness.connect.connect_api import path_of, status
 from tests.harness.connect.connector_fixture import Lab, worker_settings
@@ -25,15 +25,17 @@ class FirstRelease(NodeTest):
         lab.create(name, config)
         self.assertEqual(lab.worker.put(path_of(name, "resume")).status, 202)
 
-    def test_copies_files_and_generated_records_continue(self) -> None:
-        unpack(self.release, "connectors", self.folder)
-        postgres = self.enterContext(Postgres())
-        postgres.run(Path(self.folder, "copies.sql").read_text())
+    def start_worker(self, archive: str) -> Lab:
+        unpack(self.release, archive, self.folder)
         node = Node(self.folder, BINARY, connectors.BROKER)
         self.addCleanup(node.kill)
         node.start()
         platform = self.enterContext(Platform(BINARY, bootstrap=node.bootstrap))
-        lab = Lab(node.bootstrap, platform.start("connect", worker_settings("connect") | {"highwater.file.allowed.paths": self.folder}))
+        return Lab(node.bootstrap, platform.start("connect", worker_settings("connect") | {"highwater.file.allowed.paths": self.folder}))
+
+    def test_copies_files_and_generated_records_continue(self) -> None:
+        lab, postgres = self.start_worker("connectors"), self.enterContext(Postgres())
+        postgres.run(Path(self.folder, "copies.sql").read_text())
         configs = connectors.stopped_connectors(postgres, self.folder)
         configs["counter"]["iterations"] = 8
         for name, config in configs.items():
@@ -48,6 +50,12 @@ class FirstRelease(NodeTest):
 
 class Release110(FirstRelease):
     release = "1.1.0"
+
+    def test_a_sink_knows_its_table_and_how_far_it_had_read(self) -> None:
+        lab, postgres = self.start_worker("sink_progress"), self.enterContext(Postgres())
+        self.resume(lab, "copied", sink_progress.sink(postgres))
+        for words in ("was dropped or replaced", "has not read all changes"):
+            lab.wait_for_trouble("copied", words)
 
 
 if __name__ == "__main__":

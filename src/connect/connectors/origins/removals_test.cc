@@ -167,6 +167,8 @@ class CopyTask final : public TableSinkContext, private RemovalTargets {
   TaskResult<std::int64_t> exchange_appended(const kafka::Partition& /*partition*/, std::int64_t /*offset*/) override {
     return -1;
   }
+  TaskResult<> note_table(const kafka::Partition& /*partition*/, const std::string& /*table*/) override { return {}; }
+  TaskResult<bool> has_written(const std::string& /*table*/) override { return false; }
   std::map<std::string, Properties> connector_configs() const override { return {}; }
   TaskResult<> note_key_schema(const std::string& /*stream*/, const Record& /*record*/,
                                const OnOtherKeys& /*on_other*/) override {

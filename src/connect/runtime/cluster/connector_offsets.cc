@@ -100,12 +100,10 @@ ApiResult<> alter_sink(const TaskEnvironment& environment, const ConnectorConfig
     }
   }
   HW_ASSIGN(kafka::Admin admin, open_admin(environment, config));
-  SinkPositions positions(environment.offsets, config);
   HW_ASSIGN(const kafka::Offsets committed, checked(config, admin.group_offsets(config.group())));
-  HW_TRY(checked(config, positions.report_skips(altered, committed)));
   if (!altered.empty()) HW_TRY(checked(config, admin.set_group_offsets(config.group(), altered)));
   if (!removed.empty()) HW_TRY(checked(config, admin.delete_group_offsets(config.group(), removed)));
-  return checked(config, positions.overwrite(altered, removed));
+  return checked(config, SinkPositions(environment.offsets, config).overwrite(altered, removed, committed));
 }
 
 bool is_flat(const Json& json) {

@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -9,7 +10,6 @@
 #include "common/foundation/base/try.h"
 #include "common/http/message.h"
 #include "connect/api/table_sink.h"
-#include "connect/runtime/tasks/sink_gaps.h"
 #include "connect/runtime/tasks/task_runner.h"
 
 namespace highwater::connect {
@@ -64,7 +64,15 @@ SinkPositions::SinkPositions(OffsetStore& store, const ConnectorConfig& config, 
 
 void SinkPositions::on_assigned(const kafka::Partitions& added) {
   for (const kafka::Partition& partition : added) entries_.erase(partition);
-  is_loaded_ = is_loaded_ && added.empty();
+  if (added.empty()) return;
+  is_loaded_ = false;
+  tables_.on_assigned();
+  if (compares_starts()) uncompared_.insert(added.begin(), added.end());
+}
+
+TaskResult<> SinkPositions::reload() {
+  is_loaded_ = false;
+  return load();
 }
 
 TaskResult<> SinkPositions::load() {
@@ -75,8 +83,11 @@ TaskResult<> SinkPositions::load() {
   for (const auto& [id, entry] : *offsets) {
     const auto number = [](const Json& json) { return json.as_int().value_or(0); };
     const auto index = static_cast<std::int32_t>(number(entry.partition["kafka_partition"]));
+    const kafka::Position position{entry.offset["topic_id"].text(), entry.offset["kafka_offset"].as_int().value_or(-1)};
+    const std::optional<std::int64_t> read = entry.offset["read_offset"].as_int();
     entries_[{entry.partition["kafka_topic"].text(), index}] = {
-        .position = {entry.offset["topic_id"].text(), number(entry.offset["kafka_offset"])},
+        .position = position,
+        .read = read ? kafka::Position{entry.offset["read_topic_id"].text(), *read} : position,
         .partition_count = static_cast<std::int32_t>(number(entry.offset["partitions"])),
         .is_used = entry.offset["used"].as_bool().value_or(true),
         .mark = entry.offset["mark"].text(),
@@ -90,10 +101,14 @@ TaskResult<> SinkPositions::load() {
 Result<void> SinkPositions::write(const Entries& entries, const kafka::Partitions& removed) {
   std::vector<SourceOffset> changes;
   for (const auto& [partition, entry] : entries) {
-    Json value = Json::object({{"topic_id", entry.position.topic_id},
-                               {"kafka_offset", entry.position.offset},
-                               {"partitions", entry.partition_count},
-                               {"used", entry.is_used}});
+    Json value = Json::object({{"topic_id", entry.position.topic_id}});
+    if (entry.position.offset >= 0) value.add("kafka_offset", entry.position.offset);
+    value.add("partitions", entry.partition_count);
+    value.add("used", entry.is_used);
+    if (entry.read != entry.position && compares_starts()) {
+      value.add("read_topic_id", entry.read.topic_id);
+      value.add("read_offset", entry.read.offset);
+    }
     if (!entry.mark.empty()) value.add("mark", entry.mark);
     if (entry.appended >= 0) value.add("appended", entry.appended);
     if (!entry.earlier.empty()) value.add("earlier", entry.earlier);
@@ -160,7 +175,7 @@ TaskResult<> SinkPositions::check_offset_use(const kafka::Partition& partition, 
 bool SinkPositions::is_verified(const kafka::Partition& partition, const std::string& topic_id, Reading reading) const {
   const auto found = entries_.find(partition);
   return found != entries_.end() && found->second.position.topic_id == topic_id &&
-         (found->second.is_used || reading == Reading::idle);
+         (found->second.is_used || reading == Reading::idle) && !uncompared_.contains(partition);
 }
 
 TaskResult<std::optional<std::int64_t>> SinkPositions::verify(kafka::Consumer& consumer,
@@ -189,6 +204,7 @@ TaskResult<std::optional<std::int64_t>> SinkPositions::verify(kafka::Consumer& c
     }
   } else if (own != entries_.end()) {
     entry.partition_count = own->second.partition_count;
+    entry.is_used = entry.is_used || own->second.is_used;
     entry.mark = own->second.mark;
     entry.appended = own->second.appended;
   }
@@ -197,8 +213,68 @@ TaskResult<std::optional<std::int64_t>> SinkPositions::verify(kafka::Consumer& c
     if (!count) return kafka_error("Looking up topic " + partition.topic, count.error());
     entry.partition_count = *count;
   }
-  HW_TRY(stored(write({{partition, entry}})));
+  entry.read = entry.position;
+  if (compares_starts() && (history.change == Change::none || own == entries_.end())) {
+    HW_ASSIGN(entry.read.offset, compare_start(consumer, partition, position));
+  }
+  if (own == entries_.end() || own->second != entry) HW_TRY(stored(write({{partition, entry}})));
+  uncompared_.erase(partition);
   return entry.position == position && !next.offset ? std::nullopt : std::optional(entry.position.offset);
+}
+
+bool SinkPositions::resets_to_earliest() const {
+  const auto policy = config_.consumer.find("auto.offset.reset");
+  return policy == config_.consumer.end() || http::equals_ignoring_case(policy->second, "earliest");
+}
+
+// Where a task that gets the partition now begins. INT64_MAX if only auto.offset.reset can tell.
+TaskResult<std::int64_t> SinkPositions::next_start(kafka::Consumer& consumer, const kafka::Partition& partition) {
+  const auto committed = consumer.committed({partition});
+  if (!committed) return kafka_error("Reading the group's offsets", committed.error());
+  HW_ASSIGN(const std::int64_t first, first_offset(consumer, partition));
+  if (committed->contains(partition)) return std::max(first, committed->at(partition));
+  if (resets_to_earliest()) return first;
+  const auto own = entries_.find(partition);
+  return own != entries_.end() && own->second.position.offset >= 0 ? std::max(first, own->second.position.offset)
+                                                                   : INT64_MAX;
+}
+
+// Whoever has moved the group, a copy has a gap if the sink begins beyond what it has read. Returns where it begins,
+// which is before `position` if no records lie between, as at transaction markers and after compaction.
+TaskResult<std::int64_t> SinkPositions::compare_start(kafka::Consumer& consumer, const kafka::Partition& partition,
+                                                      const kafka::Position& position) {
+  const auto own = entries_.find(partition);
+  const bool is_known = own != entries_.end();
+  const kafka::Position read = is_known ? own->second.read : kafka::Position();
+  std::int64_t start = position.offset;
+  if (start > 0 && start != read.offset) {
+    HW_ASSIGN(start, next_start(consumer, partition));
+    start = std::min(start, position.offset);
+  }
+  const bool is_other_topic = read.offset > 0 && !read.topic_id.empty() && read.topic_id != position.topic_id;
+  if (is_known && (start > read.offset || is_other_topic)) HW_TRY(report_unread(partition));
+  // All its rows come again, so a table that is new from now on lacks none.
+  if (start == 0 && !is_other_topic) HW_TRY(stored(tables_.forget(partition)));
+  return start;
+}
+
+TaskResult<> SinkPositions::note_table(const kafka::Partition& partition, const std::string& table) {
+  const Result<void> added = tables_.add(partition, table);
+  return added ? TaskResult<>() : retriable("Storing the name of a table failed: " + added.error().text);
+}
+
+// A task that starts over forgets its tables before it stores its position, so they are read in the other order.
+TaskResult<bool> SinkPositions::has_written(kafka::Consumer& consumer, const std::string& table) {
+  HW_TRY(reload());
+  const Result<kafka::Partitions> partitions = tables_.partitions_of(table);
+  if (!partitions) return retriable("Reading the names of the tables failed: " + partitions.error().text);
+  return std::ranges::any_of(*partitions, [&](const kafka::Partition& partition) {
+    // The group is also at 0 until the first commit of a task that has begun there.
+    const auto found = entries_.find(partition);
+    const bool has_begun = found != entries_.end() && !found->second.position.topic_id.empty() &&
+                           std::min(found->second.position.offset, found->second.read.offset) == 0;
+    return has_begun || next_start(consumer, partition).value_or(-1) != 0;  // its topic may be gone
+  });
 }
 
 // It has an offset only if the topic continues one of which this partition has an entry.
@@ -239,13 +315,33 @@ TaskResult<> SinkPositions::move_in_restored(kafka::Consumer& consumer, const ka
   return {};
 }
 
+// Otherwise, after a crash, the group would look as if it was moved forward.
+TaskResult<> SinkPositions::prepare_commit(const kafka::Offsets& offsets) {
+  if (!keeps_copy(offset_use())) return {};
+  HW_TRY(load());
+  Entries own = entries_;
+  // A task that has lost its partitions unnoticed must not lower what their new task has stored.
+  HW_TRY(reload());
+  Entries changed;
+  for (const auto& [partition, offset] : offsets) {
+    const auto found = entries_.find(partition);
+    if (found == entries_.end()) continue;
+    const kafka::Position& read = found->second.read;
+    if (read.topic_id == own[partition].read.topic_id && read.offset < offset)
+      changed.insert(*found).first->second.read.offset = offset;
+  }
+  return stored(write(changed));
+}
+
 TaskResult<> SinkPositions::store(const kafka::Offsets& offsets) {
   HW_TRY(load());
   Entries changed;
   for (const auto& [partition, offset] : offsets) {
     const auto found = entries_.find(partition);
-    if (found == entries_.end() || found->second.position.offset == offset) continue;
-    changed.insert(*found).first->second.position.offset = offset;
+    if (found == entries_.end()) continue;
+    Entry entry = found->second;
+    entry.position.offset = entry.read.offset = offset;
+    if (entry != found->second) changed[partition] = std::move(entry);
   }
   return stored(write(changed));
 }
@@ -322,13 +418,13 @@ TaskResult<> SinkPositions::tolerate_gap(const kafka::Partition& partition, std:
 }
 
 TaskResult<> SinkPositions::handle_missing_offset(kafka::Consumer& consumer, const kafka::TopicEvent& event) {
-  const auto policy = config_.consumer.find("auto.offset.reset");
-  const bool is_earliest = policy == config_.consumer.end() || http::equals_ignoring_case(policy->second, "earliest");
+  const bool is_earliest = resets_to_earliest();
   const std::string lost = fmt::format("The group {} has no offset of {}", config_.group(), describe(event.partition));
   const auto found = entries_.find(event.partition);
-  if (found == entries_.end()) {
+  if (found == entries_.end() || found->second.position.offset < 0) {
     if (!is_earliest && has_other_offsets(consumer, event))
-      warn_(fmt::format("{}, but of others; auto.offset.reset={} may skip its records", lost, policy->second));
+      warn_(fmt::format("{}, but of others; auto.offset.reset={} may skip its records", lost,
+                        config_.consumer.at("auto.offset.reset")));
     return {};
   }
   const kafka::Position& position = found->second.position;
@@ -346,12 +442,11 @@ TaskResult<> SinkPositions::handle_missing_offset(kafka::Consumer& consumer, con
 
 TaskResult<> SinkPositions::handle_gap(kafka::Consumer& consumer, const kafka::TopicEvent& event) {
   const std::string_view cause = without_period(event.text);
-  // A user has chosen this offset, such as 0 for the start.
+  // A user has chosen this offset, such as 0 for the start. verify() tells whether records are missing.
   if (const auto found = entries_.find(event.partition);
       found != entries_.end() && event.position &&
       found->second.position == kafka::Position{.offset = event.position->offset}) {
     warn_(cause);
-    if (event.position->offset > 0) HW_TRY(report_unread(event.partition));
     return event.kind == kafka::TopicEvent::Kind::records_removed
                ? positioned(consumer.seek(event.partition, kafka::earliest))
                : TaskResult<>();
@@ -377,28 +472,30 @@ TaskResult<> SinkPositions::handle_gap(kafka::Consumer& consumer, const kafka::T
   return positioned(consumer.seek(event.partition, start));
 }
 
-// A partition without a position has none to skip from, as after a reset.
-Result<void> SinkPositions::report_skips(const kafka::Offsets& altered, const kafka::Offsets& committed) {
-  if (!keeps_copy(offset_use())) return {};
+Result<void> SinkPositions::overwrite(const kafka::Offsets& altered, const kafka::Partitions& removed,
+                                      const kafka::Offsets& committed) {
   if (const auto loaded = load(); !loaded) return failure(loaded.error().text);
-  std::string_view reported;
-  for (const auto& [partition, offset] : altered) {
-    std::int64_t read_end = committed.contains(partition) ? committed.at(partition) : -1;
-    if (read_end < 0 && entries_.contains(partition)) read_end = entries_.at(partition).position.offset;
-    if (read_end < 0 || offset <= read_end || std::exchange(reported, partition.topic) == partition.topic) continue;
-    HW_TRY(SinkGaps(store_, config_).set({{partition.topic, unread_reason}, unread_cause, 0, wall_clock_ms()}));
-  }
-  return {};
-}
-
-Result<void> SinkPositions::overwrite(const kafka::Offsets& altered, const kafka::Partitions& removed) {
   Entries entries;
-  for (const auto& [partition, offset] : altered) entries[partition] = {.position = {.offset = offset}};
-  return write(entries, removed);
+  for (const auto& [partition, offset] : altered) {
+    // Without a position, as after a reset, there is none to skip from.
+    const kafka::Position assumed{.offset = committed.contains(partition) ? committed.at(partition) : offset};
+    entries[partition] = {.position = {.offset = offset},
+                          .read = entries_.contains(partition) ? entries_.at(partition).read : assumed};
+  }
+  kafka::Partitions unknown;
+  for (const kafka::Partition& partition : removed) {
+    if (compares_starts() && entries_.contains(partition)) {
+      entries[partition] = {.position = {.offset = -1}, .read = entries_.at(partition).read};
+    } else {
+      unknown.insert(partition);
+    }
+  }
+  return write(entries, unknown);
 }
 
 Result<void> SinkPositions::clear() {
   if (const auto loaded = load(); !loaded) return failure(loaded.error().text);
+  HW_TRY(tables_.clear());
   kafka::Partitions all;
   for (const auto& [partition, entry] : entries_) all.insert(partition);
   return write({}, all);

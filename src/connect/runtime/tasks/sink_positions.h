@@ -14,6 +14,7 @@
 #include "common/protocol/api/lineage.h"
 #include "connect/runtime/config/connector_config.h"
 #include "connect/runtime/storage/offset_store.h"
+#include "connect/runtime/tasks/written_tables.h"
 
 namespace highwater::connect {
 
@@ -26,7 +27,7 @@ class SinkPositions {
       std::function<TaskResult<>(const std::string& topic, std::string_view cause, const std::string& reason)>;
   SinkPositions(OffsetStore& store, const ConnectorConfig& config, Warn warn = {}, OnGap on_gap = {});
 
-  // Other tasks may have stored positions of these.
+  // Other tasks may have stored positions of these, and a user may have moved the group.
   void on_assigned(const kafka::Partitions& added);
   // For offset_missing, records_removed and log_truncated. Seeks, accepts the event's default, or fails.
   TaskResult<> handle(kafka::Consumer& consumer, const kafka::TopicEvent& event, const kafka::Runtime& runtime);
@@ -38,30 +39,35 @@ class SinkPositions {
   TaskResult<std::optional<std::int64_t>> verify(kafka::Consumer& consumer, const kafka::Partition& partition,
                                                  const kafka::Position& position, Reading reading,
                                                  const kafka::Runtime& runtime);
-  // Of verified partitions, after the group has committed them.
+  // Of verified partitions, before and after the group commits them.
+  TaskResult<> prepare_commit(const kafka::Offsets& offsets);
   TaskResult<> store(const kafka::Offsets& offsets);
 
   TaskResult<SinkMark> mark(const kafka::Partition& partition);
   // Before the group commits. Ignores the marks of partitions that are not verified.
   TaskResult<> store_marks(const std::map<kafka::Partition, SinkMark>& marks);
 
-  // As in TableSinkContext, for a verified partition.
+  // As in TableSinkContext; the first is for a verified partition.
   TaskResult<std::int64_t> exchange_appended(const kafka::Partition& partition, std::int64_t offset);
+  TaskResult<> note_table(const kafka::Partition& partition, const std::string& table);
+  TaskResult<bool> has_written(kafka::Consumer& consumer, const std::string& table);
 
-  // For a user's change of a stopped sink's offsets, after which any topic is accepted.
-  // Call report_skips() before the group gets them, with the offsets that it has.
-  Result<void> report_skips(const kafka::Offsets& altered, const kafka::Offsets& committed);
-  Result<void> overwrite(const kafka::Offsets& altered, const kafka::Partitions& removed);
+  // For a user's change of a stopped sink's offsets, after which any topic is accepted. `committed` were the group's.
+  Result<void> overwrite(const kafka::Offsets& altered, const kafka::Partitions& removed,
+                         const kafka::Offsets& committed);
   Result<void> clear();
 
  private:
   struct Entry {
-    kafka::Position position;
+    kafka::Position position;          // its offset is -1 if a user has removed it
+    kafka::Position read;              // how far the sink itself has come, wherever its group is moved
     std::int32_t partition_count = 0;  // of the topic when the entry was created; 0 if unknown
     bool is_used = false;              // records of this topic may be in the target
     std::string mark;
     std::int64_t appended = -1;
     std::string earlier;  // see api::continue_reading()
+
+    bool operator==(const Entry&) const = default;
   };
   using Entries = std::map<kafka::Partition, Entry>;
   enum class Change : std::uint8_t { none, recreated, partition_added };
@@ -71,6 +77,7 @@ class SinkPositions {
   };
 
   TaskResult<> load();
+  TaskResult<> reload();
   Result<void> write(const Entries& entries, const kafka::Partitions& removed = {});
   History history_of(const kafka::Partition& partition, const std::string& topic_id) const;
   TaskResult<> check_offset_use(const kafka::Partition& partition, History history) const;
@@ -79,6 +86,12 @@ class SinkPositions {
   TaskResult<> move_in_restored(kafka::Consumer& consumer, const kafka::Partition& partition,
                                 const api::Continuation& next, Entry& entry);
   OffsetUse offset_use() const;
+  // Whether it matters to such a sink where its group was moved.
+  bool compares_starts() const { return config_.type->offset_use != nullptr; }
+  bool resets_to_earliest() const;
+  TaskResult<std::int64_t> next_start(kafka::Consumer& consumer, const kafka::Partition& partition);
+  TaskResult<std::int64_t> compare_start(kafka::Consumer& consumer, const kafka::Partition& partition,
+                                         const kafka::Position& position);
   TaskResult<> report_unread(const kafka::Partition& partition);
   TaskResult<> tolerate_gap(const kafka::Partition& partition, std::string_view cause,
                             std::optional<std::int64_t> next_offset);
@@ -93,6 +106,8 @@ class SinkPositions {
   std::string name_;  // in the store, in place of a source connector's
   Entries entries_;   // current for the verified partitions of this task
   bool is_loaded_ = false;
+  kafka::Partitions uncompared_;  // since they were assigned
+  WrittenTables tables_{store_, config_};
   std::map<std::string, std::pair<std::string, api::Lineage>> lineages_;  // by topic, with its id
 };
 

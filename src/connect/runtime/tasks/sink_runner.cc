@@ -102,6 +102,12 @@ class SinkRunner final : public TaskRunner, public TableSinkContext {
     return positions_.exchange_appended(partition, offset);
   }
 
+  TaskResult<> note_table(const kafka::Partition& partition, const std::string& table) override {
+    return positions_.note_table(partition, table);
+  }
+
+  TaskResult<bool> has_written(const std::string& table) override { return positions_.has_written(*consumer_, table); }
+
   std::map<std::string, Properties> connector_configs() const override {
     std::map<std::string, Properties> configs;
     const ConfigStore::Snapshot snapshot = environment_.configs.snapshot();
@@ -575,10 +581,13 @@ class SinkRunner final : public TaskRunner, public TableSinkContext {
   }
 
   TaskResult<> commit_offsets(const kafka::Offsets& offsets) {
-    const auto committed = consumer_->commit(offsets);
-    if (!committed && !committed.error().is_transient()) return kafka_error("Committing offsets", committed.error());
-    const TaskResult<> stored = committed ? blocking([&] { return positions_.store(offsets); })
-                                          : kafka_error("Committing offsets", committed.error());
+    TaskResult<> stored = blocking([&] { return positions_.prepare_commit(offsets); });
+    if (stored) {
+      const auto committed = consumer_->commit(offsets);
+      if (!committed && !committed.error().is_transient()) return kafka_error("Committing offsets", committed.error());
+      stored = committed ? blocking([&] { return positions_.store(offsets); })
+                         : kafka_error("Committing offsets", committed.error());
+    }
     if (!stored) {
       warn(stored.error().text + "; it will be repeated");
       commit_later();

@@ -89,7 +89,7 @@ class IcebergSink final : public SinkTask, private origins::RemovalTargets {
     catalog_->keep_alive();
     for (const auto& [name, writer] : writers_) writer.hold_back(offsets);
     task_.removals.hold_back(offsets);
-    return {};
+    return is_change_mode_ ? note_tables() : TaskResult<>();
   }
 
   std::string mark(const kafka::Partition& partition, const std::string& topic_id) const override {
@@ -141,7 +141,7 @@ class IcebergSink final : public SinkTask, private origins::RemovalTargets {
   TaskResult<> load_marks(const kafka::Partition& partition) {
     HW_ASSIGN(const SinkMark stored, task_.context.stored_mark(partition));
     auto& topics = task_.marks[partition];
-    if (!stored.text.starts_with('{')) return {};  // none, or that of an earlier sink of another class
+    if (stored.text.empty()) return {};
     auto marks = Marks::parse(stored.text);
     if (!marks)
       return fatal(
@@ -150,6 +150,14 @@ class IcebergSink final : public SinkTask, private origins::RemovalTargets {
     if (!router_.is_dynamic())
       std::erase_if(marks->tables, [this](const auto& entry) { return !writers_.contains(entry.first); });
     topics[stored.topic_id] = std::move(*marks);
+    return {};
+  }
+
+  // Unlike the marks, that outlasts a change of the offsets.
+  TaskResult<> note_tables() {
+    for (const auto& [partition, topics] : task_.marks)
+      for (const auto& [id, marks] : topics)
+        for (const auto& [name, mark] : marks.tables) HW_TRY(task_.context.note_table(partition, name));
     return {};
   }
 

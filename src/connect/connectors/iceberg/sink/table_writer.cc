@@ -114,6 +114,16 @@ TaskResult<> TableWriter::check_marks(const StoredOffsets& offsets) {
   return {};
 }
 
+// For a table without offsets.
+TaskResult<> TableWriter::check_replaced() {
+  HW_ASSIGN(const bool was_written, task_.context.has_written(options_.name));
+  if (!was_written) return {};
+  // Another task may just have made the first commit.
+  HW_ASSIGN(const std::optional<State> state, load());
+  if (state && !state->offsets.topics.empty()) return {};
+  return task_.removals.gaps().report_replacement(options_.name, origins::TableGaps::Remedy::repair);
+}
+
 std::int64_t TableWriter::raise_mark(const TopicKey& topic, std::int32_t partition, std::int64_t next) {
   Marks& marks = task_.marks[{topic.name, partition}][topic.id];
   marks.raise(options_.name, {uuid_, property_key_, next});
@@ -167,6 +177,7 @@ TaskResult<bool> TableWriter::adopt(const State& state) {
   const TableMetadata& table = state.metadata;
   uuid_ = table.uuid;
   HW_TRY(check_marks(state.offsets));
+  if (options_.changes && state.offsets.topics.empty()) HW_TRY(check_replaced());
   add_cursors(state.offsets);
   has_newer_schema_ = files_ && table.schema.id != layout_->schema.id;
   if (files_) return true;

@@ -46,7 +46,7 @@ class TableSink final : public SinkTask, private origins::RemovalTargets {
 
   TaskResult<> connect() {
     HW_ASSIGN(auto database, dialect_of(options_).open(options_, context_));
-    writer_.emplace(std::move(database), options_, context_, removals_.gaps(), written_);
+    writer_.emplace(std::move(database), options_, context_, removals_.gaps());
     return {};
   }
 
@@ -78,10 +78,6 @@ class TableSink final : public SinkTask, private origins::RemovalTargets {
     return {};
   }
 
-  std::string mark(const kafka::Partition& partition, const std::string& /*topic_id*/) const override {
-    return written_.mark(partition);
-  }
-
   TaskResult<> drain(const kafka::Partition& partition) override {
     for (bool has_progress = true; has_progress;) {
       HW_ASSIGN(has_progress, retry_conflicts(Attempt::last));
@@ -91,10 +87,7 @@ class TableSink final : public SinkTask, private origins::RemovalTargets {
   }
 
   void close(const kafka::Partitions& removed) override {
-    for (const kafka::Partition& partition : removed) {
-      waiting_.take(partition);
-      written_.close(partition);
-    }
+    for (const kafka::Partition& partition : removed) waiting_.take(partition);
     removals_.close(removed);
   }
 
@@ -458,7 +451,6 @@ class TableSink final : public SinkTask, private origins::RemovalTargets {
   Options options_;
   TableSinkContext& context_;
   Planner planner_{options_};
-  WrittenTables written_{context_};
   std::optional<TableWriter> writer_;
   std::vector<Change> changes_;
   std::deque<Record> completed_;  // of some of changes_

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstring>
+#include <tuple>
 #include <utility>
 
 #include "common/foundation/base/try.h"
@@ -33,6 +34,7 @@ TaskResult<Outcome> TableWriter::write(std::span<const Change> changes, const Be
     HW_ASSIGN(const bool has_changed, record_origins(changes.first(count)));
     std::optional<Outcome> outcome;
     if (!has_changed) {
+      HW_TRY(note_tables(changes.first(count)));
       HW_TRY(report_unlisted_deletes(changes.first(count)));
       const Listed listed = find_listed(changes.first(count));
       HW_ASSIGN(outcome, listed.indexes.empty() ? commit(changes.first(count), before_commit)
@@ -78,7 +80,6 @@ TaskResult<bool> TableWriter::record_origins(std::span<const Change> changes) {
       continue;
     Table* table = table_of(*change.statement);
     if (table == nullptr) continue;
-    if (!table->origins.first.empty()) HW_TRY(written_.add(*change.record, change.statement->table));
     const origins::Origin& origin = change.origin;
     table->has_events = table->has_events || (origin.is_exact && !origin.name.empty());
     const bool is_tombstone = change.statement->removes() && !origin.is_exact;
@@ -95,6 +96,19 @@ TaskResult<bool> TableWriter::record_origins(std::span<const Change> changes) {
     if (has_changed) changed.insert(change.statement->table);
   }
   return !changed.empty();
+}
+
+// Only those with origins in their comment. If such a table is later empty and lacks them, it is a new one.
+TaskResult<> TableWriter::note_tables(std::span<const Change> changes) {
+  std::set<std::tuple<const Statement*, std::int32_t, std::string_view>> seen;
+  for (const Change& change : changes) {
+    const kafka::Received& place = *change.record->origin;
+    if (!seen.insert({change.statement, place.partition, place.topic}).second) continue;
+    const Table* table = table_of(*change.statement);
+    if (table != nullptr && !table->origins.first.empty())
+      HW_TRY(context_.note_table({std::string(place.topic), place.partition}, change.statement->table));
+  }
+  return {};
 }
 
 // The list follows the types of the table's key.
@@ -165,7 +179,7 @@ TaskResult<bool> TableWriter::store_origins(const Change& change, Table& table, 
     wanted.first_has_rest = !row.refusal && row.number == 0;
     if (wanted.first_has_rest) {
       using Remedy = origins::TableGaps::Remedy;
-      HW_ASSIGN(const bool is_replaced, written_.contains(*change.record, name));
+      HW_ASSIGN(const bool is_replaced, context_.has_written(name));
       if (is_replaced)
         HW_TRY(gaps_.report_replacement(name, options_.only_adds_rows() ? Remedy::reset : Remedy::repair));
     }

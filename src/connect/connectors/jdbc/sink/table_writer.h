@@ -15,7 +15,6 @@
 
 #include "connect/api/table_sink.h"
 #include "connect/connectors/jdbc/sink/side_tables.h"
-#include "connect/connectors/jdbc/sink/written_tables.h"
 #include "connect/connectors/origins/table_gaps.h"
 
 namespace highwater::connect::jdbc_sink {
@@ -24,13 +23,12 @@ class TableWriter {
  public:
   // All but the database outlive it.
   TableWriter(std::unique_ptr<Database> database, const Options& options, TableSinkContext& context,
-              origins::TableGaps& gaps, WrittenTables& written)
+              origins::TableGaps& gaps)
       : database_(std::move(database)),
         options_(options),
         dialect_(dialect_of(options)),
         context_(context),
-        gaps_(gaps),
-        written_(written) {}
+        gaps_(gaps) {}
 
   // As Database::BeforeCommit, with the changes that the transaction has. It may be empty.
   using BeforeCommit = std::function<TaskResult<>(std::span<const Change>, const Outcome&)>;
@@ -93,6 +91,7 @@ class TableWriter {
   // Null unless the table has a list for the statement's key.
   const ListStatements* list_statements(const Statement& statement);
 
+  TaskResult<> note_tables(std::span<const Change> changes);
   TaskResult<> report_unlisted_deletes(std::span<const Change> changes);
   Listed find_listed(std::span<const Change> changes);
   bool apply(const Change& change, ListedRow& row, Plan& planned);
@@ -107,7 +106,6 @@ class TableWriter {
   const Dialect& dialect_;
   TableSinkContext& context_;
   origins::TableGaps& gaps_;
-  WrittenTables& written_;
   std::map<std::string, Table> tables_;
   // By the list too, because the database remembers each statement. Nothing if their keys differ.
   std::map<std::pair<const Statement*, std::string>, std::optional<ListStatements>> list_statements_;
