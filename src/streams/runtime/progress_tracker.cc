@@ -186,17 +186,17 @@ void ProgressTracker::follow_offsets(Follower& follower, const Report& report, c
   own.waiting = std::min(own.waiting, earlier_by(read.time, node.is_internal ? 0 : report.task.disorder));
 }
 
-void ProgressTracker::follow_task_time(TopicNode& node, const TopicNode& input, std::size_t index, const TaskTime& task,
-                                       bool has_read_all) {
+void ProgressTracker::follow_task_time(TopicNode& node, std::size_t index, const TaskTime& task,
+                                       const TopicNode* input) {
   const std::int64_t disorder = node.is_internal ? 0 : task.disorder;
   Frontier& own = node.frontier;
   own.newest = std::max(own.newest, earlier_by(task.newest, disorder));
   own.highest = std::max(own.highest, task.newest);
   own.passed = std::max(own.passed, own.newest);
   std::int64_t passed = task.retimes ? task.newest : std::max(task.newest, task.time);
-  if (has_read_all && !task.retimes) {
-    own.passed = std::max(own.passed, earlier_by(input.frontier.passed, disorder));
-    if (index < input.passed_by_task.size()) passed = std::max(passed, input.passed_by_task[index]);
+  if (input != nullptr && !task.retimes) {
+    own.passed = std::max(own.passed, earlier_by(input->frontier.passed, disorder));
+    if (index < input->passed_by_task.size()) passed = std::max(passed, input->passed_by_task[index]);
   }
   if (index == node.passed_by_task.size()) node.passed_by_task.push_back(-1);
   node.passed_by_task[index] = std::max(node.passed_by_task[index], earlier_by(passed, disorder));
@@ -228,7 +228,7 @@ void ProgressTracker::follow_tasks(TopicNode& node, const Feed& feed, const Topi
     if (has_read_all) time = input.frontier.time;
     if (task.retimes && time != max_time) time = -1;
     own.time = std::min(own.time, earlier_by(time, node.is_internal ? 0 : task.disorder));
-    follow_task_time(node, input, static_cast<std::size_t>(index), task, has_read_all);
+    follow_task_time(node, static_cast<std::size_t>(index), task, has_read_all ? &input : nullptr);
     own.is_mixed = own.is_mixed || (task.mixes && !node.is_internal);
     own.has_stream_writer = own.has_stream_writer || task.writes_stream;
     own.has_regressed = own.has_regressed || task.regresses;

@@ -164,8 +164,8 @@ class ProgressTracker {
   void add_feeds(TopicNode& node, const std::string& application, NodeIndex& index);
   void evaluate(TopicNode& node, std::int64_t epoch);
   static void follow_offsets(Follower& follower, const Report& report, const Frontier& input, TopicNode& node);
-  static void follow_task_time(TopicNode& node, const TopicNode& input, std::size_t index, const TaskTime& task,
-                               bool has_read_all);
+  // `input` is null unless the task has read all of it.
+  static void follow_task_time(TopicNode& node, std::size_t index, const TaskTime& task, const TopicNode* input);
   void follow_tasks(TopicNode& node, const Feed& feed, const TopicNode& input);
   const TopicNode* node_of(const std::string& input) const;
 
