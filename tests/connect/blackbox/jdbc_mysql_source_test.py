@@ -3,6 +3,7 @@
 import concurrent.futures
 import json
 import random
+import re
 import subprocess
 import unittest
 
@@ -76,6 +77,33 @@ class Source(JdbcTest):
                                                "connection.url": f"jdbc:mysql://127.0.0.1:{relay.port}/shop?sslMode=DISABLED&allowPublicKeyRetrieval=true"})
             self.assertEqual(self.ids(f"{name}-hidden", 1), [1])
             self.assertIn(words, self.lab.worker.output)
+
+    def test_a_server_whose_flushed_position_stands_still_is_reported(self) -> None:
+        self.database.sql("CREATE TABLE still (id int AUTO_INCREMENT PRIMARY KEY); INSERT INTO still () VALUES ()")
+        relay = QueryRefuser(self.database.port, b"SHOW GLOBAL STATUS WHERE Variable_name IN ('Innodb_lsn_current'",
+                             instead=b"SELECT 'end', 2 UNION SELECT 'flushed', 1 -- ")
+        self.addCleanup(relay.close)
+        self.poll("still", "incrementing", **{"connection.url": f"jdbc:mysql://127.0.0.1:{relay.port}/shop?sslMode=DISABLED&allowPublicKeyRetrieval=true"})
+        self.lab.wait("the warning", lambda: re.search(r"\[still.*a crash can undo", self.lab.worker.output))
+        self.assertEqual(self.ids("still", 1), [1])
+
+    def test_a_row_that_a_crash_undoes_behind_an_uncommitted_one_is_no_sign_of_a_restore(self) -> None:
+        self.database.sql("CREATE TABLE held (id int AUTO_INCREMENT PRIMARY KEY, v text); INSERT INTO held (v) VALUES ('first')")
+        self.poll("held", "incrementing")
+        self.polled("held", 1)
+        with self.database.session() as session:
+            try:
+                self.database.sql("SET GLOBAL innodb_flush_log_at_trx_commit = 0, GLOBAL innodb_flush_log_at_timeout = 2700")
+                session.sql("BEGIN; INSERT INTO held (v) VALUES ('open')")
+                self.database.sql("INSERT INTO held (v) VALUES ('doubtful')")
+                self.lab.wait("the wait or the sample", lambda: "flush of its redo log" in self.lab.worker.get("/connectors/held/status").text or
+                              ";3," in self.lab.worker.get("/connectors/held/offsets").text, interval=0.2)
+            finally:
+                self.database.kill()
+                self.database.start()
+        self.database.sql("INSERT INTO held (v) VALUES ('second'), ('third')")
+        rows = self.database.rows("SELECT * FROM held")
+        self.assertEqual(self.polled("held", len(rows)), rows)
 
     def poll_in_each_mode(self, table, **config):
         """Returns the names of the topics."""

@@ -81,9 +81,12 @@ class MysqlReader final : public TableReader {
     std::string sql;
     if (order_) {
       HW_ASSIGN(const std::string condition, safe_condition(batch, now_ms));
-      if (condition.empty()) return false;
-      sql = fmt::format("SELECT {}, {} FROM {} WHERE {} ORDER BY {}", list_, keys_->key_columns(), relation_, condition,
-                        keys_->row_order());
+      // New samples are stored even without new rows, so they need the flush too.
+      if (condition.empty() && samples_ == earlier_samples) return false;
+      if (!condition.empty()) {
+        sql = fmt::format("SELECT {}, {} FROM {} WHERE {} ORDER BY {}", list_, keys_->key_columns(), relation_,
+                          condition, keys_->row_order());
+      }
     } else {
       // A derived table may lose the query's order.
       sql = table_.name.empty() && !converts_ ? options_->query : fmt::format("SELECT {} FROM {}", list_, relation_);
@@ -92,8 +95,8 @@ class MysqlReader final : public TableReader {
     if (!is_flushed) {
       samples_ = earlier_samples;  // a crash that undoes the new ones is no restore
       wait_for("the server's flush of its redo log", MysqlRedoLog::min_patience_ms, now_ms);
-      return false;
     }
+    if (!is_flushed || sql.empty()) return false;
     if (const auto sent = connection().stream(sql + "\n" + options_->suffix); !sent) return cannot_read(sent.error());
     return true;
   }

@@ -15,6 +15,8 @@ namespace {
 constexpr std::int64_t min_redo_pause_ms = 10;
 constexpr std::int64_t max_redo_pause_ms = 100;
 constexpr std::int64_t max_redo_patience_ms = 30'000;
+// Beyond it, the position is taken not to follow the flushes, as on a server with another kind of storage.
+constexpr std::int64_t max_overdue_ms = 20'000;
 // MySQL shows copies of the positions, which a thread of the server renews every 10 ms.
 constexpr std::int64_t mysql_status_delay_ms = 100;
 
@@ -39,6 +41,12 @@ TaskResult<RedoPositions> redo_positions_after(std::int64_t pause_ms, mysql::Con
   return positions.end > 0 && positions.flushed > 0 ? positions : RedoPositions();
 }
 
+TaskResult<std::int64_t> flush_interval_ms(mysql::Connection& connection) {
+  const auto rows = connection.query("SELECT @@innodb_flush_log_at_timeout");
+  if (!rows && rows.error().is_retriable()) return std::unexpected(rows.error());
+  return rows ? rows->integer(0, 0) * 1000 : 1000;
+}
+
 }  // namespace
 
 TaskResult<bool> MysqlRedoLog::await_flush(mysql::Connection& connection, const Logger& log) {
@@ -48,8 +56,14 @@ TaskResult<bool> MysqlRedoLog::await_flush(mysql::Connection& connection, const 
   HW_ASSIGN(RedoPositions now,
             redo_positions_after(connection.server().is_mysql_since(80030) ? mysql_status_delay_ms : 0, connection));
   const std::int64_t end = now.end;
-  for (std::int64_t waited_ms = 0; now.flushed > 0 && now.flushed < end;) {
+  const auto is_shown = [&] { return now.flushed > 0 && (now.flushed != flushed_ || overdue_ms_ < max_overdue_ms); };
+  for (std::int64_t waited_ms = 0; is_shown() && now.flushed < end;) {
     if (waited_ms >= patience_ms_) {
+      if (std::exchange(flushed_, now.flushed) != now.flushed) {
+        HW_ASSIGN(const std::int64_t interval_ms, flush_interval_ms(connection));
+        overdue_ms_ = -interval_ms;
+      }
+      overdue_ms_ += waited_ms;
       patience_ms_ = std::min(2 * patience_ms_, max_redo_patience_ms);
       return false;
     }
@@ -57,7 +71,7 @@ TaskResult<bool> MysqlRedoLog::await_flush(mysql::Connection& connection, const 
     HW_ASSIGN(now, redo_positions_after(pause_ms, connection));
     waited_ms += pause_ms;
   }
-  if (now.flushed == 0 && !std::exchange(has_warned_, true)) log.warn("{}", unsynced);
+  if (!is_shown() && !std::exchange(has_warned_, true)) log.warn("{}", unsynced);
   patience_ms_ = min_patience_ms;
   return true;
 }
