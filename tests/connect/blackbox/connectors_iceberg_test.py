@@ -1,6 +1,7 @@
 """The Iceberg sink's keys, login and errors, against a catalog and a bucket that inject errors. tests/connect/interop has the real ones."""
 
 import base64
+import functools
 import json
 import re
 import ssl
@@ -297,8 +298,8 @@ class Iceberg(unittest.TestCase):
         self.restore(name, table, empty if is_dropped else table.metadata, produce_and_change)
         self.wait_for_offset(name, 6)
 
-    def patch(self, name, offset):
-        body = {"offsets": [{"partition": {"kafka_topic": name, "kafka_partition": 0}, "offset": {"kafka_offset": offset}}]}
+    def patch(self, name, offset, partition=0):
+        body = {"offsets": [{"partition": {"kafka_topic": name, "kafka_partition": partition}, "offset": {"kafka_offset": offset}}]}
         self.assertEqual(self.lab.worker.request("PATCH", path_of(name, "offsets"), body).status, 200)
 
     def test_upserts_that_are_skipped_or_removed_leave_a_gap(self):
@@ -320,6 +321,24 @@ class Iceberg(unittest.TestCase):
         self.assertNotRegex(self.lab.worker.output, r"\[rebuilt.*has a gap")
         self.change_stopped_copy("renewed", lambda: self.patch("renewed", 3), is_dropped=True)
         self.lab.wait_for_trouble("renewed", "was dropped or replaced")
+
+    def test_upserts_that_a_restored_catalog_lacks_leave_a_gap_if_the_offsets_are_set_beyond_them(self) -> None:
+        for name, partition, offset, has_gap in (("same", 0, 4, True), ("other", 1, 1, True), ("again", 0, 3, False)):
+            with self.subTest(name):
+                table = Table(f"file://{self.platform.folder}")
+                self.platform.tool("topic", "create", name, "--partitions", "2")
+                self.feed(name, sink(self.mock(table).url) | {"iceberg.tables.upsert-mode-enabled": "true", "iceberg.tables.default-id-columns": "n"})
+                self.wait_for_offset(name, 3)
+                backup = dict(table.metadata)
+                produce(self.lab.bootstrap, name, ['k|{"n": 7}'], "-K|", f"-p{partition}")
+                self.wait_for_total(name, 4)
+                self.restore(name, table, backup, functools.partial(self.patch, name, offset, partition))
+                self.lab.produce(name, numbered(1))
+                self.wait_for_total(name, 5)
+                self.assertEqual(bool(re.search(rf"\[{name}.*has a gap.*was dropped or replaced", self.lab.worker.output)), has_gap)
+
+    def wait_for_total(self, name: str, total: int) -> None:
+        self.lab.wait(f"{total} committed records", lambda: sum(offset["kafka_offset"] for offset in offsets(self.lab.worker, name)) == total)
 
     def test_a_rollback_that_the_next_commit_and_expiry_follow_fails_the_task(self):
         table = Table(f"file://{self.platform.folder}")

@@ -1,8 +1,11 @@
 """The JDBC sink removes only the rows of the origin concerned. MariaDB or MySQL is captured into copies in itself and in PostgreSQL."""
 
+import contextlib
 import json
 import subprocess
 import unittest
+from collections.abc import Callable
+from typing import Any
 
 from tests.connect.support.key_orders import overtaken_key
 from tests.connect.support.lost_commits import CommitLoser
@@ -13,7 +16,7 @@ from tests.harness.databases.postgres import PASSWORD, PROGRAMS, Postgres
 from tests.harness.paths import BINARY
 from tests.harness.services import Platform
 from tests.harness.waiting import PATIENCE
-from tests.harness.wire.group_client import ClassicMember, gather
+from tests.harness.wire.group_client import ClassicMember, Speaker, commit, gather
 from tests.harness.wire.kafka_wire import Connection, delete_records
 from tests.harness.wire.wide_topics import end_offsets
 
@@ -143,6 +146,24 @@ class Origins(unittest.TestCase):
                 self.assertEqual(self.patch(name, offset), 200)
             self.lab.worker.put(path_of(name, "resume"))
 
+    def stored_positions(self, name: str) -> list[dict[str, Any]]:
+        key = f'"highwater.group:connect-{name}",{{"kafka_partition":0,'
+        return [record for record in self.lab.consume("origins-offset") if key in record["key"]]
+
+    def replace_position(self, name: str, **members: int | None) -> None:
+        """None removes a member."""
+        last = self.stored_positions(name)[-1]
+        position = json.loads(last["payload"])
+        position = {key: value for key, value in (position | {"read_topic_id": position["topic_id"]} | members).items() if value is not None}
+        produce(self.lab.bootstrap, "origins-offset", [f"{last['key']}|{json.dumps(position)}"], "-K|", f"-p{last['partition']}")
+
+    def move_group(self, name: str, offset: int, metadata: str = "") -> None:
+        with contextlib.closing(Speaker(int(self.lab.bootstrap.rpartition(":")[2]))) as speaker:
+            commit(speaker, f"connect-{name}", {self.sinks[name][0]: {0: offset}}, metadata)
+
+    def reconfigure(self, name: str, changes: dict[str, str]) -> None:
+        self.assertEqual(self.lab.worker.put(path_of(name, "config"), self.lab.worker.get(path_of(name, "config")).json() | changes).status, 200)
+
     def assert_no_gap(self):
         """Of those that were ever stored, since the status shows one only later."""
         stored = [record for record in self.lab.consume("origins-offset") if record["payload"]]
@@ -262,16 +283,69 @@ class Origins(unittest.TestCase):
         self.resume_sinks()
         self.expect_repair("forward", "has not read all changes", [(1, 1), (2, 1)])
 
-    def test_a_crash_after_the_commit_of_the_group_leaves_no_gap(self):
-        self.copy_two_rows("crashed")
+    def expect_no_gap_after(self, table: str, change: Callable[[str], object], *offsets: int) -> None:
+        """The change gets each sink's name, when that has committed the offset 2 and is stopped."""
+        self.copy_two_rows(table)
         self.stop_sinks()
         for name in self.sinks:
-            *_, before, _ = (record for record in self.lab.consume("origins-offset") if f'"highwater.group:connect-{name}"' in record["key"])
-            self.assertLess(json.loads(before["payload"])["kafka_offset"], 2)
-            produce(self.lab.bootstrap, "origins-offset", [f"{before['key']}|{before['payload']}"], "-K|", f"-p{before['partition']}")
+            change(name)
+        self.resume_sinks(*offsets)
+        self.update_both_rows(table)
+        self.expect(f"SELECT * FROM {table}", [(1, 1), (2, 1)])
+        self.assert_no_gap()
+
+    def test_a_position_behind_the_sinks_own_commit_leaves_no_gap(self) -> None:
+        """As after a crash between the two, a former task's late write, or a mirror's failback."""
+        self.expect_no_gap_after("behind", lambda name: self.replace_position(name, kafka_offset=1, read_offset=1))
+
+    def test_a_position_behind_the_sinks_own_commit_leaves_no_gap_if_that_offset_is_set(self) -> None:
+        self.expect_no_gap_after("confirmed", lambda name: self.replace_position(name, kafka_offset=1, read_offset=1), 2)
+
+    def test_a_position_of_the_first_release_behind_its_commit_leaves_no_gap(self) -> None:
+        def change(name: str) -> None:
+            self.replace_position(name, kafka_offset=1, read_offset=None, read_topic_id=None)
+            self.move_group(name, 2)
+
+        self.expect_no_gap_after("first", change)
+
+    def test_a_crash_before_the_first_commit_leaves_no_gap_if_the_first_offsets_had_no_records(self) -> None:
+        def change(name: str) -> None:
+            self.replace_position(name, read_offset=0)
+            self.platform.tool("group", "delete", f"connect-{name}")
+            self.reconfigure(name, {"consumer.override.auto.offset.reset": "latest"})
+
+        self.expect_no_gap_after("aborted", change)
+
+    def test_a_group_that_is_moved_forward_with_its_metadata_leaves_a_gap(self) -> None:
+        self.copy_two_rows("clamped")
+        self.stop_sinks()
+        self.update_both_rows("clamped")
+        for name in self.sinks:
+            self.move_group(name, 3, "highwater.read=2")
         self.resume_sinks()
-        self.update_both_rows("crashed")
-        self.expect("SELECT * FROM crashed", [(1, 1), (2, 1)])
+        self.expect_gap("has not read all changes")
+
+    def test_a_removed_offset_leaves_no_position_that_the_first_release_would_continue_at(self) -> None:
+        def change(name: str) -> None:
+            self.assertEqual(self.patch(name, None), 200)
+            self.assertIsNone(self.stored_positions(name)[-1]["payload"])
+
+        self.expect_no_gap_after("cleared", change)
+
+    def test_a_copy_that_is_rebuilt_from_another_topic_has_no_gap(self) -> None:
+        self.mysql.sql("CREATE TABLE switched_1 (id int PRIMARY KEY); CREATE TABLE switched_2 LIKE switched_1; "
+                       "INSERT INTO switched_1 VALUES (1); INSERT INTO switched_2 VALUES (2)")
+        self.capture("switched", "switched_.", ["switched_1", "switched_2"])
+        self.copy("switched", ["switched_1"])
+        self.expect("SELECT * FROM switched", [(1,)])
+        self.stop_sinks()
+        self.in_copies("DROP TABLE switched")
+        self.platform.tool("topic", "delete", "switched.shop.switched_1")
+        for name in self.sinks:
+            self.sinks[name] = ["switched.shop.switched_2"]
+            self.reconfigure(name, {"topics": self.sinks[name][0]})
+        self.resume_sinks()
+        self.expect("SELECT * FROM switched", [(2,)])
         self.assert_no_gap()
 
     def test_offsets_that_are_refused_or_taken_back_leave_no_gap(self):

@@ -100,7 +100,7 @@ ApiResult<> alter_sink(const TaskEnvironment& environment, const ConnectorConfig
     }
   }
   HW_ASSIGN(kafka::Admin admin, open_admin(environment, config));
-  HW_ASSIGN(const kafka::Offsets committed, checked(config, admin.group_offsets(config.group())));
+  HW_ASSIGN(const auto committed, checked(config, admin.group_offsets_with_metadata(config.group())));
   if (!altered.empty()) HW_TRY(checked(config, admin.set_group_offsets(config.group(), altered)));
   if (!removed.empty()) HW_TRY(checked(config, admin.delete_group_offsets(config.group(), removed)));
   return checked(config, SinkPositions(environment.offsets, config).overwrite(altered, removed, committed));

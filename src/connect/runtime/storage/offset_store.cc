@@ -32,12 +32,13 @@ Result<void> OffsetStore::apply(std::string_view key, std::optional<std::string_
   return {};
 }
 
-Result<SourceOffsets> OffsetStore::read(const std::string& connector) {
-  auto offsets = fallback_ != nullptr ? fallback_->read(connector) : SourceOffsets();
+Result<SourceOffsets> OffsetStore::read(const std::string& connector, std::string_view id_end) {
+  auto offsets = fallback_ != nullptr ? fallback_->read(connector, id_end) : SourceOffsets();
   if (!offsets) return offsets;
   if (const auto current = log_->read_to_end(); !current) return std::unexpected(current.error());
   const std::lock_guard lock(mutex_);
-  for (const auto& [id, entry] : connectors_[connector]) (*offsets)[id] = entry.offset;
+  for (const auto& [id, entry] : connectors_[connector])
+    if (id.ends_with(id_end)) (*offsets)[id] = entry.offset;
   return offsets;
 }
 

@@ -6,6 +6,7 @@
 #include <mutex>
 #include <span>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -28,8 +29,8 @@ class OffsetStore {
   StateLog& log() const { return *log_; }
   const std::string& topic() const { return topic_; }
 
-  // Reads to the end first.
-  Result<SourceOffsets> read(const std::string& connector);
+  // Reads to the end first. It returns only the partitions whose partition_id() has that end.
+  Result<SourceOffsets> read(const std::string& connector, std::string_view id_end = "");
   // A null offset becomes a tombstone.
   std::vector<LogRecord> records(const std::string& connector, std::span<const SourceOffset> offsets) const;
   Result<void> write(const std::string& connector, std::span<const SourceOffset> offsets);

@@ -8,7 +8,9 @@
 
 #include "client/internal/lineage.h"
 #include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
 #include "common/http/message.h"
+#include "connect/api/former_mark.h"
 #include "connect/api/table_sink.h"
 #include "connect/runtime/tasks/task_runner.h"
 
@@ -16,6 +18,7 @@ namespace highwater::connect {
 namespace {
 
 constexpr std::string_view tolerance_key = "highwater.missing.records.tolerance";
+constexpr std::string_view read_tag = "highwater.read=";
 constexpr char unread_cause[] = "unread";
 constexpr char unread_reason[] =
     "Rows may be outdated: the sink has not read all changes. Run `highwater connector verify --repair`";
@@ -24,6 +27,18 @@ bool keeps_copy(const OffsetUse& use) { return use.purpose == order_of_upserts |
 
 Json to_json(const kafka::Partition& partition) {
   return Json::object({{"kafka_partition", partition.index}, {"kafka_topic", partition.topic}});
+}
+
+// Has the entry of a partition whose offset a user has removed. Release 1.0.0 would take one under the partition's own
+// index for a position. It ignores this one, except that a reset removes it too.
+kafka::Partition removed_key(const kafka::Partition& partition) { return {partition.topic, -1 - partition.index}; }
+
+// How far the sink's own commit shows it to have read, or -1. A mirror keeps the tag of an offset that it changes.
+std::int64_t tagged_offset(const kafka::CommittedOffsets& group, const kafka::Partition& partition) {
+  const auto found = group.find(partition);
+  if (found == group.end() || !found->second.metadata.starts_with(read_tag)) return -1;
+  const auto named = whole_number<std::int64_t>(std::string_view(found->second.metadata).substr(read_tag.size()));
+  return std::min(found->second.offset, named.value_or(-1));
 }
 
 std::string describe(const kafka::Partition& partition) {
@@ -70,11 +85,6 @@ void SinkPositions::on_assigned(const kafka::Partitions& added) {
   if (compares_starts()) uncompared_.insert(added.begin(), added.end());
 }
 
-TaskResult<> SinkPositions::reload() {
-  is_loaded_ = false;
-  return load();
-}
-
 TaskResult<> SinkPositions::load() {
   if (is_loaded_) return {};
   const auto offsets = store_.read(name_);
@@ -83,14 +93,13 @@ TaskResult<> SinkPositions::load() {
   for (const auto& [id, entry] : *offsets) {
     const auto number = [](const Json& json) { return json.as_int().value_or(0); };
     const auto index = static_cast<std::int32_t>(number(entry.partition["kafka_partition"]));
-    const kafka::Position position{entry.offset["topic_id"].text(), entry.offset["kafka_offset"].as_int().value_or(-1)};
-    const std::optional<std::int64_t> read = entry.offset["read_offset"].as_int();
     entries_[{entry.partition["kafka_topic"].text(), index}] = {
-        .position = position,
-        .read = read ? kafka::Position{entry.offset["read_topic_id"].text(), *read} : position,
+        .position = {entry.offset["topic_id"].text(), number(entry.offset["kafka_offset"])},
+        .read = {entry.offset["read_topic_id"].text(), entry.offset["read_offset"].as_int().value_or(-1)},
         .partition_count = static_cast<std::int32_t>(number(entry.offset["partitions"])),
         .is_used = entry.offset["used"].as_bool().value_or(true),
         .mark = entry.offset["mark"].text(),
+        .former_mark = entry.offset["former_mark"].text(),
         .appended = entry.offset["appended"].as_int().value_or(-1),
         .earlier = entry.offset["earlier"].text()};
   }
@@ -101,15 +110,15 @@ TaskResult<> SinkPositions::load() {
 Result<void> SinkPositions::write(const Entries& entries, const kafka::Partitions& removed) {
   std::vector<SourceOffset> changes;
   for (const auto& [partition, entry] : entries) {
-    Json value = Json::object({{"topic_id", entry.position.topic_id}});
-    if (entry.position.offset >= 0) value.add("kafka_offset", entry.position.offset);
+    Json value = Json::object({{"topic_id", entry.position.topic_id}, {"kafka_offset", entry.position.offset}});
     value.add("partitions", entry.partition_count);
     value.add("used", entry.is_used);
-    if (entry.read != entry.position && compares_starts()) {
+    if (entry.read.offset >= 0 && compares_starts()) {
       value.add("read_topic_id", entry.read.topic_id);
       value.add("read_offset", entry.read.offset);
     }
     if (!entry.mark.empty()) value.add("mark", entry.mark);
+    if (!entry.former_mark.empty()) value.add("former_mark", entry.former_mark);
     if (entry.appended >= 0) value.add("appended", entry.appended);
     if (!entry.earlier.empty()) value.add("earlier", entry.earlier);
     changes.push_back({to_json(partition), std::move(value)});
@@ -117,7 +126,20 @@ Result<void> SinkPositions::write(const Entries& entries, const kafka::Partition
   for (const kafka::Partition& partition : removed) changes.push_back({to_json(partition), Json()});
   HW_TRY(store_.write(name_, changes));
   for (const auto& [partition, entry] : entries) entries_[partition] = entry;
+  for (const kafka::Partition& partition : removed) entries_.erase(partition);
   return {};
+}
+
+// Also after a user has removed the offset. Empty if there is none.
+SinkPositions::Entry SinkPositions::last_entry(const kafka::Partition& partition) const {
+  auto found = entries_.find(partition);
+  if (found == entries_.end()) found = entries_.find(removed_key(partition));
+  return found != entries_.end() ? found->second : Entry();
+}
+
+// A position with a topic id is the sink's own, and no records lie between `read` and it.
+kafka::Position SinkPositions::Entry::reached() const {
+  return position.topic_id.empty() ? read : kafka::Position{position.topic_id, std::max(position.offset, read.offset)};
 }
 
 // A partition without an entry is judged by the others of its topic. An empty id matches any.
@@ -215,9 +237,12 @@ TaskResult<std::optional<std::int64_t>> SinkPositions::verify(kafka::Consumer& c
   }
   entry.read = entry.position;
   if (compares_starts() && (history.change == Change::none || own == entries_.end())) {
-    HW_ASSIGN(entry.read.offset, compare_start(consumer, partition, position));
+    HW_ASSIGN(entry.read.offset, compare_start(consumer, partition, position, runtime));
   }
+  if (const Entry last = last_entry(partition); last.read.topic_id == position.topic_id)
+    entry.former_mark = last.former_mark;
   if (own == entries_.end() || own->second != entry) HW_TRY(stored(write({{partition, entry}})));
+  if (entries_.contains(removed_key(partition))) HW_TRY(stored(write({}, {removed_key(partition)})));
   uncompared_.erase(partition);
   return entry.position == position && !next.offset ? std::nullopt : std::optional(entry.position.offset);
 }
@@ -235,23 +260,30 @@ TaskResult<std::int64_t> SinkPositions::next_start(kafka::Consumer& consumer, co
   if (committed->contains(partition)) return std::max(first, committed->at(partition));
   if (resets_to_earliest()) return first;
   const auto own = entries_.find(partition);
-  return own != entries_.end() && own->second.position.offset >= 0 ? std::max(first, own->second.position.offset)
-                                                                   : INT64_MAX;
+  return own != entries_.end() ? std::max(first, own->second.position.offset) : INT64_MAX;
 }
 
 // Whoever has moved the group, a copy has a gap if the sink begins beyond what it has read. Returns where it begins,
 // which is before `position` if no records lie between, as at transaction markers and after compaction.
 TaskResult<std::int64_t> SinkPositions::compare_start(kafka::Consumer& consumer, const kafka::Partition& partition,
-                                                      const kafka::Position& position) {
-  const auto own = entries_.find(partition);
-  const bool is_known = own != entries_.end();
-  const kafka::Position read = is_known ? own->second.read : kafka::Position();
+                                                      const kafka::Position& position, const kafka::Runtime& runtime) {
+  const Entry last = last_entry(partition);
+  kafka::Position read = last.reached();
   std::int64_t start = position.offset;
-  if (start > 0 && start != read.offset) {
+  if (start > 0 && start != last.read.offset) {
     HW_ASSIGN(start, next_start(consumer, partition));
     start = std::min(start, position.offset);
   }
   const bool is_other_topic = read.offset > 0 && !read.topic_id.empty() && read.topic_id != position.topic_id;
+  // Release 1.0.0 has no tags, so its position may lag behind the group for any reason.
+  const bool is_known = last.read.offset >= 0 && keeps_copy(offset_use());
+  if (is_known && start > read.offset) {
+    // The entry lags after a crash, a late write of a former task, or the sink's time on a mirror's other cluster.
+    HW_ASSIGN(kafka::Admin admin, open_task_admin(config_.consumer, runtime, Milliseconds(10'000)));
+    const auto group = admin.group_offsets_with_metadata(config_.group());
+    if (!group) return kafka_error("Reading the group's offsets", group.error());
+    read.offset = std::max(read.offset, tagged_offset(*group, partition));
+  }
   if (is_known && (start > read.offset || is_other_topic)) HW_TRY(report_unread(partition));
   // All its rows come again, so a table that is new from now on lacks none.
   if (start == 0 && !is_other_topic) HW_TRY(stored(tables_.forget(partition)));
@@ -263,18 +295,29 @@ TaskResult<> SinkPositions::note_table(const kafka::Partition& partition, const 
   return added ? TaskResult<>() : retriable("Storing the name of a table failed: " + added.error().text);
 }
 
-// A task that starts over forgets its tables before it stores its position, so they are read in the other order.
-TaskResult<bool> SinkPositions::has_written(kafka::Consumer& consumer, const std::string& table) {
-  HW_TRY(reload());
-  const Result<kafka::Partitions> partitions = tables_.partitions_of(table);
+TaskResult<bool> SinkPositions::has_written(kafka::Consumer& consumer, const std::string& table,
+                                            TableSinkContext& context) {
+  Result<kafka::Partitions> partitions = tables_.partitions_of(table);
+  if (partitions && !partitions->empty()) {
+    // A task that starts over forgets its tables before it stores its position, so they are read in the other order.
+    is_loaded_ = false;
+    HW_TRY(load());
+    partitions = tables_.partitions_of(table);
+  }
   if (!partitions) return retriable("Reading the names of the tables failed: " + partitions.error().text);
-  return std::ranges::any_of(*partitions, [&](const kafka::Partition& partition) {
+  if (partitions->empty()) return false;
+  HW_ASSIGN(const auto reader, context.open_reader());
+  HW_ASSIGN(const std::vector<std::string> subscribed, reader->topics());
+  HW_ASSIGN(const std::vector<std::string> existing, reader->all_topics());
+  for (const kafka::Partition& partition : *partitions) {
+    if (std::ranges::count(subscribed, partition.topic) == 0) continue;
     // The group is also at 0 until the first commit of a task that has begun there.
-    const auto found = entries_.find(partition);
-    const bool has_begun = found != entries_.end() && !found->second.position.topic_id.empty() &&
-                           std::min(found->second.position.offset, found->second.read.offset) == 0;
-    return has_begun || next_start(consumer, partition).value_or(-1) != 0;  // its topic may be gone
-  });
+    const Entry entry = last_entry(partition);
+    if (!entry.position.topic_id.empty() && (entry.position.offset == 0 || entry.read.offset == 0)) return true;
+    if (std::ranges::count(existing, partition.topic) == 0 || next_start(consumer, partition).value_or(-1) != 0)
+      return true;
+  }
+  return false;
 }
 
 // It has an offset only if the topic continues one of which this partition has an entry.
@@ -315,22 +358,12 @@ TaskResult<> SinkPositions::move_in_restored(kafka::Consumer& consumer, const ka
   return {};
 }
 
-// Otherwise, after a crash, the group would look as if it was moved forward.
-TaskResult<> SinkPositions::prepare_commit(const kafka::Offsets& offsets) {
-  if (!keeps_copy(offset_use())) return {};
-  HW_TRY(load());
-  Entries own = entries_;
-  // A task that has lost its partitions unnoticed must not lower what their new task has stored.
-  HW_TRY(reload());
-  Entries changed;
-  for (const auto& [partition, offset] : offsets) {
-    const auto found = entries_.find(partition);
-    if (found == entries_.end()) continue;
-    const kafka::Position& read = found->second.read;
-    if (read.topic_id == own[partition].read.topic_id && read.offset < offset)
-      changed.insert(*found).first->second.read.offset = offset;
-  }
-  return stored(write(changed));
+kafka::CommittedOffsets SinkPositions::tagged(const kafka::Offsets& offsets) const {
+  const bool has_tags = keeps_copy(offset_use());
+  kafka::CommittedOffsets result;
+  for (const auto& [partition, offset] : offsets)
+    result[partition] = {offset, has_tags ? fmt::format("{}{}", read_tag, offset) : ""};
+  return result;
 }
 
 TaskResult<> SinkPositions::store(const kafka::Offsets& offsets) {
@@ -346,10 +379,12 @@ TaskResult<> SinkPositions::store(const kafka::Offsets& offsets) {
   return stored(write(changed));
 }
 
-TaskResult<SinkMark> SinkPositions::mark(const kafka::Partition& partition) {
+TaskResult<SinkMark> SinkPositions::mark(kafka::Consumer& consumer, const kafka::Partition& partition) {
   HW_TRY(load());
-  const auto found = entries_.find(partition);
-  return found != entries_.end() ? SinkMark{found->second.position.topic_id, found->second.mark} : SinkMark{};
+  const Entry entry = last_entry(partition);
+  if (entry.former_mark.empty() || !keeps_copy(offset_use())) return SinkMark{entry.position.topic_id, entry.mark};
+  HW_ASSIGN(const std::int64_t start, next_start(consumer, partition));
+  return SinkMark{entry.read.topic_id, FormerMark{start, entry.former_mark}.text()};
 }
 
 TaskResult<> SinkPositions::store_marks(const std::map<kafka::Partition, SinkMark>& marks) {
@@ -358,6 +393,7 @@ TaskResult<> SinkPositions::store_marks(const std::map<kafka::Partition, SinkMar
   for (const auto& [partition, mark] : marks) {
     if (!is_verified(partition, mark.topic_id, Reading::idle) || entries_.at(partition).mark == mark.text) continue;
     (changed[partition] = entries_.at(partition)).mark = mark.text;
+    changed[partition].former_mark.clear();
   }
   return changed.empty() ? TaskResult<>() : stored(write(changed));
 }
@@ -421,7 +457,7 @@ TaskResult<> SinkPositions::handle_missing_offset(kafka::Consumer& consumer, con
   const bool is_earliest = resets_to_earliest();
   const std::string lost = fmt::format("The group {} has no offset of {}", config_.group(), describe(event.partition));
   const auto found = entries_.find(event.partition);
-  if (found == entries_.end() || found->second.position.offset < 0) {
+  if (found == entries_.end()) {
     if (!is_earliest && has_other_offsets(consumer, event))
       warn_(fmt::format("{}, but of others; auto.offset.reset={} may skip its records", lost,
                         config_.consumer.at("auto.offset.reset")));
@@ -473,24 +509,27 @@ TaskResult<> SinkPositions::handle_gap(kafka::Consumer& consumer, const kafka::T
 }
 
 Result<void> SinkPositions::overwrite(const kafka::Offsets& altered, const kafka::Partitions& removed,
-                                      const kafka::Offsets& committed) {
+                                      const kafka::CommittedOffsets& committed) {
   if (const auto loaded = load(); !loaded) return failure(loaded.error().text);
+  const auto moved = [&](const kafka::Partition& partition, std::int64_t offset) {
+    const Entry last = last_entry(partition);
+    Entry entry{.position = {.offset = offset}, .read = last.reached()};
+    const bool trusts_group = last.read.offset < 0 && committed.contains(partition);
+    entry.read.offset = std::max(entry.read.offset,
+                                 trusts_group ? committed.at(partition).offset : tagged_offset(committed, partition));
+    if (keeps_copy(offset_use())) entry.former_mark = last.mark.empty() ? last.former_mark : last.mark;
+    return entry;
+  };
   Entries entries;
   for (const auto& [partition, offset] : altered) {
+    Entry& entry = entries[partition] = moved(partition, offset);
     // Without a position, as after a reset, there is none to skip from.
-    const kafka::Position assumed{.offset = committed.contains(partition) ? committed.at(partition) : offset};
-    entries[partition] = {.position = {.offset = offset},
-                          .read = entries_.contains(partition) ? entries_.at(partition).read : assumed};
+    if (entry.read.offset < 0) entry.read.offset = offset;
   }
-  kafka::Partitions unknown;
-  for (const kafka::Partition& partition : removed) {
-    if (compares_starts() && entries_.contains(partition)) {
-      entries[partition] = {.position = {.offset = -1}, .read = entries_.at(partition).read};
-    } else {
-      unknown.insert(partition);
-    }
-  }
-  return write(entries, unknown);
+  for (const kafka::Partition& partition : removed)
+    if (Entry entry = moved(partition, 0); entry.read.offset >= 0 && compares_starts())
+      entries[removed_key(partition)] = std::move(entry);
+  return write(entries, removed);
 }
 
 Result<void> SinkPositions::clear() {

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "common/protocol/api/lineage.h"
+#include "connect/api/table_sink.h"
 #include "connect/runtime/config/connector_config.h"
 #include "connect/runtime/storage/offset_store.h"
 #include "connect/runtime/tasks/written_tables.h"
@@ -39,34 +40,37 @@ class SinkPositions {
   TaskResult<std::optional<std::int64_t>> verify(kafka::Consumer& consumer, const kafka::Partition& partition,
                                                  const kafka::Position& position, Reading reading,
                                                  const kafka::Runtime& runtime);
-  // Of verified partitions, before and after the group commits them.
-  TaskResult<> prepare_commit(const kafka::Offsets& offsets);
+  // What the group commits. A sink that keeps a copy tells its own commits from those of other tools.
+  kafka::CommittedOffsets tagged(const kafka::Offsets& offsets) const;
+  // Of verified partitions, after the group has committed them.
   TaskResult<> store(const kafka::Offsets& offsets);
 
-  TaskResult<SinkMark> mark(const kafka::Partition& partition);
+  TaskResult<SinkMark> mark(kafka::Consumer& consumer, const kafka::Partition& partition);
   // Before the group commits. Ignores the marks of partitions that are not verified.
   TaskResult<> store_marks(const std::map<kafka::Partition, SinkMark>& marks);
 
   // As in TableSinkContext; the first is for a verified partition.
   TaskResult<std::int64_t> exchange_appended(const kafka::Partition& partition, std::int64_t offset);
   TaskResult<> note_table(const kafka::Partition& partition, const std::string& table);
-  TaskResult<bool> has_written(kafka::Consumer& consumer, const std::string& table);
+  TaskResult<bool> has_written(kafka::Consumer& consumer, const std::string& table, TableSinkContext& context);
 
   // For a user's change of a stopped sink's offsets, after which any topic is accepted. `committed` were the group's.
   Result<void> overwrite(const kafka::Offsets& altered, const kafka::Partitions& removed,
-                         const kafka::Offsets& committed);
+                         const kafka::CommittedOffsets& committed);
   Result<void> clear();
 
  private:
   struct Entry {
-    kafka::Position position;          // its offset is -1 if a user has removed it
-    kafka::Position read;              // how far the sink itself has come, wherever its group is moved
-    std::int32_t partition_count = 0;  // of the topic when the entry was created; 0 if unknown
-    bool is_used = false;              // records of this topic may be in the target
+    kafka::Position position;
+    kafka::Position read{.offset = -1};  // how far the sink itself has come, wherever its group is moved; -1 if unknown
+    std::int32_t partition_count = 0;    // of the topic when the entry was created; 0 if unknown
+    bool is_used = false;                // records of this topic may be in the target
     std::string mark;
+    std::string former_mark;  // see former_mark.h; it belongs to the topic of `read`
     std::int64_t appended = -1;
     std::string earlier;  // see api::continue_reading()
 
+    kafka::Position reached() const;
     bool operator==(const Entry&) const = default;
   };
   using Entries = std::map<kafka::Partition, Entry>;
@@ -77,8 +81,8 @@ class SinkPositions {
   };
 
   TaskResult<> load();
-  TaskResult<> reload();
   Result<void> write(const Entries& entries, const kafka::Partitions& removed = {});
+  Entry last_entry(const kafka::Partition& partition) const;
   History history_of(const kafka::Partition& partition, const std::string& topic_id) const;
   TaskResult<> check_offset_use(const kafka::Partition& partition, History history) const;
   TaskResult<api::Continuation> continue_in(const kafka::Partition& partition, const std::string& topic_id,
@@ -91,7 +95,7 @@ class SinkPositions {
   bool resets_to_earliest() const;
   TaskResult<std::int64_t> next_start(kafka::Consumer& consumer, const kafka::Partition& partition);
   TaskResult<std::int64_t> compare_start(kafka::Consumer& consumer, const kafka::Partition& partition,
-                                         const kafka::Position& position);
+                                         const kafka::Position& position, const kafka::Runtime& runtime);
   TaskResult<> report_unread(const kafka::Partition& partition);
   TaskResult<> tolerate_gap(const kafka::Partition& partition, std::string_view cause,
                             std::optional<std::int64_t> next_offset);

@@ -54,7 +54,9 @@ class SinkRunner final : public TaskRunner, public TableSinkContext {
     lag_at_ms_ = 0;
   }
 
-  TaskResult<SinkMark> stored_mark(const kafka::Partition& partition) override { return positions_.mark(partition); }
+  TaskResult<SinkMark> stored_mark(const kafka::Partition& partition) override {
+    return positions_.mark(*consumer_, partition);
+  }
 
   bool is_restricted() const override { return config().is_restricted; }
 
@@ -106,7 +108,9 @@ class SinkRunner final : public TaskRunner, public TableSinkContext {
     return positions_.note_table(partition, table);
   }
 
-  TaskResult<bool> has_written(const std::string& table) override { return positions_.has_written(*consumer_, table); }
+  TaskResult<bool> has_written(const std::string& table) override {
+    return positions_.has_written(*consumer_, table, *this);
+  }
 
   std::map<std::string, Properties> connector_configs() const override {
     std::map<std::string, Properties> configs;
@@ -581,13 +585,10 @@ class SinkRunner final : public TaskRunner, public TableSinkContext {
   }
 
   TaskResult<> commit_offsets(const kafka::Offsets& offsets) {
-    TaskResult<> stored = blocking([&] { return positions_.prepare_commit(offsets); });
-    if (stored) {
-      const auto committed = consumer_->commit(offsets);
-      if (!committed && !committed.error().is_transient()) return kafka_error("Committing offsets", committed.error());
-      stored = committed ? blocking([&] { return positions_.store(offsets); })
-                         : kafka_error("Committing offsets", committed.error());
-    }
+    const auto committed = consumer_->commit_with_metadata(positions_.tagged(offsets));
+    if (!committed && !committed.error().is_transient()) return kafka_error("Committing offsets", committed.error());
+    const TaskResult<> stored = committed ? blocking([&] { return positions_.store(offsets); })
+                                          : kafka_error("Committing offsets", committed.error());
     if (!stored) {
       warn(stored.error().text + "; it will be repeated");
       commit_later();

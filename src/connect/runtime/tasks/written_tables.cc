@@ -12,16 +12,18 @@ Json key_of_table(const kafka::Partition& partition, const std::string& table) {
   return Json::object({{"kafka_partition", partition.index}, {"kafka_topic", partition.topic}, {"table", table}});
 }
 
+kafka::Partition partition_of_key(const Json& key) {
+  return {key["kafka_topic"].text(), static_cast<std::int32_t>(key["kafka_partition"].as_int().value_or(0))};
+}
+
 }  // namespace
 
 Result<void> WrittenTables::load() {
   if (is_loaded_) return {};
   HW_ASSIGN(const SourceOffsets stored, store_.read(name_));
   tables_.clear();
-  for (const auto& [id, entry] : stored) {
-    const auto index = static_cast<std::int32_t>(entry.partition["kafka_partition"].as_int().value_or(0));
-    tables_[{entry.partition["kafka_topic"].text(), index}].insert(entry.partition["table"].text());
-  }
+  for (const auto& [id, entry] : stored)
+    tables_[partition_of_key(entry.partition)].insert(entry.partition["table"].text());
   is_loaded_ = true;
   return {};
 }
@@ -46,11 +48,11 @@ Result<void> WrittenTables::forget(const kafka::Partition& partition) {
 }
 
 Result<kafka::Partitions> WrittenTables::partitions_of(const std::string& table) {
-  is_loaded_ = false;
-  HW_TRY(load());
+  // The table is the last member of an id, so the entries of other tables need not be copied.
+  const std::string last_member = partition_id(Json::object({{"table", table}})).substr(1);
+  HW_ASSIGN(const SourceOffsets stored, store_.read(name_, last_member));
   kafka::Partitions partitions;
-  for (const auto& [partition, tables] : tables_)
-    if (tables.contains(table)) partitions.insert(partition);
+  for (const auto& [id, entry] : stored) partitions.insert(partition_of_key(entry.partition));
   return partitions;
 }
 

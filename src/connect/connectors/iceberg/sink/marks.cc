@@ -15,14 +15,17 @@ Result<Marks> Marks::parse(std::string_view text) {
   for (const auto& [table, mark] : json->members()) {
     const auto next = mark.at(2).as_int();
     if (!next || !check_table_name(table)) return failure("it has an invalid entry");
-    marks.raise(table, {mark.at(0).text(), mark.at(1).text(), *next});
+    marks.raise(table, {mark.at(0).text(), mark.at(1).text(), *next, mark.at(3).as_bool().value_or(false)});
   }
   return marks;
 }
 
 std::string Marks::text() const {
   Json json = Json::object();
-  for (const auto& [table, mark] : tables) json.add(table, Json::array({mark.uuid, mark.property, mark.next}));
+  for (const auto& [table, mark] : tables) {
+    json.add(table, mark.is_former ? Json::array({mark.uuid, mark.property, mark.next, true})
+                                   : Json::array({mark.uuid, mark.property, mark.next}));
+  }
   return json.dump();
 }
 

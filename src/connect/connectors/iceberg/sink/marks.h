@@ -15,6 +15,8 @@ struct TableMark {
   std::string uuid;
   std::string property;   // the key of the table's offsets, which names branch and connector
   std::int64_t next = 0;  // the highest offset that the table has had
+  // It is from before a PATCH, and the table was not compared with it yet. Records from `next` on come again.
+  bool is_former = false;
 };
 
 struct Marks {

@@ -10,6 +10,7 @@
 
 #include "common/foundation/base/try.h"
 #include "connect/api/change_headers.h"
+#include "connect/api/former_mark.h"
 #include "connect/connectors/iceberg/sink/routing.h"
 #include "connect/connectors/iceberg/sink/row_remover.h"
 #include "connect/connectors/iceberg/sink/table_writer.h"
@@ -89,7 +90,7 @@ class IcebergSink final : public SinkTask, private origins::RemovalTargets {
     catalog_->keep_alive();
     for (const auto& [name, writer] : writers_) writer.hold_back(offsets);
     task_.removals.hold_back(offsets);
-    return is_change_mode_ ? note_tables() : TaskResult<>();
+    return {};
   }
 
   std::string mark(const kafka::Partition& partition, const std::string& topic_id) const override {
@@ -142,7 +143,8 @@ class IcebergSink final : public SinkTask, private origins::RemovalTargets {
     HW_ASSIGN(const SinkMark stored, task_.context.stored_mark(partition));
     auto& topics = task_.marks[partition];
     if (stored.text.empty()) return {};
-    auto marks = Marks::parse(stored.text);
+    const std::optional<FormerMark> former = FormerMark::parse(stored.text);
+    auto marks = former ? former_marks(*former) : Marks::parse(stored.text);
     if (!marks)
       return fatal(
           fmt::format("Cannot read the mark of topic {}, partition {}: {}. Stop the connector and set its offsets",
@@ -153,12 +155,14 @@ class IcebergSink final : public SinkTask, private origins::RemovalTargets {
     return {};
   }
 
-  // Unlike the marks, that outlasts a change of the offsets.
-  TaskResult<> note_tables() {
-    for (const auto& [partition, topics] : task_.marks)
-      for (const auto& [id, marks] : topics)
-        for (const auto& [name, mark] : marks.tables) HW_TRY(task_.context.note_table(partition, name));
-    return {};
+  // A PATCH is also the remedy for a damaged mark.
+  static Result<Marks> former_marks(const FormerMark& former) {
+    Marks marks = Marks::parse(former.mark).value_or(Marks());
+    for (auto& [name, mark] : marks.tables) {
+      mark.next = std::min(mark.next, former.start);
+      mark.is_former = true;
+    }
+    return marks;
   }
 
   // A table that a route field named may never get another record.
@@ -249,7 +253,7 @@ class IcebergSink final : public SinkTask, private origins::RemovalTargets {
   bool was_written(const std::string& table) const {
     for (const auto& [partition, topics] : task_.marks)
       for (const auto& [id, marks] : topics)
-        if (marks.tables.contains(table)) return true;
+        if (marks.tables.contains(table) && !marks.tables.at(table).is_former) return true;
     return false;
   }
 

@@ -87,6 +87,12 @@ TaskResult<> TableWriter::check_marks(const StoredOffsets& offsets) {
       if (found == marks.tables.end() || found->second.property != property_key_) continue;
       const TableMark& mark = found->second;
       const TopicKey topic{partition.topic, id};
+      if (mark.is_former) {
+        if (options_.changes && mark.next > 0 && offsets.has_lost(topic, partition.index, mark.next))
+          HW_TRY(task_.removals.gaps().report_replacement(options_.name, origins::TableGaps::Remedy::repair));
+        marks.tables.erase(found);
+        continue;
+      }
       if (mark.uuid != uuid_ && options_.changes) {
         return unusable(fmt::format(
             "it was recreated, so it lacks the rows of topic {}, partition {} up to offset {}. Stop the connector. "
@@ -112,16 +118,6 @@ TaskResult<> TableWriter::check_marks(const StoredOffsets& offsets) {
     }
   }
   return {};
-}
-
-// For a table without offsets.
-TaskResult<> TableWriter::check_replaced() {
-  HW_ASSIGN(const bool was_written, task_.context.has_written(options_.name));
-  if (!was_written) return {};
-  // Another task may just have made the first commit.
-  HW_ASSIGN(const std::optional<State> state, load());
-  if (state && !state->offsets.topics.empty()) return {};
-  return task_.removals.gaps().report_replacement(options_.name, origins::TableGaps::Remedy::repair);
 }
 
 std::int64_t TableWriter::raise_mark(const TopicKey& topic, std::int32_t partition, std::int64_t next) {
@@ -177,7 +173,6 @@ TaskResult<bool> TableWriter::adopt(const State& state) {
   const TableMetadata& table = state.metadata;
   uuid_ = table.uuid;
   HW_TRY(check_marks(state.offsets));
-  if (options_.changes && state.offsets.topics.empty()) HW_TRY(check_replaced());
   add_cursors(state.offsets);
   has_newer_schema_ = files_ && table.schema.id != layout_->schema.id;
   if (files_) return true;

@@ -105,7 +105,6 @@ class TableWriter {
   TaskResult<std::optional<State>> load();
   TaskResult<StoredOffsets> offsets_of(const TableMetadata& metadata);
   TaskResult<> check_marks(const StoredOffsets& offsets);
-  TaskResult<> check_replaced();
   TaskResult<> check_unchanged(const std::optional<State>& state);
   TaskResult<bool> adopt(const State& state);
   void add_cursors(const StoredOffsets& offsets);
