@@ -423,6 +423,7 @@ TEST_CASE("another partition's time counts only behind a step that moves records
   };
   CHECK(newest_behind({.time = 10, .newest = 10}) == 10);
   CHECK(newest_behind({.time = 50, .newest = 10}) == 50);  // a filter has dropped the later records
+  CHECK(newest_behind({.dropped = 50}) == 50);             // or all of them
   CHECK(newest_behind({.time = 99, .newest = 10}) == 90);
   CHECK(newest_behind({.time = 10, .newest = 10, .mixes = true}) == 90);
 }

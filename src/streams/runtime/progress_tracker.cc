@@ -193,7 +193,7 @@ void ProgressTracker::follow_task_time(TopicNode& node, std::size_t index, const
   own.newest = std::max(own.newest, earlier_by(task.newest, disorder));
   own.highest = std::max(own.highest, task.newest);
   own.passed = std::max(own.passed, own.newest);
-  std::int64_t passed = task.retimes ? task.newest : std::max(task.newest, task.time);
+  std::int64_t passed = task.retimes ? task.newest : std::max({task.newest, task.time, task.dropped});
   if (input != nullptr && !task.retimes) {
     own.passed = std::max(own.passed, earlier_by(input->frontier.passed, disorder));
     if (index < input->passed_by_task.size()) passed = std::max(passed, input->passed_by_task[index]);

@@ -71,6 +71,7 @@ std::string Statement::encode() const {
       task.has_outliers ? "j" : "", task.time, task.held == max_time ? -1 : std::max<std::int64_t>(task.held, 0),
       task.newest, task.disorder, waiting.end, waiting.time, list_text(route.outputs), list_text(route.writers));
   for (const auto& [index, value] : cursors) fmt::format_to(std::back_inserter(text), "{}:{},", index, value);
+  if (task.dropped >= 0) fmt::format_to(std::back_inserter(text), ";{}", task.dropped);
   return text;
 }
 
@@ -95,6 +96,7 @@ std::optional<Statement> Statement::decode(std::string_view text) {
   if (!take_number(text, ';', read.task.disorder) || !take_number(text, ';', read.waiting.end) ||
       !take_number(text, ';', read.waiting.time, std::int64_t{-1}) || !take_lists(text, read))
     return std::nullopt;
+  if (!text.empty() && !take_number(text, ';', read.task.dropped)) return std::nullopt;
   return read;
 }
 

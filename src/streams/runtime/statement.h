@@ -39,6 +39,7 @@ struct TaskTime {
   bool regresses = false;        // it has written a result with a timestamp before `newest`
   bool writes_stream = false;    // as Subtopology::has_stream_sink
   bool has_outliers = false;     // it has processed a record without advancing to its time, which was in the past
+  std::int64_t dropped = -1;     // until its first result, in place of `time`, which would be a bound for the results
 
   bool operator==(const TaskTime&) const = default;
 };

@@ -46,6 +46,7 @@ const TaskTime& TaskOutput::state_time() {
   time_.has_outliers = time_.has_outliers || task_->has_passed_outlier();
   // Only a result shows whether the task changes timestamps.
   if (reached >= 0 && time_.newest >= 0) time_.time = std::min(reached, now);
+  time_.dropped = time_.newest >= 0 ? -1 : std::max(time_.dropped, std::min(reached, now));
   return time_;
 }
 

@@ -9,6 +9,7 @@ import unittest
 from collections import Counter, defaultdict
 
 from tests.harness.wire.kafka_wire import Connection, produce_when_led
+from tests.harness.wire.keyed_records import murmur2
 from tests.sql.blackbox.sql_server_test import EARLIEST, eventually
 from tests.sql.blackbox.sql_topics import TopicsTest
 
@@ -131,6 +132,24 @@ class EventTime(TopicsTest):
             self.assertEqual(self.rows(f"{select} LIMIT 1;", properties=idle), [[7, 2]])
         query = self.create(f"CREATE TABLE questions AS {select};", idle)
         self.assertEqual(self.rows("SELECT shop, n FROM questions EMIT CHANGES LIMIT 1;"), [[7, 2]])
+        self.assertEqual(self.explain(query)["lateRecords"], 0)
+
+    def test_behind_a_filter_a_window_closes_on_the_time_of_its_own_source_partition(self):
+        self.start()
+        own, other = (next(key for key in "abcdefgh" if murmur2(key.encode()) % 2 == index) for index in range(2))
+
+        def insert(stream, *rows):
+            self.ksql("".join(f"INSERT INTO {stream} (ROWTIME, k, n) VALUES ({START + hour * HOUR}, '{key}', {n});" for key, hour, n in rows))
+        for name in ("orders", "payments"):
+            self.ksql(f"CREATE STREAM {name} (k STRING KEY, n INT) WITH (KAFKA_TOPIC='{name}', VALUE_FORMAT='JSON', PARTITIONS=2);")
+        insert("orders", (own, 1, 1), (other, 1, 2))
+        insert("payments", (own, 1, 0), (other, 2, 5), (other, 9, 6))
+        self.create("CREATE STREAM paid AS SELECT * FROM payments WHERE n > 0;", EARLIEST)
+        query = self.create("CREATE STREAM matched AS SELECT o.k, o.n AS o, p.n AS p FROM orders o"
+                            " LEFT JOIN paid p WITHIN 3 HOURS GRACE PERIOD 0 SECONDS ON o.k = p.k;", EARLIEST)
+        self.assert_rows("SELECT o, p FROM matched;", [[2, 5]])
+        insert("payments", (own, 8, 0))  # the filter has had no result in this partition
+        self.assert_rows("SELECT o, p FROM matched;", [[2, 5], [1, None]])
         self.assertEqual(self.explain(query)["lateRecords"], 0)
 
     def test_a_refused_result_is_skipped_or_named_and_its_neighbours_are_written_once(self):
