@@ -362,6 +362,21 @@ class DamagedBackups(RestoreTest):
         self.assertEqual(list(shown(self.log(3))), records(range(14)))
         self.assertEqual(list(Path(self.data).glob("orders-3/highwater-end-*")), [])
 
+    def test_an_empty_log_that_gets_a_damaged_last_batch_gives_no_offset_out_again(self) -> None:
+        self.assertEqual(self.node.stop(), 0)
+        shutil.rmtree(self.data)
+        self.assertEqual(run("restore", "-c", self.node.config, self.backup).returncode, 0)
+        for path in Path(self.data, "orders-3").glob("0*"):
+            path.unlink()
+        Path(self.data, "orders-3", f"{0:020}.log").touch()
+        fill = ("accept-loss", "-c", self.node.config, "orders-3", "--backup", self.backup)
+        self.assertNotIn("are lost", run(*fill, "--dry-run").stdout)
+        self.segments[2].write_bytes(self.segments[2].read_bytes()[:-4] + b"bad!")
+        self.assertIn("offsets 16 to 16 are lost", run(*fill).stdout)
+        self.node.start()
+        until(PATIENCE, "the skipped offset", lambda: self.log(3).offset(LATEST) == 17)
+        self.assertEqual(list(shown(self.log(3))), records(range(16)))
+
 
 class WithAcls(RestoreTest):
     def settings(self) -> dict[str, object]:

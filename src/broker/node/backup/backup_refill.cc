@@ -96,7 +96,8 @@ class BackupRefill final : public LogRefill {
   }
 
   Offset lost_end() const override {
-    Offset end = 0;
+    // A whole folder is copied with its damage.
+    Offset end = whole_.has_value() ? sources_[*whole_].found.noted_end : 0;
     for (const Source& source : sources_)
       if (source.found.copy.extents.back().end < source.found.noted_end) end = std::max(end, source.found.noted_end);
     return end;
