@@ -11,8 +11,8 @@ import socket
 import ssl
 import subprocess
 import tempfile
-import time
 import unittest
+from datetime import datetime
 from contextlib import closing
 from pathlib import Path
 
@@ -295,16 +295,19 @@ class Reload(TlsTest):
             self.connect(self.foreign.context(self.keystore)).api_versions()
 
     def test_a_dynamic_change_does_not_wait_for_the_next_check_of_the_files(self):
-        def changes_twice_within_one_interval():
-            begun = time.monotonic()
-            for store, serial in stores:
-                self.assertEqual(self.alter("keystore.location", store), (0, None))
-                until(PATIENCE, "the new certificate", lambda serial=serial: self.serial() == serial)
-            return time.monotonic() - begun < 0.5
+        def reloads():
+            return [datetime.fromisoformat(stamp) for stamp in re.findall(r"\[([^\]]+)\] INFO .*Listener SSL reloaded", self.node.output)]
+
+        def follows_the_last_reload_within_one_interval():
+            count = len(reloads())
+            change = ("listener.name.ssl.ssl.keystore.location", SET, stores[count % 2])
+            self.assertEqual(incremental_alter(connection, [(BROKER, "1", [change])])[0][2:], (0, None))
+            until(PATIENCE, "a reload", lambda: len(reloads()) > count)
+            return count > 0 and (reloads()[count] - reloads()[count - 1]).total_seconds() < 0.49
 
         self.start()
-        stores = [(self.ca.issue("/CN=node"), self.ca.issued) for _ in range(2)]
-        until(PATIENCE, "two changes between two checks", changes_twice_within_one_interval)
+        connection, stores = self.connect(), [self.ca.issue("/CN=node") for _ in range(2)]
+        until(PATIENCE, "two reloads that are closer than two checks, which are 500 ms apart", follows_the_last_reload_within_one_interval)
 
     def test_a_lost_dynamic_key_store_falls_back_to_the_file_but_trust_does_not(self):
         self.start()

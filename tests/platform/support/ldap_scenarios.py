@@ -51,9 +51,10 @@ def served_beside_waiting_users(company, service, path, users, scram_user):
         for connection in waiting:
             connection.request("GET", "/healthz")  # so that later bytes on the socket are the response, not a session ticket
             connection.getresponse().read()
-        for connection, name in zip(waiting, users, strict=True):
+        for count, (connection, name) in enumerate(zip(waiting, users, strict=True), 1):
             connection.request("GET", path, headers={"Authorization": basic((name, "secret"))})
-        wait_until_idle(service)
+            if count % 10 == 0 or count == len(users):  # the broker closes a TLS handshake that waits 10 s behind others
+                wait_until_idle(service)
         begun = time.monotonic()
         response = service.as_user(scram_user).get(path)
         seconds, poll = time.monotonic() - begun, select.poll()
