@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstdlib>
 #include <set>
+#include <tuple>
 #include <utility>
 
 #include "cli/service_client/confirmation.h"
@@ -189,12 +190,24 @@ Result<Json> await_start(const Invocation& call, const Mirror& mirror, const Pro
   return std::move(view->report);
 }
 
+// A task that has just started does not show yet whether its mirror has ended.
+Json settled_report(const Mirror& mirror) {
+  constexpr Duration start_time_max = Duration::from_seconds(15);
+  MirrorView view = mirror.view().value_or(MirrorView());
+  const std::string& wanted = mirror.config()["mirror.state"].text();
+  const bool is_starting = view.state == "starting" || view.state == "unassigned" || view.state == "checking";
+  if (!is_starting || (wanted != "promote" && wanted != "failover")) return std::move(view.report);
+  auto settled =
+      mirror.wait_for(start_time_max, [](const Json& report) { return report["state"].text() != "checking"; });
+  return std::move(settled).value_or(std::nullopt).value_or(std::move(view)).report;
+}
+
 Result<int> start(const Invocation& call, Properties config) {
   Mirror mirror(call.worker, call.name);
   const Result<Mirror> existing = Mirror::open(call.worker, call.name);
   if (existing && !call.arguments.has("--replace"))
     return failure(fmt::format("Mirror '{}' already exists. Use --replace to change it.", call.name));
-  const Json earlier = existing ? existing->view().value_or(MirrorView()).report : Json();
+  const Json earlier = existing ? settled_report(*existing) : Json();
   if (earlier["state"].text() == "promoted" && call.arguments.command() == "create")
     HW_TRY(services::confirm(call.arguments,
                              "The mirror is promoted. It will go on, and make its topics read-only again."));
@@ -216,6 +229,8 @@ Result<int> start(const Invocation& call, Properties config) {
     const Result<void> undone = existing ? mirror.replace(properties_of(existing->config())) : mirror.remove();
     if (!undone)
       return failure(fmt::format("{}\nThe change could not be undone: {}", report.error().text, undone.error().text));
+    // The next command would otherwise see the refused configuration's task, or none.
+    if (has_ended(earlier)) std::ignore = mirror.wait(call.arguments, has_ended);
     return failure(
         fmt::format("{}\nMirror '{}' was not {}.", report.error().text, call.name, existing ? "changed" : "created"));
   }

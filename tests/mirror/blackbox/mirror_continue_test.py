@@ -104,6 +104,7 @@ class TwoSites(unittest.TestCase):
         self.b.succeed(91, 0, {"GroupId": "drill-share", "Topics": [{"TopicName": "drill", "Partitions": [{"StartOffset": 6}]}]})
         self.a.write("drill", "e")
         self.assertRegex(self.create("drill", "--replace", status=1), r"(?s)offsets 4 to 5 of drill-0.*--set-aside.*was not changed")
+        self.assertEqual(self.b.worker.get(path_of("drill") + "/report").json()["state"], "failed_over")
         self.b.write("drill", "still writable")
         self.assertIn("drill-0: offsets 4 to 6 are set aside", self.create("drill", "--replace", "--set-aside"))
         self.wait_until_equal("drill")
