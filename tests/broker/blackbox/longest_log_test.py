@@ -65,7 +65,8 @@ class LongestLogTest(DocTest):
         self.cluster.start(present)
         until(PATIENCE, "leaders", lambda: [sorted(one.in_sync) for one in placements_of(self.cluster, "orders")] == [present] * 3
               and "Elected broker" in self.output())
-        self.assertRegex(self.output(), f"Elected broker . for orders-.* without brokers {absent}: .* has all committed records")
+        # The absent node is not named if it was fenced before the others registered.
+        self.assertRegex(self.output(), f"Elected broker . for orders-[\\w ]+?( without brokers {absent})?: .* has all committed records")
         self.assertEqual([self.logs_on(self.nodes[number]) for number in present], [written, written])
         self.shell(f"echo later | highwater produce orders --partition 2 -b {self.nodes[present[0]].bootstrap}")
         self.nodes[absent].start()

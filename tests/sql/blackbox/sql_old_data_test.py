@@ -7,6 +7,7 @@ import zlib
 
 from tests.harness.paths import BINARY
 from tests.harness.services import Platform
+from tests.harness.storage import tiering
 from tests.harness.wire.keyed_records import murmur2
 from tests.sql.blackbox.sql_results import ResultsTest, table
 from tests.sql.blackbox.sql_server_test import BROKER, EARLIEST, eventually, stream
@@ -37,7 +38,8 @@ class OldData(ResultsTest):
         kept = self.create("CREATE STREAM kept AS SELECT * FROM aged; CREATE STREAM kept_too AS SELECT * FROM kept;", EARLIEST)
         eventually("the copy of the copy", lambda: self.has_committed(kept, 100))
         brief = self.create("CREATE STREAM brief WITH (RETENTION_MS=86400000) AS SELECT * FROM aged;", EARLIEST)
-        eventually("a retention check", lambda: self.has_committed(brief, 100) and not self.platform.tool("consume", "BRIEF", "--end"))
+        log = tiering.Partition(self.platform.node.port, "BRIEF")
+        eventually("a retention check", lambda: self.has_committed(brief, 100) and log.offset(tiering.EARLIEST) >= 100)
         for name in ("kept", "kept_too"):
             self.assertEqual(len(self.rows(f"SELECT t FROM {name};")), 100)
             self.assertEqual(self.retention(name.upper()), 36 * DAY + 23 * HOUR)
