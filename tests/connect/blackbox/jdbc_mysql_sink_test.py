@@ -172,6 +172,10 @@ class Sink(JdbcTest):
         server.stop()
         server.options += [f"--ssl-cert={identity}", f"--ssl-key={identity}", f"--ssl-ca={trusted}"]
         server.start()
+        if server.flavor == "mysql":  # it has TLS by default, and refuses a client's certificate from another authority
+            for name, path in (("ca", trusted), ("cert", identity), ("key", identity)):
+                self.database.sql(f"SET GLOBAL ssl_{name} = '{shutil.copy(path, self.database.folder)}'")
+            self.database.sql("ALTER INSTANCE RELOAD TLS")
         self.database.sql("SET GLOBAL read_only = 1")
         self.addCleanup(self.database.sql, "SET GLOBAL read_only = 0")
         tls = f"/shop?clientCertificateKeyStoreUrl=file:{authority.issue('/CN=client')}"
