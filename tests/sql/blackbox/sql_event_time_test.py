@@ -140,16 +140,16 @@ class EventTime(TopicsTest):
 
         def insert(stream, *rows):
             self.ksql("".join(f"INSERT INTO {stream} (ROWTIME, k, n) VALUES ({START + hour * HOUR}, '{key}', {n});" for key, hour, n in rows))
-        for name in ("orders", "payments"):
+        for name in ("bills", "payments"):
             self.ksql(f"CREATE STREAM {name} (k STRING KEY, n INT) WITH (KAFKA_TOPIC='{name}', VALUE_FORMAT='JSON', PARTITIONS=2);")
-        insert("orders", (own, 1, 1), (other, 1, 2))
+        insert("bills", (own, 1, 1), (other, 1, 2))
         insert("payments", (own, 1, 0), (other, 2, 5), (other, 9, 6))
         self.create("CREATE STREAM paid AS SELECT * FROM payments WHERE n > 0;", EARLIEST)
-        query = self.create("CREATE STREAM matched AS SELECT o.k, o.n AS o, p.n AS p FROM orders o"
+        query = self.create("CREATE STREAM settled AS SELECT o.k, o.n AS o, p.n AS p FROM bills o"
                             " LEFT JOIN paid p WITHIN 3 HOURS GRACE PERIOD 0 SECONDS ON o.k = p.k;", EARLIEST)
-        self.assert_rows("SELECT o, p FROM matched;", [[2, 5]])
+        self.assert_rows("SELECT o, p FROM settled;", [[2, 5]])
         insert("payments", (own, 8, 0))  # the filter has had no result in this partition
-        self.assert_rows("SELECT o, p FROM matched;", [[2, 5], [1, None]])
+        self.assert_rows("SELECT o, p FROM settled;", [[2, 5], [1, None]])
         self.assertEqual(self.explain(query)["lateRecords"], 0)
 
     def test_a_refused_result_is_skipped_or_named_and_its_neighbours_are_written_once(self):
