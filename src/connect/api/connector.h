@@ -55,10 +55,12 @@ class TaskContext {
 
 // -- Sinks --
 
-// What a task knew of its target when a partition's offset was committed. A user's change of that offset removes it.
+// What a task knew of its target when a partition's offset was committed. A user's change of that offset ends the mark.
+// A sink that keeps a copy gets the ended mark until it stores another one, to tell what its tables lack.
 struct SinkMark {
   std::string topic_id;
-  std::string text;  // empty if there is none
+  std::string text;                                         // empty if there is none
+  std::optional<std::int64_t> continues_at = std::nullopt;  // only of an ended mark
 };
 
 class SinkContext : public virtual TaskContext {

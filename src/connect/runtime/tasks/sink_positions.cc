@@ -10,7 +10,6 @@
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/http/message.h"
-#include "connect/api/former_mark.h"
 #include "connect/api/table_sink.h"
 #include "connect/runtime/tasks/task_runner.h"
 
@@ -384,7 +383,7 @@ TaskResult<SinkMark> SinkPositions::mark(kafka::Consumer& consumer, const kafka:
   const Entry entry = last_entry(partition);
   if (entry.former_mark.empty() || !keeps_copy(offset_use())) return SinkMark{entry.position.topic_id, entry.mark};
   HW_ASSIGN(const std::int64_t start, next_start(consumer, partition));
-  return SinkMark{entry.read.topic_id, FormerMark{start, entry.former_mark}.text()};
+  return SinkMark{entry.read.topic_id, entry.former_mark, start};
 }
 
 TaskResult<> SinkPositions::store_marks(const std::map<kafka::Partition, SinkMark>& marks) {

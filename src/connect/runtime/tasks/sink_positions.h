@@ -66,7 +66,7 @@ class SinkPositions {
     std::int32_t partition_count = 0;    // of the topic when the entry was created; 0 if unknown
     bool is_used = false;                // records of this topic may be in the target
     std::string mark;
-    std::string former_mark;  // see former_mark.h; it belongs to the topic of `read`
+    std::string former_mark;  // ended by a change of the offsets; it belongs to the topic of `read`
     std::int64_t appended = -1;
     std::string earlier;  // see api::continue_reading()
 

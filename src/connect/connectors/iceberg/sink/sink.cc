@@ -10,7 +10,6 @@
 
 #include "common/foundation/base/try.h"
 #include "connect/api/change_headers.h"
-#include "connect/api/former_mark.h"
 #include "connect/connectors/iceberg/sink/routing.h"
 #include "connect/connectors/iceberg/sink/row_remover.h"
 #include "connect/connectors/iceberg/sink/table_writer.h"
@@ -143,8 +142,7 @@ class IcebergSink final : public SinkTask, private origins::RemovalTargets {
     HW_ASSIGN(const SinkMark stored, task_.context.stored_mark(partition));
     auto& topics = task_.marks[partition];
     if (stored.text.empty()) return {};
-    const std::optional<FormerMark> former = FormerMark::parse(stored.text);
-    auto marks = former ? former_marks(*former) : Marks::parse(stored.text);
+    auto marks = stored.continues_at ? former_marks(stored.text, *stored.continues_at) : Marks::parse(stored.text);
     if (!marks)
       return fatal(
           fmt::format("Cannot read the mark of topic {}, partition {}: {}. Stop the connector and set its offsets",
@@ -156,10 +154,10 @@ class IcebergSink final : public SinkTask, private origins::RemovalTargets {
   }
 
   // A PATCH is also the remedy for a damaged mark.
-  static Result<Marks> former_marks(const FormerMark& former) {
-    Marks marks = Marks::parse(former.mark).value_or(Marks());
+  static Result<Marks> former_marks(const std::string& text, std::int64_t start) {
+    Marks marks = Marks::parse(text).value_or(Marks());
     for (auto& [name, mark] : marks.tables) {
-      mark.next = std::min(mark.next, former.start);
+      mark.next = std::min(mark.next, start);
       mark.is_former = true;
     }
     return marks;
