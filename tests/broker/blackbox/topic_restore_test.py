@@ -362,6 +362,22 @@ class DamagedBackups(RestoreTest):
         self.assertEqual(list(shown(self.log(3))), records(range(14)))
         self.assertEqual(list(Path(self.data).glob("orders-3/highwater-end-*")), [])
 
+    def test_offsets_behind_a_gap_in_the_backup_are_not_given_out_again(self) -> None:
+        self.assertEqual(self.node.stop(), 0)
+        shutil.rmtree(self.data)
+        self.assertEqual(run("restore", "-c", self.node.config, self.backup).returncode, 0)
+        for base in (6, 12):
+            for path in Path(self.data, "orders-3").glob(f"{base:020}.*"):
+                path.unlink()
+        self.segments[1].write_bytes(bytes(self.segments[1].stat().st_size))
+        fill = ("accept-loss", "-c", self.node.config, "orders-3", "--backup", self.backup)
+        for command in [(*fill, "--dry-run"), fill]:
+            with self.subTest(command=command):
+                self.assertRegex(run(*command).stdout, "(?s)offsets 12 to 16 stay in the backup.*offsets 6 to 16 are lost")
+        self.node.start()
+        until(PATIENCE, "the skipped offsets", lambda: self.log(3).offset(LATEST) == 17)
+        self.assertEqual(list(shown(self.log(3))), records(range(6)))
+
     def test_an_empty_log_that_gets_a_damaged_last_batch_gives_no_offset_out_again(self) -> None:
         self.assertEqual(self.node.stop(), 0)
         shutil.rmtree(self.data)

@@ -6,6 +6,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -80,6 +81,7 @@ class BackupRefill final : public LogRefill {
   Result<std::vector<restore::Extent>> plan(const Log& log) override {
     folder_ = engine::join_path(log.root, log.name);
     HW_TRY(find_sources(log));
+    history_end_ = 0;
     for (bool is_sound = false; !is_sound;) {
       HW_TRY(plan_once(log));
       is_sound =
@@ -97,7 +99,7 @@ class BackupRefill final : public LogRefill {
 
   Offset lost_end() const override {
     // A whole folder is copied with its damage.
-    Offset end = whole_.has_value() ? sources_[*whole_].found.noted_end : 0;
+    Offset end = std::max(history_end_, whole_.has_value() ? sources_[*whole_].found.noted_end : 0);
     for (const Source& source : sources_)
       if (source.found.copy.extents.back().end < source.found.noted_end) end = std::max(end, source.found.noted_end);
     return end;
@@ -141,6 +143,8 @@ class BackupRefill final : public LogRefill {
           fmt::format("{}: a backup has the records of a later leader than this replica's. Remove the "
                       "folder, start the broker once, and repeat the command",
                       log.name));
+    for (const restore::Piece& piece : planned->pieces)
+      if (piece.copy != 0) history_end_ = std::max(history_end_, piece.end);
     const auto is_empty = [](const restore::Extent& extent) { return extent.begin >= extent.end; };
     if (!std::ranges::all_of(log.copy.extents, is_empty) || !log.found.lost.empty()) {
       plan_patches(log, planned->pieces);
@@ -197,11 +201,14 @@ class BackupRefill final : public LogRefill {
       Patch patch{std::move(range)};
       const Offset past = patch.range.past;
       Offset at = patch.range.first;
+      std::vector<restore::Piece> behind_gap;
       for (const restore::Piece& piece : pieces) {
-        if (piece.copy == 0 || piece.begin != at || (past != no_offset && piece.end > past)) continue;
-        patch.pieces.push_back(piece);
-        at = piece.end;
+        if (piece.copy == 0 || piece.begin < at || (past != no_offset && piece.end > past)) continue;
+        (piece.begin == at ? patch.pieces : behind_gap).push_back(piece);
+        if (piece.begin == at) at = piece.end;
       }
+      if (!behind_gap.empty())
+        remark_unused(behind_gap.front().begin, behind_gap.back().end, "no backup has the offsets before them");
       if (patch.pieces.empty()) continue;
       // A later compaction may have removed the tombstones and abort markers of the backup's records.
       const char* obstacle = log.is_compacted && past != no_offset ? "the log was compacted" : nullptr;
@@ -209,11 +216,15 @@ class BackupRefill final : public LogRefill {
       if (obstacle == nullptr) {
         patches_.push_back(std::move(patch));
       } else {
-        remarks_.push_back(
-            fmt::format("offsets {} to {} stay in the backup, because {}; `highwater topic restore --to` copies them",
-                        patch.range.first, at - 1, obstacle));
+        remark_unused(patch.range.first, at, obstacle);
       }
     }
+  }
+
+  void remark_unused(Offset begin, Offset end, std::string_view cause) {
+    remarks_.push_back(
+        fmt::format("offsets {} to {} stay in the backup, because {}; `highwater topic restore --to` copies them",
+                    begin, end - 1, cause));
   }
 
   // A piece behind the end of the segment gets a file of its own, so that no segment grows beyond its limit.
@@ -302,6 +313,7 @@ class BackupRefill final : public LogRefill {
   std::vector<Source> sources_;
   std::vector<Patch> patches_;
   std::vector<std::string> remarks_;
+  Offset history_end_ = 0;            // in the backups, with the records that are damaged or cannot be put back
   std::optional<std::size_t> whole_;  // the log is empty, and gets this source's folder
 };
 

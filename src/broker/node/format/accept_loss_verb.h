@@ -35,7 +35,7 @@ class LogRefill {
   };
   // Returns the offsets that put_back() would add; they rise. Fails for a backup of another topic id.
   virtual Result<std::vector<restore::Extent>> plan(const Log& log) = 0;
-  // For the log of the last plan(): how far the backups reached that have lost their own end, or 0.
+  // For the log of the last plan(): how far the backups show it to have reached, or 0.
   virtual Offset lost_end() const = 0;
   // For the log of the last plan(). The segments have no indexes afterwards.
   virtual Result<void> put_back() = 0;
