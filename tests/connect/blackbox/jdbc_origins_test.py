@@ -157,6 +157,10 @@ class Origins(unittest.TestCase):
         position = {key: value for key, value in (position | {"read_topic_id": position["topic_id"]} | members).items() if value is not None}
         produce(self.lab.bootstrap, "origins-offset", [f"{last['key']}|{json.dumps(position)}"], "-K|", f"-p{last['partition']}")
 
+    def remove_position(self, name: str) -> None:
+        last = self.stored_positions(name)[-1]
+        produce(self.lab.bootstrap, "origins-offset", [f"{last['key']}|"], "-K|", "-Z", f"-p{last['partition']}")
+
     def move_group(self, name: str, offset: int, metadata: str = "") -> None:
         with contextlib.closing(Speaker(int(self.lab.bootstrap.rpartition(":")[2]))) as speaker:
             commit(speaker, f"connect-{name}", {self.sinks[name][0]: {0: offset}}, metadata)
@@ -324,6 +328,26 @@ class Origins(unittest.TestCase):
             self.move_group(name, 3, "highwater.read=2")
         self.resume_sinks()
         self.expect_gap("has not read all changes")
+
+    def expect_gap_after_a_failover(self, table: str, *offsets: int) -> None:
+        """A mirror copies no position, and raises the group's offset to the start of the copy."""
+        self.copy_two_rows(table)
+        self.stop_sinks()
+        self.update_both_rows(table, removed_below=3)
+        for name in self.sinks:
+            self.remove_position(name)
+            self.move_group(name, 3, "highwater.read=2")
+        self.resume_sinks(*offsets)
+        self.expect_gap("has not read all changes")
+
+    def test_a_sink_without_a_position_has_a_gap_if_it_begins_beyond_its_own_commit(self) -> None:
+        self.expect_gap_after_a_failover("raised")
+
+    def test_a_sink_without_a_position_has_a_gap_if_an_offset_beyond_its_own_commit_is_set(self) -> None:
+        self.expect_gap_after_a_failover("raised_again", 3)
+
+    def test_a_sink_without_a_position_has_no_gap_if_it_begins_at_its_own_commit(self) -> None:
+        self.expect_no_gap_after("failed_over", self.remove_position)
 
     def test_a_removed_offset_leaves_no_position_that_the_first_release_would_continue_at(self) -> None:
         def change(name: str) -> None:

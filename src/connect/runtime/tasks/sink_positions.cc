@@ -80,6 +80,7 @@ void SinkPositions::on_assigned(const kafka::Partitions& added) {
   for (const kafka::Partition& partition : added) entries_.erase(partition);
   if (added.empty()) return;
   is_loaded_ = false;
+  group_offsets_.reset();
   tables_.on_assigned();
   if (compares_starts()) uncompared_.insert(added.begin(), added.end());
 }
@@ -275,18 +276,28 @@ TaskResult<std::int64_t> SinkPositions::compare_start(kafka::Consumer& consumer,
   }
   const bool is_other_topic = read.offset > 0 && !read.topic_id.empty() && read.topic_id != position.topic_id;
   // Release 1.0.0 has no tags, so its position may lag behind the group for any reason.
-  const bool is_known = last.read.offset >= 0 && keeps_copy(offset_use());
-  if (is_known && start > read.offset) {
-    // The entry lags after a crash, a late write of a former task, or the sink's time on a mirror's other cluster.
-    HW_ASSIGN(kafka::Admin admin, open_task_admin(config_.consumer, runtime, Milliseconds(10'000)));
-    const auto group = admin.group_offsets_with_metadata(config_.group());
-    if (!group) return kafka_error("Reading the group's offsets", group.error());
-    read.offset = std::max(read.offset, tagged_offset(*group, partition));
+  bool is_known = last.read.offset >= 0;
+  if (keeps_copy(offset_use()) && start > std::max<std::int64_t>(read.offset, 0)) {
+    // The entry lags after a crash or a late write of a former task. On a mirror's other cluster it may be missing.
+    HW_ASSIGN(const std::int64_t tag, fetch_tag(partition, runtime));
+    is_known = is_known || tag >= 0;
+    read.offset = std::max(read.offset, tag);
   }
   if (is_known && (start > read.offset || is_other_topic)) HW_TRY(report_unread(partition));
   // All its rows come again, so a table that is new from now on lacks none.
   if (start == 0 && !is_other_topic) HW_TRY(stored(tables_.forget(partition)));
   return start;
+}
+
+// One request serves all partitions that the task has not committed since it got them.
+TaskResult<std::int64_t> SinkPositions::fetch_tag(const kafka::Partition& partition, const kafka::Runtime& runtime) {
+  if (!group_offsets_ || !uncompared_.contains(partition)) {
+    HW_ASSIGN(kafka::Admin admin, open_task_admin(config_.consumer, runtime, Milliseconds(10'000)));
+    auto group = admin.group_offsets_with_metadata(config_.group());
+    if (!group) return kafka_error("Reading the group's offsets", group.error());
+    group_offsets_ = std::move(*group);
+  }
+  return tagged_offset(*group_offsets_, partition);
 }
 
 TaskResult<> SinkPositions::note_table(const kafka::Partition& partition, const std::string& table) {
@@ -513,9 +524,9 @@ Result<void> SinkPositions::overwrite(const kafka::Offsets& altered, const kafka
   const auto moved = [&](const kafka::Partition& partition, std::int64_t offset) {
     const Entry last = last_entry(partition);
     Entry entry{.position = {.offset = offset}, .read = last.reached()};
-    const bool trusts_group = last.read.offset < 0 && committed.contains(partition);
-    entry.read.offset = std::max(entry.read.offset,
-                                 trusts_group ? committed.at(partition).offset : tagged_offset(committed, partition));
+    const std::int64_t tag = tagged_offset(committed, partition);
+    const bool trusts_group = last.read.offset < 0 && tag < 0 && committed.contains(partition);
+    entry.read.offset = std::max(entry.read.offset, trusts_group ? committed.at(partition).offset : tag);
     if (keeps_copy(offset_use())) entry.former_mark = last.mark.empty() ? last.former_mark : last.mark;
     return entry;
   };

@@ -96,6 +96,7 @@ class SinkPositions {
   TaskResult<std::int64_t> next_start(kafka::Consumer& consumer, const kafka::Partition& partition);
   TaskResult<std::int64_t> compare_start(kafka::Consumer& consumer, const kafka::Partition& partition,
                                          const kafka::Position& position, const kafka::Runtime& runtime);
+  TaskResult<std::int64_t> fetch_tag(const kafka::Partition& partition, const kafka::Runtime& runtime);
   TaskResult<> report_unread(const kafka::Partition& partition);
   TaskResult<> tolerate_gap(const kafka::Partition& partition, std::string_view cause,
                             std::optional<std::int64_t> next_offset);
@@ -110,7 +111,8 @@ class SinkPositions {
   std::string name_;  // in the store, in place of a source connector's
   Entries entries_;   // current for the verified partitions of this task
   bool is_loaded_ = false;
-  kafka::Partitions uncompared_;  // since they were assigned
+  kafka::Partitions uncompared_;                          // since they were assigned
+  std::optional<kafka::CommittedOffsets> group_offsets_;  // read since the last assignment
   WrittenTables tables_{store_, config_};
   std::map<std::string, std::pair<std::string, api::Lineage>> lineages_;  // by topic, with its id
 };
