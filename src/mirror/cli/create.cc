@@ -234,6 +234,10 @@ Result<int> start(const Invocation& call, Properties config) {
     return failure(
         fmt::format("{}\nMirror '{}' was not {}.", report.error().text, call.name, existing ? "changed" : "created"));
   }
+  // A stopped, failed or slow task could not show it before, so the user has not been asked about a restart.
+  if (has_ended(*report) && (earlier.is_null() || earlier["state"].text() == "checking"))
+    return failure(
+        fmt::format("Mirror '{}' has ended, and copies nothing. Repeat the command to restart it.", call.name));
   std::size_t accepted = 0;
   std::string refusals;
   for (const Json& topic : (*report)["topics"].items()) {

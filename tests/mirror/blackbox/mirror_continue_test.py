@@ -113,6 +113,18 @@ class TwoSites(unittest.TestCase):
         self.assertEqual(list(fields(self.b.succeed(90, 0, {"Groups": [{"GroupId": "drill-share", "Topics": None}]}), "StartOffset")), [4])
         self.b.wait_for_offsets("drill-both", {0: 1})
 
+    def test_a_replace_does_not_pass_for_a_restart_if_the_stopped_mirror_had_ended(self) -> None:
+        self.a.create("halted")
+        self.a.write("halted", "a")
+        self.start("halted")
+        self.fail_over("halted")
+        self.b.worker.put(path_of("halted", "stop"))
+        until(PATIENCE, "the end of the task", lambda: not self.b.worker.get(path_of("halted", "status")).json()["tasks"])
+        self.a.write("halted", "b")
+        self.assertIn("has ended, and copies nothing", self.create("halted", "--replace", status=1))
+        self.assertIn("Restarted mirror", self.create("halted", "--replace"))
+        self.wait_until_equal("halted")
+
     def test_a_drill_may_purge_a_repartition_topic_and_compact_a_changelog(self) -> None:
         purged, table = "app-by-key-repartition", "app-counts-changelog"
 
