@@ -19,9 +19,7 @@
 #include "common/foundation/base/system_files.h"
 #include "common/foundation/base/utf8.h"
 
-// With these, the header shows the type of the TLS state.
-#define HAVE_TLS
-using uchar = unsigned char;
+using uchar = unsigned char;  // for the next header
 #include <ma_pvio.h>
 
 // Exported by the library, but missing from its installed headers.
@@ -29,6 +27,13 @@ extern "C" int ma_pvio_register_callback(my_bool add, void (*callback)(int, MYSQ
 
 namespace highwater::connect::mysql {
 namespace {
+
+// The first members of MARIADB_TLS. Since Connector/C 3.4, its header includes one that is not installed.
+struct TlsState {
+  void* data;
+  MARIADB_PVIO* pvio;
+  SSL* ssl;
+};
 
 constexpr Milliseconds cancel_interval{100};
 constexpr Milliseconds longest_probe{10'000};
@@ -175,6 +180,8 @@ void Connection::Session::set_options() {
   const std::size_t max_packet = PacketBuffer::max_message_bytes;
   mysql_optionsv(handle, MYSQL_OPT_PROTOCOL, &protocol);
   mysql_optionsv(handle, MYSQL_OPT_LOCAL_INFILE, &no);
+  const my_bool unverified = 0;  // Connector/C 3.4 verifies by default, and therefore requires TLS
+  mysql_optionsv(handle, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &unverified);
   mysql_optionsv(handle, MYSQL_OPT_CONNECT_TIMEOUT, &resolver_seconds);
   mysql_optionsv(handle, MYSQL_OPT_MAX_ALLOWED_PACKET, &max_packet);
   mysql_optionsv(handle, MYSQL_SET_CHARSET_NAME, "utf8mb4");
@@ -284,7 +291,7 @@ TaskResult<std::size_t> Connection::Session::receive(std::span<char> space) {
   if (uses_tls) {
     static const bool is_openssl = is_built_with_openssl();
     if (!is_openssl) return fatal("MySQL: reading the binlog over TLS needs a libmariadb that is built with OpenSSL");
-    auto* const tls = static_cast<SSL*>(handle->net.pvio->ctls->ssl);
+    SSL* const tls = static_cast<TlsState*>(handle->net.pvio->ctls)->ssl;
     std::size_t size = 0;
     ERR_clear_error();
     if (SSL_read_ex(tls, space.data(), space.size(), &size) == 1) return size;
