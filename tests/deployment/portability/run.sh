@@ -105,10 +105,11 @@ test_arm64() {
   build_product
   tests/deployment/portability/arm64_sysroot.sh build/arm64-sysroot
   local modules=(common/foundation/{base,crypto,compress,json,wire} common/protocol/records serde/data serde/avro)
-  build_support/build.sh arm64 highwater highwater-services common_test serde_test
-  local module
+  build_support/build.sh arm64 highwater highwater-services common_test common_protocol_test serde_test
+  local module group
   for module in "${modules[@]}"; do
-    qemu-aarch64-static -L build/arm64-sysroot "build/arm64/bin/${module%%/*}_test" "--module=$module" --minimal
+    if [[ $module == common/protocol/* ]]; then group=common_protocol; else group=${module%%/*}; fi
+    qemu-aarch64-static -L build/arm64-sysroot "build/arm64/bin/${group}_test" "--module=$module" --minimal
   done
   HIGHWATER=$tree/bin/highwater python3 -B -m tests.deployment.portability.emulated_test
 }
