@@ -9,8 +9,10 @@ function(highwater_shared_library name exports)
   set(target highwater_${name})
   cmake_path(ABSOLUTE_PATH exports)
   add_library(${target} SHARED ${exports})
+  # A minor release may change the layout of the public types, so a program must not load another one's library.
   set_target_properties(${target} PROPERTIES LINKER_LANGUAGE CXX LINK_DEPENDS ${exports} EXPORT_NAME ${name}
-    VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR} LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/lib)
+    VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR}
+    LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/lib)
   if(HIGHWATER_SANITIZE)
     set_target_properties(${target} PROPERTIES EXCLUDE_FROM_ALL TRUE)  # the sanitizer's runtime is linked into the program
   endif()

@@ -33,7 +33,7 @@ target_link_libraries(highwater_client PRIVATE $<LINK_LIBRARY:WHOLE_ARCHIVE,clie
 target_compile_features(highwater_client INTERFACE cxx_std_23)
 target_include_directories(highwater_client INTERFACE
   $<BUILD_INTERFACE:${CMAKE_SOURCE_DIR}/include> $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
-write_basic_package_version_file(${CMAKE_BINARY_DIR}/HighwaterConfigVersion.cmake COMPATIBILITY SameMinorVersion)
+write_basic_package_version_file(${CMAKE_BINARY_DIR}/HighwaterConfigVersion.cmake COMPATIBILITY SameMajorVersion)
 install(TARGETS highwater_client EXPORT Highwater COMPONENT client
   LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT client NAMELINK_COMPONENT client)
 install(DIRECTORY ${CMAKE_SOURCE_DIR}/include/highwater DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT client)
