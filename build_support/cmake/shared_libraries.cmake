@@ -16,5 +16,6 @@ function(highwater_shared_library name exports)
   if(HIGHWATER_SANITIZE)
     set_target_properties(${target} PROPERTIES EXCLUDE_FROM_ALL TRUE)  # the sanitizer's runtime is linked into the program
   endif()
-  target_link_options(${target} PRIVATE -Wl,--version-script=${exports} -Wl,--no-undefined -Wl,--gc-sections)
+  # The objects are those of the programs, and so compiled without -fPIC: they need their own symbols bound locally.
+  target_link_options(${target} PRIVATE -Wl,-Bsymbolic -Wl,--version-script=${exports} -Wl,--no-undefined -Wl,--gc-sections)
 endfunction()

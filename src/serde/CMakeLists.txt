@@ -25,6 +25,5 @@ set_property(TARGET serde_parquet APPEND PROPERTY COMPILE_DEFINITIONS HIGHWATER_
 highwater_shared_library(serde exports.map)
 target_link_libraries(highwater_serde INTERFACE highwater_client PRIVATE serde_registry)
 set_property(TARGET highwater_serde PROPERTY LINK_LIBRARY_OVERRIDE "WHOLE_ARCHIVE,serde_registry,serde_plain,serde_data")
-target_link_options(highwater_serde PRIVATE -Wl,-Bsymbolic)
 install(TARGETS highwater_serde EXPORT HighwaterSerde LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT serde)
 install(EXPORT HighwaterSerde NAMESPACE Highwater:: DESTINATION ${highwater_package_folder} COMPONENT serde)
