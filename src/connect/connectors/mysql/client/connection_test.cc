@@ -198,6 +198,13 @@ TEST_SUITE("server" * doctest::skip(variable("PORT").empty())) {
     check_error(Connection::open(settings, context), is_fatal, "Access denied");
   }
 
+  TEST_CASE("a server without TLS gets no password in clear text where TLS is only preferred") {
+    const TestContext context;
+    Settings settings = settings_of(TlsMode::preferred, "ASKING_PORT");
+    settings.connect_timeout = Milliseconds(200);
+    check_error(Connection::open(settings, context), is_retriable, "does not respond");
+  }
+
   TEST_CASE("a server without TLS is refused, and one that stalls its handshake is given up") {
     const TestContext context;
     for (const TlsMode mode : {TlsMode::required, TlsMode::verify_ca, TlsMode::verify_identity})

@@ -8,6 +8,7 @@
 #include <netinet/tcp.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
+#include <openssl/x509v3.h>
 #include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -17,6 +18,7 @@
 #include <utility>
 
 #include "common/foundation/base/system_files.h"
+#include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
 
 using uchar = unsigned char;  // for the next header
@@ -116,6 +118,10 @@ std::string plugin_folder() {
   return folder.starts_with('/') && ::access(folder.c_str(), X_OK) == 0 ? folder : "";
 }
 
+std::string without_brackets(const std::string& host) {
+  return host.starts_with('[') && host.ends_with(']') ? host.substr(1, host.size() - 2) : host;
+}
+
 bool is_built_with_openssl() {
   const char* name = nullptr;
   mariadb_get_infov(nullptr, MARIADB_TLS_LIBRARY, &name);
@@ -159,8 +165,8 @@ TaskResult<> Connection::Session::log_in() {
   if (handle == nullptr) return fatal("MySQL: the client library cannot be initialized");
   set_options();
   if (settings.tls != TlsMode::disabled) set_tls_options();
-  const bool has_brackets = settings.host.starts_with('[') && settings.host.ends_with(']');
-  const std::string host = has_brackets ? settings.host.substr(1, settings.host.size() - 2) : settings.host;
+  if (settings.tls >= TlsMode::verify_ca) HW_TRY(set_verifier());
+  const std::string host = without_brackets(settings.host);
   const unsigned long flags = (settings.allows_several_statements ? CLIENT_MULTI_STATEMENTS : 0) |
                               (settings.counts_matched_rows ? CLIENT_FOUND_ROWS : 0);
   const Active active(*this);
@@ -216,6 +222,35 @@ void Connection::Session::set_tls_options() {
   mysql_optionsv(handle, MARIADB_OPT_TLS_PASSPHRASE, settings.key_password.c_str());
 }
 
+// Connector/C 3.3 checks the authority during the handshake. 3.4 cannot check it without the name, and skips the name
+// of a loopback address. The library at run time may be newer than the headers.
+TaskResult<> Connection::Session::set_verifier() {
+  constexpr unsigned long version_3_4 = 30400;
+  constexpr int verification_callback = MARIADB_OPT_SERVER_PLUGINS + 2;  // MARIADB_OPT_TLS_VERIFICATION_CALLBACK
+  if (mysql_get_client_version() < version_3_4) return {};
+  if (is_built_with_openssl() &&
+      mysql_optionsv(handle, static_cast<mysql_option>(verification_callback), on_certificate) == 0)
+    return {};
+  return fatal("MySQL: this libmariadb cannot verify a TLS certificate. Install 3.4.2 or later, built with OpenSSL");
+}
+
+// After the handshake, and before the login. Returns 0 to go on.
+int Connection::Session::on_certificate(void* state, unsigned /*checks*/) {
+  const SSL* const tls = static_cast<TlsState*>(state)->ssl;
+  X509* const certificate = SSL_get0_peer_certificate(tls);
+  const std::string host = without_brackets(active_->settings.host);
+  long result = certificate != nullptr ? SSL_get_verify_result(tls) : X509_V_ERR_UNSPECIFIED;
+  if (result == X509_V_OK && active_->settings.tls == TlsMode::verify_identity &&
+      X509_check_host(certificate, host.data(), host.size(), 0, nullptr) != 1 &&
+      X509_check_ip_asc(certificate, host.c_str(), 0) != 1)
+    result = X509_V_ERR_HOSTNAME_MISMATCH;
+  if (result == X509_V_OK) return 0;
+  active_->wait_error_ =
+      fatal(fmt::format("MySQL: the TLS certificate of {} is refused: {}", host, X509_verify_cert_error_string(result)))
+          .error();
+  return 1;
+}
+
 // The first write is the request for TLS, if there is one: the server offers TLS, and the handshake follows.
 void Connection::Session::on_transfer(int is_write, MYSQL* handle, const unsigned char* /*bytes*/,
                                       std::size_t /*size*/) {
@@ -225,6 +260,8 @@ void Connection::Session::on_transfer(int is_write, MYSQL* handle, const unsigne
   session->prepare_socket();
   const my_bool no = 0;
   if (session->settings.tls != TlsMode::verify_identity) mysql_optionsv(handle, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &no);
+  // caching_sha2_password takes this option for proof of TLS, and would send the password in clear text.
+  if ((handle->server_capabilities & CLIENT_SSL) == 0) mysql_optionsv(handle, MYSQL_OPT_SSL_ENFORCE, &no);
 }
 
 void Connection::Session::prepare_socket() {
@@ -292,6 +329,9 @@ TaskResult<std::size_t> Connection::Session::receive(std::span<char> space) {
     static const bool is_openssl = is_built_with_openssl();
     if (!is_openssl) return fatal("MySQL: reading the binlog over TLS needs a libmariadb that is built with OpenSSL");
     SSL* const tls = static_cast<TlsState*>(handle->net.pvio->ctls)->ssl;
+    // Newer libraries read through a BIO of their own, which waits.
+    if (BIO_method_type(SSL_get_rbio(tls)) != BIO_TYPE_SOCKET && SSL_set_rfd(tls, socket()) != 1)
+      return retriable("MySQL: preparing the TLS connection for the binlog failed");
     std::size_t size = 0;
     ERR_clear_error();
     if (SSL_read_ex(tls, space.data(), space.size(), &size) == 1) return size;

@@ -66,9 +66,11 @@ class Connection::Session {
  private:
   static int on_wait(my_socket socket, my_bool is_read, int timeout);
   static void on_transfer(int is_write, MYSQL* handle, const unsigned char* bytes, std::size_t size);
+  static int on_certificate(void* state, unsigned checks);
 
   void set_options();
   void set_tls_options();
+  TaskResult<> set_verifier();
   void prepare_socket();
   TaskResult<> await(int socket, short events);
   bool is_server_working() const;
@@ -77,7 +79,7 @@ class Connection::Session {
   static thread_local Session* active_;
 
   const TaskContext* context_;
-  std::optional<TaskError> wait_error_;  // why a wait was given up; the library only reports a lost connection
+  std::optional<TaskError> wait_error_;  // why a callback gave up; the library only reports a lost connection
   bool is_logged_in_ = false;
   bool has_written_ = false;
   bool is_probe_ = false;  // of is_server_working(), so its own silence is final
