@@ -305,7 +305,8 @@ class TopicCopy {
         if (active.contains(group)) {
           note = fmt::format("group {} has members, so its offset {} is not set", group, offset);
         } else {
-          offsets_[group][partition.name] = {offset, restored == entry.offset ? entry.metadata : ""};
+          offsets_[group][partition.name] = {
+              offset, tiered::restored_metadata(entry.metadata, entry.offset, partition.start(), end)};
         }
         if (tiered::is_of_streams(entry.metadata)) streams_groups_.insert(group);
         tiered::note_service_group(group, entry.metadata, original_.findings.notes);

@@ -310,7 +310,8 @@ class TopicRestore {
         const Offset restored = std::clamp(entry.offset, report.start, report.end);
         // A group that has read everything must not show the unused offsets as its lag.
         const Offset offset = restored == report.end ? partition.local_start() : restored;
-        offsets_[group][report.name] = {offset, restored == entry.offset ? entry.metadata : ""};
+        offsets_[group][report.name] = {offset,
+                                        restored_metadata(entry.metadata, entry.offset, report.start, report.end)};
         note_service_group(group, entry.metadata, partitions_.front().report.notes);
         report.notes.push_back(fmt::format(
             "group {} resumes at offset {}{}", group, offset,

@@ -34,6 +34,12 @@ std::optional<std::string> lineage_after(api::Lineage::Original original, const 
 // See docs/formats/streams.md#statements.
 bool is_of_streams(std::string_view metadata) { return metadata.starts_with("hw1;"); }
 
+std::string restored_metadata(const std::string& metadata, Offset offset, Offset start, Offset end) {
+  // A sink lists a gap if it begins beyond its tag (docs/formats/connect.md). Unused offsets behind the end are none.
+  const bool is_kept = metadata.starts_with("highwater.read=") ? offset < end : offset >= start && offset <= end;
+  return is_kept ? metadata : "";
+}
+
 void note_service_group(std::string_view group, std::string_view metadata, std::vector<std::string>& notes) {
   if (!group.starts_with(api::sink_group_prefix) && !is_of_streams(metadata)) return;
   const std::string_view note = is_of_streams(metadata) ? restored_query_note : restored_sink_note;

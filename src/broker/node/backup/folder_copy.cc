@@ -64,7 +64,7 @@ class StoredFolders {
     HW_ASSIGN(log.local_start, content(files, engine::local_start_name));
     bool is_whole = true;
     if (!log.bases.empty()) {
-      HW_ASSIGN(is_whole, read_last_segment(found.segments.back(), log));
+      HW_ASSIGN(is_whole, read_last_segment(found.segments.back(), found.noted_end, log));
     }
     found.copy = copy_of(log);
     if (!is_whole) ++found.copy.known_end;  // at least one record is lost
@@ -88,7 +88,7 @@ class StoredFolders {
   }
 
   // The checkpoint may lack the epochs that began in that segment. False if the log ends early, at damage.
-  Result<bool> read_last_segment(const StoredFile& file, LogFiles& log) const {
+  Result<bool> read_last_segment(const StoredFile& file, Offset noted_end, LogFiles& log) const {
     log.end = log.bases.back();
     HW_ASSIGN(const auto source, BlockingFile::open_to_read(stored_.path_of(file)));
     if (!source.has_value()) return file.size == 0;
@@ -98,7 +98,11 @@ class StoredFolders {
       HW_ASSIGN(const auto batch, reader.next());
       is_whole = batch.has_value() && batch->first_field() >= log.end && batch->first_field() <= INT64_MAX / 2;
       if (!is_whole) break;
-      log.end = (batch->is_current() ? batch->view().last_offset() : batch->first_field()) + 1;
+      const Offset end = (batch->is_current() ? batch->view().last_offset() : batch->first_field()) + 1;
+      // A sound batch ended at the noted end, so the last offset of one that crosses it is damaged.
+      is_whole = batch->first_field() >= noted_end || end <= noted_end;
+      if (!is_whole) break;
+      log.end = end;
       if (batch->is_current() && batch->view().leader_epoch() > epochs.latest().value_or(log::EpochEntry()).epoch)
         epochs.assign(batch->view().leader_epoch(), batch->first_field());
     }
