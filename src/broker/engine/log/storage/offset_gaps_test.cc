@@ -1,4 +1,5 @@
 // Logs with holes in their offsets, as the followers of compacted logs have them.
+#include "broker/engine/log/storage/file_names.h"
 #include "broker/engine/log/storage/test_store.h"
 
 namespace highwater::engine {
