@@ -91,12 +91,16 @@ test_debian13() {
   [ -d "$root" ] || new_root trixie source
   rm -rf "$root/origin.git" "$root/highwater"
   git clone -q --bare --no-local . "$root/origin.git"
+  # The packages must not start their servers.
+  install -m 755 <(printf '#!/bin/sh\nexit 101\n') "$root/usr/sbin/policy-rc.d"
   "$enter" "$root" sh -ec '
     apt-get update -qq && apt-get install -y -qq --no-install-recommends git make > /dev/null
     git clone -q file:///origin.git /highwater
     make -C /highwater install'
   wrap /usr/local/bin/highwater
   HIGHWATER=$wrapper python3 -B -m tests.platform.blackbox.tour_test
+  # Without them their tests are skipped, and the client libraries differ from those of Debian 12, for example in TLS.
+  "$enter" "$root" /highwater/build_support/setup.sh /highwater/build_support/server_packages.txt
   # kafka-server-stop fails if it sees a server whose configuration is outside the root.
   unshare --pid --fork --kill-child --mount-proc "$enter" "$root" make -C /highwater test
 }
