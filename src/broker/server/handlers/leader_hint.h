@@ -6,6 +6,7 @@
 
 #include "broker/server/handlers/cluster_view.h"
 #include "broker/server/network/request_context.h"
+#include "common/foundation/wire/values.h"
 #include "common/machines/metadata/image.h"
 #include "common/protocol/api/error_code.h"
 

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "broker/server/handlers/controller_call.h"
+#include "common/foundation/wire/values.h"
 
 namespace highwater::server {
 
