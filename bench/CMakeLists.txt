@@ -18,5 +18,6 @@ if(RDKAFKA_FOUND)
   add_dependencies(clients_bench rdkafka_load rdkafka_producer)
 endif()
 
-highwater_test_program(streams_jobs TOOL SOURCES streams/streams_jobs.cc DEPS streams/runtime ${SIMDJSON})
+highwater_test_program(streams_jobs TOOL SOURCES streams/streams_jobs.cc DEPS streams/runtime)
+target_link_libraries(streams_jobs PRIVATE ${SIMDJSON})
 highwater_test_program(rest_load TOOL SOURCES rest/rest_load.cc DEPS client/library)

@@ -1,1 +1,2 @@
-int main() { return 0; }
+// Weak, because a module for tests may link doctest's.
+[[gnu::weak]] int main() { return 0; }

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/admin/configs.h"
 #include "workloads/own_log.h"
 #include "workloads/tiering.h"
 

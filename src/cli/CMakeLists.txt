@@ -35,7 +35,7 @@ highwater_module(cli/kafka/leader_election COLD NO_EXCEPTIONS DEPS cli/framework
 highwater_module(cli/kafka/log_dirs COLD NO_EXCEPTIONS DEPS cli/framework cli/queries client/admin)
 highwater_module(cli/kafka/metadata_quorum COLD NO_EXCEPTIONS DEPS cli/framework client/admin)
 highwater_module(cli/kafka/metadata_shell COLD NO_EXCEPTIONS
-  DEPS cli/formats cli/framework common/machines/configs common/machines/metadata common/protocol/records)
+  DEPS cli/formats cli/framework common/machines/configs common/machines/metadata common/protocol/records LIBRARIES PkgConfig::RE2)
 highwater_module(cli/kafka/producer_perf_test NO_EXCEPTIONS DEPS cli/framework cli/record_io)
 highwater_module(cli/kafka/reassign_partitions COLD NO_EXCEPTIONS DEPS cli/framework cli/queries client/admin)
 highwater_module(cli/kafka/share_groups COLD NO_EXCEPTIONS DEPS cli/framework cli/kafka/consumer_groups client/admin)
