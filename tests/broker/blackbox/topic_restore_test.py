@@ -30,7 +30,7 @@ TOPIC, POLICY_VIOLATION = "orders", 44
 DESCRIBE_CONFIGS, TOPIC_AUTHORIZATION_FAILED = 32, 29
 SMALL_SEGMENTS = {"internal.segment.bytes": 4000}
 HOUR_MS = 3_600_000
-LAST_OFFSET_DELTA_AT = 23  # in a batch
+BASE_OFFSET_END, LAST_OFFSET_DELTA_END = 8, 27  # in a batch
 
 
 def value(number: int) -> bytes:
@@ -379,25 +379,29 @@ class DamagedBackups(RestoreTest):
         until(PATIENCE, "the skipped offsets", lambda: self.log(3).offset(LATEST) == 17)
         self.assertEqual(list(shown(self.log(3))), records(range(6)))
 
-    def test_a_damaged_last_offset_in_the_backup_is_no_loss_of_a_sound_log(self) -> None:
+    def test_a_damaged_offset_in_the_backup_does_not_change_a_sound_log(self) -> None:
         self.assertEqual(self.node.stop(), 0)
-        content = bytearray(self.segments[2].read_bytes())
-        content[-self.batch + LAST_OFFSET_DELTA_AT + 2] ^= 1
-        self.segments[2].unlink()
-        self.segments[2].write_bytes(content)
-        self.assertIn("no loss was found", run("accept-loss", "-c", self.node.config, "orders-3", "--backup", self.backup).stdout)
+        sound = self.segments[2].read_bytes()
+        for field_end in (LAST_OFFSET_DELTA_END, BASE_OFFSET_END):
+            for from_end in (2, 1):
+                content = bytearray(sound)
+                content[-from_end * self.batch + field_end - 2] ^= 1
+                self.segments[2].write_bytes(content)
+                with self.subTest(field_end=field_end, from_end=from_end):
+                    self.assertIn("no loss was found", run("accept-loss", "-c", self.node.config, "orders-3", "--backup", self.backup).stdout)
 
     def test_a_sinks_tag_stays_only_where_it_shows_records_that_the_sink_has_not_read(self) -> None:
+        groups = {"connect-behind": (2, 2), "connect-within": (8, 8), "connect-done": (17, 17), "connect-raised": (17, 9)}
         with closing(Speaker(self.node.port)) as speaker:
-            for offset in (2, 8, 17):
-                commit(speaker, f"connect-{offset}", {TOPIC: {3: offset}}, f"highwater.read={offset}")
+            for group, (offset, read) in groups.items():
+                commit(speaker, group, {TOPIC: {3: offset}}, f"highwater.read={read}")
         with Connection(self.node.port) as connection:
             self.assertEqual(delete_records(connection, TOPIC, 3, 6), (0, 6))
         backup = self.back_up("tuesday")
         self.delete_topic()
         self.restore("--backup", backup, "--skip-offsets", "10")
-        self.assertEqual([committed_offset(self.log(3), f"connect-{offset}") for offset in (2, 8, 17)],
-                         [(6, "highwater.read=2"), (8, "highwater.read=8"), (27, "")])
+        self.assertEqual([committed_offset(self.log(3), group) for group in groups],
+                         [(6, "highwater.read=2"), (8, "highwater.read=8"), (27, ""), (27, "highwater.read=9")])
 
     def test_an_empty_log_that_gets_a_damaged_last_batch_gives_no_offset_out_again(self) -> None:
         self.assertEqual(self.node.stop(), 0)

@@ -99,8 +99,8 @@ class StoredFolders {
       is_whole = batch.has_value() && batch->first_field() >= log.end && batch->first_field() <= INT64_MAX / 2;
       if (!is_whole) break;
       const Offset end = (batch->is_current() ? batch->view().last_offset() : batch->first_field()) + 1;
-      // A sound batch ended at the noted end, so the last offset of one that crosses it is damaged.
-      is_whole = batch->first_field() >= noted_end || end <= noted_end;
+      // The last sound batch ended at the noted end. Only those that were damaged then may follow it, without a gap.
+      is_whole = noted_end == 0 || end <= noted_end || (log.end >= noted_end && batch->first_field() == log.end);
       if (!is_whole) break;
       log.end = end;
       if (batch->is_current() && batch->view().leader_epoch() > epochs.latest().value_or(log::EpochEntry()).epoch)
