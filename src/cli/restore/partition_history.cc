@@ -130,10 +130,11 @@ class PartitionHistory::PieceReading {
     unconfirmed_.reset();
     is_behind_damage_ = has_gaps_ = false;
     SegmentBatches batches(source_->segment);
-    while (next_ < piece.end) {
+    for (bool is_within = true; next_ < piece.end || (is_within && unconfirmed_.has_value());) {
+      is_within = next_ < piece.end;  // otherwise the batch only confirms the one before it
       HW_ASSIGN(const auto batch, batches.next());
       if (!batch.has_value()) break;
-      if (!admit(*batch)) continue;
+      if (!admit(*batch) || !is_within) continue;
       HW_ASSIGN(const bool wants_more, pass(*batch));
       if (!wants_more) return false;
     }
@@ -144,6 +145,7 @@ class PartitionHistory::PieceReading {
   }
 
   std::vector<Hole> holes;
+  bool has_passed_misplaced = false;  // its true offsets may be outside the piece, and then leave no hole
 
  private:
   // The checksum leaves out the base offset. One that has moved up shows when the next batch overlaps it.
@@ -162,6 +164,7 @@ class PartitionHistory::PieceReading {
     const log::BatchFacts facts = log::facts_of(batch);
     if (facts.base_offset < next_) {
       source_->misplaced.insert(unconfirmed_->position);
+      has_passed_misplaced = true;
       next_ = lowest;
       is_behind_damage_ = true;
     }
@@ -234,7 +237,7 @@ Result<bool> PartitionHistory::read_with(Offset from, const Reader& reader) {
     HW_ASSIGN(const bool wants_more, reading.read(piece));
     if (!wants_more) break;
   }
-  if (reading.holes.empty()) return true;
+  if (reading.holes.empty()) return !reading.has_passed_misplaced;
   // From the end, so that an extent keeps its number for the holes before.
   for (auto hole = reading.holes.rbegin(); hole != reading.holes.rend(); ++hole) remove(*hole);
   HW_TRY(make_plan());

@@ -8,6 +8,7 @@ import signal
 import subprocess
 import time
 import unittest
+from collections.abc import Callable
 from contextlib import closing
 from pathlib import Path
 from typing import Any
@@ -390,6 +391,56 @@ class DamagedBackups(RestoreTest):
                 with self.subTest(field_end=field_end, from_end=from_end):
                     self.assertIn("no loss was found", run("accept-loss", "-c", self.node.config, "orders-3", "--backup", self.backup).stdout)
 
+    def move_batch(self, offset: int, to: int) -> None:
+        """Damages a base offset in the backup. The node's file may be a link to the same content."""
+        file = self.segments[offset // 6]
+        content, at = bytearray(file.read_bytes()), offset % 6 * self.batch
+        content[at:at + BASE_OFFSET_END] = to.to_bytes(BASE_OFFSET_END, "big")
+        file.unlink()
+        file.write_bytes(content)
+
+    def test_a_damaged_base_offset_in_a_backup_without_its_end_does_not_change_a_sound_log(self) -> None:
+        manifest = Path(self.backup, "highwater-backup")
+        lines = b"".join(line for line in manifest.read_bytes().splitlines(keepends=True)[:-1] if b"highwater-end-" not in line)
+        manifest.write_bytes(lines + b"crc %d\n" % crc32c(lines))
+        self.assertEqual(self.node.stop(), 0)
+        for offset in (16, 15):
+            self.move_batch(offset, offset + 256)
+            with self.subTest(offset=offset):
+                self.assertIn("no loss was found", run("accept-loss", "-c", self.node.config, "orders-3", "--backup", self.backup).stdout)
+            self.move_batch(offset, offset)
+
+    def assert_records_at_their_offsets(self, at_least: range) -> None:
+        until(PATIENCE, "the end of the log", lambda: self.log(3).offset(LATEST) == 17)
+        found = list(shown(self.log(3)))
+        self.assertEqual(found[:len(at_least)], records(at_least))
+        self.assertEqual([record for record in found if record not in records(range(17))], [])
+
+    def test_a_lost_end_gets_no_batch_at_the_offset_of_its_successor(self) -> None:
+        self.assertEqual(self.node.stop(), 0)
+        shutil.rmtree(self.data)
+        self.assertEqual(run("restore", "-c", self.node.config, self.backup).returncode, 0)
+        for path in Path(self.data, "orders-3").glob(f"{12:020}.*"):
+            path.unlink()
+        self.move_batch(14, 15)
+        self.assertIn("offsets 14 to 16 are lost", run("accept-loss", "-c", self.node.config, "orders-3", "--backup", self.backup).stdout)
+        self.node.start()
+        self.assert_records_at_their_offsets(range(14))
+
+    def test_a_lost_segment_gets_no_batch_at_the_offset_of_its_successor(self) -> None:
+        self.assertEqual(self.node.stop(), 0)
+        for path in Path(self.data, "orders-3").glob(f"{6:020}.*"):
+            path.unlink()
+        self.move_batch(10, 11)
+        self.assertIn("is damaged at byte", run("accept-loss", "-c", self.node.config, "orders-3", "--backup", self.backup).stdout)
+
+    def test_a_restored_topic_gets_no_batch_at_the_offset_of_its_successor(self) -> None:
+        self.delete_topic()
+        self.move_batch(10, 11)
+        self.move_batch(15, 16)
+        self.restore("--backup", self.backup, "--accept-loss")
+        self.assert_records_at_their_offsets(range(10))
+
     def test_a_sinks_tag_stays_only_where_it_shows_records_that_the_sink_has_not_read(self) -> None:
         groups = {"connect-behind": (2, 2), "connect-within": (8, 8), "connect-done": (17, 17), "connect-raised": (17, 9)}
         with closing(Speaker(self.node.port)) as speaker:
@@ -404,6 +455,12 @@ class DamagedBackups(RestoreTest):
                          [(6, "highwater.read=2"), (8, "highwater.read=8"), (27, ""), (27, "highwater.read=9")])
 
     def test_an_empty_log_that_gets_a_damaged_last_batch_gives_no_offset_out_again(self) -> None:
+        self.fill_empty_log(lambda: self.segments[2].write_bytes(self.segments[2].read_bytes()[:-4] + b"bad!"))
+
+    def test_an_empty_log_gets_no_last_batch_with_a_damaged_base_offset(self) -> None:
+        self.fill_empty_log(lambda: self.move_batch(16, 272))
+
+    def fill_empty_log(self, damage_last_batch: Callable[[], object]) -> None:
         self.assertEqual(self.node.stop(), 0)
         shutil.rmtree(self.data)
         self.assertEqual(run("restore", "-c", self.node.config, self.backup).returncode, 0)
@@ -412,7 +469,7 @@ class DamagedBackups(RestoreTest):
         Path(self.data, "orders-3", f"{0:020}.log").touch()
         fill = ("accept-loss", "-c", self.node.config, "orders-3", "--backup", self.backup)
         self.assertNotIn("are lost", run(*fill, "--dry-run").stdout)
-        self.segments[2].write_bytes(self.segments[2].read_bytes()[:-4] + b"bad!")
+        damage_last_batch()
         self.assertIn("offsets 16 to 16 are lost", run(*fill).stdout)
         self.node.start()
         until(PATIENCE, "the skipped offset", lambda: self.log(3).offset(LATEST) == 17)

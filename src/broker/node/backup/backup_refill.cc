@@ -100,8 +100,11 @@ class BackupRefill final : public LogRefill {
   Offset lost_end() const override {
     // A whole folder is copied with its damage.
     Offset end = std::max(history_end_, whole_.has_value() ? sources_[*whole_].found.noted_end : 0);
-    for (const Source& source : sources_)
-      if (source.found.copy.extents.back().end < source.found.noted_end) end = std::max(end, source.found.noted_end);
+    for (const Source& source : sources_) {
+      const FolderCopy& found = source.found;
+      if (found.copy.extents.back().end < found.noted_end) end = std::max(end, found.noted_end);
+      if (found.misplaced_at.has_value()) end = std::max(end, found.copy.known_end);
+    }
     return end;
   }
 
@@ -263,14 +266,16 @@ class BackupRefill final : public LogRefill {
     const engine::BatchRules rules{.base = found.copy.extents[piece.extent].begin,
                                    .limit = found.copy.extents[piece.extent].end};
     Offset next = rules.base;
-    for (BatchReader reader(*file, 0, size); reader.position() < size && next < piece.end;) {
+    bool follows_gap = false;  // it may be a damaged base offset, which shows when the next batch overlaps
+    for (BatchReader reader(*file, 0, size); reader.position() < size && (next < piece.end || follows_gap);) {
       const std::uint64_t position = reader.position();
       HW_ASSIGN(const auto batch, reader.next());
+      if (next >= piece.end && (!batch.has_value() || batch->first_field() >= next)) break;
       const bool is_needed = batch.has_value() && (next >= piece.begin || batch->first_field() >= piece.begin);
       if (!batch.has_value() || (is_needed && fault_of(*batch, next, rules).has_value()))
         return failure(fmt::format("{} is damaged at byte {}", path, position));
-      if (batch->first_field() >= piece.end) break;
-      if (is_needed && target != nullptr) HW_TRY(target->append(batch->bytes));
+      if (is_needed && target != nullptr && batch->first_field() < piece.end) HW_TRY(target->append(batch->bytes));
+      follows_gap = batch->first_field() != next;
       next = log::facts_of(*batch).last_offset + 1;
     }
     return {};
@@ -300,6 +305,9 @@ class BackupRefill final : public LogRefill {
         if (stored.read(file, nullptr, progress_)) return copied;
         if (!file.path.ends_with(engine::suffix::log)) continue;
       }
+      // The log could not tell that batch from a sound one.
+      if (const auto at = source.found.misplaced_at; at.has_value() && &file == &files.back())
+        HW_TRY(target.truncate(*at));
       HW_TRY(target.set_modified(file.modified_ns));
       HW_TRY(rename_path(unfinished, path));
     }

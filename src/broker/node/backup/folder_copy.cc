@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <string_view>
@@ -15,6 +16,7 @@
 #include "broker/node/backup/batch_reader.h"
 #include "broker/node/format/log_files.h"
 #include "common/foundation/base/try.h"
+#include "common/foundation/crypto/crc32c.h"
 
 namespace highwater::node::backup {
 
@@ -64,7 +66,7 @@ class StoredFolders {
     HW_ASSIGN(log.local_start, content(files, engine::local_start_name));
     bool is_whole = true;
     if (!log.bases.empty()) {
-      HW_ASSIGN(is_whole, read_last_segment(found.segments.back(), found.noted_end, log));
+      HW_ASSIGN(is_whole, read_last_segment(found, log));
     }
     found.copy = copy_of(log);
     if (!is_whole) ++found.copy.known_end;  // at least one record is lost
@@ -88,20 +90,35 @@ class StoredFolders {
   }
 
   // The checkpoint may lack the epochs that began in that segment. False if the log ends early, at damage.
-  Result<bool> read_last_segment(const StoredFile& file, Offset noted_end, LogFiles& log) const {
+  // A batch's checksum leaves out its base offset, so behind a gap something else must confirm that.
+  Result<bool> read_last_segment(FolderCopy& found, LogFiles& log) const {
+    const StoredFile& file = found.segments.back();
+    const Offset noted_end = found.noted_end;
     log.end = log.bases.back();
     HW_ASSIGN(const auto source, BlockingFile::open_to_read(stored_.path_of(file)));
     if (!source.has_value()) return file.size == 0;
     log::EpochCache epochs = log::EpochCache::from_checkpoint_text(log.epochs).value_or(log::EpochCache());
     bool is_whole = true;
+    std::uint32_t crc = 0;
+    Offset confirmed_end = log.end;
     for (BatchReader reader(*source, 0, file.size); reader.position() < file.size;) {
+      const std::uint64_t position = reader.position();
       HW_ASSIGN(const auto batch, reader.next());
       is_whole = batch.has_value() && batch->first_field() >= log.end && batch->first_field() <= INT64_MAX / 2;
+      if (batch.has_value() && batch->first_field() < log.end && confirmed_end < log.end) {
+        log.end = confirmed_end;
+        epochs.truncate_from_end(confirmed_end);
+      }
       if (!is_whole) break;
       const Offset end = (batch->is_current() ? batch->view().last_offset() : batch->first_field()) + 1;
+      const bool follows_gap = batch->first_field() != log.end;
+      crc = crypto::crc32c(batch->bytes, crc);
+      if (follows_gap && reader.position() == file.size && end != noted_end && crc != file.crc.value_or(crc))
+        found.misplaced_at = position;
       // The last sound batch ended at the noted end. Only those that were damaged then may follow it, without a gap.
-      is_whole = noted_end == 0 || end <= noted_end || (log.end >= noted_end && batch->first_field() == log.end);
+      is_whole = !found.misplaced_at && (noted_end == 0 || end <= noted_end || (log.end >= noted_end && !follows_gap));
       if (!is_whole) break;
+      confirmed_end = follows_gap ? log.end : end;
       log.end = end;
       if (batch->is_current() && batch->view().leader_epoch() > epochs.latest().value_or(log::EpochEntry()).epoch)
         epochs.assign(batch->view().leader_epoch(), batch->first_field());

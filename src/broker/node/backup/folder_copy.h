@@ -2,6 +2,8 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -18,6 +20,8 @@ struct FolderCopy {
   std::vector<std::string> segment_paths = {};
   std::vector<StoredFile> segments = {};
   Offset noted_end = 0;  // of the log when the backup was taken; 0 if the manifest lacks it, as those of 1.0.0 do
+  // Where the last batch begins in its file, if only the manifest shows that its offset may be wrong.
+  std::optional<std::uint64_t> misplaced_at = std::nullopt;
 };
 
 // `directory` is the number in the manifest. Without such a folder, the copy has no extents.
