@@ -428,6 +428,15 @@ TEST_CASE("another partition's time counts only behind a step that moves records
   CHECK(newest_behind({.time = 10, .newest = 10, .mixes = true}) == 90);
 }
 
+TEST_CASE("a statement is read with and without the last field, which release 1.1.0 added") {
+  const std::string earlier = "hw1;7;3;1;0;2;s;-1;-1;-1;0;4;-1;9;;";
+  Statement statement = Statement::decode(earlier).value();
+  CHECK(statement.task.dropped == -1);
+  statement.task.dropped = 1'700'000'000'000;
+  CHECK(Statement::decode(earlier + ";1700000000000") == statement);
+  CHECK(Statement::decode(statement.encode()) == statement);
+}
+
 TEST_CASE("a statement fits the brokers' limit, and any other text is none") {
   Statement statement{UINT32_MAX, INT32_MAX, 5'000, {4'999, 100'000, true, true}, {max_timestamp, 7, 8, 9, true, true}};
   for (std::int32_t lane = 0; lane <= max_stated_lanes; ++lane) statement.cursors[lane] = 999'999'999'999'999;
