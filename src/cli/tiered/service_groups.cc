@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/foundation/base/whole_number.h"
+#include "common/protocol/api/read_tag.h"
 #include "common/protocol/api/topic_use.h"
 
 namespace highwater::tools::tiered {
@@ -36,11 +36,10 @@ std::optional<std::string> lineage_after(api::Lineage::Original original, const 
 bool is_of_streams(std::string_view metadata) { return metadata.starts_with("hw1;"); }
 
 std::string restored_metadata(const std::string& metadata, Offset offset, Offset start, Offset end) {
-  constexpr std::string_view read_tag = "highwater.read=";
-  if (!metadata.starts_with(read_tag)) return offset >= start && offset <= end ? metadata : "";
+  const auto read = api::parse_read_tag(metadata);
+  if (!read) return offset >= start && offset <= end ? metadata : "";
   // A sink lists a gap if it begins beyond its tag (docs/formats/connect.md). Unused offsets behind the end are none.
-  const Offset read = whole_number<Offset>(std::string_view(metadata).substr(read_tag.size())).value_or(offset);
-  return std::min(offset, read) < end ? metadata : "";
+  return std::min(offset, *read) < end ? metadata : "";
 }
 
 void note_service_group(std::string_view group, std::string_view metadata, std::vector<std::string>& notes) {

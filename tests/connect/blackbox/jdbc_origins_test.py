@@ -365,11 +365,44 @@ class Origins(unittest.TestCase):
         self.stop_sinks()
         self.in_copies("DROP TABLE switched")
         self.platform.tool("topic", "delete", "switched.shop.switched_1")
-        for name in self.sinks:
-            self.sinks[name] = ["switched.shop.switched_2"]
-            self.reconfigure(name, {"topics": self.sinks[name][0]})
+        self.subscribe("switched", 2)
         self.resume_sinks()
         self.expect("SELECT * FROM switched", [(2,)])
+        self.assert_no_gap()
+
+    def subscribe(self, table: str, *shards: int) -> None:
+        for name in self.sinks:
+            self.sinks[name] = [f"{table}.shop.{table}_{shard}" for shard in shards]
+            self.reconfigure(name, {"topics": ",".join(self.sinks[name])})
+
+    def return_to_a_topic_after_a_rebuild(self, table: str, *offsets: int) -> None:
+        self.mysql.sql(f"CREATE TABLE {table}_1 (id int PRIMARY KEY); CREATE TABLE {table}_2 LIKE {table}_1; "
+                       f"INSERT INTO {table}_1 VALUES (1); INSERT INTO {table}_2 VALUES (2)")
+        self.capture(table, f"{table}_.", [f"{table}_1", f"{table}_2"])
+        self.copy(table, [f"{table}_1"])
+        self.expect(f"SELECT * FROM {table}", [(1,)])
+        self.stop_sinks()
+        self.in_copies(f"DROP TABLE {table}")
+        self.subscribe(table, 2)
+        self.resume_sinks()
+        self.lab.wait("the new copies", lambda: self.copies(f"SELECT * FROM {table}") == [[(2,)]] * 2)
+        self.stop_sinks()
+        self.assert_no_gap()
+        self.subscribe(table, 1, 2)
+        self.resume_sinks(*offsets)
+
+    def test_a_topic_that_returns_to_a_copy_that_was_rebuilt_without_it_leaves_a_gap(self) -> None:
+        self.return_to_a_topic_after_a_rebuild("returned")
+        self.expect_repair("returned", "replaced after the sink had left topic returned.shop.returned_1", [(1,), (2,)])
+        self.stop_sinks()
+        self.resume_sinks()
+        self.mysql.sql("INSERT INTO returned_1 VALUES (3)")
+        self.expect("SELECT * FROM returned", [(1,), (2,), (3,)])
+        self.assertEqual(self.lab.worker.output.count("had left topic returned.shop.returned_1"), len(self.sinks))
+
+    def test_a_topic_that_returns_from_its_start_leaves_no_gap(self) -> None:
+        self.return_to_a_topic_after_a_rebuild("reread_whole", 0)
+        self.expect("SELECT * FROM reread_whole", [(1,), (2,)])
         self.assert_no_gap()
 
     def test_offsets_that_are_refused_or_taken_back_leave_no_gap(self):

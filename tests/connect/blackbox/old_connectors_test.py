@@ -4,7 +4,7 @@ import json
 import unittest
 from pathlib import Path
 
-from tests.fixtures.record import connectors, sink_progress
+from tests.fixtures.record import connectors, left_topic, sink_progress
 from tests.harness.cases.node_case import NodeTest
 from tests.harness.connect.connect_api import path_of, status
 from tests.harness.connect.connector_fixture import Lab, worker_settings
@@ -56,6 +56,11 @@ class Release110(FirstRelease):
         self.resume(lab, "copied", sink_progress.sink(postgres))
         for words in ("was dropped or replaced", "has not read all changes"):
             lab.wait_for_trouble("copied", words)
+
+    def test_a_sink_knows_that_its_table_was_rebuilt_without_a_topic(self) -> None:
+        lab, postgres = self.start_worker("left_topic"), self.enterContext(Postgres())
+        self.resume(lab, "copied", left_topic.sink(postgres, "a"))
+        lab.wait_for_trouble("copied", "after the sink had left topic pg.public.a")
 
 
 if __name__ == "__main__":

@@ -8,8 +8,8 @@
 
 #include "client/internal/lineage.h"
 #include "common/foundation/base/try.h"
-#include "common/foundation/base/whole_number.h"
 #include "common/http/message.h"
+#include "common/protocol/api/read_tag.h"
 #include "connect/api/table_sink.h"
 #include "connect/runtime/tasks/task_runner.h"
 
@@ -17,7 +17,7 @@ namespace highwater::connect {
 namespace {
 
 constexpr std::string_view tolerance_key = "highwater.missing.records.tolerance";
-constexpr std::string_view read_tag = "highwater.read=";
+constexpr char replaced_cause[] = "replaced";
 constexpr char unread_cause[] = "unread";
 constexpr char unread_reason[] =
     "Rows may be outdated: the sink has not read all changes. Run `highwater connector verify --repair`";
@@ -35,9 +35,8 @@ kafka::Partition removed_key(const kafka::Partition& partition) { return {partit
 // How far the sink's own commit shows it to have read, or -1. A mirror keeps the tag of an offset that it changes.
 std::int64_t tagged_offset(const kafka::CommittedOffsets& group, const kafka::Partition& partition) {
   const auto found = group.find(partition);
-  if (found == group.end() || !found->second.metadata.starts_with(read_tag)) return -1;
-  const auto named = whole_number<std::int64_t>(std::string_view(found->second.metadata).substr(read_tag.size()));
-  return std::min(found->second.offset, named.value_or(-1));
+  if (found == group.end()) return -1;
+  return std::min(found->second.offset, api::parse_read_tag(found->second.metadata).value_or(-1));
 }
 
 std::string describe(const kafka::Partition& partition) {
@@ -239,6 +238,7 @@ TaskResult<std::optional<std::int64_t>> SinkPositions::verify(kafka::Consumer& c
   if (compares_starts() && (history.change == Change::none || own == entries_.end())) {
     HW_ASSIGN(entry.read.offset, compare_start(consumer, partition, position, runtime));
   }
+  if (compares_starts()) HW_TRY(report_replaced_tables(partition));
   if (const Entry last = last_entry(partition); last.read.topic_id == position.topic_id)
     entry.former_mark = last.former_mark;
   if (own == entries_.end() || own->second != entry) HW_TRY(stored(write({{partition, entry}})));
@@ -319,8 +319,12 @@ TaskResult<bool> SinkPositions::has_written(kafka::Consumer& consumer, const std
   HW_ASSIGN(const auto reader, context.open_reader());
   HW_ASSIGN(const std::vector<std::string> subscribed, reader->topics());
   HW_ASSIGN(const std::vector<std::string> existing, reader->all_topics());
+  // Their rows are missed only if the sink returns to those topics.
+  kafka::Partitions left = *partitions;
+  std::erase_if(left, [&](const kafka::Partition& one) { return std::ranges::count(subscribed, one.topic) != 0; });
+  HW_TRY(stored(tables_.mark_replaced(left, table)));
   for (const kafka::Partition& partition : *partitions) {
-    if (std::ranges::count(subscribed, partition.topic) == 0) continue;
+    if (left.contains(partition)) continue;
     // The group is also at 0 until the first commit of a task that has begun there.
     const Entry entry = last_entry(partition);
     if (!entry.position.topic_id.empty() && (entry.position.offset == 0 || entry.read.offset == 0)) return true;
@@ -328,6 +332,23 @@ TaskResult<bool> SinkPositions::has_written(kafka::Consumer& consumer, const std
       return true;
   }
   return false;
+}
+
+// Those that were replaced while the sink did not subscribe to the partition's topic.
+TaskResult<> SinkPositions::report_replaced_tables(const kafka::Partition& partition) {
+  const auto tables = tables_.replaced(partition);
+  if (!tables) return retriable("Reading the names of the tables failed: " + tables.error().text);
+  for (const std::string& table : *tables) {
+    const std::string reason = fmt::format(
+        "Rows may be missing: it was dropped or replaced after the sink had left topic {}. "
+        "Run `highwater connector verify --repair`{}",
+        partition.topic,
+        keeps_copy(offset_use()) ? ""
+                                 : ". If the sink only adds rows, stop it, empty the table, and reset the offsets");
+    HW_TRY(on_gap_(table, replaced_cause, reason));
+    HW_TRY(note_table(partition, table));
+  }
+  return {};
 }
 
 // It has an offset only if the topic continues one of which this partition has an entry.
@@ -371,8 +392,7 @@ TaskResult<> SinkPositions::move_in_restored(kafka::Consumer& consumer, const ka
 kafka::CommittedOffsets SinkPositions::tagged(const kafka::Offsets& offsets) const {
   const bool has_tags = keeps_copy(offset_use());
   kafka::CommittedOffsets result;
-  for (const auto& [partition, offset] : offsets)
-    result[partition] = {offset, has_tags ? fmt::format("{}{}", read_tag, offset) : ""};
+  for (const auto& [partition, offset] : offsets) result[partition] = {offset, has_tags ? api::read_tag(offset) : ""};
   return result;
 }
 

@@ -23,7 +23,7 @@ class SinkPositions {
  public:
   enum class Reading : std::uint8_t { idle, records };
   using Warn = std::function<void(std::string_view)>;
-  // Stores a gap of the topic's copy, as TableSinkContext::set_gap().
+  // Stores a gap of a table or of a topic's copy, as TableSinkContext::set_gap().
   using OnGap =
       std::function<TaskResult<>(const std::string& topic, std::string_view cause, const std::string& reason)>;
   SinkPositions(OffsetStore& store, const ConnectorConfig& config, Warn warn = {}, OnGap on_gap = {});
@@ -97,6 +97,7 @@ class SinkPositions {
   TaskResult<std::int64_t> compare_start(kafka::Consumer& consumer, const kafka::Partition& partition,
                                          const kafka::Position& position, const kafka::Runtime& runtime);
   TaskResult<std::int64_t> fetch_tag(const kafka::Partition& partition, const kafka::Runtime& runtime);
+  TaskResult<> report_replaced_tables(const kafka::Partition& partition);
   TaskResult<> report_unread(const kafka::Partition& partition);
   TaskResult<> tolerate_gap(const kafka::Partition& partition, std::string_view cause,
                             std::optional<std::int64_t> next_offset);

@@ -23,25 +23,42 @@ Result<void> WrittenTables::load() {
   HW_ASSIGN(const SourceOffsets stored, store_.read(name_));
   tables_.clear();
   for (const auto& [id, entry] : stored)
-    tables_[partition_of_key(entry.partition)].insert(entry.partition["table"].text());
+    tables_[partition_of_key(entry.partition)][entry.partition["table"].text()] =
+        entry.offset["replaced"].as_bool().value_or(false) ? State::replaced : State::written;
   is_loaded_ = true;
   return {};
 }
 
 Result<void> WrittenTables::add(const kafka::Partition& partition, const std::string& table) {
   HW_TRY(load());
-  std::set<std::string>& tables = tables_[partition];
-  if (tables.contains(table)) return {};
+  auto& tables = tables_[partition];
+  if (const auto found = tables.find(table); found != tables.end() && found->second == State::written) return {};
   const SourceOffset entry{key_of_table(partition, table), Json::object({{"written", true}})};
   HW_TRY(store_.write(name_, {&entry, 1}));
-  tables.insert(table);
+  tables[table] = State::written;
   return {};
+}
+
+Result<void> WrittenTables::mark_replaced(const kafka::Partitions& partitions, const std::string& table) {
+  std::vector<SourceOffset> entries;
+  for (const kafka::Partition& partition : partitions)
+    entries.push_back({key_of_table(partition, table), Json::object({{"written", true}, {"replaced", true}})});
+  is_loaded_ = false;
+  return store_.write(name_, entries);
+}
+
+Result<std::vector<std::string>> WrittenTables::replaced(const kafka::Partition& partition) {
+  HW_TRY(load());
+  std::vector<std::string> names;
+  for (const auto& [table, state] : tables_[partition])
+    if (state == State::replaced) names.push_back(table);
+  return names;
 }
 
 Result<void> WrittenTables::forget(const kafka::Partition& partition) {
   HW_TRY(load());
   std::vector<SourceOffset> removed;
-  for (const std::string& table : tables_[partition]) removed.push_back({key_of_table(partition, table), Json()});
+  for (const auto& [table, state] : tables_[partition]) removed.push_back({key_of_table(partition, table), Json()});
   HW_TRY(store_.write(name_, removed));
   tables_.erase(partition);
   return {};
