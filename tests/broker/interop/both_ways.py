@@ -25,6 +25,7 @@ SETTINGS = {
     "log.segment.delete.delay.ms": "60000",
     "log.cleaner.backoff.ms": "300",
     "log.index.interval.bytes": "1024",
+    "log.flush.start.offset.checkpoint.interval.ms": "2000",
     "metadata.log.max.record.bytes.between.snapshots": "8000",
     "auto.create.topics.enable": "false",
     # Members stay from server to server, and what expires does so at once.
@@ -42,6 +43,7 @@ ITS_OWN = re.compile(r"Exceptionally slow controller event|to exist, but it was 
 SNAPSHOTS_WANTED = 3
 DESCRIBE_TRANSACTIONS, END_TRANSACTION = 65, 26
 LEFT_RECORDS = 10  # in each transaction that is left to the next server
+DELETED_RECORDS = 150  # by each generation
 LATER_MS = 3000
 EXPIRING = "expires-"  # groups of this name vanish with their offsets
 # Groups on their way out, and how far the logs go that tell of it; what these say of other groups is compared as `group`.
@@ -126,6 +128,8 @@ class BothWays:
             if write:
                 self.check_left()
             self.tell(f"{kind} wrote generation {self.generation} {said}")
+            if self.killed and write and kind == "apache":
+                self.until_start_checkpointed()
             status = 0 if self.killed else server.stop()
         finally:
             server.kill()
@@ -141,6 +145,11 @@ class BothWays:
             self.program("groups", self.generation, "transactions")
             self.expire()
         return self.program("fill", self.generation, "transactions")
+
+    def until_start_checkpointed(self):
+        """Apache Kafka answers DeleteRecords before it stores the new start, so an earlier kill undoes the deletion."""
+        entry = f"records-deleted 0 {self.generation * DELETED_RECORDS}"
+        until(PATIENCE, entry, lambda: any(entry in read_lines(path) for path in glob.glob(f"{self.cell.root}/*/log-start-offset-checkpoint")))
 
     def commit_left(self):
         """Commits the transaction that was left open at the server before. Only then do read_committed consumers see its records."""

@@ -105,7 +105,7 @@ def live(cluster: Scenario, log: TextIO) -> None:
     tell("broker 2 is there, and makes topics")
     cluster.start([3])
     until(PATIENCE, "both brokers being alive", lambda: cluster.metadata(2)[0] == {2, 3})
-    snapshots = [{os.path.basename(path) for path in glob.glob(f"{cluster.folder}/node-{node}/__cluster_metadata-0/*.checkpoint")}
+    snapshots = [{os.path.basename(path) for path in glob.glob(f"{cluster.nodes[node].data}/__cluster_metadata-0/*.checkpoint")}
                  for node in (CONTROLLER, 3)]
     if not {name for name in snapshots[1] if not name.startswith("0" * 20)} & snapshots[0]:
         raise RuntimeError(f"broker 3 came late and took no snapshot: {snapshots}")

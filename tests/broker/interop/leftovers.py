@@ -8,6 +8,9 @@ import shutil
 
 from tests.broker.interop.both_ways import SETTINGS, format_node, read_lines
 from tests.harness.apache.interop_node import InteropNode
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import Connection
+from tests.harness.wire.wide_topics import end_offsets
 
 UNIQUE = "0123456789abcdef0123456789abcdef"
 
@@ -60,7 +63,6 @@ def leave(root):
     without(root, "plain-gzip-0", ".index")
     without(root, "plain-snappy-0", ".timeindex")
     without(root, "plain-zstd-1", "leader-epoch-checkpoint")
-    without(root, "many-0", "partition.metadata")
     snapshot = max(glob.glob(f"{partition(root, 'idempotent-none-0')}/*.snapshot"))
     write(snapshot, b"no snapshot")
     spoil_aborted(root)
@@ -79,6 +81,29 @@ def leave(root):
 def expected_difference(line):
     """Without its time index Apache's finds nothing by time until the segment is recovered; ours makes it anew."""
     return line.startswith(("offsets from-", "offsets largest-")) and "plain-snappy-0" in line
+
+
+def check_lost_topic_id(cell):
+    """Apache Kafka would serve an empty log instead of this folder. We refuse that, and the remedy of docs/formats/log.md works."""
+
+    def ends():
+        with Connection(cell.port) as connection:
+            return end_offsets(connection, "many", 1)
+
+    path = partition(cell.root, "many-0")
+    without(cell.root, "many-0", "partition.metadata")
+    try:
+        cell.start("highwater").wait_for("many-0 is suspect")
+        assert ends() is None
+        cell.stop()
+        stray = partition(cell.root, "many-0.*-stray")
+        shutil.copy(f"{path}/partition.metadata", stray)
+        shutil.rmtree(path)
+        os.rename(stray, path)
+        cell.start("highwater")
+        until(PATIENCE, "the records of many-0", lambda: ends() == [30])
+    finally:
+        cell.kill()
 
 
 def run(binary, apache, folder, log):
@@ -107,4 +132,7 @@ def run(binary, apache, folder, log):
                                f"only Apache's {sorted(set(theirs) - set(ours))[:3]}")
         lines += len(ours)
         print(f"{marker} the marker: {len(ours)} lines equal", file=log, flush=True)
+    shutil.rmtree(cell.root)
+    shutil.copytree(clean, cell.root)
+    check_lost_topic_id(cell)
     return lines

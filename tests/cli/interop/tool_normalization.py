@@ -18,6 +18,8 @@ MEMBER = re.compile(r"\b[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\b")
 FRAME = re.compile(r"\s+(at |\.\.\. \d+ (common )?more)")
 # How often Apache's client tries a closed port, and when, depends on the load of the machine.
 RECONNECT = re.compile(r" clientId=.*\] (Connection to node -1|Bootstrap broker) \S+:NOBODY\b")
+# Apache's tool prints these offsets from an unordered set.
+ACKNOWLEDGED = re.compile(r'("offsets_acknowledged".*?"offsets":\[)([\d,]+)')
 # The metadata log grows by itself, twice a second.
 METADATA_END = [
     (re.compile(r"^(HighWatermark: +)\d+"), r"\g<1>END"),
@@ -71,6 +73,8 @@ def normal(command, text, names):
         lines = [line.lstrip(" ") for line in lines]
     if "kafka-verifiable-producer" in command:
         lines = [re.sub(r'("avg_throughput":)[\d.E]+', r"\1N", line) for line in lines]
+    if "kafka-verifiable-share-consumer" in command:
+        lines = [ACKNOWLEDGED.sub(lambda found: found[1] + ",".join(sorted(found[2].split(","), key=int)), line) for line in lines]
     lines = [sorted_list(line) for line in lines]
     if "--cluster-metadata-decoder" in command:
         return metadata_records(lines)
