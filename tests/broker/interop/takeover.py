@@ -9,6 +9,7 @@ was ever acknowledged must be there. Durability of our node: page-cache.
 import argparse
 import os
 import random
+import shutil
 import sys
 import time
 
@@ -89,6 +90,14 @@ def first_batch(content):
     return content[:size] if 61 < size <= len(content) else b""
 
 
+def remove_new_logs(recovered, original):
+    """Our node also creates the logs that the killed server had not created yet. Apache's recovery runs without the metadata."""
+    existing = log_files.partitions(original, "load-")
+    for name, path in log_files.partitions(recovered, "load-").items():
+        if name not in existing and log_files.log_end(path) == 0:
+            shutil.rmtree(path)
+
+
 class Takeover:
     def __init__(self, cell, load, seed, log):
         self.cell, self.load, self.log = cell, load, log
@@ -99,6 +108,7 @@ class Takeover:
         ours, theirs = self.cell.copy("ours"), self.cell.copy("theirs")
         self.load("recover", theirs)
         self.cell.recover_ours(ours)
+        remove_new_logs(ours, self.cell.root)
         count, problems = log_files.compare_all(ours, theirs, "load-")
         self.compared += count
         if problems:
