@@ -172,14 +172,11 @@ class Sink(JdbcTest):
         server.stop()
         server.options += [f"--ssl-cert={identity}", f"--ssl-key={identity}", f"--ssl-ca={trusted}"]
         server.start()
-        if server.flavor == "mysql":  # it has TLS by default, and refuses a client's certificate from another authority
-            for name, path in (("ca", trusted), ("cert", identity), ("key", identity)):
-                self.database.sql(f"SET GLOBAL ssl_{name} = '{shutil.copy(path, self.database.folder)}'")
-            self.database.sql("ALTER INSTANCE RELOAD TLS")
-        self.database.sql("SET GLOBAL read_only = 1")
-        self.addCleanup(self.database.sql, "SET GLOBAL read_only = 0")
+        # Newer servers have TLS by default, and would refuse a client's certificate from another authority.
+        replica = self.enterContext(MySql(options=server.options))
+        replica.sql(f"REVOKE ALL ON *.* FROM {USER}; GRANT ALL ON shop.* TO {USER}; SET GLOBAL read_only = 1")
         tls = f"/shop?clientCertificateKeyStoreUrl=file:{authority.issue('/CN=client')}"
-        self.feed("second", [keyed(1, n=1)], **{"connection.url": f"jdbc:mysql://127.0.0.1:{self.database.port},127.0.0.1:{server.port}{tls}", "auto.create": "true"})
+        self.feed("second", [keyed(1, n=1)], **{"connection.url": f"jdbc:mysql://127.0.0.1:{replica.port},127.0.0.1:{server.port}{tls}", "auto.create": "true"})
         self.lab.wait("the row", lambda: server.rows("SELECT n FROM second") == [{"n": 1}])
         tls = f"jdbc:mysql://127.0.0.1:{server.port}{tls}&sslMode=VERIFY_IDENTITY&trustCertificateKeyStoreUrl=file://"
         self.feed("trusted", [keyed(1, n=1)], **{"connection.url": tls + authority.certificate, "auto.create": "true"})
