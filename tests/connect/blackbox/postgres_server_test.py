@@ -103,12 +103,20 @@ class Server(CaptureTest):
         self.database.run("INSERT INTO switched VALUES (2)")
         self.wait_for_offset("switched")
         self.move("switched", standby)
-        self.lab.wait_for_trouble("switched", "is a standby")
+        standby_streams = int(standby.run("SHOW server_version_num")) >= 16_00_00
+        if standby_streams:
+            self.wait_for_slot("switched", True, standby)
+        else:
+            self.lab.wait_for_trouble("switched", "is a standby")
         self.database.run("INSERT INTO switched VALUES (3)")
         self.lab.wait("the standby", lambda: standby.rows("SELECT 1 FROM switched WHERE id = 3"))
         standby.run("SELECT pg_promote(); INSERT INTO switched VALUES (4)")
         self.assertEqual(self.ids("switched", 4), [1, 2, 3, 4])
         self.wait_for_offset("switched", standby)
+        if standby_streams:  # that stream has no timeline, so the next one tells it
+            self.move("switched", standby)
+            standby.run("INSERT INTO switched VALUES (5)")
+            self.wait_for_offset("switched", standby)
         self.assertEqual(self.offset("switched")["timeline"], 2)
 
         self.move("switched", self.database)
