@@ -63,8 +63,13 @@ TaskError Rows::error() const {
   // Connection, rollback, resources, operator, lock, object in use, standby.
   const bool may_pass = std::ranges::any_of(
       std::initializer_list<std::string_view>{"08", "40", "53", "57", "55P03", "55006", "25006"}, matches);
-  return {.kind = may_pass ? TaskError::Kind::retriable : TaskError::Kind::fatal,
-          .text = fmt::format("PostgreSQL: {} (SQLSTATE {})", one_line(message == nullptr ? "" : message), state),
+  // Foreign text, which is not translated: another session has dropped an object while a catalog function used it.
+  const std::string_view words = message == nullptr ? "" : message;
+  const bool is_dropped =
+      state == sql_states::internal_error &&
+      (words.starts_with("cache lookup failed for ") || words.starts_with("could not open relation with OID "));
+  return {.kind = may_pass || is_dropped ? TaskError::Kind::retriable : TaskError::Kind::fatal,
+          .text = fmt::format("PostgreSQL: {} (SQLSTATE {})", one_line(words), state),
           .sql_state = std::string(state)};
 }
 
