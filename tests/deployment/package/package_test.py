@@ -96,7 +96,8 @@ def walk(debian: Container) -> None:
     assert debian.run("systemctl show -P MainPID highwater") != before
     log = debian.run("journalctl --no-pager -u highwater")
     assert "shut down completed" in log and "The shutdown was not clean" not in log, log
-    assert "Recovering segment" not in log.rsplit("shut down completed", 1)[1], log
+    # Every start recovers the metadata log, as in Apache Kafka.
+    assert "[LogManager id=1] Recovering segment" not in log.rsplit("shut down completed", 1)[1], log
     assert "log.retention.ms=-1" in debian.run(f"tail -n 1 {CONFIG}")
     assert sorted(debian.run("kcat -C -b localhost:9092 -t codecs -o beginning -e -q").splitlines()) == STORED
     debian.run("highwater produce first", "more\n")
