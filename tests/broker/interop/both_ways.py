@@ -25,7 +25,6 @@ SETTINGS = {
     "log.segment.delete.delay.ms": "60000",
     "log.cleaner.backoff.ms": "300",
     "log.index.interval.bytes": "1024",
-    "log.flush.start.offset.checkpoint.interval.ms": "2000",
     "metadata.log.max.record.bytes.between.snapshots": "8000",
     "auto.create.topics.enable": "false",
     # Members stay from server to server, and what expires does so at once.
