@@ -1,5 +1,6 @@
 """Files and folders that a stopped broker has lost: other replicas keep the records, and only the operator accepts a loss."""
 
+import glob
 import os
 import shutil
 import signal
@@ -291,6 +292,22 @@ class OneReplica(NodeTest):
             file.write("version: 0\ntopic_id: AAAAAAAAAAAAAAAAAAAABw")
         self.refused(self.accept("--backup", backup, "t-1"), 1, "has the topic id")
         self.assertEqual(len(segments(folder)), 2)
+
+    def test_a_folder_without_any_topic_id_is_served_after_the_steps_that_the_log_names(self):
+        self.stop_cleanly()
+        folder = os.path.join(self.data, "t-1")
+        os.remove(os.path.join(folder, "partition.metadata"))
+        os.remove(os.path.join(self.data, "highwater-replicas"))
+        node = self.server(self.properties)
+        node.wait_for("t-1 is suspect")
+        self.assertIn("copy the new folder's partition.metadata into the stray one", node.output)
+        self.assertEqual(node.stop(), 0)
+        (stray,) = glob.glob(f"{folder}.*-stray")
+        shutil.copy(os.path.join(folder, "partition.metadata"), stray)
+        shutil.rmtree(folder)
+        os.rename(stray, folder)
+        with self.server(self.properties).connect() as client:
+            self.assertIn(b"#11", fetch_when_led(client, "t", 1, 11)[2])
 
     def test_accepting_a_loss_keeps_the_records_behind_the_damage(self):
         first, second, last = segments(os.path.join(self.data, "t-1"))

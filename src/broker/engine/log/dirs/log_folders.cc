@@ -193,7 +193,15 @@ void LogFolders::retire_strays(const HostedPaths& paths, io::WaitGroup& pending)
       tasks_.spawn(remove_incomplete(std::move(log), pending));
       continue;
     }
-    logger_.warn("{} belongs to no partition of this broker", log.path);
+    if (is_here && !log.is_copy && !log.topic_id.has_value()) {
+      logger_.warn(
+          "{0} has no {1}, so it becomes a stray, and a new folder takes its place. If it has the only copy of this "
+          "partition, stop the broker, copy the new folder's {1} into the stray one, and put that in the new one's "
+          "place",
+          log.path, partition_metadata_name);
+    } else {
+      logger_.warn("{} belongs to no partition of this broker", log.path);
+    }
     if (log.topic_id.has_value() && !is_here) log_dirs_.note_removed(log.topic, {*log.topic_id, log.index});
     tasks_.spawn(retire_stray(std::move(log), pending));
   }
