@@ -10,7 +10,6 @@
 #include <set>
 #include <utility>
 
-#include "broker/engine/log/storage/checkpoint_text.h"
 #include "broker/engine/log/storage/file_names.h"
 #include "broker/engine/quorum/metadata_log/meta_properties.h"
 #include "broker/engine/quorum/metadata_log/sound_prefix.h"
@@ -70,18 +69,6 @@ Result<Backup> open_backup(Session& session, const std::string& path) {
   return opened;
 }
 
-// The checkpoints may lag behind the log, but do not exceed it.
-Result<Offset> checkpointed_end(const Backup& one, std::size_t directory, const std::string& folder) {
-  const auto name = engine::parse_partition_directory(folder);
-  Offset end = 0;
-  for (const std::string_view file : {engine::recovery_point_checkpoint_name, engine::high_watermark_checkpoint_name}) {
-    HW_ASSIGN(const auto text, backup::read_whole(path_in(one, directory, file)));
-    auto offsets = engine::parse_offset_checkpoint(text.value_or(""));
-    if (offsets && name.has_value()) end = std::max(end, (*offsets)[{name->topic, name->index}]);
-  }
-  return end;
-}
-
 // Only a lost end shows here. Damage before the last segment shows when it is read.
 Result<backup::FolderCopy> describe_partition(const Backup& one, std::size_t directory, const std::string& folder,
                                               Findings& findings) {
@@ -90,10 +77,8 @@ Result<backup::FolderCopy> describe_partition(const Backup& one, std::size_t dir
   part.files.insert(part.files.end(), files.begin(), files.end());
   HW_ASSIGN(backup::FolderCopy found,
             backup::describe_folder(backup::StoredBackup(one.path, std::move(part)), directory, folder));
-  restore::Copy& copy = found.copy;
+  const restore::Copy& copy = found.copy;
   if (copy.extents.empty() || copy.known_end <= copy.extents.back().end) return found;
-  HW_ASSIGN(const Offset checkpointed, checkpointed_end(one, directory, folder));
-  copy.known_end = std::max(copy.known_end, checkpointed);
   std::string note = found.segment_paths.back() + " is missing, cut short or damaged";
   if (copy.known_end > found.noted_end)
     note += fmt::format(
@@ -187,7 +172,7 @@ void remove_unfit_settings(OriginalTopic& original) {
 
 class BackupContent final : public SegmentContent {
  public:
-  explicit BackupContent(std::string path) : path_(std::move(path)) {}
+  BackupContent(std::string path, backup::StoredFile file) : path_(std::move(path)), file_(std::move(file)) {}
   Result<bool> read(std::uint64_t position, std::size_t size, std::vector<std::uint8_t>& into) const override {
     HW_ASSIGN(const auto file, backup::BlockingFile::open_to_read(path_));
     if (!file.has_value()) return false;
@@ -197,9 +182,11 @@ class BackupContent final : public SegmentContent {
     into.resize(before + bytes.size());
     return bytes.size() == size;
   }
+  Result<bool> may_have_wrong_offsets() const override { return backup::may_have_wrong_offsets(path_, file_); }
 
  private:
   std::string path_;
+  backup::StoredFile file_;
 };
 
 class BucketContent final : public SegmentContent {
@@ -390,7 +377,8 @@ std::vector<const Backup*> add_backup_copies(std::span<const Backup* const> back
       const std::string& file = one.segments[i].path;
       const auto name = engine::parse_offset_file_name(std::string_view(file).substr(prefix.size()));
       segments.push_back({one.segment_paths[i], name.has_value() ? name->offset : 0, one.copy.extents[i].end,
-                          one.segments[i].size, std::make_unique<BackupContent>(one.segment_paths[i])});
+                          one.segments[i].size,
+                          std::make_unique<BackupContent>(one.segment_paths[i], one.segments[i])});
     }
     history.add(std::move(one.copy), std::move(segments));
   }

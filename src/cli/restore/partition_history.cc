@@ -135,6 +135,7 @@ class PartitionHistory::PieceReading {
       HW_ASSIGN(const auto batch, batches.next());
       if (!batch.has_value()) break;
       if (!admit(*batch) || !is_within) continue;
+      if (has_gaps_ || history_.is_compacted_) HW_TRY(check_offsets());
       HW_ASSIGN(const bool wants_more, pass(*batch));
       if (!wants_more) return false;
     }
@@ -153,6 +154,14 @@ class PartitionHistory::PieceReading {
     std::uint64_t position = 0;
     Offset next_before = 0;
   };
+
+  // A batch that has moved within a gap overlaps no other.
+  Result<void> check_offsets() {
+    if (std::exchange(source_->are_offsets_checked, true)) return {};
+    HW_ASSIGN(const bool is_doubtful, source_->segment.content->may_have_wrong_offsets());
+    if (is_doubtful) history_.doubtful_segments_.push_back(source_->segment.name);
+    return {};
+  }
 
   bool admit(const records::RawBatch& batch) {
     const StoredSegment& segment = source_->segment;

@@ -21,6 +21,8 @@ class SegmentContent {
   virtual ~SegmentContent() = default;
   // Appends `size` bytes from `position` on. False if they are missing or damaged.
   virtual Result<bool> read(std::uint64_t position, std::size_t size, std::vector<std::uint8_t>& into) const = 0;
+  // Whether a checksum of the whole segment shows damage that its batches do not. It may read all of it.
+  virtual Result<bool> may_have_wrong_offsets() const { return false; }
 };
 
 enum class Compaction : std::uint8_t { none, possible };
@@ -67,6 +69,8 @@ class PartitionHistory {
   const restore::HistoryPlan& plan() const { return plan_; }
   const std::vector<restore::Copy>& copies() const { return copies_; }
   const std::vector<std::string>& damage() const { return damage_; }  // the first few
+  // The names of the segments that were read although they may have wrong offsets.
+  const std::vector<std::string>& doubtful_segments() const { return doubtful_segments_; }
 
  private:
   struct Reader {
@@ -77,6 +81,7 @@ class PartitionHistory {
   struct Source {
     StoredSegment segment;
     std::set<std::uint64_t> misplaced = {};  // positions of batches with a wrong base offset
+    bool are_offsets_checked = false;
   };
   struct Hole {
     restore::Piece offsets;
@@ -94,6 +99,7 @@ class PartitionHistory {
   std::vector<std::vector<std::size_t>> source_of_;  // by copy and extent
   restore::HistoryPlan plan_;
   std::vector<std::string> damage_;
+  std::vector<std::string> doubtful_segments_;
 };
 
 }  // namespace highwater::tools::topic_restore

@@ -9,6 +9,7 @@
 #include <span>
 #include <utility>
 
+#include "broker/node/backup/stored_backup.h"
 #include "cli/framework/console.h"
 #include "cli/restore/group_offsets.h"
 #include "cli/restore/live_partition.h"
@@ -487,6 +488,8 @@ class TopicCopy {
     for (const std::vector<std::string>* lines :
          {&partition.history.damage(), &partition.findings.losses, &partition.findings.notes})
       notes.insert(notes.end(), lines->begin(), lines->end());
+    for (const std::string& segment : partition.history.doubtful_segments())
+      notes.push_back(node::backup::wrong_offsets_note(segment));
     const std::span undecided(selection.undecided());
     for (const auto& transaction : undecided.first(std::min(undecided.size(), undecided_notes_max)))
       notes.push_back(fmt::format(

@@ -1,5 +1,6 @@
 """`highwater topic restore` on a node that runs alone, and the other commands of docs/recovery.md that bring a partition back."""
 
+import itertools
 import json
 import os
 import re
@@ -39,11 +40,15 @@ def value(number: int) -> bytes:
     return b"%05d" % number * 114
 
 
+def edit_manifest(backup: str, pattern: bytes, replacement: bytes) -> None:
+    manifest = Path(backup, "highwater-backup")
+    body = re.sub(pattern, replacement, b"".join(manifest.read_bytes().splitlines(keepends=True)[:-1]))
+    manifest.write_bytes(body + b"crc %d\n" % crc32c(body))
+
+
 def forget_log_ends(backup: str) -> None:
     """Makes it a backup of 1.0.0."""
-    manifest = Path(backup, "highwater-backup")
-    body = b"".join(line for line in manifest.read_bytes().splitlines(keepends=True)[:-1] if b"/highwater-end-" not in line)
-    manifest.write_bytes(body + b"crc %d\n" % crc32c(body))
+    edit_manifest(backup, rb".*/highwater-end-.*\n", b"")
 
 
 def records(*numbers: range) -> list[tuple[int, bytes]]:
@@ -391,24 +396,26 @@ class DamagedBackups(RestoreTest):
                 with self.subTest(field_end=field_end, from_end=from_end):
                     self.assertIn("no loss was found", run("accept-loss", "-c", self.node.config, "orders-3", "--backup", self.backup).stdout)
 
-    def move_batch(self, offset: int, to: int) -> None:
-        """Damages a base offset in the backup. The node's file may be a link to the same content."""
-        file = self.segments[offset // 6]
-        content, at = bytearray(file.read_bytes()), offset % 6 * self.batch
-        content[at:at + BASE_OFFSET_END] = to.to_bytes(BASE_OFFSET_END, "big")
-        file.unlink()
-        file.write_bytes(content)
+    def move_batches(self, offsets: list[int], by: int) -> None:
+        """Damages base offsets in the backup. The node's file may be a link to the same content."""
+        for offset in offsets:
+            file = self.segments[offset // 6]
+            content, at = bytearray(file.read_bytes()), offset % 6 * self.batch
+            content[at:at + BASE_OFFSET_END] = (offset + by).to_bytes(BASE_OFFSET_END, "big")
+            file.unlink()
+            file.write_bytes(content)
 
-    def test_a_damaged_base_offset_in_a_backup_without_its_end_does_not_change_a_sound_log(self) -> None:
-        manifest = Path(self.backup, "highwater-backup")
-        lines = b"".join(line for line in manifest.read_bytes().splitlines(keepends=True)[:-1] if b"highwater-end-" not in line)
-        manifest.write_bytes(lines + b"crc %d\n" % crc32c(lines))
+    def test_damaged_base_offsets_do_not_change_a_sound_log_even_if_the_backup_lacks_its_end(self) -> None:
         self.assertEqual(self.node.stop(), 0)
-        for offset in (16, 15):
-            self.move_batch(offset, offset + 256)
-            with self.subTest(offset=offset):
-                self.assertIn("no loss was found", run("accept-loss", "-c", self.node.config, "orders-3", "--backup", self.backup).stdout)
-            self.move_batch(offset, offset)
+        for has_end in (True, False):
+            if not has_end:
+                forget_log_ends(self.backup)
+            for offsets, by in itertools.product(([16], [15], [15, 16], [14, 15]), (1, 256)):
+                self.move_batches(offsets, by)
+                with self.subTest(has_end=has_end, offsets=offsets, by=by):
+                    done = run("accept-loss", "-c", self.node.config, "orders-3", "--backup", self.backup)
+                    self.assertIn("no loss was found", done.stdout)
+                self.move_batches(offsets, 0)
 
     def assert_records_at_their_offsets(self, at_least: range) -> None:
         until(PATIENCE, "the end of the log", lambda: self.log(3).offset(LATEST) == 17)
@@ -422,7 +429,7 @@ class DamagedBackups(RestoreTest):
         self.assertEqual(run("restore", "-c", self.node.config, self.backup).returncode, 0)
         for path in Path(self.data, "orders-3").glob(f"{12:020}.*"):
             path.unlink()
-        self.move_batch(14, 15)
+        self.move_batches([14], 1)
         self.assertIn("offsets 14 to 16 are lost", run("accept-loss", "-c", self.node.config, "orders-3", "--backup", self.backup).stdout)
         self.node.start()
         self.assert_records_at_their_offsets(range(14))
@@ -431,15 +438,65 @@ class DamagedBackups(RestoreTest):
         self.assertEqual(self.node.stop(), 0)
         for path in Path(self.data, "orders-3").glob(f"{6:020}.*"):
             path.unlink()
-        self.move_batch(10, 11)
+        self.move_batches([10], 1)
         self.assertIn("is damaged at byte", run("accept-loss", "-c", self.node.config, "orders-3", "--backup", self.backup).stdout)
 
     def test_a_restored_topic_gets_no_batch_at_the_offset_of_its_successor(self) -> None:
         self.delete_topic()
-        self.move_batch(10, 11)
-        self.move_batch(15, 16)
+        self.move_batches([10, 15], 1)
         self.restore("--backup", self.backup, "--accept-loss")
         self.assert_records_at_their_offsets(range(10))
+
+    def leave_gap(self, file: Path) -> bytes:
+        """Removes the third and fourth batch, as if compaction had done so before the backup. Returns what is left."""
+        content = file.read_bytes()
+        content = content[:2 * self.batch] + content[4 * self.batch:]
+        file.write_bytes(content)
+        edit_manifest(self.backup, rb"file \d+ \d+(?= .* orders-3/%s\n)" % file.name.encode(), b"file %d %d" % (len(content), crc32c(content)))
+        return content
+
+    def test_a_batch_that_has_moved_within_a_gap_is_reported(self) -> None:
+        file = self.segments[1]
+        sound = self.leave_gap(file)
+        self.assertEqual(self.node.stop(), 0)
+        for path in Path(self.data, "orders-3").glob(f"{6:020}.*"):
+            path.unlink()
+        self.node.start()
+        restore = ("topic", "restore", TOPIC, "-b", self.node.bootstrap, "-o", "json", "--to", "other", "--accept-loss")
+        changes = {"none": (0, b"\0"), "a value": (self.batch - 4, b"bad!"),
+                   "up": (self.batch, (8).to_bytes(BASE_OFFSET_END, "big")), "down": (2 * self.batch, (9).to_bytes(BASE_OFFSET_END, "big"))}
+        for command in (restore, ("accept-loss", "-c", self.node.config, "orders-3")):
+            for name, (at, changed) in changes.items():
+                file.write_bytes(sound[:at] + changed + sound[at + len(changed):])
+                with self.subTest(command=command[0], change=name):
+                    done = run(*command, "--backup", self.backup, "--dry-run")
+                    self.assertEqual([done.returncode, f"{file} is damaged: its records are intact" in done.stdout], [0, name in ("up", "down")], done)
+            if command is restore:
+                self.assertEqual(self.node.stop(), 0)
+
+    def test_a_damaged_value_costs_one_batch_of_a_last_segment_with_a_gap(self) -> None:
+        forget_log_ends(self.backup)
+        sound = self.leave_gap(self.segments[2])
+        self.segments[2].write_bytes(sound[:self.batch - 4] + b"bad!" + sound[self.batch:])
+        self.delete_topic()
+        self.restore("--backup", self.backup, "--accept-loss")
+        self.assertEqual(list(shown(self.log(3))), records(range(12), range(13, 14), range(16, 17)))
+
+    def test_a_last_base_offset_that_was_damaged_before_the_backup_is_reported(self) -> None:
+        self.assertEqual(self.node.stop(), 0)
+        file, later = Path(self.data, "orders-3", self.segments[2].name), self.backup + "-later"
+        flipped_bit = [(str(file), 4 * self.batch + BASE_OFFSET_END - 2, 0)]
+        damage.flip(flipped_bit)
+        done = run("backup", "-c", self.node.config, "--copy", later)
+        damage.flip(flipped_bit)
+        with self.subTest("backup"):
+            self.assertEqual([done.returncode, "offset too high" in done.stdout + done.stderr], [2, True], done)
+            self.assertEqual(run("backup", "--verify", later).returncode, 1)
+        self.node.start()
+        self.delete_topic()
+        self.not_restored("no copy has offsets 16 to 16", "--backup", later)
+        self.restore("--backup", later, "--backup", self.backup)
+        self.assert_records_at_their_offsets(range(17))
 
     def test_a_sinks_tag_stays_only_where_it_shows_records_that_the_sink_has_not_read(self) -> None:
         groups = {"connect-behind": (2, 2), "connect-within": (8, 8), "connect-done": (17, 17), "connect-raised": (17, 9)}
@@ -458,9 +515,12 @@ class DamagedBackups(RestoreTest):
         self.fill_empty_log(lambda: self.segments[2].write_bytes(self.segments[2].read_bytes()[:-4] + b"bad!"))
 
     def test_an_empty_log_gets_no_last_batch_with_a_damaged_base_offset(self) -> None:
-        self.fill_empty_log(lambda: self.move_batch(16, 272))
+        self.fill_empty_log(lambda: self.move_batches([16], 256))
 
-    def fill_empty_log(self, damage_last_batch: Callable[[], object]) -> None:
+    def test_an_empty_log_gets_no_two_last_batches_that_have_moved_together(self) -> None:
+        self.fill_empty_log(lambda: self.move_batches([15, 16], 256), first_lost=15)
+
+    def fill_empty_log(self, damage_end: Callable[[], object], first_lost: int = 16) -> None:
         self.assertEqual(self.node.stop(), 0)
         shutil.rmtree(self.data)
         self.assertEqual(run("restore", "-c", self.node.config, self.backup).returncode, 0)
@@ -469,11 +529,11 @@ class DamagedBackups(RestoreTest):
         Path(self.data, "orders-3", f"{0:020}.log").touch()
         fill = ("accept-loss", "-c", self.node.config, "orders-3", "--backup", self.backup)
         self.assertNotIn("are lost", run(*fill, "--dry-run").stdout)
-        damage_last_batch()
-        self.assertIn("offsets 16 to 16 are lost", run(*fill).stdout)
+        damage_end()
+        self.assertIn(f"offsets {first_lost} to 16 are lost", run(*fill).stdout)
         self.node.start()
         until(PATIENCE, "the skipped offset", lambda: self.log(3).offset(LATEST) == 17)
-        self.assertEqual(list(shown(self.log(3))), records(range(16)))
+        self.assertEqual(list(shown(self.log(3))), records(range(first_lost)))
 
 
 class WithAcls(RestoreTest):

@@ -266,13 +266,18 @@ class BackupCheck {
         checked.pieces.push_back({base, next});
         continue;
       }
-      HW_ASSIGN(ScannedSegment scanned, scan(*file, {.base = base, .limit = next}));
+      // Only the checkpoints show that the base offset of a log's last batch is too high.
+      const engine::BatchRules rules{.base = base,
+                                     .limit = next,
+                                     .is_compacted = is_compacted(name, log),
+                                     .recovery_point = is_last ? checked.end : 0};
+      HW_ASSIGN(ScannedSegment scanned, scan(*file, rules));
       Offset end = scanned.end;
       if (!scanned.fault.empty()) {
         end = is_last ? std::max(checked.end, scanned.end + 1) : next;
         checked.pieces.push_back({scanned.end, end, Access::damaged});
         faults[end] = std::move(scanned.fault);
-      } else if (!is_last && is_compacted(name, log)) {
+      } else if (!is_last && rules.is_compacted) {
         // Only the extents tell a gap that compaction has left from a lost segment or end.
         const auto extent = extents.lower_bound(base);
         if (extent == extents.end() || extent->first != base) {

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -87,6 +88,7 @@ class BackupRefill final : public LogRefill {
       is_sound =
           whole_.has_value() || std::ranges::all_of(patches_, [&](const Patch& patch) { return check(log, patch); });
     }
+    HW_TRY(remark_wrong_offsets());
     for (const std::string& line : remarks_) fmt::print("{}: {}\n", log.name, line);
     std::vector<restore::Extent> refilled;
     for (const Patch& patch : patches_) {
@@ -224,6 +226,25 @@ class BackupRefill final : public LogRefill {
     }
   }
 
+  Result<void> remark_wrong_offsets() {
+    std::map<std::string, const StoredFile*> used;  // by path
+    const auto use = [&used](const FolderCopy& found, std::size_t i) {
+      used[found.segment_paths[i]] = &found.segments[i];
+    };
+    if (whole_.has_value()) {
+      const FolderCopy& found = sources_[*whole_].found;
+      for (std::size_t i = 0; i < found.segments.size(); ++i) use(found, i);
+    } else {
+      for (const Patch& patch : patches_)
+        for (const restore::Piece& piece : patch.pieces) use(sources_[piece.copy - 1].found, piece.extent);
+    }
+    for (const auto& [path, file] : used) {
+      HW_ASSIGN(const bool is_doubtful, may_have_wrong_offsets(path, *file));
+      if (is_doubtful) remarks_.push_back(wrong_offsets_note(path));
+    }
+    return {};
+  }
+
   void remark_unused(Offset begin, Offset end, std::string_view cause) {
     remarks_.push_back(
         fmt::format("offsets {} to {} stay in the backup, because {}; `highwater topic restore --to` copies them",
@@ -305,7 +326,7 @@ class BackupRefill final : public LogRefill {
         if (stored.read(file, nullptr, progress_)) return copied;
         if (!file.path.ends_with(engine::suffix::log)) continue;
       }
-      // The log could not tell that batch from a sound one.
+      // The log could not tell those batches from sound ones.
       if (const auto at = source.found.misplaced_at; at.has_value() && &file == &files.back())
         HW_TRY(target.truncate(*at));
       HW_TRY(target.set_modified(file.modified_ns));

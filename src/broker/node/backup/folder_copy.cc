@@ -13,10 +13,10 @@
 #include "broker/engine/log/storage/file_names.h"
 #include "broker/engine/log/storage/tiered_log.h"
 #include "broker/engine/quorum/metadata_log/meta_properties.h"
+#include "broker/machines/log/offset_jump.h"
 #include "broker/node/backup/batch_reader.h"
 #include "broker/node/format/log_files.h"
 #include "common/foundation/base/try.h"
-#include "common/foundation/crypto/crc32c.h"
 
 namespace highwater::node::backup {
 
@@ -46,7 +46,7 @@ class StoredFolders {
     return {};
   }
 
-  Result<FolderCopy> describe(std::string folder) const {
+  Result<FolderCopy> describe(std::string folder) {
     const Files files = files_of(folder);
     FolderCopy found{std::move(folder), {}};
     LogFiles log;
@@ -71,6 +71,10 @@ class StoredFolders {
     found.copy = copy_of(log);
     if (!is_whole) ++found.copy.known_end;  // at least one record is lost
     found.copy.known_end = std::max(found.copy.known_end, found.noted_end);
+    if (found.copy.known_end > log.end) {
+      HW_ASSIGN(const Offset checkpointed, checkpointed_end(found.folder));
+      found.copy.known_end = std::max(found.copy.known_end, checkpointed);
+    }
     found.copy.name = "the backup";
     found.copy.cluster_id = cluster_id_;
     return found;
@@ -89,9 +93,38 @@ class StoredFolders {
     return std::move(text).value_or("");
   }
 
+  // The checkpoints may lag behind the log, but do not exceed it. They are read only if a log needs them.
+  Result<Offset> checkpointed_end(const std::string& folder) {
+    if (!ends_.has_value()) {
+      engine::OffsetsByName& ends = ends_.emplace();
+      for (const auto file : {engine::recovery_point_checkpoint_name, engine::high_watermark_checkpoint_name}) {
+        HW_ASSIGN(const std::string text, content(files_of(""), file));
+        for (const auto& [name, offset] : engine::parse_offset_checkpoint(text).value_or(engine::OffsetsByName()))
+          ends[name] = std::max(ends[name], offset);
+      }
+    }
+    const auto name = engine::parse_partition_directory(folder);
+    return name.has_value() ? (*ends_)[{name->topic, name->index}] : 0;
+  }
+
+  // A last batch whose base offset was damaged before the backup has moved the noted end too. Returns whether it was.
+  Result<bool> correct_noted_end(FolderCopy& found, const records::RawBatch& last, Offset end_before) {
+    HW_ASSIGN(const Offset checkpointed, checkpointed_end(found.folder));
+    // The topic's policy is unknown here, and the test for a compacted log suits any log.
+    if (!last.has_header() || !log::jumps_over({checkpointed, true}, log::facts_of(last), end_before)) return false;
+    found.noted_end = checkpointed;
+    return true;
+  }
+
   // The checkpoint may lack the epochs that began in that segment. False if the log ends early, at damage.
-  // A batch's checksum leaves out its base offset, so behind a gap something else must confirm that.
-  Result<bool> read_last_segment(FolderCopy& found, LogFiles& log) const {
+  // A batch's checksum leaves out its base offset, so the log ends at its last gap if anything contradicts that gap.
+  Result<bool> read_last_segment(FolderCopy& found, LogFiles& log) {
+    struct Gap {
+      Offset begin = 0;
+      Offset width = 0;
+      std::uint64_t position = 0;  // of the batch behind it
+      Offset batch_end = 0;        // of that batch
+    };
     const StoredFile& file = found.segments.back();
     const Offset noted_end = found.noted_end;
     log.end = log.bases.back();
@@ -99,29 +132,37 @@ class StoredFolders {
     if (!source.has_value()) return file.size == 0;
     log::EpochCache epochs = log::EpochCache::from_checkpoint_text(log.epochs).value_or(log::EpochCache());
     bool is_whole = true;
-    std::uint32_t crc = 0;
-    Offset confirmed_end = log.end;
+    bool is_overlapped = false;  // the batches behind the gap
+    bool is_misplaced = false;
+    std::optional<Gap> gap;
     for (BatchReader reader(*source, 0, file.size); reader.position() < file.size;) {
       const std::uint64_t position = reader.position();
       HW_ASSIGN(const auto batch, reader.next());
       is_whole = batch.has_value() && batch->first_field() >= log.end && batch->first_field() <= INT64_MAX / 2;
-      if (batch.has_value() && batch->first_field() < log.end && confirmed_end < log.end) {
-        log.end = confirmed_end;
-        epochs.truncate_from_end(confirmed_end);
-      }
+      is_overlapped = gap.has_value() && batch.has_value() && batch->first_field() < log.end &&
+                      (log.end == gap->batch_end || batch->first_field() == log.end - gap->width);
       if (!is_whole) break;
       const Offset end = (batch->is_current() ? batch->view().last_offset() : batch->first_field()) + 1;
       const bool follows_gap = batch->first_field() != log.end;
-      crc = crypto::crc32c(batch->bytes, crc);
-      if (follows_gap && reader.position() == file.size && end != noted_end && crc != file.crc.value_or(crc))
-        found.misplaced_at = position;
+      if (follows_gap) gap = Gap{log.end, batch->first_field() - log.end, position, end};
+      if (follows_gap && reader.position() == file.size) {
+        HW_ASSIGN(is_misplaced, correct_noted_end(found, *batch, log.end));
+      }
       // The last sound batch ended at the noted end. Only those that were damaged then may follow it, without a gap.
-      is_whole = !found.misplaced_at && (noted_end == 0 || end <= noted_end || (log.end >= noted_end && !follows_gap));
+      is_whole = !is_misplaced && (noted_end == 0 || end <= noted_end || (log.end >= noted_end && !follows_gap));
       if (!is_whole) break;
-      confirmed_end = follows_gap ? log.end : end;
       log.end = end;
       if (batch->is_current() && batch->view().leader_epoch() > epochs.latest().value_or(log::EpochEntry()).epoch)
         epochs.assign(batch->view().leader_epoch(), batch->first_field());
+    }
+    if (gap.has_value() && !is_misplaced && (noted_end == 0 || log.end != noted_end)) {
+      HW_ASSIGN(is_misplaced, may_have_wrong_offsets(found.segment_paths.back(), file));
+    }
+    if (gap.has_value() && (is_misplaced || is_overlapped)) {
+      if (is_misplaced) found.misplaced_at = gap->position;
+      log.end = gap->begin;
+      epochs.truncate_from_end(log.end);
+      is_whole = false;
     }
     log.epochs = epochs.checkpoint_text();
     return is_whole;
@@ -131,6 +172,7 @@ class StoredFolders {
   std::map<std::string_view, Files> folders_;  // the root has no name
   std::string cluster_id_;
   engine::OffsetsByName starts_;
+  std::optional<engine::OffsetsByName> ends_;
 };
 
 }  // namespace

@@ -20,7 +20,7 @@ struct FolderCopy {
   std::vector<std::string> segment_paths = {};
   std::vector<StoredFile> segments = {};
   Offset noted_end = 0;  // of the log when the backup was taken; 0 if the manifest lacks it, as those of 1.0.0 do
-  // Where the last batch begins in its file, if only the manifest shows that its offset may be wrong.
+  // Where the last batches begin in their file, if their offsets may be wrong although they rise.
   std::optional<std::uint64_t> misplaced_at = std::nullopt;
 };
 

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <optional>
 #include <string_view>
 
 #include "broker/engine/log/storage/file_names.h"
@@ -24,7 +25,41 @@ bool has_right_checksum(const records::RawBatch& batch) {
   return entry.well_formed() && entry.crc_ok();
 }
 
+struct CheckedBatches {
+  std::optional<std::uint64_t> invalid_at;
+  std::uint32_t crc = 0;  // of those before it, if the manifest has one
+};
+
+Result<CheckedBatches> check_each_batch(const StoredFile& file, const BlockingFile& source) {
+  const auto name = engine::parse_offset_file_name(std::string_view(file.path).substr(file.path.find('/') + 1));
+  Offset last = name.has_value() ? name->offset - 1 : no_offset;
+  std::uint32_t crc = 0;
+  for (BatchReader reader(source, 0, file.size); reader.position() < file.size;) {
+    const std::uint64_t position = reader.position();
+    HW_ASSIGN(const auto batch, reader.next());
+    if (!batch.has_value() || !has_right_checksum(*batch) || batch->first_field() <= last)
+      return CheckedBatches{position, crc};
+    last = batch->is_current() ? batch->view().last_offset() : batch->first_field();
+    if (file.crc.has_value()) crc = crypto::crc32c(batch->bytes, crc);
+  }
+  return CheckedBatches{std::nullopt, crc};
+}
+
 }  // namespace
+
+Result<bool> may_have_wrong_offsets(const std::string& path, const StoredFile& file) {
+  if (!file.crc.has_value()) return false;
+  HW_ASSIGN(const auto source, BlockingFile::open_to_read(path));
+  if (!source.has_value()) return false;
+  HW_ASSIGN(const CheckedBatches checked, check_each_batch(file, *source));
+  return !checked.invalid_at.has_value() && checked.crc != *file.crc;
+}
+
+std::string wrong_offsets_note(const std::string& path) {
+  return path +
+         " is damaged: its records are intact and in order, but some may have wrong offsets. To avoid that, "
+         "leave out this backup";
+}
 
 std::string StoredBackup::path_of(const StoredFile& file) const {
   return fmt::format("{}/{}/{}", path_, directory_name(file.directory), file.path);
@@ -54,17 +89,9 @@ Result<StoredBackup> StoredBackup::open(std::string path) {
 }
 
 Result<void> StoredBackup::check_batches(const StoredFile& file, const BlockingFile& source) const {
-  const auto name = engine::parse_offset_file_name(std::string_view(file.path).substr(file.path.find('/') + 1));
-  Offset last = name.has_value() ? name->offset - 1 : no_offset;
-  BatchReader reader(source, 0, file.size);
-  while (reader.position() < file.size) {
-    const std::uint64_t position = reader.position();
-    HW_ASSIGN(const auto batch, reader.next());
-    if (!batch.has_value() || !has_right_checksum(*batch) || batch->first_field() <= last)
-      return damaged(file, fmt::format("has no valid batch at byte {}", position));
-    last = batch->is_current() ? batch->view().last_offset() : batch->first_field();
-  }
-  return {};
+  HW_ASSIGN(const CheckedBatches checked, check_each_batch(file, source));
+  if (!checked.invalid_at.has_value()) return {};
+  return damaged(file, fmt::format("has no valid batch at byte {}", *checked.invalid_at));
 }
 
 Result<void> StoredBackup::read(const StoredFile& file, BlockingFile* copy, Progress& progress) {

@@ -33,4 +33,11 @@ class StoredBackup {
   std::vector<std::uint8_t> buffer_;
 };
 
+// Whether a copied segment differs from the manifest although its batches are valid and rise. The damage is then in a
+// base offset or a leader epoch, which no batch's checksum covers.
+Result<bool> may_have_wrong_offsets(const std::string& path, const StoredFile& file);
+// For the user, if such a segment is used. Its records are worth more than their offsets, and an older copy of a
+// compacted log could bring back deleted keys.
+std::string wrong_offsets_note(const std::string& path);
+
 }  // namespace highwater::node::backup
