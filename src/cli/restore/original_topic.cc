@@ -53,13 +53,8 @@ Result<void> read_metadata(Session& session, Backup& opened) {
 }
 
 Result<Backup> open_backup(Session& session, const std::string& path) {
-  HW_ASSIGN(const auto text, backup::read_whole(fmt::format("{}/{}", path, backup::manifest_name)));
-  auto manifest = backup::parse_manifest(text.value_or(""));
-  if (!manifest) {
-    HW_TRY(backup::StoredBackup::open(path));  // which says why
-    return std::unexpected(manifest.error());
-  }
-  Backup opened{path, std::move(*manifest), {}, {}, {}};
+  HW_ASSIGN(const backup::StoredBackup stored, backup::StoredBackup::open_manifest(path));
+  Backup opened{path, stored.manifest(), {}, {}, {}};
   for (backup::StoredFile& file : std::exchange(opened.manifest.files, {})) {
     const std::size_t slash = file.path.find('/');
     auto& files = slash == std::string::npos ? opened.manifest.files : opened.folders[file.path.substr(0, slash)];

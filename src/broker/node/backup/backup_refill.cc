@@ -14,6 +14,7 @@
 #include "broker/engine/log/integrity/accepted_loss.h"
 #include "broker/engine/log/integrity/batch_rules.h"
 #include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/segment_extents.h"
 #include "broker/node/backup/backup_verbs.h"
 #include "broker/node/backup/batch_reader.h"
 #include "broker/node/backup/command.h"
@@ -110,6 +111,8 @@ class BackupRefill final : public LogRefill {
     return end;
   }
 
+  bool brings_gaps() const override { return whole_.has_value() && sources_[*whole_].found.has_gaps; }
+
   Result<void> put_back() override {
     if (whole_.has_value()) return copy_folder(sources_[*whole_]);
     for (std::span<const Patch> rest = patches_; !rest.empty();) {
@@ -187,16 +190,35 @@ class BackupRefill final : public LogRefill {
     return {};
   }
 
-  // With its other files, since a tiered log needs its local start.
+  // With its other files, since a tiered log needs its local start. A sound copy with the same end is preferred.
   void plan_whole(std::size_t copy) {
     whole_ = copy - 1;
-    const Source& source = sources_[*whole_];
-    const restore::Copy& found = source.found.copy;
-    for (const StoredFile& segment : source.found.segments)
-      if (!backups_[source.backup].read(segment, nullptr, progress_))
-        remarks_.push_back(fmt::format("{} is damaged; what no other backup has of it is lost",
-                                       backups_[source.backup].path_of(segment)));
+    damaged_segments_ = find_damaged_segments(sources_[*whole_]);
+    for (std::size_t other = 0; other < sources_.size() && !damaged_segments_.empty(); ++other) {
+      if (other == *whole_ || !is_substitute(sources_[other].found.copy, sources_[*whole_].found.copy) ||
+          !find_damaged_segments(sources_[other]).empty())
+        continue;
+      for (const std::string& path : std::exchange(damaged_segments_, {}))
+        remarks_.push_back(path + " is damaged, so it is not used");
+      whole_ = other;
+    }
+    for (const std::string& path : damaged_segments_)
+      remarks_.push_back(path + " is damaged; what no other backup has of it is lost");
+    const restore::Copy& found = sources_[*whole_].found.copy;
     patches_.push_back({{}, {{std::max(found.log_start, found.extents.front().begin), found.extents.back().end}}});
+  }
+
+  static bool is_substitute(const restore::Copy& copy, const restore::Copy& chosen) {
+    return copy.extents.back().end == chosen.extents.back().end && copy.epochs.latest() == chosen.epochs.latest() &&
+           copy.extents.front().begin <= chosen.extents.front().begin;
+  }
+
+  std::vector<std::string> find_damaged_segments(const Source& source) {
+    std::vector<std::string> paths;
+    for (std::size_t i = 0; i < source.found.segments.size(); ++i)
+      if (!backups_[source.backup].read(source.found.segments[i], nullptr, progress_))
+        paths.push_back(source.found.segment_paths[i]);
+    return paths;
   }
 
   void plan_patches(const Log& log, std::span<const restore::Piece> pieces) {
@@ -227,6 +249,7 @@ class BackupRefill final : public LogRefill {
   }
 
   Result<void> remark_wrong_offsets() {
+    if (whole_.has_value() && damaged_segments_.empty()) return {};
     std::map<std::string, const StoredFile*> used;  // by path
     const auto use = [&used](const FolderCopy& found, std::size_t i) {
       used[found.segment_paths[i]] = &found.segments[i];
@@ -309,7 +332,8 @@ class BackupRefill final : public LogRefill {
     std::vector<StoredFile> files;
     for (const StoredFile& file : stored.manifest().files)
       if (file.directory == source.directory && file.path.starts_with(prefix) &&
-          !file.path.ends_with(engine::suffix::log) && !file.path.ends_with(engine::suspect_marker_name))
+          !file.path.ends_with(engine::suffix::log) && !file.path.ends_with(engine::suspect_marker_name) &&
+          (damaged_segments_.empty() || !file.path.ends_with(engine::extents_name)))  // they would not match
         files.push_back(file);
     files.insert(files.end(), source.found.segments.begin(), source.found.segments.end());
     HW_ASSIGN(const auto entries, list_folder(folder_));
@@ -342,8 +366,9 @@ class BackupRefill final : public LogRefill {
   std::vector<Source> sources_;
   std::vector<Patch> patches_;
   std::vector<std::string> remarks_;
-  Offset history_end_ = 0;            // in the backups, with the records that are damaged or cannot be put back
-  std::optional<std::size_t> whole_;  // the log is empty, and gets this source's folder
+  Offset history_end_ = 0;  // in the backups, with the records that are damaged or cannot be put back
+  std::vector<std::string> damaged_segments_;  // of whole_
+  std::optional<std::size_t> whole_;           // the log is empty, and gets this source's folder
 };
 
 }  // namespace
@@ -356,7 +381,7 @@ ExitStatus run_accept_loss_with_backups(const AcceptLossArguments& arguments, St
   if (arguments.backups.empty()) return run_accept_loss(arguments, open_store, nullptr);
   std::vector<backup::StoredBackup> backups;
   for (const std::string& path : arguments.backups) {
-    auto stored = backup::StoredBackup::open(path);
+    auto stored = backup::StoredBackup::open_manifest(path);
     if (!stored.has_value()) return refuse_with(stored.error().text);
     backups.push_back(std::move(*stored));
   }

@@ -109,12 +109,11 @@ Result<void> write_backup(const NodeDirectories& source, const std::string& targ
   return sync_file_system(target);
 }
 
-void print_summary(const Manifest& manifest, const std::string& target) {
-  std::uint64_t copied = 0;
-  std::uint64_t linked = 0;
-  for (const StoredFile& file : manifest.files) (file.crc.has_value() ? copied : linked) += file.size;
+void print_summary(const Manifest& manifest, const std::string& target, std::uint64_t linked) {
+  std::uint64_t total = 0;
+  for (const StoredFile& file : manifest.files) total += file.size;
   fmt::print("Wrote {} to {}: {} files, {} copied, {} linked\n", describe(manifest), target, manifest.files.size(),
-             size_text(copied), size_text(linked));
+             size_text(total - linked), size_text(linked));
   if (linked > 0) fmt::print("It shares files with the node. To survive the loss of this disk, copy it to another.\n");
 }
 
@@ -132,7 +131,7 @@ Result<void> take_backup(const BackupArguments& arguments, const configs::Broker
   Copier copier{.timer = *reactor, .may_link = !arguments.copies_all};
   const Result<void> written = write_backup(source, target, copier, manifest);
   if (written.has_value()) {
-    print_summary(manifest, target);
+    print_summary(manifest, target, copier.linked_bytes);
     return {};
   }
   for (std::size_t i = 0; i < source.paths.size(); ++i) (void)remove_path(engine::join_path(target, directory_name(i)));

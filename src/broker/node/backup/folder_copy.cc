@@ -11,6 +11,7 @@
 
 #include "broker/engine/log/storage/checkpoint_text.h"
 #include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/segment_extents.h"
 #include "broker/engine/log/storage/tiered_log.h"
 #include "broker/engine/quorum/metadata_log/meta_properties.h"
 #include "broker/machines/log/offset_jump.h"
@@ -49,6 +50,7 @@ class StoredFolders {
   Result<FolderCopy> describe(std::string folder) {
     const Files files = files_of(folder);
     FolderCopy found{std::move(folder), {}};
+    found.has_gaps = files.contains(engine::extents_name);
     LogFiles log;
     for (const auto& [name, file] : files) {
       found.noted_end = parse_end_note_name(name).value_or(found.noted_end);

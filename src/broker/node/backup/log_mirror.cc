@@ -304,8 +304,14 @@ Result<void> LogMirror::list_files(std::size_t directory, const std::string& fol
   }
   for (const auto& [name, other] : others_)
     files.push_back({directory, join_path(folder, name), other.facts.size, other.crc, other.facts.modified_ns});
+  // Without gaps, a wrong base offset overlaps a neighbour. With them, only the file's checksum shows it.
+  const bool has_gaps = others_.contains(std::string(engine::extents_name));
   for (const auto& [base, copy] : segments_) {
-    HW_ASSIGN(const auto crc, copy.checksum(copier));
+    std::optional<std::uint32_t> crc;
+    if (!copy.is_linked() || has_gaps) {
+      HW_ASSIGN(crc, copy.checksum(copier));
+    }
+    if (copy.is_linked()) copier.linked_bytes += copy.facts().size;
     files.push_back({directory, join_path(folder, engine::offset_file_name(base, suffix::log)), copy.facts().size, crc,
                      copy.facts().modified_ns});
   }

@@ -34,7 +34,7 @@ struct StoredFile {
   std::size_t directory = 0;
   std::string path;  // a name, or a folder and a name
   std::uint64_t size = 0;
-  std::optional<std::uint32_t> crc;  // none for a linked segment, which has only the checksums of its batches
+  std::optional<std::uint32_t> crc;  // none for a linked segment of a log without gaps
   std::int64_t modified_ns = 0;
 
   bool operator==(const StoredFile&) const = default;

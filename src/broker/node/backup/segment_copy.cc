@@ -109,14 +109,17 @@ Result<void> SegmentCopy::truncate(std::uint64_t size) {
   return target.truncate(size);
 }
 
-Result<std::optional<std::uint32_t>> SegmentCopy::checksum(Copier& copier) const {
-  if (is_linked_) return std::nullopt;
-  if (crc_.has_value()) return crc_;
-  HW_ASSIGN(const BlockingFile target, BlockingFile::open_to_write(target_));
+Result<std::uint32_t> SegmentCopy::checksum(Copier& copier) const {
+  if (!is_linked_ && crc_.has_value()) return *crc_;
+  HW_ASSIGN(const auto target, BlockingFile::open_to_read(target_));
+  if (!target.has_value()) return failure(target_ + " was removed");
+  copier.buffer.resize(2 * copy_chunk_bytes);
   std::uint32_t crc = 0;
   for (std::uint64_t position = 0; position < facts_.size; position += copier.buffer.size()) {
-    HW_ASSIGN(const ByteView bytes, target.read(position, copier.buffer));
+    const std::size_t length = std::min<std::uint64_t>(copier.buffer.size(), facts_.size - position);
+    HW_ASSIGN(const ByteView bytes, target->read(position, MutableBytes(copier.buffer).first(length)));
     crc = crypto::crc32c(bytes, crc);
+    copier.progress.add(length);
   }
   return crc;
 }

@@ -21,6 +21,7 @@ struct Copier {
   std::vector<std::uint8_t> buffer = {};
   std::optional<std::string> shared_disk = {};  // the target, if it lies on a file system of the node
   std::uint64_t next_space_check = 0;           // in bytes of progress
+  std::uint64_t linked_bytes = 0;               // of the files that were listed
 
   // Counts bytes that were copied. Fails before the backup takes the space that the node needs.
   Result<void> add(std::uint64_t bytes);
@@ -36,8 +37,8 @@ class SegmentCopy {
   // useless.
   Result<bool> extend(Copier& copier);
   Result<void> truncate(std::uint64_t size);
-  // Nothing for a link.
-  Result<std::optional<std::uint32_t>> checksum(Copier& copier) const;
+  // It reads a link, and a copy that was truncated.
+  Result<std::uint32_t> checksum(Copier& copier) const;
 
   const std::string& target() const { return target_; }
   bool is_linked() const { return is_linked_; }

@@ -69,7 +69,7 @@ std::unexpected<Failure> StoredBackup::damaged(const StoredFile& file, const std
   return failure(fmt::format("The backup is damaged: {} {}. Use another backup", path_of(file), how));
 }
 
-Result<StoredBackup> StoredBackup::open(std::string path) {
+Result<StoredBackup> StoredBackup::open_manifest(std::string path) {
   const std::string manifest_path = engine::join_path(path, manifest_name);
   HW_ASSIGN(const auto text, read_whole(manifest_path));
   if (!text.has_value())
@@ -77,12 +77,16 @@ Result<StoredBackup> StoredBackup::open(std::string path) {
   auto manifest = parse_manifest(*text);
   if (!manifest.has_value())
     return failure(fmt::format("{} cannot be used: {}. Use another backup", manifest_path, manifest.error().text));
-  StoredBackup stored(std::move(path), std::move(*manifest));
+  return StoredBackup(std::move(path), std::move(*manifest));
+}
+
+Result<StoredBackup> StoredBackup::open(std::string path) {
+  HW_ASSIGN(StoredBackup stored, open_manifest(std::move(path)));
   for (const StoredFile& file : stored.manifest_.files) {
     HW_ASSIGN(const auto facts, facts_at(stored.path_of(file)));
     if (!facts.has_value()) return stored.damaged(file, "is missing");
     // A follower appends to a linked segment if it was truncated exactly to that segment's end.
-    if (facts->size < file.size || (facts->size > file.size && file.crc.has_value()))
+    if (facts->size < file.size || (facts->size > file.size && !file.path.ends_with(engine::suffix::log)))
       return stored.damaged(file, fmt::format("has {} bytes instead of {}", facts->size, file.size));
   }
   return stored;
@@ -102,8 +106,8 @@ Result<void> StoredBackup::read(const StoredFile& file, BlockingFile* copy, Prog
   for (std::uint64_t position = 0; position < file.size;) {
     const std::size_t length = std::min<std::uint64_t>(buffer_.size(), file.size - position);
     HW_ASSIGN(const ByteView bytes, source->read(position, MutableBytes(buffer_).first(length)));
-    if (bytes.size() < length) return damaged(file, "was cut short");
     if (copy != nullptr) HW_TRY(copy->write(position, bytes));
+    if (bytes.size() < length) return damaged(file, "was cut short");
     if (file.crc.has_value()) crc = crypto::crc32c(bytes, crc);
     position += length;
     progress.add(length);

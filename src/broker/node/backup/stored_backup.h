@@ -16,6 +16,8 @@ class StoredBackup {
  public:
   // Fails unless the manifest is valid and each of its files is there, with its size.
   static Result<StoredBackup> open(std::string path);
+  // For the commands that use what is left of a damaged backup.
+  static Result<StoredBackup> open_manifest(std::string path);
   // Checks nothing. The manifest may name only some of the files.
   StoredBackup(std::string path, Manifest manifest) : path_(std::move(path)), manifest_(std::move(manifest)) {}
 
@@ -33,8 +35,8 @@ class StoredBackup {
   std::vector<std::uint8_t> buffer_;
 };
 
-// Whether a copied segment differs from the manifest although its batches are valid and rise. The damage is then in a
-// base offset or a leader epoch, which no batch's checksum covers.
+// Whether a segment differs from its checksum in the manifest although its batches are valid and rise. The damage is
+// then in a base offset or a leader epoch, which no batch's checksum covers.
 Result<bool> may_have_wrong_offsets(const std::string& path, const StoredFile& file);
 // For the user, if such a segment is used. Its records are worth more than their offsets, and an older copy of a
 // compacted log could bring back deleted keys.

@@ -161,6 +161,13 @@ class AcceptLoss {
     co_return engine::parse_offset_checkpoint(as_text(text->view())).value_or(engine::OffsetsByName{});
   }
 
+  io::Task<Result<void>> write_checkpoint(std::string path, engine::OffsetsByName offsets) {
+    Slice text = Slice::copy_of(as_bytes(engine::offset_checkpoint_text(offsets)));
+    const auto written = co_await files_.replace_file(path, std::move(text));
+    if (!written.has_value()) co_return std::unexpected(broken(path, written.error()));
+    co_return Result<void>{};
+  }
+
   // Empty if it cannot be read.
   io::Task<std::string> read_text(std::string folder, std::string_view name) {
     const auto text = co_await files_.read_file(engine::join_path(folder, name), engine::checkpoint_bytes_max);
@@ -216,6 +223,7 @@ class AcceptLoss {
     const Offset former_end = co_await find_former_end(log, key, found->end);
     Result<void> done = co_await write_resume_note(log, former_end);
     if (done.has_value()) done = co_await void_clean_stop(log.root);
+    if (done.has_value() && refill_->brings_gaps()) done = co_await note_compacted(log.root, key);
     if (!done.has_value()) co_return std::unexpected(done.error());
     const auto lowered = co_await lower_checkpoints(log.root, key, std::min(refilled->front().begin, found->end));
     done = lowered.has_value() ? refill_->put_back() : std::unexpected(lowered.error());
@@ -254,11 +262,19 @@ class AcceptLoss {
       if (found == offsets.end() || found->second <= end) continue;
       was_above = true;
       found->second = end;
-      Slice text = Slice::copy_of(as_bytes(engine::offset_checkpoint_text(offsets)));
-      const auto written = co_await files_.replace_file(path, std::move(text));
-      if (!written.has_value()) co_return std::unexpected(broken(path, written.error()));
+      const auto written = co_await write_checkpoint(path, std::move(offsets));
+      if (!written.has_value()) co_return std::unexpected(written.error());
     }
     co_return was_above;
+  }
+
+  // Without an entry, a start takes the gaps for damage if the topic is no longer compacted.
+  io::Task<Result<void>> note_compacted(std::string root, engine::OffsetsByName::key_type key) {
+    const std::string path = engine::join_path(root, engine::compacted_checkpoint_name);
+    engine::OffsetsByName offsets = co_await read_checkpoint(path);
+    offsets[key] = 0;
+    auto written = co_await write_checkpoint(path, std::move(offsets));
+    co_return written;
   }
 
   // Recovery then rebuilds what the indexes and snapshots say about the lost end.
@@ -288,6 +304,16 @@ class AcceptLoss {
     co_return had_note;
   }
 
+  // The recorded sizes of compacted segments are the evidence of a loss there. Returns whether there were any.
+  io::Task<Result<bool>> forget_extents(std::string folder) {
+    if (arguments_.is_dry_run) co_return false;
+    const std::string path = engine::join_path(folder, engine::extents_name);
+    const auto removed = co_await files_.remove(path);
+    if (!removed.has_value() && removed.error() != io::IoError::not_found)
+      co_return std::unexpected(broken(path, removed.error()));
+    co_return removed.has_value();
+  }
+
   static void print_damage(const std::string& name, const engine::AcceptedLoss& loss) {
     for (const auto& range : loss.lost) {
       const std::string offsets = range.past == no_offset ? fmt::format("from {} on", range.first)
@@ -311,15 +337,12 @@ class AcceptLoss {
     const auto name = engine::parse_partition_directory(log.name);
     const std::pair key{name->topic, name->index};
     const auto compacted = co_await read_checkpoint(engine::join_path(log.root, engine::compacted_checkpoint_name));
-    // The recorded sizes of compacted segments are the evidence of a loss there.
-    const std::string extents = engine::join_path(folder, engine::extents_name);
-    io::IoStatus forgotten = std::unexpected(io::IoError::not_found);
-    if (!arguments_.is_dry_run) forgotten = co_await files_.remove(extents);
-    if (!forgotten.has_value() && forgotten.error() != io::IoError::not_found)
-      co_return std::unexpected(broken(extents, forgotten.error()));
-    const engine::DamagedLog damaged{folder, compacted.contains(key), log.was_refused, arguments_.is_dry_run};
+    const auto forgotten = co_await forget_extents(folder);
+    if (!forgotten.has_value()) co_return std::unexpected(forgotten.error());
+    engine::DamagedLog damaged{folder, compacted.contains(key), log.was_refused, arguments_.is_dry_run};
     Result<std::vector<restore::Extent>> refilled;
     if (refill_ != nullptr) refilled = co_await refill(log, damaged);
+    if (refill_ != nullptr && refill_->brings_gaps()) damaged.is_compacted = true;
     // A whole folder may bring damage along that another backup lacks.
     if (refilled.has_value() && !refilled->empty() && !arguments_.is_dry_run && arguments_.backups.size() > 1) {
       const auto again = co_await refill(log, damaged);
@@ -328,6 +351,10 @@ class AcceptLoss {
     if (!refilled.has_value()) co_return std::unexpected(refilled.error());
     const auto loss = co_await engine::accept_loss(reactor_, damaged);
     if (!loss.has_value()) co_return std::unexpected(loss.error());
+    if (!loss->lost.empty()) {
+      const auto outdated = co_await forget_extents(folder);  // those of a backup
+      if (!outdated.has_value()) co_return std::unexpected(outdated.error());
+    }
     print_damage(log.name, *loss);
     const Offset former_end = co_await find_former_end(log, key, loss->end);
     const bool has_loss =
@@ -366,7 +393,7 @@ class AcceptLoss {
       fmt::print("{}: it is repaired; the log ends at offset {}\n", log.name, loss->end);
     } else if (has_changed || has_loss || *had_origin) {
       fmt::print("{}: the loss is accepted; the log ends at offset {}\n", log.name, loss->end);
-    } else if (forgotten.has_value()) {
+    } else if (*forgotten) {
       fmt::print("{}: its compacted segments are accepted as they are\n", log.name);
     } else {
       fmt::print("{}: no loss was found; nothing was changed\n", log.name);

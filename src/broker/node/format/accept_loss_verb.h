@@ -37,6 +37,8 @@ class LogRefill {
   virtual Result<std::vector<restore::Extent>> plan(const Log& log) = 0;
   // For the log of the last plan(): how far the backups show it to have reached, or 0.
   virtual Offset lost_end() const = 0;
+  // For the log of the last plan(): whether put_back() brings a whole log whose gaps are no loss.
+  virtual bool brings_gaps() const = 0;
   // For the log of the last plan(). The segments have no indexes afterwards.
   virtual Result<void> put_back() = 0;
 
