@@ -5,6 +5,7 @@ import shutil
 import unittest
 from pathlib import Path
 
+from tests.broker.support.backup_manifest import forget_log_ends
 from tests.harness.cases.node_case import NodeTest, run
 from tests.harness.faults import damage
 from tests.harness.node import Node
@@ -57,7 +58,7 @@ class BackupRefill(NodeTest):
 
     def refill(self, topic, *backups):
         """Removes the folder, and follows the manual. Returns the output of the dry run and of the real one."""
-        self.assertEqual(self.node.stop(), 0)
+        self.node.stop()
         shutil.rmtree(os.path.join(self.node.data, f"{topic}-0"))
         self.node.start().wait_for(f"{topic}-0 is suspect")
         self.assertEqual(self.node.stop(), 0)
@@ -75,7 +76,7 @@ class BackupRefill(NodeTest):
     def test_the_gaps_of_a_compacted_log_are_no_loss(self):
         for output in self.refill("table", self.backup):
             self.assertIn("offsets 0 to 25 are put back", output)
-            self.assertNotRegex(output, "lost|damaged")
+            self.assertNotRegex(output, "lost|damaged|given out again")
         self.assert_healthy_with("table", KEPT)
 
     def test_the_same_holds_if_its_policy_has_changed(self):
@@ -110,9 +111,31 @@ class BackupRefill(NodeTest):
     def test_a_missing_segment_of_a_compacted_log_is_reported(self):
         first, second, *_ = self.segments("table")
         first.unlink()
-        for output in self.refill("table", self.backup):
-            self.assertIn(f"{first} is damaged; what no other backup has of it is lost", output)
+        dry_run, output = self.refill("table", self.backup)
+        self.assertIn(f"{first} is damaged; what no other backup has of it is lost", dry_run)
+        self.assertIn(f"offsets 0 to {int(second.stem) - 1} are lost", output)
         self.assert_healthy_with("table", [offset for offset in KEPT if offset >= int(second.stem)])
+
+    def test_a_backup_that_has_the_nodes_damage_gives_way_to_a_sound_one(self):
+        self.assertEqual(self.node.stop(), 0)
+        damage.flip([(damage.segments(self.node, "table-0")[0], 100, 0)])
+        later = self.back_up("tuesday")
+        self.assertNotIn("are lost", self.refill("table", later, self.backup)[1])
+        self.assert_healthy_with("table", KEPT)
+
+    def test_a_backup_without_the_file_of_its_topic_id_is_used(self):
+        Path(self.backup, "dir-0", "events-0", "partition.metadata").unlink()
+        self.assertNotIn("are lost", self.refill("events", self.backup)[1])
+        self.assert_healthy_with("events", list(range(RECORDS)))
+
+    def test_the_checkpoints_of_a_backup_without_its_ends_keep_offsets_from_being_used_again(self):
+        self.assertEqual(self.node.stop(), 0)
+        self.backup = self.back_up("tuesday")
+        forget_log_ends(self.backup)
+        self.segments("events")[-1].unlink()
+        for name in ("recovery-point-offset-checkpoint", "replication-offset-checkpoint"):
+            Path(self.node.data, name).write_text("0\n0\n")
+        self.assertIn("offsets 24 to 25 are lost", self.refill("events", self.backup)[1])
 
     def test_two_damaged_backups_give_back_all_between_them(self):
         self.segments("events")[1].unlink()

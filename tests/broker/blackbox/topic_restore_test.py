@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import Any
 
 from tests.broker.support import recovery_page as page
+from tests.broker.support.backup_manifest import edit_manifest, forget_log_ends
 from tests.harness.cases.doc_runner import DocTest
 from tests.harness.cases.node_case import run
 from tests.harness.faults import damage
@@ -38,17 +39,6 @@ BASE_OFFSET_END, LAST_OFFSET_DELTA_END = 8, 27  # in a batch
 def value(number: int) -> bytes:
     """Six fill a segment."""
     return b"%05d" % number * 114
-
-
-def edit_manifest(backup: str, pattern: bytes, replacement: bytes) -> None:
-    manifest = Path(backup, "highwater-backup")
-    body = re.sub(pattern, replacement, b"".join(manifest.read_bytes().splitlines(keepends=True)[:-1]))
-    manifest.write_bytes(body + b"crc %d\n" % crc32c(body))
-
-
-def forget_log_ends(backup: str) -> None:
-    """Makes it a backup of 1.0.0."""
-    edit_manifest(backup, rb".*/highwater-end-.*\n", b"")
 
 
 def records(*numbers: range) -> list[tuple[int, bytes]]:

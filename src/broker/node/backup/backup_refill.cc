@@ -13,6 +13,7 @@
 
 #include "broker/engine/log/integrity/accepted_loss.h"
 #include "broker/engine/log/integrity/batch_rules.h"
+#include "broker/engine/log/storage/checkpoint_text.h"
 #include "broker/engine/log/storage/file_names.h"
 #include "broker/engine/log/storage/segment_extents.h"
 #include "broker/node/backup/backup_verbs.h"
@@ -20,6 +21,7 @@
 #include "broker/node/backup/command.h"
 #include "broker/node/backup/folder_copy.h"
 #include "common/foundation/base/try.h"
+#include "common/foundation/crypto/crc32c.h"
 
 namespace highwater::node::backup {
 
@@ -106,6 +108,7 @@ class BackupRefill final : public LogRefill {
     for (const Source& source : sources_) {
       const FolderCopy& found = source.found;
       if (found.copy.extents.back().end < found.noted_end) end = std::max(end, found.noted_end);
+      end = std::max(end, found.checkpointed_end);
       if (found.misplaced_at.has_value()) end = std::max(end, found.copy.known_end);
     }
     return end;
@@ -177,15 +180,28 @@ class BackupRefill final : public LogRefill {
 
   Result<void> find_sources(const Log& log) {
     sources_.clear();
+    whole_.reset();
     if (log.copy.topic_id.is_zero())
       return failure(fmt::format("{}: its topic id is unknown, so no backup can be matched with it", log.name));
+    std::string unidentified;
     for (std::size_t i = 0; i < backups_.size(); ++i)
       for (std::size_t directory = 0; directory < backups_[i].manifest().layout.log_dirs; ++directory) {
         HW_ASSIGN(FolderCopy found, describe_folder(backups_[i], directory, log.name));
+        if (found.segments.empty()) continue;
         found.copy.name = describe(backups_[i].manifest());
-        if (!found.segments.empty() && !found.copy.topic_id.is_zero())
+        // The manifest still has the checksum of a lost or damaged file.
+        if (found.metadata_crc == crypto::crc32c(as_bytes(engine::partition_metadata_text(log.copy.topic_id))))
+          found.copy.topic_id = log.copy.topic_id;
+        if (found.copy.topic_id.is_zero()) {
+          unidentified = engine::join_path(parent_path(found.segment_paths.front()), engine::partition_metadata_name);
+        } else {
           sources_.push_back({i, directory, std::move(found)});
+        }
       }
+    if (sources_.empty() && !unidentified.empty())
+      return failure(fmt::format(
+          "{}: {} is missing or damaged, so its topic is unknown. If it is this one, copy the node's file there",
+          log.name, unidentified));
     if (sources_.empty()) fmt::print("{}: no backup has this partition\n", log.name);
     return {};
   }
@@ -215,9 +231,13 @@ class BackupRefill final : public LogRefill {
 
   std::vector<std::string> find_damaged_segments(const Source& source) {
     std::vector<std::string> paths;
-    for (std::size_t i = 0; i < source.found.segments.size(); ++i)
-      if (!backups_[source.backup].read(source.found.segments[i], nullptr, progress_))
-        paths.push_back(source.found.segment_paths[i]);
+    StoredBackup& stored = backups_[source.backup];
+    for (const StoredFile& file : source.found.segments) {
+      // The checksum does not show damage from before the backup. The last segment may end in a torn write.
+      const bool checks_batches = file.crc.has_value() && &file != &source.found.segments.back();
+      if (!stored.read(file, nullptr, progress_) || (checks_batches && !stored.check_batches(file)))
+        paths.push_back(stored.path_of(file));
+    }
     return paths;
   }
 
@@ -333,7 +353,7 @@ class BackupRefill final : public LogRefill {
     for (const StoredFile& file : stored.manifest().files)
       if (file.directory == source.directory && file.path.starts_with(prefix) &&
           !file.path.ends_with(engine::suffix::log) && !file.path.ends_with(engine::suspect_marker_name) &&
-          (damaged_segments_.empty() || !file.path.ends_with(engine::extents_name)))  // they would not match
+          !file.path.ends_with(engine::extents_name))  // the next start records the segments as they are then
         files.push_back(file);
     files.insert(files.end(), source.found.segments.begin(), source.found.segments.end());
     HW_ASSIGN(const auto entries, list_folder(folder_));
@@ -349,6 +369,7 @@ class BackupRefill final : public LogRefill {
       if (const Result<void> copied = stored.read(file, &target, progress_); !copied) {
         if (stored.read(file, nullptr, progress_)) return copied;
         if (!file.path.ends_with(engine::suffix::log)) continue;
+        HW_TRY(target.truncate(file.size));  // in a compacted log, a missing end would look like a gap
       }
       // The log could not tell those batches from sound ones.
       if (const auto at = source.found.misplaced_at; at.has_value() && &file == &files.back())

@@ -54,6 +54,7 @@ class StoredFolders {
     LogFiles log;
     for (const auto& [name, file] : files) {
       found.noted_end = parse_end_note_name(name).value_or(found.noted_end);
+      if (name == engine::partition_metadata_name) found.metadata_crc = file->crc;
       const auto parsed = engine::parse_offset_file_name(name);
       if (!parsed.has_value() || parsed->suffix != engine::suffix::log) continue;
       log.bases.push_back(parsed->offset);
@@ -74,8 +75,8 @@ class StoredFolders {
     if (!is_whole) ++found.copy.known_end;  // at least one record is lost
     found.copy.known_end = std::max(found.copy.known_end, found.noted_end);
     if (found.copy.known_end > log.end) {
-      HW_ASSIGN(const Offset checkpointed, checkpointed_end(found.folder));
-      found.copy.known_end = std::max(found.copy.known_end, checkpointed);
+      HW_ASSIGN(found.checkpointed_end, checkpointed_end(found.folder));
+      found.copy.known_end = std::max(found.copy.known_end, found.checkpointed_end);
     }
     found.copy.name = "the backup";
     found.copy.cluster_id = cluster_id_;

@@ -19,8 +19,10 @@ struct FolderCopy {
   // Both by extent. Bytes of a file behind the size in `segments` do not belong to the backup.
   std::vector<std::string> segment_paths = {};
   std::vector<StoredFile> segments = {};
-  Offset noted_end = 0;   // of the log when the backup was taken; 0 if the manifest lacks it, as those of 1.0.0 do
-  bool has_gaps = false;  // it is compacted, or a copy of such a log
+  Offset noted_end = 0;  // of the log when the backup was taken; 0 if the manifest lacks it, as those of 1.0.0 do
+  Offset checkpointed_end = 0;                               // only if the end of the log is lost
+  std::optional<std::uint32_t> metadata_crc = std::nullopt;  // of partition.metadata, in the manifest
+  bool has_gaps = false;                                     // it is compacted, or a copy of such a log
   // Where the last batches begin in their file, if their offsets may be wrong although they rise.
   std::optional<std::uint64_t> misplaced_at = std::nullopt;
 };

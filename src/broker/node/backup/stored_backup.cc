@@ -98,6 +98,12 @@ Result<void> StoredBackup::check_batches(const StoredFile& file, const BlockingF
   return damaged(file, fmt::format("has no valid batch at byte {}", *checked.invalid_at));
 }
 
+Result<void> StoredBackup::check_batches(const StoredFile& file) const {
+  HW_ASSIGN(const auto source, BlockingFile::open_to_read(path_of(file)));
+  if (!source.has_value()) return damaged(file, "is missing");
+  return check_batches(file, *source);
+}
+
 Result<void> StoredBackup::read(const StoredFile& file, BlockingFile* copy, Progress& progress) {
   HW_ASSIGN(const auto source, BlockingFile::open_to_read(path_of(file)));
   if (!source.has_value()) return damaged(file, "is missing");

@@ -25,6 +25,8 @@ class StoredBackup {
   std::string path_of(const StoredFile& file) const;
   // Checks the file's content, and writes it to `copy` unless that is null.
   Result<void> read(const StoredFile& file, BlockingFile* copy, Progress& progress);
+  // Fails unless the batches of that segment are valid and rise.
+  Result<void> check_batches(const StoredFile& file) const;
 
  private:
   std::unexpected<Failure> damaged(const StoredFile& file, const std::string& how) const;

@@ -51,6 +51,7 @@ struct Log {
   bool was_refused = false;
   bool is_damaged = false;  // as the broker has found while it ran
   TopicPartition id = {};
+  Offset marked_end = 0;  // of a missing folder, as its suspect marker has it
 };
 
 class AcceptLoss {
@@ -122,6 +123,8 @@ class AcceptLoss {
           co_await files_.open(engine::join_path(folder, engine::suspect_marker_name), io::OpenMode::read);
       const auto note = co_await files_.open(engine::join_path(folder, engine::refusal_note_name), io::OpenMode::read);
       log.was_refused = note.has_value();
+      const std::string marker = co_await read_text(folder, engine::suspect_marker_name);
+      log.marked_end = engine::parse_next_offset(marker);
       log.is_marked = opened.has_value() || short_folders_.contains(folder);
     }
     std::erase_if(logs_, [this](const Log& log) {
@@ -181,8 +184,7 @@ class AcceptLoss {
       engine::OffsetsByName offsets = co_await read_checkpoint(engine::join_path(log.root, name));
       ends.push_back(offsets[key]);
     }
-    const std::string marker = co_await read_text(engine::join_path(log.root, log.name), engine::suspect_marker_name);
-    ends.push_back(engine::parse_next_offset(marker));
+    ends.push_back(log.marked_end);
     ends.push_back(resume_notes_[log.id].next_offset);
     if (refill_ != nullptr) ends.push_back(refill_->lost_end());
     std::erase_if(ends, [end](Offset former) { return former <= end || former - end > engine::skipped_offsets_max; });
@@ -304,16 +306,6 @@ class AcceptLoss {
     co_return had_note;
   }
 
-  // The recorded sizes of compacted segments are the evidence of a loss there. Returns whether there were any.
-  io::Task<Result<bool>> forget_extents(std::string folder) {
-    if (arguments_.is_dry_run) co_return false;
-    const std::string path = engine::join_path(folder, engine::extents_name);
-    const auto removed = co_await files_.remove(path);
-    if (!removed.has_value() && removed.error() != io::IoError::not_found)
-      co_return std::unexpected(broken(path, removed.error()));
-    co_return removed.has_value();
-  }
-
   static void print_damage(const std::string& name, const engine::AcceptedLoss& loss) {
     for (const auto& range : loss.lost) {
       const std::string offsets = range.past == no_offset ? fmt::format("from {} on", range.first)
@@ -337,8 +329,12 @@ class AcceptLoss {
     const auto name = engine::parse_partition_directory(log.name);
     const std::pair key{name->topic, name->index};
     const auto compacted = co_await read_checkpoint(engine::join_path(log.root, engine::compacted_checkpoint_name));
-    const auto forgotten = co_await forget_extents(folder);
-    if (!forgotten.has_value()) co_return std::unexpected(forgotten.error());
+    // The recorded sizes of compacted segments are the evidence of a loss there.
+    const std::string extents = engine::join_path(folder, engine::extents_name);
+    io::IoStatus forgotten = std::unexpected(io::IoError::not_found);
+    if (!arguments_.is_dry_run) forgotten = co_await files_.remove(extents);
+    if (!forgotten.has_value() && forgotten.error() != io::IoError::not_found)
+      co_return std::unexpected(broken(extents, forgotten.error()));
     engine::DamagedLog damaged{folder, compacted.contains(key), log.was_refused, arguments_.is_dry_run};
     Result<std::vector<restore::Extent>> refilled;
     if (refill_ != nullptr) refilled = co_await refill(log, damaged);
@@ -351,17 +347,13 @@ class AcceptLoss {
     if (!refilled.has_value()) co_return std::unexpected(refilled.error());
     const auto loss = co_await engine::accept_loss(reactor_, damaged);
     if (!loss.has_value()) co_return std::unexpected(loss.error());
-    if (!loss->lost.empty()) {
-      const auto outdated = co_await forget_extents(folder);  // those of a backup
-      if (!outdated.has_value()) co_return std::unexpected(outdated.error());
-    }
     print_damage(log.name, *loss);
     const Offset former_end = co_await find_former_end(log, key, loss->end);
     const bool has_loss =
         log.is_marked || log.was_refused || !loss->lost.empty() || former_end > loss->end || !refilled->empty();
     if (has_loss || arguments_.is_dry_run) {
       Result<void> done = co_await print_plan(log, *loss, former_end, *refilled);
-      if (log.is_marked && former_end <= loss->end && !log.name.starts_with("__"))
+      if (log.is_marked && log.marked_end <= 0 && former_end <= loss->end && !log.name.starts_with("__"))
         fmt::print(
             "{}: nothing shows how far it reached, so later offsets may be given out again. A group that has committed "
             "one would skip new records: reset it with kafka-consumer-groups before producers write\n",
@@ -393,7 +385,7 @@ class AcceptLoss {
       fmt::print("{}: it is repaired; the log ends at offset {}\n", log.name, loss->end);
     } else if (has_changed || has_loss || *had_origin) {
       fmt::print("{}: the loss is accepted; the log ends at offset {}\n", log.name, loss->end);
-    } else if (*forgotten) {
+    } else if (forgotten.has_value()) {
       fmt::print("{}: its compacted segments are accepted as they are\n", log.name);
     } else {
       fmt::print("{}: no loss was found; nothing was changed\n", log.name);
