@@ -116,6 +116,32 @@ class BackupRefill(NodeTest):
         self.assertIn(f"offsets 0 to {int(second.stem) - 1} are lost", output)
         self.assert_healthy_with("table", [offset for offset in KEPT if offset >= int(second.stem)])
 
+    def remove_segment(self, path):
+        for file in Path(path).parent.glob(Path(path).stem + ".*"):
+            file.unlink()
+
+    def test_a_compacted_log_names_the_offsets_of_a_lost_segment_and_gets_its_end_back(self):
+        self.assertEqual(self.node.stop(), 0)
+        segments = damage.segments(self.node, "table-0")
+        begin, end = (int(Path(path).stem) for path in segments[1:3])
+        self.remove_segment(segments[1])
+        self.remove_segment(segments[-1])
+        for options in (["--dry-run"], []):
+            done = run("accept-loss", "-c", self.node.config, "table-0", "--backup", self.backup, *options)
+            self.assertRegex(done.stdout, f"(?s)offsets {begin} to {end - 1} stay in the backup.*to 25 are put back.*offsets {begin} to {end - 1} are lost")
+        self.node.start()
+        self.assert_healthy_with("table", [offset for offset in KEPT if not begin <= offset < end])
+
+    def test_a_compacted_log_names_the_offsets_behind_a_cut_between_two_batches(self):
+        self.assertEqual(self.node.stop(), 0)
+        self.assertNotIn("lost", run("accept-loss", "-c", self.node.config, "table-0", "--dry-run").stdout)
+        first, second, *_ = damage.segments(self.node, "table-0")
+        os.truncate(first, damage.batches(self.node, "table-0")[1].position)
+        end = int(Path(second).stem)
+        self.assertIn(f"offsets 1 to {end - 1} are lost", run("accept-loss", "-c", self.node.config, "table-0").stdout)
+        self.node.start()
+        self.assert_healthy_with("table", [offset for offset in KEPT if not 1 <= offset < end])
+
     def test_a_backup_that_has_the_nodes_damage_gives_way_to_a_sound_one(self):
         self.assertEqual(self.node.stop(), 0)
         damage.flip([(damage.segments(self.node, "table-0")[0], 100, 0)])

@@ -331,14 +331,19 @@ class AcceptLoss {
     const auto compacted = co_await read_checkpoint(engine::join_path(log.root, engine::compacted_checkpoint_name));
     // The recorded sizes of compacted segments are the evidence of a loss there.
     const std::string extents = engine::join_path(folder, engine::extents_name);
+    const std::string recorded = co_await read_text(folder, engine::extents_name);
     io::IoStatus forgotten = std::unexpected(io::IoError::not_found);
     if (!arguments_.is_dry_run) forgotten = co_await files_.remove(extents);
     if (!forgotten.has_value() && forgotten.error() != io::IoError::not_found)
       co_return std::unexpected(broken(extents, forgotten.error()));
-    engine::DamagedLog damaged{folder, compacted.contains(key), log.was_refused, arguments_.is_dry_run};
+    engine::DamagedLog damaged{folder, compacted.contains(key), log.was_refused, arguments_.is_dry_run,
+                               engine::SegmentExtents::decode(as_bytes(recorded))};
     Result<std::vector<restore::Extent>> refilled;
     if (refill_ != nullptr) refilled = co_await refill(log, damaged);
     if (refill_ != nullptr && refill_->brings_gaps()) damaged.is_compacted = true;
+    // A backup's segments may have been compacted at another time.
+    if (refilled.has_value() && !refilled->empty())
+      std::erase_if(damaged.extents, [&](const auto& entry) { return entry.second.next > refilled->front().begin; });
     // A whole folder may bring damage along that another backup lacks.
     if (refilled.has_value() && !refilled->empty() && !arguments_.is_dry_run && arguments_.backups.size() > 1) {
       const auto again = co_await refill(log, damaged);

@@ -85,7 +85,8 @@ class Acceptance {
         folder_(std::move(log.folder)),
         is_compacted_(log.is_compacted),
         was_refused_(log.was_refused),
-        is_dry_run_(log.is_dry_run) {}
+        is_dry_run_(log.is_dry_run),
+        extents_(std::move(log.extents)) {}
 
   io::Task<Result<AcceptedLoss>> run() {
     auto listed = co_await files_.list(folder_);
@@ -176,11 +177,23 @@ class Acceptance {
     co_return !is_foreign;
   }
 
+  // Only the extents tell a gap that compaction has left from a lost segment or a lost end of one.
+  void add_recorded_loss(Part& part, Offset end) const {
+    const auto entry = extents_.find(part.base);
+    if (part.next == no_offset || entry == extents_.end() || entry->second.next == no_offset) return;
+    const Offset first = part.size < entry->second.size ? end : std::max(end, entry->second.next);
+    const Offset past = part.base + std::min<Offset>(part.next - part.base, log::relative_offset_max);
+    if (first < past)
+      part.damage.push_back(
+          {.begin = part.size, .end = part.size, .first = first, .past = past, .fault = Fault::missing});
+  }
+
   io::Task<io::IoStatus> examine(Part& part) {
     auto report = co_await scan(part, aborts_);
     if (!report.has_value()) co_return std::unexpected(report.error());
     part.damage = std::move(report->damage);
     const bool ends_in_damage = !part.damage.empty() && part.damage.back().end == part.size;
+    if (is_compacted_ && !ends_in_damage) add_recorded_loss(part, report->next_offset);
     result_.end = ends_in_damage ? part.damage.back().first : report->next_offset;
 
     const auto index = co_await files_.read_file(path_of(part.base, suffix::txn_index), side_file_bytes_max);
@@ -338,6 +351,7 @@ class Acceptance {
   bool is_compacted_;
   bool was_refused_;
   bool is_dry_run_;
+  SegmentExtents::Entries extents_;
   std::vector<Part> parts_;
   std::vector<Offset> snapshots_;
   AbortObserver aborts_;

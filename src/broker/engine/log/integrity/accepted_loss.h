@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "broker/engine/log/integrity/lost_markers.h"
+#include "broker/engine/log/storage/segment_extents.h"
 #include "common/foundation/base/ids.h"
 #include "common/foundation/base/result.h"
 #include "common/io/reactor.h"
@@ -37,9 +38,10 @@ struct AcceptedLoss {
 
 struct DamagedLog {
   std::string folder;
-  bool is_compacted = false;  // then a gap between two segments is no loss
+  bool is_compacted = false;  // then a gap is no loss, unless `extents` show one
   bool was_refused = false;   // by the last start
   bool is_dry_run = false;    // no file is changed, and `kept_as` stays empty
+  SegmentExtents::Entries extents = {};
 };
 
 // An error names the file.
