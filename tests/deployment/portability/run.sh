@@ -111,6 +111,8 @@ test_arm64() {
   local modules=(common/foundation/{base,crypto,compress,json,wire} common/protocol/records serde/data serde/avro)
   build_support/build.sh arm64 highwater highwater-services common_test common_protocol_test serde_test
   local module group
+  # Every call signs its return address, and qemu's default algorithm for that is very slow.
+  local -x QEMU_CPU=max,pauth-impdef=on
   for module in "${modules[@]}"; do
     if [[ $module == common/protocol/* ]]; then group=common_protocol; else group=${module%%/*}; fi
     qemu-aarch64-static -L build/arm64-sysroot "build/arm64/bin/${group}_test" "--module=$module" --minimal
