@@ -6,8 +6,8 @@ cd "$(dirname "$0")/../.."
 build_support/build.sh release highwater flood
 export HIGHWATER=build/release/bin/highwater HIGHWATER_WALL_CLOCK=1
 status=0
-python3 -m tests.broker.blackbox.resource_usage_test || status=1
-python3 -m tests.broker.blackbox.many_connections_test || status=1
+python3 -m tests.broker.blackbox.limits.resource_usage_test || status=1
+python3 -m tests.broker.blackbox.limits.many_connections_test || status=1
 python3 -m tests.platform.blackbox.readme_test || status=1
 python3 -m tests.broker.hostile.hostile_test || status=1
 python3 -m tests.broker.hostile.long_requests_test || status=1

@@ -23,7 +23,7 @@ function(highwater_test name)
   set_property(GLOBAL APPEND_STRING PROPERTY highwater_test_needs "${name} ${highwater_component} ${labels} ${needs}\n")
 endfunction()
 
-# highwater_blackboxes(...): each blackbox/NAME_test.py of the caller's folder is the test blackbox_NAME.
+# highwater_blackboxes(...): each NAME_test.py below the caller's folder `blackbox` is the test blackbox_NAME.
 #   SERVICES  the components whose subcommands and connectors these tests run, or `all`. When a component is tested alone, it gets
 #             a highwater-services with only those, in components/COMPONENT
 #   NEEDS     NAME:TARGET for each further program or library that a test uses. Only such a test gets HIGHWATER_BUILD
@@ -43,9 +43,11 @@ function(highwater_blackboxes)
   endif()
 
   set(unknown ${ARG_NEEDS} ${ARG_SERIAL} ${ARG_LONG})
-  file(GLOB scripts CONFIGURE_DEPENDS blackbox/*_test.py)
+  file(GLOB_RECURSE scripts CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR} blackbox/*_test.py)
   foreach(script ${scripts})
     string(REGEX REPLACE ".*/(.*)_test\\.py$" "\\1" name ${script})
+    string(REGEX REPLACE "\\.py$" "" module ${script})
+    string(REPLACE "/" "." module ${module})
     list(FILTER unknown EXCLUDE REGEX "^${name}(:|$)")
     set(needs ${ARG_NEEDS})
     list(FILTER needs INCLUDE REGEX "^${name}:")
@@ -57,8 +59,7 @@ function(highwater_blackboxes)
       endif()
     endforeach()
     highwater_test(blackbox_${name} LABELS blackbox ${options} NEEDS ${product} ${needs}
-      COMMAND ${CMAKE_SOURCE_DIR}/build_support/testing/with_product.sh ${CMAKE_BINARY_DIR}/bin
-        python3 -m tests.${highwater_component}.blackbox.${name}_test -v)
+      COMMAND ${CMAKE_SOURCE_DIR}/build_support/testing/with_product.sh ${CMAKE_BINARY_DIR}/bin python3 -m ${module} -v)
     # A test that uses a program without declaring it must fail always, not only in a new tree.
     set(build ${CMAKE_BINARY_DIR})
     if(NOT needs)

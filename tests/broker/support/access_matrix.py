@@ -40,7 +40,7 @@ CLUSTER_SETTINGS = SETTINGS | {
 TOPIC, GROUP, TRANSACTION = HIDDEN = "secret-topic", "secret-group", "secret-transaction"
 SHARE_GROUP = "shared"
 DENIED = {Kind.TOPIC: 29, Kind.GROUP: 30, Kind.CLUSTER: 31, Kind.TRANSACTIONAL_ID: 53}
-# These need no right. Delegation tokens need a login: their matrix is in tests/broker/blackbox/token_rights_test.py.
+# These need no right. Delegation tokens need a login: their matrix is in tests/broker/blackbox/security/token_rights_test.py.
 NOT_IN_MATRIX = {"ApiVersions", "SaslHandshake", "SaslAuthenticate", "GetTelemetrySubscriptions", "PushTelemetry",
                  "CreateDelegationToken", "RenewDelegationToken", "ExpireDelegationToken", "DescribeDelegationToken"}
 
@@ -147,7 +147,7 @@ def share_state_cases(topic_id: bytes) -> Iterator[Case]:
 def share_partition_cases(topic_id: bytes) -> Iterator[Case]:
     member = {"GroupId": GROUP, "MemberId": "m"}
     yield Case("ShareFetch", member | {"Topics": topics(topic_id, {})}, [group(Op.READ), topic(Op.READ)])
-    # A member without a session gets no further than its group. tests/broker/blackbox/share_fetch_test.py covers the right on the topic.
+    # A member without a session gets no further than its group. tests/broker/blackbox/groups/share_fetch_test.py covers the right on the topic.
     yield Case("ShareAcknowledge", member | {"Topics": topics(topic_id, {})}, [group(Op.READ)])
 
 

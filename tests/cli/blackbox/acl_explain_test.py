@@ -6,7 +6,7 @@ import shlex
 import subprocess
 import unittest
 
-from tests.broker.blackbox import group_acls_test as scene
+from tests.broker.blackbox.security import group_acls_test as scene
 from tests.harness.paths import BINARY, DOCS
 from tests.harness.security.ldap_server import SLAPD
 from tests.harness.services import Platform

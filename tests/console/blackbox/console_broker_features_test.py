@@ -2,8 +2,8 @@
 
 import unittest
 
-from tests.broker.blackbox import tiered_restore_test
-from tests.broker.blackbox.ldap_test import LdapTest
+from tests.broker.blackbox.security.ldap_test import LdapTest
+from tests.broker.blackbox.tiered import tiered_restore_test
 from tests.harness.cases.tiered_case import TOPIC, OneNodeTest
 from tests.harness.paths import BINARY
 from tests.harness.security.ldap_server import USERS

@@ -57,7 +57,7 @@ test_archive() {
   if [ "$(uname -m)" != x86_64 ] || ! command -v micromamba > /dev/null; then echo "NOT RUN: glibc 2.28; Debian 11 has 2.31"; else use_oldest_glibc; fi
   check_archive
   # Kerberos loads libraries at run time, and looks up names.
-  HIGHWATER=$wrapper python3 -B -m tests.broker.blackbox.kerberos_test Kerberos
+  HIGHWATER=$wrapper python3 -B -m tests.broker.blackbox.security.kerberos_test Kerberos
 }
 
 check_archive() {

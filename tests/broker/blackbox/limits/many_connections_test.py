@@ -9,7 +9,7 @@ import struct
 import time
 import unittest
 
-from tests.broker.blackbox.resource_usage_test import idle_percent, rss_mib
+from tests.broker.blackbox.limits.resource_usage_test import idle_percent, rss_mib
 from tests.harness.cases.node_case import NodeTest
 from tests.harness.cpu_time import loop_seconds_until_readable
 
