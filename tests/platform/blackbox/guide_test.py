@@ -1,0 +1,85 @@
+"""Every `sh` block of docs/guide runs as printed, except for the ports. A `text` block has lines that the block before it must print."""
+
+import os
+import re
+import unittest
+from pathlib import Path
+
+from tests.harness.cases.doc_runner import DocTest
+from tests.harness.cases.page_runner import commands_of
+from tests.harness.paths import BINARY, DOCS
+from tests.harness.servers import Process, free_ports
+from tests.harness.waiting import PATIENCE, until
+
+GUIDE = DOCS / "guide"
+STEP = re.compile(r"(?ms)^```sh\n(.*?)^```\n(?:\n```text\n(.*?)^```\n)?")
+END_OF_STEP = "end-of-step\n"
+# On a busy machine, a node can pause for long enough to be replaced. The lab's failures close connections, and need none of these timers.
+NO_TIMEOUTS = """broker.session.timeout.ms=600000
+replica.lag.time.max.ms=600000
+highwater.node.silence.min.ms=0
+highwater.follower.silence.max.ms=0
+highwater.disk.stall.max.ms=0
+"""
+
+
+class Guide(DocTest):
+    def run_steps(self, steps):
+        """In one shell, since they share variables and background jobs. Returns the output of each."""
+        script = "trap 'kill -9 $(jobs -p) 2> /dev/null || true; wait' EXIT\n" + "".join(f"{commands}echo {END_OF_STEP}" for commands, _ in steps)
+        environment = {**os.environ, "PATH": f"{os.path.dirname(BINARY)}:{os.environ['PATH']}", "TMPDIR": self.folder}
+        shell = Process(["env", "-C", self.folder, "bash", "-ec", script], Path(self.folder, "output"), environment)
+        self.addCleanup(lambda: print(shell.output) if shell.stop() else None)
+        for number, (commands, _) in enumerate(steps):
+            until(PATIENCE, commands, lambda number=number: shell.process.poll() is not None or shell.output.count(END_OF_STEP) > number)
+        self.assertEqual(shell.wait(), 0)
+        outputs = shell.output.split(END_OF_STEP)[:-1]
+        for (commands, expected), output in zip(steps, outputs, strict=True):
+            lines = map(str.strip, output.splitlines())  # an iterator, so the order counts
+            for line in expected.splitlines():
+                self.assertTrue(line in lines, f"{commands}did not print '{line}':\n{output}")
+        return outputs
+
+    def test_the_lab_loses_a_record_only_in_the_unclean_election(self):
+        port = free_ports(4)
+        steps = STEP.findall(re.sub(r"\b909(\d)\b", lambda found: str(port + int(found[1])), (GUIDE / "lab.md").read_text(encoding="utf-8")))
+        steps.insert(1, (f"echo '{NO_TIMEOUTS}' | tee -a ?.properties\n", ""))
+        records = re.compile(r"(?m)^(?:one|two|three|four)$")
+        self.assertEqual([records.findall(output) for output in self.run_steps(steps)], [records.findall(expected) for _, expected in steps])
+
+    def test_with_broker_returns_the_status_of_its_command_and_removes_the_broker(self):
+        steps = STEP.findall((GUIDE / "applications.md").read_text(encoding="utf-8"))
+        self.run_steps([*steps, ("./with-broker sh -c 'exit 7' || echo status $?\n", "status 7")])
+        self.assertEqual(list(Path(self.folder).glob("tmp.*")), [])
+
+    def test_the_load_test_prints_its_latency(self):
+        output = self.shell(commands_of("guide/sizing.md").replace("localhost:9092", self.dev().bootstrap))
+        self.assertRegex(output, r"1000 records sent, .* 99th")
+
+    def test_the_checklist_finds_the_topics_at_risk(self):
+        port = free_ports(7)
+        cluster = self.serve(f"highwater dev --nodes 3 --port {port}" + "".join(f" --override {line}" for line in NO_TIMEOUTS.split()))
+        self.addCleanup(cluster.stop)
+        cluster.wait_for("Highwater is ready")
+        page = (GUIDE / "production.md").read_text(encoding="utf-8").replace("9092", str(port))
+        (set_minimum, _), (check, _) = STEP.findall(page)
+        for topic in ("plain", "single --replication-factor 1", "lax --config min.insync.replicas=1"):
+            self.shell(f"kafka-topics --bootstrap-server localhost:{port} --create --topic {topic}")
+
+        def reports(*at_risk):
+            output = self.shell(f"set +e\n{check}")  # `status` can fail until every broker has the new topics
+            roles = sorted(re.findall(r"\b(?:Leader|Follower)\b", output))
+            return "Topics: 3." in output and roles == ["Follower", "Follower", "Leader"] and tuple(re.findall(r"at risk: (\S+)", output)) == at_risk
+
+        until(PATIENCE, "all topics at risk", lambda: reports("lax", "plain", "single"))
+        self.shell(set_minimum)
+        until(PATIENCE, "the new minimum", lambda: reports("lax", "single"))
+
+    def test_every_page_is_in_the_index_and_no_other_has_commands(self):
+        pages = {page.name: page.read_text(encoding="utf-8") for page in GUIDE.glob("*.md")}
+        self.assertEqual([name for name in pages if f"]({name})" not in pages["README.md"]], ["README.md"])
+        self.assertEqual({name for name, text in pages.items() if "```" in text}, {"lab.md", "applications.md", "sizing.md", "production.md"})
+
+
+if __name__ == "__main__":
+    unittest.main()
