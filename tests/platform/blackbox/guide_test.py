@@ -7,6 +7,8 @@ from pathlib import Path
 
 from tests.harness.cases.doc_runner import DocTest
 from tests.harness.cases.page_runner import commands_of
+from tests.harness.clusters import Cluster
+from tests.harness.node import BOTH
 from tests.harness.paths import BINARY, DOCS
 from tests.harness.servers import Process, free_ports
 from tests.harness.waiting import PATIENCE, until
@@ -57,14 +59,12 @@ class Guide(DocTest):
         self.assertRegex(output, r"1000 records sent, .* 99th")
 
     def test_the_checklist_finds_the_topics_at_risk(self):
-        port = free_ports(7)
-        cluster = self.serve(f"highwater dev --nodes 3 --port {port}" + "".join(f" --override {line}" for line in NO_TIMEOUTS.split()))
-        self.addCleanup(cluster.stop)
-        cluster.wait_for("Highwater is ready")
-        page = (GUIDE / "production.md").read_text(encoding="utf-8").replace("9092", str(port))
-        (set_minimum, _), (check, _) = STEP.findall(page)
-        for topic in ("plain", "single --replication-factor 1", "lax --config min.insync.replicas=1"):
-            self.shell(f"kafka-topics --bootstrap-server localhost:{port} --create --topic {topic}")
+        cluster = self.enterContext(Cluster(self.folder, BINARY, None, dict.fromkeys((1, 2, 3), "highwater"), roles=BOTH))
+        broker = cluster.nodes[1].bootstrap
+        (set_minimum, _), (check, _) = STEP.findall((GUIDE / "production.md").read_text(encoding="utf-8").replace("localhost:9092", broker))
+        cluster.create_topic("plain", [[1, 2, 3]])
+        cluster.create_topic("single", [[1]])
+        self.shell(f"kafka-topics --bootstrap-server {broker} --create --topic lax --replica-assignment 1:2:3 --config min.insync.replicas=1")
 
         def reports(*at_risk):
             output = self.shell(f"set +e\n{check}")  # `status` can fail until every broker has the new topics
