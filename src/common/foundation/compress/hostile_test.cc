@@ -16,12 +16,15 @@ using Bytes = std::vector<std::uint8_t>;
 constexpr Codec all_codecs[] = {Codec::gzip, Codec::snappy, Codec::lz4, Codec::zstd};
 constexpr std::uint64_t no_limit = UINT64_MAX;
 
-// Reads to the end or to an error; output is counted, not kept.
-Result<std::uint64_t, CompressError> drain(Codec codec, ByteView input, std::uint64_t output_max = no_limit) {
+// Reads to the end or to an error; output is counted, and appended to `kept` if that is given.
+Result<std::uint64_t, CompressError> drain(Codec codec, ByteView input, std::uint64_t output_max = no_limit,
+                                           Bytes* kept = nullptr) {
   const auto stream = make_decompressor(codec, input, output_max);
   Bytes out(16 << 10);
   while (!stream->finished()) {
-    if (const auto got = stream->read(out); !got) return std::unexpected(got.error());
+    const auto got = stream->read(out);
+    if (!got) return std::unexpected(got.error());
+    if (kept != nullptr) kept->insert(kept->end(), out.data(), out.data() + *got);
   }
   return stream->produced();
 }
@@ -67,16 +70,27 @@ TEST_CASE("nothing at all is refused except by zstd, whose stream of no frames i
   CHECK(drain(Codec::zstd, {}).value() == 0);
 }
 
-TEST_CASE("flipped bits are found or harmless, and never crash") {
+// Of Kafka's formats, only gzip has a checksum of the content. The others rely on the checksum of the batch.
+TEST_CASE("a flipped bit is found or harmless in gzip, and no codec exceeds its limit after one") {
   Random random(1);
   const Bytes original = sample(20'000);
   for (const Codec codec : all_codecs) {
+    CAPTURE(static_cast<int>(codec));
     const Bytes packed = compress_all(codec, original);
+    int refused = 0;
     for (int round = 0; round < 2000; ++round) {
+      CAPTURE(round);
       Bytes damaged = packed;
       damaged[random.below(damaged.size())] ^= static_cast<std::uint8_t>(1u << random.below(8));
-      (void)drain(codec, damaged, 10'000'000);
+      Bytes output;
+      if (!drain(codec, damaged, original.size(), &output)) {
+        ++refused;
+        continue;
+      }
+      CHECK(output.size() <= original.size());
+      if (codec == Codec::gzip) CHECK(output == original);
     }
+    CHECK(refused > 0);
   }
 }
 
