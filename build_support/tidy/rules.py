@@ -82,8 +82,8 @@ def sleeping(source):
 
 
 def coroutine_shape(source):
-    # tests/common/toolchain asks the compiler for the shapes that we do not use.
-    if not is_cpp(source) or source.path.startswith("tests/common/toolchain/"):
+    # tests/common/toolchain asks the compiler for the shapes that we do not use. try.h only defines macros.
+    if not is_cpp(source) or source.path.startswith(("tests/common/toolchain/", "src/common/foundation/base/try.h")):
         return
     driver = ("src/common/io/", "src/common/link/", "src/common/auth/", "src/common/http/", "src/broker/auth/", "src/broker/engine/",
               "src/broker/server/", "src/broker/node/", "src/client/", "src/cli/", "sim/", "bench/", "tests/", *SERVICES)

@@ -6,6 +6,7 @@
 
 #include "client/admin/configs.h"
 #include "client/admin/topics.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::balance {
 
@@ -85,8 +86,7 @@ io::Task<admin::Result<bool>> Execution::step() {
   if (!running) co_return std::unexpected(running.error());
   if (!running->empty()) {
     co_await measure(*running);
-    const admin::Status watched = co_await watch_destinations(*running);
-    if (!watched) co_return std::unexpected(watched.error());
+    HW_CO_TRY(co_await watch_destinations(*running));
     co_return false;
   }
   admin::Status status = co_await release();

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <set>
 
+#include "common/foundation/base/try.h"
+
 namespace highwater::balance {
 
 namespace {
@@ -25,10 +27,9 @@ io::Task<admin::Status> await_origins(admin::Client client, RunningMoves cancell
   for (const RunningMove& each : cancelled) topics.insert(each.move.partition.topic);
   while (!cancelled.empty() && reactor.now() < deadline) {
     co_await reactor.sleep_until(reactor.now() + Duration::from_ms(100));
-    const auto metadata = co_await admin::fetch_metadata(client, topics);
-    if (!metadata) co_return std::unexpected(metadata.error());
+    HW_CO_ASSIGN(const auto metadata, co_await admin::fetch_metadata(client, topics));
     std::erase_if(cancelled, [&](const RunningMove& each) {
-      const admin::PartitionDescription* now = description_of(*metadata, each.move.partition);
+      const admin::PartitionDescription* now = description_of(metadata, each.move.partition);
       return now == nullptr || now->replicas == each.move.from || now->replicas == each.move.to;
     });
   }
@@ -38,19 +39,17 @@ io::Task<admin::Status> await_origins(admin::Client client, RunningMoves cancell
 }  // namespace
 
 io::Task<admin::Result<RunningMoves>> running_moves(admin::Client client) {
-  const auto running = co_await admin::list_reassignments(client);
-  if (!running) co_return std::unexpected(running.error());
+  HW_CO_ASSIGN(const auto running, co_await admin::list_reassignments(client));
   RunningMoves moves;
-  if (running->empty()) co_return moves;
+  if (running.empty()) co_return moves;
   admin::TopicNames topics;
-  for (const auto& [partition, reassignment] : *running) topics.insert(partition.topic);
-  const auto metadata = co_await admin::fetch_metadata(client, std::move(topics));
-  if (!metadata) co_return std::unexpected(metadata.error());
-  const std::set<NodeId> live = live_brokers(*metadata);
-  for (const auto& [key, reassignment] : *running) {
+  for (const auto& [partition, reassignment] : running) topics.insert(partition.topic);
+  HW_CO_ASSIGN(const auto metadata, co_await admin::fetch_metadata(client, std::move(topics)));
+  const std::set<NodeId> live = live_brokers(metadata);
+  for (const auto& [key, reassignment] : running) {
     RunningMove& each = moves.emplace_back();
     each.move = move_of(key, reassignment);
-    const admin::PartitionDescription* described = description_of(*metadata, each.move.partition);
+    const admin::PartitionDescription* described = description_of(metadata, each.move.partition);
     Partition partition = described != nullptr ? partition_of(key.topic, *described, live) : Partition();
     partition.origin = each.move.from;
     each.can_be_cancelled = partition.can_cancel_move();

@@ -2,6 +2,11 @@
 
 #include <doctest/doctest.h>
 
+#include <memory>
+
+#include "common/foundation/base/result.h"
+#include "common/foundation/base/try.h"
+
 namespace highwater::io {
 namespace {
 
@@ -14,6 +19,16 @@ Task<void> store(Future<int> input, int& output) {
   const int value = co_await twice(std::move(input));
   output = value;
 }
+
+using Number = Result<std::unique_ptr<int>>;
+
+Task<Result<int>> second_of(Future<Number> first, Future<Number> second) {
+  HW_CO_TRY(co_await std::move(first));
+  HW_CO_ASSIGN(const auto number, co_await std::move(second));
+  co_return *number;
+}
+
+Task<void> store_result(Task<Result<int>> task, Result<int>& output) { output = co_await std::move(task); }
 
 void run(ReadyQueue& queue) {
   while (!queue.empty()) queue.pop().resume();
@@ -33,6 +48,25 @@ TEST_CASE("a completed promise resumes the waiter through the queue") {
   run(queue);
   CHECK(output == 42);
   CHECK(group.size() == 0);
+}
+
+TEST_CASE("HW_CO_TRY and HW_CO_ASSIGN end a coroutine at the first error") {
+  const auto outcome = [](Number first, Number second) {
+    ReadyQueue queue;
+    Result<int> output = failure("unfinished");
+    TaskGroup group(queue);
+    auto [first_promise, first_future] = make_future<Number>(queue);
+    auto [second_promise, second_future] = make_future<Number>(queue);
+    group.spawn(store_result(second_of(std::move(first_future), std::move(second_future)), output));
+    first_promise.complete(std::move(first));
+    run(queue);
+    second_promise.complete(std::move(second));
+    run(queue);
+    return output ? std::to_string(*output) : output.error().text;
+  };
+  CHECK(outcome(std::make_unique<int>(1), std::make_unique<int>(2)) == "2");
+  CHECK(outcome(failure("first"), failure("second")) == "first");
+  CHECK(outcome(std::make_unique<int>(1), failure("second")) == "second");
 }
 
 TEST_CASE("a group that dies forgets its waiters, before and after completion") {

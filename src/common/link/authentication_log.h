@@ -3,12 +3,12 @@
 #pragma once
 
 #include <map>
-#include <mutex>
 #include <string>
 #include <string_view>
 #include <utility>
 
 #include "common/foundation/base/log.h"
+#include "common/foundation/base/mutex.h"
 #include "common/io/socket.h"
 
 namespace highwater::link {
@@ -21,8 +21,8 @@ class AuthenticationLog {
 
  private:
   Logger log_;
-  std::mutex mutex_;
-  std::map<std::string, Instant> quiet_until_;
+  Mutex mutex_;
+  std::map<std::string, Instant> quiet_until_ HW_GUARDED_BY(mutex_);
 };
 
 }  // namespace highwater::link

@@ -80,7 +80,7 @@ Result<http::Response, http::ClientError> Connection::send(http::ClientRequest r
   const auto url = http::Url::parse(request.url);
   const auto proxy = url ? proxy_for(*url, options_, system_variable) : std::unexpected(url.error());
   if (!proxy) return std::unexpected(http::ClientError{http::ClientError::Kind::invalid, proxy.error().text});
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   auto found = clients_.find(*proxy);
   if (found == clients_.end()) {
     http::Client created({.tls = options_.tls, .proxy = *proxy, .response_bytes = response_bytes_});

@@ -4,10 +4,10 @@
 #include <cstddef>
 #include <functional>
 #include <map>
-#include <mutex>
 #include <optional>
 #include <string>
 
+#include "common/foundation/base/mutex.h"
 #include "common/http/client/client.h"
 #include "common/http/url.h"
 
@@ -44,8 +44,8 @@ class Connection {
  private:
   const ConnectionOptions options_;
   const std::size_t response_bytes_;
-  std::mutex mutex_;
-  std::map<std::string, http::Client> clients_;  // by proxy; at most three
+  Mutex mutex_;
+  std::map<std::string, http::Client> clients_ HW_GUARDED_BY(mutex_);  // by proxy; at most three
 };
 
 }  // namespace highwater::object_store

@@ -3,14 +3,14 @@
 namespace highwater::services {
 
 void RequestMetrics::record(const http::Route* route, int status, Duration elapsed) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   Series& series = routes_[route];
   ++series.by_status[status];
   series.latency.record(elapsed);
 }
 
 void RequestMetrics::write(metrics::TextWriter& out) const {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   const auto routes = routes_;
   lock.unlock();
   metrics::Family& requests = out.counter("highwater_http_requests_total", "HTTP responses.");

@@ -2,8 +2,8 @@
 #pragma once
 
 #include <map>
-#include <mutex>
 
+#include "common/foundation/base/mutex.h"
 #include "common/foundation/metrics/text_writer.h"
 #include "common/http/server/router.h"
 
@@ -20,8 +20,8 @@ class RequestMetrics {
     metrics::Histogram latency;
   };
 
-  mutable std::mutex mutex_;
-  std::map<const http::Route*, Series> routes_;
+  mutable Mutex mutex_;
+  std::map<const http::Route*, Series> routes_ HW_GUARDED_BY(mutex_);
 };
 
 }  // namespace highwater::services
