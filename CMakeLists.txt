@@ -9,6 +9,7 @@ set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
+set(CMAKE_OPTIMIZE_DEPENDENCIES ON)  # a static library does not wait for those that it links
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 set(HIGHWATER_SANITIZE "" CACHE STRING "sanitizers for every target, as in -fsanitize=")
 
@@ -36,6 +37,7 @@ add_subdirectory(build_support)
 
 highwater_list_targets(targets ${CMAKE_SOURCE_DIR})
 highwater_add_all_programs(${targets})
+highwater_write_targets(${targets})
 highwater_use_unity(${targets})
 highwater_use_precompiled(${targets})
 highwater_write_declarations()

@@ -10,7 +10,8 @@ log=build/$preset.log
 exec 9> "build/$preset.lock"
 flock -n 9 || { echo "waiting for another build of $preset"; flock 9; }
 started=$SECONDS
-if [ ! -f "build/$preset/build.ninja" ] || [ CMakePresets.json -nt "build/$preset/build.ninja" ]; then
+# The tree `quick` has no preset: quick_edit.py writes its build.ninja.
+if [ "$preset" != quick ] && [ CMakePresets.json -nt "build/$preset/build.ninja" ]; then
   # Debian's compilers have the version in their names. Other systems' have not.
   compilers=()
   command -v clang++-19 > /dev/null || compilers=(-DCMAKE_CXX_COMPILER=clang++ -DCMAKE_C_COMPILER=clang)
@@ -43,10 +44,16 @@ export GLIBC_TUNABLES=glibc.malloc.hugetlb=1 MALLOC_CONF=thp:always,metadata_thp
 jemalloc=$(pkg-config --variable=libdir jemalloc)/libjemalloc.so.2 || true
 if [ -f "$jemalloc" ]; then export LD_PRELOAD=$jemalloc; fi
 export NINJA_STATUS="[%f/%t] "
-if ! cmake --build "build/$preset" --parallel "$jobs" --target "$@" 2>&1 | tee "$log" | show_progress; then
+export HIGHWATER_CPU_LOG=$PWD/build/$preset/cpu_seconds.txt # cmake/record_cpu.sh
+: > "$HIGHWATER_CPU_LOG"
+if ! ninja -C "build/$preset" -j "$jobs" "$@" 2>&1 | tee "$log" | show_progress; then
   grep -E -A 12 'error:|FAILED:|undefined reference|undefined symbol' "$log" | head -80
   cp "$log" "build/$preset.failed.log" # a build that waits for the lock overwrites $log
   echo "The $preset build failed; the whole output is in build/$preset.failed.log." >&2
   exit 1
 fi
-echo "built $preset ($*) in $((SECONDS - started)) s"
+tr , . < "$HIGHWATER_CPU_LOG" | LC_ALL=C awk '{ seconds[$1] += $2 + $3 } END { for (name in seconds) printf "%.0f %s\n", seconds[name], name }' |
+  sort -rn | awk '$1 > 0 { total += $1; list = list ", " $2 " " $1 } END { if (total) print "CPU seconds: " total " in all" list }'
+targets=$*
+[ $# -le 6 ] || targets="$# targets"
+echo "built $preset ($targets) in $((SECONDS - started)) s"

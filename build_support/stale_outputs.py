@@ -7,6 +7,7 @@ header, library or compiler can look older than the objects built before it. The
 
 import functools
 import glob
+import json
 import os
 import re
 import subprocess
@@ -40,16 +41,29 @@ def inputs_by_output(build: Path) -> Iterator[tuple[str, list[str]]]:
         yield output, inputs.split()
 
 
+def is_unchanged(record: Path) -> bool:
+    try:
+        return all(changed_ns(path) == time for path, time in json.loads(record.read_text()).items())
+    except (OSError, ValueError):
+        return False
+
+
 def remove_stale(build: Path) -> int:
-    """Returns how many outputs were deleted."""
+    """Returns how many outputs were deleted. Listing their inputs takes a second, so it records the files that it has checked."""
+    record = build / "system_inputs.json"
+    if is_unchanged(record):
+        return 0
     own = tuple(f"{folder}/" for folder in (build, Path(__file__).resolve().parents[1]))
+    checked = {path: changed_ns(path) for path in (f"{build}/build.ninja", f"{build}/.ninja_deps")}
     removed = 0
     for name, inputs in inputs_by_output(build):
         output = build / name
-        newest = max((changed_ns(path) for path in inputs if path.startswith("/") and not path.startswith(own)), default=0)
-        if output.exists() and output.stat().st_mtime_ns < newest:
+        times = {path: changed_ns(path) for path in inputs if path.startswith("/") and not path.startswith(own)}
+        checked.update(times)
+        if output.exists() and output.stat().st_mtime_ns < max(times.values(), default=0):
             output.unlink()
             removed += 1
+    record.write_text(json.dumps(checked))
     return removed
 
 

@@ -1,7 +1,6 @@
 """Joins sources into unity files, so that headers and templates which they share are compiled once.
 
-`python3 -m build_support.unity OUTPUT SIZE FOLDER...` reads lines `target;source;source...` (absolute paths) and answers in the same form, with unity files
-in OUTPUT in place of the sources that could be joined, at most SIZE lines to a file. Includes are looked for in the FOLDERs.
+unity_files.py keeps the unity files of a build tree current.
 
 What a source keeps to itself (names in an unnamed namespace, aliases, macros) is visible to all that follows it in the same unity
 file. If a later source or its headers mention such a name, a macro renames it for the length of its own source. That is done only
@@ -9,9 +8,8 @@ where every occurrence in the source must mean a declaration of that source. Oth
 """
 
 import os
-import pickle
 import re
-import sys
+from collections.abc import Iterable
 from dataclasses import dataclass
 
 from build_support.tidy.source import blank
@@ -25,6 +23,7 @@ CALL = re.compile(MENTION.pattern + r"(?=\s*[(<])")
 QUALIFIED = re.compile(r"(?:\.|->|::)\s*~?([A-Za-z_]\w*)")
 INCLUDE = re.compile(r'(?m)^\s*#\s*include\s+(["<][^">]+[">]).*')
 DECLARED_TYPE = re.compile(r"(?m)^\s*(?:struct|class|union|enum(?: class| struct)?|using)\s+(\w+)\b(?!::)")
+NAMESPACE = re.compile(r"(?m)^namespace ([\w:]+) \{")
 NEVER_RENAMED = {"operator", "consume"}  # doctest's TEST_CASE calls the second
 FUNCTION, TYPE_NAME, OTHER = "function", "type", "other"
 
@@ -72,6 +71,7 @@ class Scan:
     called: set[str]  # of those, the ones that are called or declared as functions
     qualified: set[str]  # after `.`, `->` or `::`
     types: set[str]  # that it declares, in any scope
+    namespaces: set[str]
 
     def may_declare(self, name: str, kind: str) -> bool:
         return name in {FUNCTION: self.called, OTHER: self.mentioned}.get(kind, self.types)
@@ -80,7 +80,8 @@ class Scan:
 def scan(text: str) -> Scan:
     code = re.sub(r"(?m)^\s*#\s*include.*", "", blank(text))
     return Scan(text.count("\n"), INCLUDE.findall(text), re.search(r"(?m)^\s*#", code) is not None, private_names(code),
-                set(MENTION.findall(code)), set(CALL.findall(code)), set(QUALIFIED.findall(code)), set(DECLARED_TYPE.findall(code)))
+                set(MENTION.findall(code)), set(CALL.findall(code)), set(QUALIFIED.findall(code)), set(DECLARED_TYPE.findall(code)),
+                set(NAMESPACE.findall(code)))
 
 
 @dataclass
@@ -90,15 +91,15 @@ class Source:
     includes: list[str]  # ours by their absolute path
     headers: set[str]  # of ours, direct or not
     fixed: dict[str, str]  # the private names that a macro cannot rename
+    aliases: dict[str, set[str]]  # the kinds that its headers give to each of their aliases and macros
 
 
 class Reader:
-    """Reads sources; `folders` are where their includes in quotes are looked for. `cached` has earlier scans by file text."""
+    """Reads sources; `folders` are where their includes in quotes are looked for."""
 
-    def __init__(self, folders: list[str], cached: dict[str, Scan] | None = None):
+    def __init__(self, folders: list[str]):
         self.folders = folders
-        self.cached = cached or {}
-        self.by_text: dict[str, Scan] = {}
+        self.found: dict[tuple[str, str], str | None] = {}
         self.by_path: dict[str, Scan] = {}
         self.reached: dict[str, set[str]] = {}
 
@@ -113,19 +114,26 @@ class Reader:
             return any(header.may_declare(name, kind) for header in scans)
 
         includes = [self.find(path, included) or included for included in own.includes]
-        return Source(path, own, includes, headers, {name: kind for name, kind in own.private.items() if is_fixed(name, kind)})
+        aliases: dict[str, set[str]] = {}
+        for header in scans:
+            for name, kind in header.private.items():
+                for namespace in header.namespaces if header.namespaces and kind != OTHER else [""]:
+                    aliases.setdefault(f"{namespace}::{name}", set()).add(kind)
+        return Source(path, own, includes, headers, {name: kind for name, kind in own.private.items() if is_fixed(name, kind)}, aliases)
 
     def scan(self, path: str) -> Scan:
         if path not in self.by_path:
             with open(path, encoding="utf-8") as file:
-                text = file.read()
-            self.by_path[path] = self.by_text[text] = self.cached.get(text) or scan(text)
+                self.by_path[path] = scan(file.read())
         return self.by_path[path]
 
     def find(self, path: str, included: str) -> str | None:
         """The file of ours that an include in `path` means."""
-        candidates = (os.path.normpath(os.path.join(folder, included[1:-1])) for folder in [os.path.dirname(path), *self.folders])
-        return next(filter(os.path.isfile, candidates), None)
+        key = os.path.dirname(path), included
+        if key not in self.found:
+            candidates = (os.path.normpath(os.path.join(folder, included[1:-1])) for folder in [key[0], *self.folders])
+            self.found[key] = next(filter(os.path.isfile, candidates), None)
+        return self.found[key]
 
     def headers(self, path: str) -> set[str]:
         if path not in self.reached:
@@ -135,11 +143,10 @@ class Reader:
         return self.reached[path]
 
     def may_follow(self, later: Source, earlier: Source) -> bool:
-        headers = [self.scan(header) for header in later.headers - earlier.headers]
         # The test headers of two modules may give one name to different aliases.
-        aliases = {name: kind for header in earlier.headers - later.headers for name, kind in self.scan(header).private.items()}
-        if any(aliases.get(name, kind) != kind for header in headers for name, kind in header.private.items()):
+        if any(kinds - others and others - kinds for name, kinds in earlier.aliases.items() if (others := later.aliases.get(name))):
             return False
+        headers = [self.scan(header) for header in later.headers - earlier.headers] if earlier.fixed else []
         for name, kind in earlier.fixed.items():
             if is_import(kind):  # it names the same thing everywhere, unless the later file declares its own
                 in_source = later.fixed.get(name, kind) != kind
@@ -174,16 +181,17 @@ def join(reader: Reader, paths: list[str], size: int) -> list[list[Source]]:
     return groups
 
 
-def unity_text(reader: Reader, group: list[Source], folder: str) -> str:
+def unity_text(reader: Reader, group: list[Source], folder: str, precompiled: Iterable[str] = ()) -> str:
+    """`precompiled` are the headers that precede the unity file."""
+
     def include(name: str) -> str:
         return f'#include "{os.path.relpath(name, folder)}"' if os.path.isabs(name) else f"#include {name}"
 
     lines: list[str] = []
+    files = {member.path for member in group}.union(precompiled, *(member.headers for member in group))
     for number, source in enumerate(group):
-        others = [member for member in group if member is not source]
-        files = {member.path for member in others}.union(*(member.headers for member in others)) - source.headers
-        renamed = sorted(name for name in source.scan.private.keys() - source.fixed.keys()
-                         if any(name in reader.scan(file).mentioned for file in files))
+        names = source.scan.private.keys() - source.fixed.keys()
+        renamed = sorted({name for file in files - source.headers - {source.path} for name in names & reader.scan(file).mentioned})
         if renamed:
             lines += map(include, source.includes)
         lines += (f"#define {name} {name}{'In' if name[0].isupper() else '_in_'}{number}" for name in renamed)
@@ -199,40 +207,3 @@ def write(path: str, text: str) -> None:
                 return
     with open(path, "w", encoding="utf-8") as file:
         file.write(text)
-
-
-def load_scans(path: str) -> dict[str, Scan]:
-    """The scans of the previous run, unless this script has changed since."""
-    try:
-        if os.path.getmtime(path) > os.path.getmtime(__file__):
-            with open(path, "rb") as file:
-                return pickle.load(file)
-    except (OSError, EOFError, pickle.UnpicklingError):
-        pass
-    return {}
-
-
-def main() -> None:
-    output, size = sys.argv[1], int(sys.argv[2])
-    cache = os.path.join(output, "scans.pickle")
-    reader = Reader(sys.argv[3:], load_scans(cache))
-    os.makedirs(output, exist_ok=True)
-    for line in sys.stdin.read().split("\n"):
-        if not line:
-            continue
-        target, *paths = line.split(";")
-        answer = [target]
-        for number, group in enumerate(join(reader, sorted(paths), size)):
-            if len(group) == 1:
-                answer.append(group[0].path)
-                continue
-            unity = os.path.join(output, f"{target}_{number}.cc")
-            write(unity, unity_text(reader, group, output))
-            answer.append(unity)
-        print(";".join(answer))
-    with open(cache, "wb") as file:
-        pickle.dump(reader.by_text, file)
-
-
-if __name__ == "__main__":
-    main()

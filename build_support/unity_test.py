@@ -41,7 +41,8 @@ class Meeting(unittest.TestCase):
 
     def test_sources_whose_headers_define_an_alias_differently_do_not_meet(self) -> None:
         other = os.path.join(self.enterContext(tempfile.TemporaryDirectory()), "b.h")
-        for alias, groups in (("using Script = long;\n", ["0", "1"]), ("using Script = int;\n", ["01"])):
+        for alias, groups in (("using Script = long;\n", ["0", "1"]), ("using Script = int;\n", ["01"]),
+                              ("namespace b {\nusing Script = long;\n}\n", ["01"])):
             unity.write(other, alias)
             self.assertEqual(groups, self.groups('#include "a.h"\n', f'#include "{other}"\n', header="using Script = int;\n"))
 

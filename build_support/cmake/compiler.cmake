@@ -1,13 +1,20 @@
 # One set of flags for all that we wrote. The sanitizers come from the preset.
+set(highwater_timer ${CMAKE_SOURCE_DIR}/build_support/cmake/record_cpu.sh)
+set(CMAKE_CXX_COMPILER_LAUNCHER ${highwater_timer})
+set(CMAKE_CXX_LINKER_LAUNCHER ${highwater_timer})
 # ccache serves every worktree of this repository: paths are taken relative to the tree, and a precompiled header is known
 # by its checksum (precompiled.cmake).
 find_program(CCACHE ccache)
 if(CCACHE)
-  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_PCH_EXTSUM=1 CCACHE_DEPEND=1
+  list(APPEND CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_PCH_EXTSUM=1 CCACHE_DEPEND=1
     CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime ${CCACHE})
 endif()
+list(JOIN CMAKE_CXX_COMPILER_LAUNCHER " " launcher)
+file(WRITE ${CMAKE_BINARY_DIR}/compiler_launcher.txt "${launcher}")  # for build_support/quick_edit.py
 # Clang looks for the .pch beside the header that it is told to include; the path may then be a relative one.
-set(CMAKE_CXX_COMPILE_OPTIONS_USE_PCH -include <PCH_HEADER>)
+# Its validation would refuse a header of another optimization level, for the macro __OPTIMIZE__ alone. Ninja and
+# stale_outputs.py keep the header current.
+set(CMAKE_CXX_COMPILE_OPTIONS_USE_PCH -Xclang -fno-validate-pch -include <PCH_HEADER>)
 
 add_compile_options(
   -pthread -Wall -Wextra -Wconversion -Wshadow -Wswitch-enum -Wthread-safety -Wno-missing-field-initializers

@@ -20,42 +20,50 @@ if(HIGHWATER_UNITY)
   set(containers <absl/container/btree_map.h> <absl/container/flat_hash_map.h> <absl/container/inlined_vector.h>)
   set(base ids.h log.h random.h result.h slice.h time.h)
   list(TRANSFORM base PREPEND common/foundation/base/)
+  # These are found from src/, so that the text of a precompiled header is the same in every clone.
+  set(instances ../build_support/precompiled)
+  list(APPEND base ${containers} ${instances}/standard_instances.h)
   set(protocol foundation/wire/reader.h foundation/wire/values.h foundation/wire/writer.h protocol/api/error_code.h
     protocol/records/batch_builder.h protocol/records/record.h)
   list(TRANSFORM protocol PREPEND common/)
-  list(PREPEND protocol ${containers} ${base})
+  list(PREPEND protocol ${base})
   set(metadata ${protocol} common/machines/configs/broker_settings.h common/machines/configs/topic_settings.h
-    common/machines/metadata/image.h)
-  highwater_header_group(system "^cli_main$" ${containers})
-  highwater_header_group(machines "^(common|broker)_machines_|^common_protocol_messages" ${metadata})
-  highwater_header_group(broker "^broker_(engine_|server_|node$|test$)" ${metadata} common/io/file.h common/io/on_worker.h
-    common/link/call.h broker/engine/routing/cores.h)
-  highwater_header_group(services
-    "^(apply|connect|console|mirror|registry|rest|serde|service|sql|common_http|cli_service|cli_schema)(_|$)|^client_library$"
-    ${containers} ${base} common/foundation/json/json.h common/http/message.h highwater/serde.h)
-  highwater_header_group(client "^(client|cli|sim|common_link)(_|$)" ${protocol} common/link/call.h client/cluster/cluster.h
-    client/admin/call.h)
+    ${instances}/metadata_instances.h)
+  set(services ${base} <filesystem> <ranges> common/foundation/json/json.h common/http/client/client.h common/protocol/api/error_code.h
+    highwater/admin.h highwater/client.h highwater/runtime.h ${instances}/service_instances.h)
+  highwater_header_group(system "^cli_main$" ${containers} ${instances}/standard_instances.h)
+  highwater_header_group(machines "^(common|broker)_machines_|^common_(protocol_messages|link)" ${metadata})
+  highwater_header_group(broker "^broker_(engine_|server_|node|test$)" ${metadata} common/io/file.h common/io/on_worker.h
+    common/link/call.h broker/engine/routing/cores.h broker/engine/log/storage/log_store.h
+    broker/engine/replication/partition/partition.h broker/engine/quorum/metadata_log/metadata_publisher.h)
+  highwater_header_group(connect "^(connect|mirror)_" ${services} connect/api/connector.h)
+  highwater_header_group(sql "^sql_" ${services} sql/catalog/catalog.h)
+  highwater_header_group(services "^(apply|console|registry|rest|serde|service|cli_service|cli_schema|cli_usage)(_|$)|^client_library$"
+    ${services})
+  highwater_header_group(client "^(client|cli|sim)(_|$)" ${protocol} common/link/call.h client/cluster/cluster.h client/admin/call.h
+    client/admin/configs.h client/admin/topics.h)
 else()
   highwater_header_group(system ".")
 endif()
 
-# Returns the target that holds the precompiled header of `target`, and creates it at first use.
-function(highwater_precompiled_header result target)
-  set(chosen system)
+function(highwater_header_group_of result target)
+  set(${result} system PARENT_SCOPE)
   foreach(group ${highwater_header_groups})
     if(target MATCHES "${highwater_${group}_pattern}")
-      set(chosen ${group})
+      set(${result} ${group} PARENT_SCOPE)
       break()
     endif()
   endforeach()
-  set(name precompiled_${chosen})
-  set(headers ${highwater_${chosen}_headers})
-  # Clang refuses a precompiled header of another optimization level or exception mode.
+endfunction()
+
+# Returns the target that holds the precompiled header of `target`, and creates it at first use. All optimization levels share one
+# (compiler.cmake), but the exception modes cannot.
+function(highwater_precompiled_header result target)
+  highwater_header_group_of(group ${target})
+  set(headers ${highwater_${group}_headers})
   get_target_property(options ${target} COMPILE_OPTIONS)
-  list(FILTER options INCLUDE REGEX "^-O|^-fno-exceptions")
-  if(options AND NOT CMAKE_CXX_FLAGS_RELEASE STREQUAL options)
-    string(REGEX REPLACE "[-;]+" _ name "${name}${options}")
-  endif()
+  list(FILTER options INCLUDE REGEX "^-fno-exceptions")
+  string(REPLACE - _ name precompiled_${group}${options})
   set(${result} ${name} PARENT_SCOPE)
   if(TARGET ${name})
     return()
@@ -66,7 +74,7 @@ function(highwater_precompiled_header result target)
   target_compile_options(${name} PRIVATE ${options})
   add_dependencies(${name} generated)
   set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON EXPORT_COMPILE_COMMANDS OFF
-    CXX_COMPILER_LAUNCHER ${CMAKE_SOURCE_DIR}/build_support/cmake/precompile.sh)
+    CXX_COMPILER_LAUNCHER "${highwater_timer};${CMAKE_SOURCE_DIR}/build_support/cmake/precompile.sh")
 endfunction()
 
 function(highwater_use_precompiled)

@@ -3,16 +3,20 @@
 The build writes those declarations to BUILD/declarations.txt; build_support/cmake/modules.cmake explains them.
 """
 
+import os
 import re
 import sys
 from collections.abc import Iterator
 from dataclasses import dataclass
+from functools import cache, partial
 from graphlib import CycleError, TopologicalSorter
 from pathlib import Path, PurePosixPath
 
 ROOT = Path(__file__).resolve().parents[2]
-INCLUDE = re.compile(r'\s*#\s*include\s*(["<])([^">]+)[">]')
+INCLUDE = re.compile(r'\n[ \t]*+#\s*include\s*(["<])([^">]+)[">]')
 TEST_FILE = re.compile(r"test_.*|.*(_test|_fuzz|test_support)")
+
+header_path = cache(PurePosixPath)
 
 Lists = dict[str, list[str]]
 
@@ -89,24 +93,26 @@ def include_error(declared: Declarations, module: str, is_test: bool, header: Pu
 
 def includes(declared: Declarations, file: Path) -> Iterator[tuple[int, PurePosixPath]]:
     """The headers of ours, with their line numbers. The compiler also finds those in angle brackets."""
-    for number, line in enumerate(file.read_text().splitlines(), 1):
-        if "include" in line and (found := INCLUDE.match(line)):
-            header = PurePosixPath(found[2])
-            if found[1] == '"' or len(header.parts) > 1 and header.parts[0] in ("highwater", "..", *declared.components):
-                yield number, header
+    text = "\n" + file.read_text()
+    for found in INCLUDE.finditer(text):
+        folder, slash, _ = found[2].partition("/")
+        if found[1] == '"' or slash and folder in ("highwater", "..", *declared.components):
+            yield text.count("\n", 0, found.end()), header_path(found[2])
 
 
 def source_errors(declared: Declarations, root: Path) -> Iterator[str]:
-    for file in sorted((root / "src").rglob("*")):
-        if file.suffix not in (".h", ".cc", ".inc"):
-            continue
-        module, name = str(file.parent.relative_to(root / "src")), file.relative_to(root)
-        if module not in declared.modules:
-            yield f"{name}: {module} is no module; declare it with highwater_module in {declared_in(module)}"
-            continue
-        for number, header in includes(declared, file):
-            if why := include_error(declared, module, TEST_FILE.fullmatch(file.stem) is not None, header):
-                yield f"{name}:{number}: may not include {header}: {why}"
+    error_of = cache(partial(include_error, declared))  # the check runs before every test, so it avoids repeated work
+    for folder, _, files in sorted(os.walk(root / "src")):
+        module, parent = os.path.relpath(folder, root / "src"), Path(folder)
+        for file in sorted(parent / name for name in files if name.endswith((".h", ".cc", ".inc"))):
+            name = os.path.normpath(f"src/{module}/{file.name}")
+            if module not in declared.modules:
+                yield f"{name}: {module} is no module; declare it with highwater_module in {declared_in(module)}"
+                continue
+            is_test = TEST_FILE.fullmatch(file.stem) is not None
+            for number, header in includes(declared, file):
+                if why := error_of(module, is_test, header):
+                    yield f"{name}:{number}: may not include {header}: {why}"
     for file in sorted((root / "include").rglob("*.h")):
         for number, header in includes(declared, file):
             if header.parts[0] != "highwater":

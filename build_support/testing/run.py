@@ -15,6 +15,10 @@ from difflib import get_close_matches
 from pathlib import Path
 from xml.etree import ElementTree
 
+from build_support import quick_edit
+from build_support.testing.costs import Cost, default_cost, read_costs, write_costs
+from build_support.testing.report import Report
+from build_support.testing.scheduler import Job, Queue, run_queue
 from build_support.testing.selection import SERVICES, Stage, Test, read_tests, select, stages
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -115,18 +119,22 @@ def main() -> int:
         print("make test FAILED: the sources do not match the declared dependencies")
         return 1
     tests = read_tests(BUILD)
-    if name := "".join(sys.argv[1:]):
-        if not (selected := select(tests, name)):
-            return refuse(name, tests)
-        tests = selected
-    for report in BUILD.glob("stage*.xml"):
-        report.unlink()
-    passed = run_stages(stages(tests))
-    if reports := sorted(BUILD.glob("stage*.xml")):
-        print_summary(tests, reports)
-        passed &= subprocess.run(call("report_skips", *map(str, reports)), check=False).returncode == 0
-    print(f"make test {'passed' if passed else 'FAILED'} in {time.monotonic() - started:.0f} s")
-    return 0 if passed else 1
+    if not (selected := select(tests, options.name) if options.name else tests):
+        return refuse(options.name, tests)
+    try:
+        # The recorded costs are those of the optimized code.
+        program = None if options.record_costs else quick_edit.build(BUILD, [test.name for test in selected])
+    except subprocess.CalledProcessError:
+        return 1
+    plan = [Stage([], selected)] if program else stages(selected)
+    jobs = test_jobs(plan)
+    if program:
+        for job in jobs:
+            job.command[0] = str(program)
+    report = run_plan(plan, jobs, half_load=options.record_costs)
+    if options.record_costs:
+        write_costs(tests, read_costs() | {result.job.name: Cost(result.seconds, result.cpu_seconds) for result in report.results if result.passed})
+    return report.print_summary(time.monotonic() - started)
 
 
 if __name__ == "__main__":

@@ -1,10 +1,12 @@
 highwater_component(apply USES common client serde cli registry connect)
 
-highwater_module(apply/file COLD PARSER DEPS common/foundation/crypto common/foundation/json common/protocol/api LIBRARIES PkgConfig::YAML)
-highwater_module(apply/cluster COLD
+highwater_compile_together(apply apply*)
+
+highwater_module(apply/file ADMIN PARSER DEPS common/foundation/crypto common/foundation/json common/protocol/api LIBRARIES PkgConfig::YAML)
+highwater_module(apply/cluster ADMIN
   DEPS apply/file cli/framework cli/service_client cli/usage cli/usage/admin cli/usage/map client/internal common/foundation/regex common/http
     common/machines/metadata common/protocol/api connect/api registry/compatibility)
-highwater_module(apply COLD DEPS apply/cluster apply/file cli/service_client common/http)
+highwater_module(apply ADMIN DEPS apply/cluster apply/file cli/service_client common/http)
 
 highwater_subcommand(command apply apply)
 highwater_subcommand(command export apply)

@@ -1,6 +1,25 @@
 # A test of machines/log replaces operator new, which would affect the others of its program.
 highwater_component(broker USES common TEST_GROUPS broker/machines broker/machines/log broker/engine)
 
+highwater_compile_together(broker_machines_cluster broker/machines/auto_balance broker/machines/controller broker/machines/raft)
+highwater_compile_together(broker_machines_coordinators broker/machines/coordination broker/machines/group broker/machines/share
+  broker/machines/share_state broker/machines/txn)
+highwater_compile_together(broker_machines_partitions broker/machines/disk broker/machines/liveness broker/machines/log
+  broker/machines/quota broker/machines/recovery broker/machines/replica broker/machines/restore broker/machines/schema
+  broker/machines/tiering)
+highwater_compile_together(broker_engine_files broker/engine/log/journal broker/engine/remote/storage broker/engine/routing)
+highwater_compile_together(broker_engine_quorum broker/engine/quorum broker/engine/quorum/auto_balance broker/engine/quorum/controller
+  broker/engine/quorum/liveness broker/engine/quorum/membership broker/engine/quorum/raft)
+highwater_compile_together(broker_engine_replicas broker/engine/log/cleaner broker/engine/replication/partition
+  broker/engine/replication/replica_manager)
+highwater_compile_together(broker_engine_readers broker/engine/coordination broker/engine/remote/copies broker/engine/remote/reads
+  broker/engine/replication/fetcher broker/engine/share)
+highwater_compile_together(broker_engine_maintenance broker/engine/remote/catalog broker/engine/remote/restore
+  broker/engine/remote/tiering broker/engine/replication/in_sync broker/engine/replication/repair)
+highwater_compile_together(broker_server broker/server/*)
+highwater_compile_together(broker_node_commands broker/node/backup broker/node/format broker/node/init broker/node/process
+  broker/node/scripts)
+
 highwater_module(broker/machines/liveness NO_EXCEPTIONS PARSER DEPS common/foundation/wire)
 highwater_module(broker/machines/quota NO_EXCEPTIONS DEPS common/machines/metadata)
 highwater_module(broker/machines/controller NO_EXCEPTIONS
@@ -8,7 +27,7 @@ highwater_module(broker/machines/controller NO_EXCEPTIONS
     common/machines/metadata common/protocol/api common/protocol/messages
   LIBRARIES PkgConfig::ABSL
   TEST_DEPS common/foundation/wire)
-highwater_module(broker/machines/auto_balance COLD NO_EXCEPTIONS
+highwater_module(broker/machines/auto_balance NO_EXCEPTIONS
   DEPS broker/machines/controller common/machines/balance common/machines/configs common/machines/metadata common/protocol/messages)
 highwater_module(broker/machines/coordination NO_EXCEPTIONS DEPS common/foundation/wire common/machines/metadata)
 highwater_module(broker/machines/share_state NO_EXCEPTIONS
@@ -22,8 +41,8 @@ highwater_module(broker/machines/log NO_EXCEPTIONS
   DEPS common/foundation/compress common/foundation/crypto common/protocol/api common/protocol/records
   LIBRARIES PkgConfig::ABSL PkgConfig::XXHASH)
 highwater_module(broker/machines/disk NO_EXCEPTIONS)
-highwater_module(broker/machines/raft COLD NO_EXCEPTIONS DEPS common/protocol/api common/protocol/messages)
-highwater_module(broker/machines/recovery COLD NO_EXCEPTIONS)
+highwater_module(broker/machines/raft NO_EXCEPTIONS DEPS common/protocol/api common/protocol/messages)
+highwater_module(broker/machines/recovery NO_EXCEPTIONS)
 highwater_module(broker/machines/replica NO_EXCEPTIONS)
 highwater_module(broker/machines/schema NO_EXCEPTIONS PARSER
   DEPS common/foundation/json common/machines/configs common/protocol/records
@@ -33,7 +52,7 @@ highwater_module(broker/machines/share NO_EXCEPTIONS
 highwater_module(broker/machines/tiering NO_EXCEPTIONS
   DEPS broker/machines/log common/foundation/wire common/protocol/messages common/protocol/records
   LIBRARIES PkgConfig::ABSL)
-highwater_module(broker/machines/restore COLD NO_EXCEPTIONS DEPS broker/machines/log broker/machines/tiering
+highwater_module(broker/machines/restore NO_EXCEPTIONS DEPS broker/machines/log broker/machines/tiering
   TEST_DEPS broker/machines/recovery)
 highwater_module(broker/machines/txn NO_EXCEPTIONS
   DEPS broker/machines/coordination common/machines/configs common/protocol/api common/protocol/messages
@@ -160,7 +179,7 @@ highwater_module(broker/server/network NO_EXCEPTIONS PARSER
     broker/machines/controller broker/machines/quota common/foundation/metrics common/foundation/wire common/io common/io/tls
     common/machines/access common/machines/metadata common/machines/sasl common/protocol/api common/protocol/messages
   TEST_DEPS common/io/sim)
-highwater_module(broker/server/handlers NO_EXCEPTIONS
+highwater_module(broker/server/handlers COLD NO_EXCEPTIONS
   DEPS broker/auth broker/engine/coordination broker/engine/log/storage broker/engine/quorum/controller broker/engine/quorum/membership
     broker/engine/quorum/metadata_log broker/engine/quorum/raft broker/engine/replication/partition
     broker/engine/replication/replica_manager broker/engine/share broker/machines/controller broker/machines/group
@@ -169,9 +188,9 @@ highwater_module(broker/server/handlers NO_EXCEPTIONS
     common/foundation/crypto common/foundation/regex common/foundation/wire common/io common/machines/access common/machines/configs
     common/machines/metadata common/protocol/api common/protocol/messages common/protocol/records
   LIBRARIES PkgConfig::ABSL PkgConfig::RE2
-  HOT "(0[0-38]|12|2[2-8]|56|68|7[689])_[a-z_]*|fetch_sessions|cluster_view|negative_sizes|share_call|share_state_handlers|wanted_topic"
+  HOT_FILES "(0[0-38]|12|2[2-8]|56|68|7[689])_.*" fetch_sessions cluster_view negative_sizes share_call share_state_handlers wanted_topic
   TEST_DEPS broker/engine/log/cleaner broker/engine/log/dirs broker/engine/routing broker/engine/test_node common/io/sim)
-highwater_module(broker/node NO_EXCEPTIONS
+highwater_module(broker/node COLD NO_EXCEPTIONS
   DEPS broker/auth broker/engine/coordination broker/engine/log/cleaner broker/engine/log/dirs broker/engine/log/journal
     broker/engine/log/storage broker/engine/quorum broker/engine/quorum/auto_balance broker/engine/quorum/controller
     broker/engine/quorum/liveness broker/engine/quorum/membership broker/engine/quorum/metadata_log broker/engine/quorum/raft
@@ -185,18 +204,19 @@ highwater_module(broker/node NO_EXCEPTIONS
     common/machines/configs common/machines/metadata common/machines/sasl common/protocol/api common/protocol/messages
   TEST_DEPS broker/node/config)
 highwater_module(broker/node/config COLD PARSER DEPS common/auth/providers common/machines/configs common/machines/sasl common/program)
-highwater_module(broker/node/format COLD
+highwater_module(broker/node/format ADMIN
   DEPS broker/engine/log/dirs broker/engine/log/integrity broker/engine/log/storage broker/engine/quorum/metadata_log
     broker/engine/log/journal broker/engine/remote/restore broker/engine/remote/storage broker/machines/log broker/machines/raft
     broker/machines/restore broker/machines/tiering broker/node common/protocol/api
     broker/node/config common/foundation/crypto common/io common/io/linux common/machines/configs common/machines/metadata)
-highwater_module(broker/node/backup
+highwater_module(broker/node/backup COLD
   DEPS broker/engine/remote/restore
     broker/engine/log/dirs broker/engine/log/journal broker/engine/log/storage broker/engine/quorum/metadata_log broker/machines/log
     broker/engine/log/integrity broker/machines/recovery common/machines/metadata
     broker/machines/restore broker/machines/txn broker/node broker/node/config broker/node/format common/foundation/crypto common/io common/io/linux common/machines/configs
-    common/protocol/api common/protocol/records)
-highwater_module(broker/node/init COLD
+    common/protocol/api common/protocol/records
+  ADMIN_FILES .*_verb node_directories restore_preview restoring_user root_files)
+highwater_module(broker/node/init ADMIN
   DEPS broker/engine/log/journal broker/engine/quorum/metadata_log broker/node broker/node/config common/auth/providers common/io
     common/io/linux common/machines/configs common/machines/sasl)
 highwater_module(broker/node/monitoring
@@ -205,15 +225,16 @@ highwater_module(broker/node/monitoring
     broker/engine/replication/repair broker/engine/share broker/node broker/server/handlers broker/server/network common/foundation/metrics
     common/http common/http/server common/io common/io/linux common/link common/machines/configs common/machines/metadata
     common/protocol/api common/protocol/messages
-  LIBRARIES PkgConfig::CRYPTO)
-highwater_module(broker/node/process COLD
+  LIBRARIES PkgConfig::CRYPTO
+  DEFINITIONS HIGHWATER_VERSION="${PROJECT_VERSION}")
+highwater_module(broker/node/process ADMIN
   DEPS broker/engine/log/dirs broker/engine/quorum/metadata_log broker/engine/remote/storage broker/machines/raft broker/machines/recovery
     broker/node broker/node/config
     broker/node/format broker/node/monitoring broker/server/network common/foundation/crypto common/io common/io/linux
     common/io/linux/identity common/io/tls common/machines/configs common/object_store common/program common/program/daemon
     common/program/launcher
-  LIBRARIES Threads::Threads)
-highwater_module(broker/node/scripts COLD
-  DEPS broker/node broker/node/config broker/node/process common/auth/providers common/machines/configs)
-
-set_property(TARGET broker_node_monitoring broker_node_process broker_node_scripts APPEND PROPERTY COMPILE_DEFINITIONS HIGHWATER_VERSION="${PROJECT_VERSION}")
+  LIBRARIES Threads::Threads
+  DEFINITIONS HIGHWATER_VERSION="${PROJECT_VERSION}")
+highwater_module(broker/node/scripts ADMIN
+  DEPS broker/node broker/node/config broker/node/process common/auth/providers common/machines/configs
+  DEFINITIONS HIGHWATER_VERSION="${PROJECT_VERSION}")

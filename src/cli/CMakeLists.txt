@@ -2,18 +2,25 @@ highwater_component(cli USES common client broker serde
   EXPORTS cli/commands cli/comparison cli/formats cli/framework cli/queries cli/service_client cli/usage cli/usage/admin cli/usage/map
     cli/verify)
 
+highwater_compile_together(cli_shared cli/commands cli/comparison cli/formats cli/kafka/console_consumer cli/kafka/console_producer
+  cli/kafka/topics cli/record_io cli/verify)
+highwater_compile_together(cli_framework cli/framework cli/queries)
+highwater_compile_together(cli_service_calls cli/service_client cli/usage cli/usage/admin)
+highwater_compile_together(cli_tools cli/balance cli/dispatch/all cli/kafka/* cli/status)
+highwater_compile_together(cli_recovery cli/restore cli/tiered)
+
 highwater_module(cli/framework COLD NO_EXCEPTIONS PARSER
   DEPS client/admin client/cluster common/auth/providers common/io common/io/linux common/link common/protocol/api)
 highwater_module(cli/formats NO_EXCEPTIONS
   DEPS cli/framework common/foundation/crypto common/foundation/wire common/machines/configs common/protocol/api common/protocol/messages
     common/protocol/records
   GENERATED ${SCHEMA_SHAPE_SOURCES})
-highwater_module(cli/kafka/acls COLD NO_EXCEPTIONS DEPS cli/formats cli/framework client/admin client/rights)
+highwater_module(cli/kafka/acls ADMIN NO_EXCEPTIONS DEPS cli/formats cli/framework client/admin client/rights)
 highwater_module(cli/queries COLD NO_EXCEPTIONS DEPS cli/framework client/admin common/foundation/regex LIBRARIES PkgConfig::RE2)
-highwater_module(cli/kafka/broker_api_versions COLD NO_EXCEPTIONS DEPS cli/framework cli/queries client/admin common/protocol/api)
-highwater_module(cli/kafka/client_metrics COLD NO_EXCEPTIONS DEPS cli/framework cli/queries)
-highwater_module(cli/kafka/cluster COLD NO_EXCEPTIONS DEPS cli/framework cli/kafka/broker_api_versions client/admin)
-highwater_module(cli/kafka/configs COLD NO_EXCEPTIONS
+highwater_module(cli/kafka/broker_api_versions ADMIN NO_EXCEPTIONS DEPS cli/framework cli/queries client/admin common/protocol/api)
+highwater_module(cli/kafka/client_metrics ADMIN NO_EXCEPTIONS DEPS cli/framework cli/queries)
+highwater_module(cli/kafka/cluster ADMIN NO_EXCEPTIONS DEPS cli/framework cli/kafka/broker_api_versions client/admin)
+highwater_module(cli/kafka/configs ADMIN NO_EXCEPTIONS
   DEPS cli/framework cli/queries client/admin common/foundation/crypto common/io/linux common/machines/configs)
 highwater_module(cli/record_io NO_EXCEPTIONS DEPS cli/framework cli/queries client/consumer client/producer common/io common/io/linux
   common/protocol/records)
@@ -21,53 +28,55 @@ highwater_module(cli/kafka/console_consumer NO_EXCEPTIONS
   DEPS cli/formats cli/framework cli/record_io client/consumer common/machines/configs)
 highwater_module(cli/kafka/console_producer NO_EXCEPTIONS DEPS cli/framework cli/record_io client/producer)
 highwater_module(cli/kafka/console_share_consumer NO_EXCEPTIONS DEPS cli/framework cli/kafka/console_consumer cli/record_io client/share)
-highwater_module(cli/kafka/consumer_groups COLD NO_EXCEPTIONS DEPS cli/framework cli/queries common/machines/configs)
+highwater_module(cli/kafka/consumer_groups ADMIN NO_EXCEPTIONS DEPS cli/framework cli/queries common/machines/configs)
 highwater_module(cli/kafka/consumer_perf_test NO_EXCEPTIONS DEPS cli/framework cli/record_io)
-highwater_module(cli/kafka/delegation_tokens COLD NO_EXCEPTIONS
+highwater_module(cli/kafka/delegation_tokens ADMIN NO_EXCEPTIONS
   DEPS cli/framework client/admin common/foundation/crypto common/machines/configs)
-highwater_module(cli/kafka/delete_records COLD NO_EXCEPTIONS DEPS cli/framework cli/queries)
+highwater_module(cli/kafka/delete_records ADMIN NO_EXCEPTIONS DEPS cli/framework cli/queries)
 highwater_module(cli/kafka/dump_log NO_EXCEPTIONS DEPS cli/formats cli/framework common/foundation/crypto common/protocol/records)
 highwater_module(cli/kafka/e2e_latency NO_EXCEPTIONS DEPS cli/framework cli/queries cli/record_io)
-highwater_module(cli/kafka/features COLD NO_EXCEPTIONS DEPS cli/framework client/admin common/machines/metadata)
-highwater_module(cli/kafka/get_offsets COLD NO_EXCEPTIONS DEPS cli/framework cli/queries common/protocol/api)
-highwater_module(cli/kafka/groups COLD NO_EXCEPTIONS DEPS cli/framework cli/queries)
-highwater_module(cli/kafka/leader_election COLD NO_EXCEPTIONS DEPS cli/framework cli/queries client/admin)
-highwater_module(cli/kafka/log_dirs COLD NO_EXCEPTIONS DEPS cli/framework cli/queries client/admin)
-highwater_module(cli/kafka/metadata_quorum COLD NO_EXCEPTIONS DEPS cli/framework client/admin)
+highwater_module(cli/kafka/features ADMIN NO_EXCEPTIONS DEPS cli/framework client/admin common/machines/metadata)
+highwater_module(cli/kafka/get_offsets ADMIN NO_EXCEPTIONS DEPS cli/framework cli/queries common/protocol/api)
+highwater_module(cli/kafka/groups ADMIN NO_EXCEPTIONS DEPS cli/framework cli/queries)
+highwater_module(cli/kafka/leader_election ADMIN NO_EXCEPTIONS DEPS cli/framework cli/queries client/admin)
+highwater_module(cli/kafka/log_dirs ADMIN NO_EXCEPTIONS DEPS cli/framework cli/queries client/admin)
+highwater_module(cli/kafka/metadata_quorum ADMIN NO_EXCEPTIONS DEPS cli/framework client/admin)
 highwater_module(cli/kafka/metadata_shell COLD NO_EXCEPTIONS
   DEPS cli/formats cli/framework common/machines/configs common/machines/metadata common/protocol/records LIBRARIES PkgConfig::RE2)
 highwater_module(cli/kafka/producer_perf_test NO_EXCEPTIONS DEPS cli/framework cli/record_io)
-highwater_module(cli/kafka/reassign_partitions COLD NO_EXCEPTIONS DEPS cli/framework cli/queries client/admin)
-highwater_module(cli/kafka/share_groups COLD NO_EXCEPTIONS DEPS cli/framework cli/kafka/consumer_groups client/admin)
-highwater_module(cli/kafka/streams_groups COLD NO_EXCEPTIONS DEPS cli/framework cli/kafka/consumer_groups cli/queries client/admin)
-highwater_module(cli/kafka/streams_application_reset COLD NO_EXCEPTIONS
+highwater_module(cli/kafka/reassign_partitions ADMIN NO_EXCEPTIONS DEPS cli/framework cli/queries client/admin)
+highwater_module(cli/kafka/share_groups ADMIN NO_EXCEPTIONS DEPS cli/framework cli/kafka/consumer_groups client/admin)
+highwater_module(cli/kafka/streams_groups ADMIN NO_EXCEPTIONS DEPS cli/framework cli/kafka/consumer_groups cli/queries client/admin)
+highwater_module(cli/kafka/streams_application_reset ADMIN NO_EXCEPTIONS
   DEPS cli/framework cli/kafka/consumer_groups cli/kafka/streams_groups cli/queries)
-highwater_module(cli/kafka/topics COLD NO_EXCEPTIONS
+highwater_module(cli/kafka/topics ADMIN NO_EXCEPTIONS
   DEPS cli/framework cli/queries client/admin common/machines/configs common/protocol/api)
-highwater_module(cli/kafka/transactions COLD NO_EXCEPTIONS DEPS cli/framework cli/queries client/admin)
+highwater_module(cli/kafka/transactions ADMIN NO_EXCEPTIONS DEPS cli/framework cli/queries client/admin)
 highwater_module(cli/kafka/verifiable_consumer COLD NO_EXCEPTIONS DEPS cli/framework cli/record_io)
 highwater_module(cli/kafka/verifiable_producer COLD NO_EXCEPTIONS DEPS cli/framework cli/record_io)
 highwater_module(cli/kafka/verifiable_share_consumer COLD NO_EXCEPTIONS DEPS cli/framework cli/queries cli/record_io client/share)
-highwater_module(cli/service_client COLD
+highwater_module(cli/service_client ADMIN
   DEPS cli/framework common/auth/bearer common/foundation/crypto common/foundation/json common/http common/http/client common/machines/sasl)
 highwater_module(cli/usage/map COLD PARSER DEPS common/foundation/json common/protocol/api)
-highwater_module(cli/usage COLD
+highwater_module(cli/usage ADMIN
   DEPS cli/framework cli/service_client cli/usage/map client/admin common/foundation/json common/http common/http/client
     common/protocol/api common/protocol/messages)
-highwater_module(cli/usage/admin COLD DEPS cli/usage client/internal)
+highwater_module(cli/usage/admin ADMIN DEPS cli/usage client/internal)
 highwater_module(cli/commands NO_EXCEPTIONS
   DEPS cli/formats cli/framework cli/kafka/topics cli/queries cli/record_io cli/usage cli/usage/map client/admin client/cluster
     client/consumer client/producer client/rights common/foundation/crypto common/io common/io/linux common/machines/configs
-    common/program/launcher common/protocol/api common/protocol/records)
-highwater_module(cli/balance COLD NO_EXCEPTIONS DEPS cli/commands cli/framework client/admin client/balance)
-highwater_module(cli/comparison COLD NO_EXCEPTIONS DEPS cli/commands cli/framework)
+    common/program/launcher common/protocol/api common/protocol/records
+  ADMIN_FILES acl group target topic topic_use user_overview)
+highwater_module(cli/balance ADMIN NO_EXCEPTIONS DEPS cli/commands cli/framework client/admin client/balance)
+highwater_module(cli/comparison ADMIN NO_EXCEPTIONS DEPS cli/commands cli/framework)
 highwater_module(cli/dispatch)
-highwater_module(cli/status COLD NO_EXCEPTIONS DEPS cli/commands cli/framework cli/usage cli/usage/map client/health common/http common/io)
-highwater_module(cli/tiered COLD NO_EXCEPTIONS
+highwater_module(cli/status ADMIN NO_EXCEPTIONS DEPS cli/commands cli/framework cli/usage cli/usage/map client/health common/http common/io)
+highwater_module(cli/tiered ADMIN NO_EXCEPTIONS
   DEPS broker/engine/log/storage broker/engine/remote/restore broker/engine/remote/storage broker/machines/controller broker/machines/log
     broker/machines/restore broker/machines/tiering
     broker/node/config broker/node/process cli/commands cli/comparison cli/framework cli/queries client/admin common/foundation/crypto
-    broker/machines/recovery common/link common/machines/configs common/protocol/api common/protocol/messages common/protocol/records)
+    broker/machines/recovery common/link common/machines/configs common/protocol/api common/protocol/messages common/protocol/records
+  COLD_FILES abort_checker apache_lookup found_segments recorded_segments verify)
 highwater_module(cli/restore COLD NO_EXCEPTIONS
   DEPS broker/engine/log/storage broker/engine/quorum/metadata_log broker/machines/coordination broker/machines/log broker/machines/restore
     broker/node/backup broker/node/config broker/node/process cli/commands cli/framework cli/queries cli/tiered client/admin
@@ -76,7 +85,7 @@ highwater_module(cli/restore COLD NO_EXCEPTIONS
 highwater_module(cli/verify NO_EXCEPTIONS
   DEPS broker/machines/log cli/commands cli/framework cli/kafka/topics cli/queries common/link common/protocol/messages
     common/protocol/records)
-highwater_module(cli/dispatch/all COLD NO_EXCEPTIONS
+highwater_module(cli/dispatch/all ADMIN NO_EXCEPTIONS
   DEPS cli/balance cli/commands cli/dispatch cli/kafka/acls cli/kafka/broker_api_versions cli/kafka/client_metrics cli/kafka/cluster
     cli/kafka/configs cli/kafka/console_consumer cli/kafka/console_producer cli/kafka/console_share_consumer cli/kafka/consumer_groups
     cli/kafka/consumer_perf_test cli/kafka/delegation_tokens cli/kafka/delete_records cli/kafka/dump_log cli/kafka/e2e_latency
@@ -85,7 +94,7 @@ highwater_module(cli/dispatch/all COLD NO_EXCEPTIONS
     cli/kafka/streams_application_reset cli/kafka/streams_groups cli/kafka/topics cli/kafka/transactions cli/kafka/verifiable_consumer
     cli/kafka/verifiable_producer cli/kafka/verifiable_share_consumer cli/restore cli/status cli/tiered cli/verify common/program/launcher)
 highwater_module(cli/dispatch/none COLD NO_EXCEPTIONS DEPS cli/dispatch)
-highwater_module(cli/main COLD
+highwater_module(cli/main ADMIN
   DEPS broker/node broker/node/backup broker/node/format broker/node/init broker/node/process broker/node/scripts cli/dispatch
     common/machines/configs common/program/daemon common/program/launcher)
 highwater_module(cli/schema_records
@@ -93,14 +102,6 @@ highwater_module(cli/schema_records
     common/http serde/avro serde/protobuf serde/registry)
 
 file(GLOB kafka_tools RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/kafka kafka/*)
-set(record_tools console_consumer console_producer console_share_consumer consumer_perf_test dump_log e2e_latency producer_perf_test)
-set(admin_tools ${kafka_tools})
-list(REMOVE_ITEM admin_tools ${record_tools} topics)
-list(TRANSFORM record_tools PREPEND cli/kafka/)
-list(TRANSFORM admin_tools PREPEND cli/kafka/)
-highwater_compile_together(cli_record_tools ${record_tools} cli/verify)
-highwater_compile_together(cli_admin_tools ${admin_tools} cli/balance cli/status)
-
 highwater_subcommand(command produce cli/schema_records)
 highwater_subcommand(command consume cli/schema_records)
 foreach(format avro json-schema protobuf)

@@ -2,15 +2,19 @@
 highwater_component(client USES common PUBLIC_HEADERS admin client maintenance runtime share_consumer types
   EXPORTS client/internal FRIENDS cli)
 
+highwater_compile_together(client_records client/cluster client/consumer client/producer client/share)
+highwater_compile_together(client_administration client/admin client/balance client/health client/rights)
+
 highwater_module(client/cluster NO_EXCEPTIONS
   DEPS common/auth/client common/io common/io/tls common/link common/protocol/api common/protocol/messages
   TEST_DEPS common/foundation/wire common/io/sim)
 highwater_module(client/consumer NO_EXCEPTIONS
   DEPS client/cluster common/foundation/compress common/foundation/regex common/foundation/wire common/io common/link common/protocol/api
     common/protocol/messages common/protocol/records)
-highwater_module(client/admin HOT batch_rewriter NO_EXCEPTIONS
+highwater_module(client/admin COLD NO_EXCEPTIONS
   DEPS client/cluster client/consumer common/foundation/crypto common/link common/protocol/api common/protocol/messages
-    common/protocol/records)
+    common/protocol/records
+  HOT_FILES batch_rewriter)
 highwater_module(client/producer NO_EXCEPTIONS
   DEPS client/cluster common/foundation/compress common/link common/protocol/api common/protocol/messages common/protocol/records)
 highwater_module(client/share NO_EXCEPTIONS

@@ -4,6 +4,8 @@ set(version_source ${CMAKE_BINARY_DIR}/generated/version.cc)
 add_custom_target(version BYPRODUCTS ${version_source} COMMAND ${CMAKE_COMMAND} -DVERSION=${PROJECT_VERSION}
   -DOUTPUT=${version_source} -P ${CMAKE_SOURCE_DIR}/build_support/cmake/write_version.cmake)
 
+highwater_compile_together(common_logins common/auth/bearer common/auth/client common/auth/settings)
+
 highwater_module(common/foundation/base PARSER)
 highwater_module(common/foundation/compress PARSER
   LIBRARIES PkgConfig::ISAL PkgConfig::ZLIB PkgConfig::SNAPPY PkgConfig::LZ4 PkgConfig::ZSTD)
@@ -13,10 +15,10 @@ highwater_module(common/foundation/metrics)
 highwater_module(common/foundation/regex PARSER LIBRARIES PkgConfig::PCRE2)
 highwater_module(common/foundation/wire PARSER)
 highwater_module(common/protocol/api GENERATED ${SCHEMA_API_SOURCES})
-highwater_module(common/protocol/messages NO_EXCEPTIONS
+highwater_module(common/protocol/messages COLD NO_EXCEPTIONS
   DEPS common/foundation/wire
   GENERATED ${SCHEMA_MESSAGE_SOURCES}
-  HOT "hot_messages_.*"
+  HOT_FILES hot_messages_.*
   TEST_LIBRARIES fuzz_messages)
 highwater_module(common/protocol/records PARSER
   DEPS common/foundation/compress common/foundation/crypto common/protocol/api
@@ -56,7 +58,7 @@ highwater_module(common/auth/providers COLD PARSER DEPS common/foundation/regex 
 highwater_module(common/http/server PARSER
   DEPS common/foundation/crypto common/foundation/json common/http common/io common/io/linux common/io/tls
   LIBRARIES PkgConfig::NGHTTP2)
-highwater_module(common/object_store
+highwater_module(common/object_store COLD
   DEPS common/foundation/crypto common/foundation/json common/http common/http/client common/io common/io/linux common/io/linux/identity
     common/io/linux/store
   LIBRARIES PkgConfig::ABSL_TIME

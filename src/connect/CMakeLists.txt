@@ -1,6 +1,18 @@
 highwater_component(connect USES common client serde cli service
   EXPORTS connect/api connect/connectors/web/client connect/runtime/cluster connect/runtime/config)
 
+highwater_compile_together(connect_runtime connect/runtime/cluster connect/runtime/config connect/runtime/converters
+  connect/runtime/storage connect/runtime/tasks connect/runtime/transforms)
+highwater_compile_together(connect_commands connect/cli connect/internal_topics)
+highwater_compile_together(connect_databases connect/connectors/jdbc/database connect/connectors/mysql/catalog
+  connect/connectors/mysql/client connect/connectors/origins connect/connectors/postgres/catalog connect/connectors/postgres/client)
+highwater_compile_together(connect_iceberg connect/connectors/iceberg/*)
+highwater_compile_together(connect_jdbc connect/connectors/jdbc/*)
+highwater_compile_together(connect_mysql connect/connectors/mysql/*)
+highwater_compile_together(connect_postgres connect/connectors/capture connect/connectors/postgres/source)
+highwater_compile_together(connect_files connect/connectors/datagen connect/connectors/files/* connect/connectors/web/*)
+highwater_compile_together(connect_verify connect/verify*)
+
 highwater_module(connect/api PARSER
   DEPS common/auth/providers common/foundation/crypto common/foundation/json common/foundation/metrics common/http serde/datetime
     serde/plain)
@@ -9,29 +21,34 @@ highwater_module(connect/runtime/transforms
   DEPS common/foundation/json common/foundation/regex common/http connect/api serde/datetime serde/plain)
 highwater_module(connect/runtime/config COLD
   DEPS cli/usage/map client/internal common/auth/bearer common/auth/providers common/foundation/regex common/http connect/api
-    connect/runtime/converters connect/runtime/transforms service/host service/topic_log)
+    connect/runtime/converters connect/runtime/transforms service/host service/topic_log
+  TEST_LIBRARIES all_connectors)
 highwater_module(connect/runtime/storage PARSER DEPS common/foundation/json common/io/linux connect/api service/topic_log)
 highwater_module(connect/runtime/tasks
   DEPS client/internal common/foundation/regex common/http common/io/linux common/machines/supervisor common/protocol/api connect/api
     connect/runtime/config connect/runtime/converters connect/runtime/storage connect/runtime/transforms)
 highwater_module(connect/runtime/cluster COLD
   DEPS common/foundation/metrics common/http common/protocol/api connect/api connect/runtime/config connect/runtime/storage
-    connect/runtime/tasks)
+    connect/runtime/tasks
+  DEFINITIONS HIGHWATER_VERSION="${PROJECT_VERSION}")
 highwater_module(connect/connectors/capture
-  DEPS client/library common/foundation/crypto common/foundation/json common/foundation/regex common/http connect/api)
+  DEPS client/library common/foundation/crypto common/foundation/json common/foundation/regex common/http connect/api
+  COLD_FILES options signal_topic signals stored_filters)
 highwater_module(connect/connectors/origins DEPS common/foundation/crypto common/http connect/api)
 highwater_module(connect/connectors/iceberg/table PARSER
-  DEPS common/foundation/crypto common/foundation/json common/http connect/api serde/avro serde/datetime serde/parquet serde/plain)
+  DEPS common/foundation/crypto common/foundation/json common/http connect/api serde/avro serde/datetime serde/parquet serde/plain
+  COLD_FILES evolution manifest_list metadata name_mapping)
 highwater_module(connect/connectors/iceberg/scan PARSER
   DEPS common/foundation/json connect/connectors/iceberg/table serde/parquet_reader
   LIBRARIES PkgConfig::XXHASH)
 highwater_module(connect/connectors/postgres/client DEPS common/foundation/json connect/api serde/datetime LIBRARIES PkgConfig::PQ)
-highwater_module(connect/connectors/postgres/catalog DEPS common/foundation/json connect/connectors/postgres/client)
+highwater_module(connect/connectors/postgres/catalog COLD DEPS common/foundation/json connect/connectors/postgres/client)
 highwater_module(connect/connectors/web/client DEPS common/http common/http/client connect/api)
 highwater_module(connect/connectors/iceberg/sink CONNECTORS iceberg
   DEPS common/foundation/compress common/foundation/crypto common/foundation/json common/foundation/regex common/http common/io/linux
     common/object_store connect/api connect/connectors/iceberg/scan connect/connectors/iceberg/table connect/connectors/origins
-    connect/connectors/postgres/client connect/connectors/web/client serde/parquet)
+    connect/connectors/postgres/client connect/connectors/web/client serde/parquet
+  COLD_FILES append cloud_options connector history options request_signer rest_.* row_remover schema_changes storage)
 highwater_module(connect/connectors/mysql/client
   DEPS common/http common/io/tls connect/api
   LIBRARIES PkgConfig::MARIADB PkgConfig::SSL
@@ -43,31 +60,36 @@ highwater_module(connect/connectors/jdbc/sink PARSER CONNECTORS jdbc_sink
   DEPS common/foundation/crypto common/http connect/api connect/connectors/jdbc/database connect/connectors/mysql/catalog
     connect/connectors/mysql/client connect/connectors/origins connect/connectors/postgres/catalog connect/connectors/postgres/client
     serde/datetime
-  TEST_DEPS common/foundation/regex)
+  TEST_DEPS common/foundation/regex
+  COLD_FILES connector evolution options row_remover side_tables .*_sql)
 highwater_module(connect/connectors/jdbc/source PARSER CONNECTORS jdbc_source
   DEPS common/foundation/crypto common/foundation/json common/foundation/regex common/http connect/api connect/connectors/jdbc/database
-    connect/connectors/mysql/catalog connect/connectors/mysql/client connect/connectors/postgres/catalog connect/connectors/postgres/client serde/datetime)
+    connect/connectors/mysql/catalog connect/connectors/mysql/client connect/connectors/postgres/catalog connect/connectors/postgres/client serde/datetime
+  COLD_FILES .*_catalog connector options)
 highwater_module(connect/connectors/mysql/binlog PARSER
   DEPS common/foundation/crypto common/foundation/json
   LIBRARIES PkgConfig::ISAL PkgConfig::ZLIB PkgConfig::ZSTD)
-highwater_module(connect/connectors/mysql/schema PARSER DEPS common/foundation/json serde/data)
+highwater_module(connect/connectors/mysql/schema COLD PARSER DEPS common/foundation/json serde/data)
 highwater_module(connect/connectors/mysql/types PARSER
   DEPS connect/api connect/connectors/capture connect/connectors/mysql/binlog connect/connectors/mysql/schema serde/datetime)
 highwater_module(connect/connectors/mysql/source PARSER CONNECTORS mysql_source
   DEPS common/foundation/crypto common/foundation/json common/http connect/api connect/connectors/capture connect/connectors/mysql/binlog
-    connect/connectors/mysql/catalog connect/connectors/mysql/client connect/connectors/mysql/schema connect/connectors/mysql/types)
+    connect/connectors/mysql/catalog connect/connectors/mysql/client connect/connectors/mysql/schema connect/connectors/mysql/types
+  COLD_FILES added_tables chunk_query connector definition.* history.* obstacles options schema_changes server)
 highwater_module(connect/connectors/postgres/source PARSER CONNECTORS postgres_source
   DEPS common/foundation/json common/http connect/api connect/connectors/capture connect/connectors/postgres/catalog
-    connect/connectors/postgres/client serde/datetime)
+    connect/connectors/postgres/client serde/datetime
+  COLD_FILES catalog connector history obstacles options publication table_watch)
 highwater_module(connect/verify/comparison DEPS common/foundation/crypto common/foundation/json common/http connect/api serde/datetime)
 highwater_module(connect/verify/repair COLD DEPS connect/verify/comparison)
-highwater_module(connect/verify
+highwater_module(connect/verify COLD
   DEPS common/foundation/json common/http common/io/linux connect/api connect/connectors/capture connect/connectors/iceberg/scan
     connect/connectors/iceberg/sink connect/connectors/jdbc/database connect/connectors/jdbc/sink connect/connectors/jdbc/source
     connect/connectors/mysql/catalog connect/connectors/mysql/client connect/connectors/mysql/source connect/connectors/postgres/catalog
     connect/connectors/postgres/source connect/runtime/cluster connect/runtime/config connect/runtime/tasks connect/verify/comparison
-    connect/verify/repair)
-highwater_module(connect/runtime/rest COLD
+    connect/verify/repair
+  HOT_FILES .*database iceberg_target probe record_keys survey table_route)
+highwater_module(connect/runtime/rest ADMIN
   DEPS cli/usage/map common/foundation/json common/http common/http/server common/program connect/api connect/runtime/cluster
     connect/runtime/config connect/runtime/storage connect/verify service/host)
 highwater_module(connect/connectors/files/local CONNECTORS file DEPS common/io/linux connect/api)
@@ -84,14 +106,14 @@ highwater_module(connect/connectors/web/elasticsearch CONNECTORS elasticsearch
   DEPS common/foundation/json common/http connect/api connect/connectors/web/client)
 highwater_module(connect/connectors/web/http CONNECTORS http
   DEPS common/foundation/regex common/http connect/api connect/connectors/web/client)
-highwater_module(connect/cli COLD DEPS cli/comparison cli/service_client common/http common/program connect/api serde/datetime)
-highwater_module(connect/internal_topics COLD
+highwater_module(connect/cli ADMIN DEPS cli/comparison cli/service_client common/http common/program connect/api serde/datetime)
+highwater_module(connect/internal_topics ADMIN
   DEPS cli/framework common/auth/providers common/protocol/api connect/runtime/config service/host)
 
-set_property(TARGET connect_runtime_cluster APPEND PROPERTY COMPILE_DEFINITIONS HIGHWATER_VERSION="${PROJECT_VERSION}")
-# These tests validate the configurations of real connectors.
-highwater_unit_test_program(program connect/runtime/config)
-highwater_connector_table(${program} connect)
+# For the tests that validate the configurations of real connectors.
+add_library(all_connectors STATIC)
+highwater_connector_table(all_connectors connect)
+set_target_properties(all_connectors PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
 
 highwater_subcommand(service connect connect/runtime/rest)
 highwater_subcommand(command connector connect/cli)

@@ -1,5 +1,8 @@
 highwater_component(serde USES common PUBLIC_HEADERS serde)
 
+highwater_compile_together(serde_formats serde/avro serde/json_schema)
+highwater_compile_together(serde_columns serde/parquet*)
+
 highwater_module(serde/data PARSER)
 highwater_module(serde/plain PARSER DEPS common/foundation/crypto common/foundation/json serde/data LIBRARIES ${SIMDJSON})
 highwater_module(serde/avro PARSER
@@ -9,17 +12,17 @@ highwater_module(serde/datetime LIBRARIES PkgConfig::ABSL_TIME)
 highwater_module(serde/json_schema PARSER DEPS common/foundation/json serde/plain LIBRARIES PkgConfig::RE2 PkgConfig::PCRE2)
 highwater_module(serde/parquet
   DEPS common/foundation/compress serde/plain
-  LIBRARIES PkgConfig::ZLIB PkgConfig::SNAPPY PkgConfig::ZSTD PkgConfig::XXHASH)
+  LIBRARIES PkgConfig::ZLIB PkgConfig::SNAPPY PkgConfig::ZSTD PkgConfig::XXHASH
+  DEFINITIONS HIGHWATER_VERSION="${PROJECT_VERSION}")
 highwater_module(serde/parquet_reader PARSER
   DEPS common/foundation/compress serde/data
   LIBRARIES PkgConfig::ZLIB PkgConfig::SNAPPY PkgConfig::ZSTD PkgConfig::LZ4
   TEST_DEPS serde/parquet)
-highwater_module(serde/protobuf PARSER DEPS common/foundation/crypto serde/plain LIBRARIES PkgConfig::PROTOBUF)
+highwater_module(serde/protobuf PARSER DEPS common/foundation/crypto serde/plain LIBRARIES PkgConfig::PROTOBUF
+  COLD_FILES builtin_files features from_model linker option_text printer resolved_tree source_text syntax)
 highwater_module(serde/registry
   DEPS common/auth/bearer common/foundation/crypto common/foundation/json common/http common/http/client serde/avro serde/json_schema
     serde/protobuf)
-
-set_property(TARGET serde_parquet APPEND PROPERTY COMPILE_DEFINITIONS HIGHWATER_VERSION="${PROJECT_VERSION}")
 
 # A library of its own, so that programs that use only the client need no Protobuf.
 highwater_shared_library(serde exports.map)

@@ -1,5 +1,9 @@
 highwater_component(sql USES common client serde cli streams service EXPORTS sql/expression sql/functions sql/syntax sql/types)
 
+highwater_compile_together(sql_values sql/expression sql/functions sql/types)
+highwater_compile_together(sql_queries sql/catalog sql/engine sql/execution sql/formats sql/plan sql/pull)
+highwater_compile_together(sql_service sql/runtime sql/server sql/shell sql/testing)
+
 highwater_module(sql/syntax COLD)
 highwater_module(sql/types DEPS common/foundation/crypto common/foundation/json serde/data serde/datetime sql/syntax)
 highwater_module(sql/functions
@@ -19,20 +23,24 @@ highwater_module(sql/pull
 highwater_module(sql/runtime
   DEPS client/internal common/foundation/crypto common/foundation/regex common/http common/io/linux common/machines/supervisor
     common/protocol/api service/host service/topic_log sql/catalog sql/engine sql/execution sql/formats sql/plan sql/pull sql/syntax
-    streams/driver streams/operators streams/runtime)
-highwater_module(sql/server
+    streams/driver streams/operators streams/runtime
+  COLD_FILES cluster command_.* persistent_queries processing_guarantee query_properties query_supervisor server_group settings)
+highwater_module(sql/server COLD
   DEPS cli/usage/admin cli/usage/map
     common/foundation/crypto common/foundation/json common/foundation/metrics common/http common/http/server common/io/linux
     serde/datetime service/host service/registry_access sql/engine sql/formats sql/functions sql/plan sql/pull sql/runtime sql/syntax sql/types
-    streams/operators)
-highwater_module(sql/testing COLD
+    streams/operators
+  DEFINITIONS HIGHWATER_VERSION="${PROJECT_VERSION}"
+  HOT_FILES inserts object_splitter print result_writer streamed_results
+  ADMIN_FILES assertions connectors definition_.* descriptions headless listings owner_routes queries_file topic_uses)
+highwater_module(sql/testing ADMIN
   DEPS common/foundation/crypto common/foundation/json sql/catalog sql/engine sql/execution sql/formats sql/syntax streams/driver
   LIBRARIES PkgConfig::RE2
   TEST_DEPS sql/expression sql/functions sql/types)
-highwater_module(sql/shell COLD
+highwater_module(sql/shell ADMIN
   DEPS cli/service_client common/foundation/json common/http common/io/linux serde/datetime sql/syntax sql/testing
-  LIBRARIES PkgConfig::EDIT)
+  LIBRARIES PkgConfig::EDIT
+  COLD_FILES result_printer table_text)
 
-set_property(TARGET sql_server APPEND PROPERTY COMPILE_DEFINITIONS HIGHWATER_VERSION="${PROJECT_VERSION}")
 highwater_subcommand(service sql-server sql/server)
 highwater_subcommand(command sql sql/shell)
