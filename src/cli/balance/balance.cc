@@ -29,7 +29,7 @@ constexpr std::array balance_rules = {
     ArgumentRule{"--cancel", "", Takes::nothing, Need::none,
                  "Cancel the moves that balancing has started, and remove their throttle."},
     ArgumentRule{"--throttle", "", Takes::long_integer, Need::none,
-                 "Bytes per second that a broker copies at most (52428800)."},
+                 "Bytes per second that a broker copies, in addition to new writes (52428800)."},
     ArgumentRule{"--max-disk-percent", "", Takes::integer, Need::none, "How full a disk may get (90)."},
     ArgumentRule{"--dead-broker-seconds", "", Takes::integer, Need::none,
                  "How long to wait for a destination that is down (600)."},
@@ -51,6 +51,7 @@ struct BalanceOptions {
   Duration dead_after;
   bool executes = false;
   bool cancels = false;
+  bool has_throttle = false;
 };
 
 Outcome<BalanceOptions> read_options(const Arguments& arguments) {
@@ -60,7 +61,8 @@ Outcome<BalanceOptions> read_options(const Arguments& arguments) {
                          arguments.integer("--sample-seconds").value_or(2),
                          balance::default_dead_after,
                          arguments.has("--execute"),
-                         arguments.has("--cancel")};
+                         arguments.has("--cancel"),
+                         arguments.has("--throttle")};
   if (const auto seconds = arguments.integer("--dead-broker-seconds")) {
     if (*seconds < 1) return terse("--dead-broker-seconds takes at least 1.");
     options.dead_after = Duration::from_seconds(*seconds);
@@ -135,9 +137,26 @@ void name_unavailable(const balance::Replicas& unavailable, balance::Replicas& n
   named = unavailable;
 }
 
+Outcome<void> change_throttle(Session& session, const balance::ThrottleConfigs& configs,
+                              const BalanceOptions& options) {
+  const auto cluster =
+      session.call("describeLogDirs", balance::survey(session.admin(), Duration::from_seconds(options.sample_seconds)));
+  if (!cluster) return std::unexpected(cluster.error());
+  std::vector<balance::Move> moves;
+  for (const balance::Partition& each : cluster->partitions)
+    if (!each.origin.empty()) moves.push_back({each.name, each.origin, each.replicas, each.bytes, each.traffic});
+  const std::int64_t rate = balance::rate_with_writes(options.throttle, moves);
+  balance::ConfigEdits edits = balance::rate_edits(configs, rate, balance::Owner::manual);
+  if (moves.empty() || edits.cluster.empty()) return {};
+  const auto changed =
+      session.call("incrementalAlterConfigs", balance::edit_configs(session.admin(), std::move(edits)));
+  if (changed) complain("Their throttle is now {}/s, including new writes.\n", bytes_text(rate));
+  return changed;
+}
+
 // Reassignments of the controller, the console or an earlier run end by themselves. Others may be part of something
 // larger, which their operator should finish first.
-Outcome<void> wait_for_running_moves(Session& session, Duration dead_after) {
+Outcome<void> wait_for_running_moves(Session& session, const BalanceOptions& options) {
   auto running = session.call("listPartitionReassignments", balance::running_moves(session.admin()));
   if (!running) return std::unexpected(running.error());
   if (running->empty()) return {};
@@ -146,11 +165,15 @@ Outcome<void> wait_for_running_moves(Session& session, Duration dead_after) {
   if (balance::marks_in(configs->cluster).empty())
     return terse(fmt::format("{} is being reassigned. Wait for that or cancel it; nothing was moved.",
                              running->front().move.partition.text()));
-  complain("Waiting for the reassignments in progress, which keep their throttle: {}.\n", running->size());
+  complain("Waiting for the reassignments in progress{}: {}.\n",
+           options.has_throttle ? "" : ", which keep their throttle", running->size());
   const auto claimed =
       session.call("incrementalAlterConfigs", balance::edit_configs(session.admin(), balance::claim_edits()));
   if (!claimed) return claimed;
-  balance::Absences absences(dead_after);
+  if (options.has_throttle) {
+    if (const Outcome<void> changed = change_throttle(session, *configs, options); !changed) return changed;
+  }
+  balance::Absences absences(options.dead_after);
   balance::Replicas named;
   while (running && !running->empty()) {
     name_unavailable(balance::unavailable_destinations(*running), named);
@@ -158,7 +181,7 @@ Outcome<void> wait_for_running_moves(Session& session, Duration dead_after) {
       return terse(
           fmt::format("Reassignments have waited {} s for broker {}. Start or drain it, or cancel them with "
                       "highwater balance --cancel; nothing was moved.",
-                      dead_after.ms() / 1000, *dead));
+                      options.dead_after.ms() / 1000, *dead));
     pause_session(session);
     running = session.call("listPartitionReassignments", balance::running_moves(session.admin()));
   }
@@ -208,8 +231,10 @@ class ProgressLines {
     if (now - printed_ < (progress != last_ ? report_interval : stall_time)) return;
     print(progress);
     if (is_stalled && progress.unavailable.empty())
-      complain("No progress for {} s; highwater status shows whether a broker is down.\n",
-               (now - changed_).ms() / 1000);
+      complain(
+          "No progress for {} s; highwater status shows whether a broker is down. If the writes have grown, interrupt "
+          "this and run it with a higher --throttle.\n",
+          (now - changed_).ms() / 1000);
     printed_ = now;
     last_ = progress;
   }
@@ -247,7 +272,7 @@ Outcome<void> balance_cluster(const Target& target, const BalanceOptions& option
     auto cancelled = cancel_moves_onto(session, options.drained);
     if (!cancelled) return std::unexpected(cancelled.error());
     former_destinations = std::move(*cancelled);
-    if (const Outcome<void> idle = wait_for_running_moves(session, options.dead_after); !idle) return idle;
+    if (const Outcome<void> idle = wait_for_running_moves(session, options); !idle) return idle;
   }
   auto cluster =
       session.call("describeLogDirs", balance::survey(session.admin(), Duration::from_seconds(options.sample_seconds)));

@@ -238,7 +238,8 @@ io::Task<admin::Status> Execution::start_batch() {
     if (found->second != move.from) co_return changed_by_others(move.partition);
     targets[key_of(move.partition)] = move.to;
   }
-  admin::Status status = co_await edit(throttle_edits(*configs_, batch_, throttle_, Owner::manual));
+  admin::Status status =
+      co_await edit(throttle_edits(*configs_, batch_, rate_with_writes(throttle_, batch_), Owner::manual));
   if (status) {
     auto results = co_await admin::alter_reassignments(client_, targets);
     std::erase_if(results, [](const auto& result) {

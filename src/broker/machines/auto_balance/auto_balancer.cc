@@ -36,20 +36,6 @@ Replicas target_of(const metadata::PartitionImage& partition) {
   return target;
 }
 
-// Kafka's throttle also counts what is written to the moving partitions meanwhile; a move slower than that never ends.
-std::int64_t traffic_allowance(const std::vector<Move>& moves) {
-  std::map<NodeId, double> traffic;
-  double most = 0;
-  for (const Move& move : moves) {
-    const Replicas added = move.added();
-    if (added.empty()) continue;
-    for (const NodeId id : added) most = std::max(most, traffic[id] += move.traffic);
-    const double served = move.traffic * static_cast<double>(move.from.size() + added.size() - 1);
-    most = std::max(most, traffic[move.from[0]] += served);
-  }
-  return static_cast<std::int64_t>(std::min(most, 1e15));
-}
-
 }  // namespace
 
 void AutoBalancer::follow_brokers(const Snapshot& snapshot) {
@@ -216,7 +202,7 @@ void AutoBalancer::plan_batch(const Snapshot& snapshot, const DiskReports& repor
   for (const Broker& broker : cluster.brokers) rooms[broker.id] = certain_room(broker.disks, plan->disk_percent_max);
   batch.moves = take_batch(plan->moves, snapshot.settings.throttle, rooms);
   batch.moves_left = plan->moves.size();
-  batch.throttle = std::min(snapshot.settings.throttle, INT64_MAX / 2) + traffic_allowance(batch.moves);
+  batch.throttle = rate_with_writes(snapshot.settings.throttle, batch.moves);
   batch.elections = std::move(plan->elections);
   batch.elections.resize(std::min(batch.elections.size(), elections_max));
 }

@@ -119,19 +119,37 @@ void ThrottleConfigs::apply(const ConfigEdits& edits) {
   for (const auto& [topic, changes] : edits.topics) apply_edits(topics[topic], changes);
 }
 
-ConfigEdits throttle_edits(const ThrottleConfigs& configs, std::span<const Move> moves, std::int64_t bytes_per_second,
-                           Owner owner) {
-  std::map<std::string, std::vector<const Move*>> by_topic;
-  for (const Move& move : moves)
-    if (!move.added().empty()) by_topic[move.partition.topic].push_back(&move);
+std::int64_t rate_with_writes(std::int64_t bytes_per_second, std::span<const Move> moves) {
+  std::map<NodeId, double> traffic;
+  double most = 0;
+  for (const Move& move : moves) {
+    const Replicas added = move.added();
+    if (added.empty() || move.from.empty()) continue;
+    for (const NodeId id : added) most = std::max(most, traffic[id] += move.traffic);
+    const double served = move.traffic * static_cast<double>(move.from.size() + added.size() - 1);
+    most = std::max(most, traffic[move.from[0]] += served);
+  }
+  return std::min(bytes_per_second, INT64_MAX / 2) + static_cast<std::int64_t>(std::min(most, 1e15));
+}
+
+ConfigEdits rate_edits(const ThrottleConfigs& configs, std::int64_t bytes_per_second, Owner owner) {
   ConfigEdits edits;
-  if (by_topic.empty()) return edits;
-  for (const auto& [topic, its_moves] : by_topic) throttle_topic(configs, its_moves, owner, edits);
   for (const std::string_view key : {leader_rate_key, follower_rate_key}) {
     if (configs.cluster.contains(key) && !configs.cluster.contains(rate_mark(key))) continue;
     edits.cluster[std::string(key)] = std::to_string(bytes_per_second);
     edits.cluster[rate_mark(key)] = owner_text(owner);
   }
+  return edits;
+}
+
+ConfigEdits throttle_edits(const ThrottleConfigs& configs, std::span<const Move> moves, std::int64_t bytes_per_second,
+                           Owner owner) {
+  std::map<std::string, std::vector<const Move*>> by_topic;
+  for (const Move& move : moves)
+    if (!move.added().empty()) by_topic[move.partition.topic].push_back(&move);
+  if (by_topic.empty()) return {};
+  ConfigEdits edits = rate_edits(configs, bytes_per_second, owner);
+  for (const auto& [topic, its_moves] : by_topic) throttle_topic(configs, its_moves, owner, edits);
   return edits;
 }
 

@@ -43,6 +43,11 @@ struct ThrottleConfigs {
 // The value of a mark.
 enum class Owner : std::uint8_t { automatic, manual };
 
+// Kafka's throttle also counts what is written to the moving partitions meanwhile; a move slower than that never ends.
+std::int64_t rate_with_writes(std::int64_t bytes_per_second, std::span<const Move> moves);
+
+// Sets the default rates, except one that somebody else has set.
+ConfigEdits rate_edits(const ThrottleConfigs& configs, std::int64_t bytes_per_second, Owner owner);
 // Adds to the topics' lists. Entries and a default rate that somebody else has set stay, also after the release.
 ConfigEdits throttle_edits(const ThrottleConfigs& configs, std::span<const Move> moves, std::int64_t bytes_per_second,
                            Owner owner);

@@ -41,7 +41,8 @@ class Balance(DocTest):
         for block in re.findall(r"(?s)```sh\n(.*?)```", PAGE.read_text(encoding="utf-8")):
             # The page drains broker 4 of a cluster at the default address.
             block = block.replace("--drain 4", "--drain 1").replace("--entity-name 4", "--entity-name 1")
-            self.shell(f'highwater() {{ command highwater "$@" --bootstrap-server {lab.nodes[2].bootstrap}; }}\n{block}')
+            block = block.replace("highwater balance", "highwater balance -b localhost:9092")
+            self.shell(block.replace("localhost:9092", lab.nodes[2].bootstrap))
 
     def test_the_controller_fills_brokers_after_manual_moves_and_replaces_a_dead_one(self):
         lab = self.lab(20, {"highwater.auto.balance.interval.ms": "500", "highwater.auto.balance.max.disk.percent": "100"})
@@ -84,6 +85,15 @@ class Balance(DocTest):
         self.assertIn("Reassignments in progress", lab.balance().stdout)
         lab.tool("configs", "--alter", "--entity-type", "brokers", "--entity-default", "--add-config",
                  "leader.replication.throttled.rate=50000000,follower.replication.throttled.rate=50000000")
+        poll("the end of the throttle", lambda: not lab.throttles())
+
+    def test_the_throttle_allows_for_writes_and_a_second_run_changes_it(self):
+        lab = self.lab(10)
+        lab.add_brokers(4)
+        with lab.slow_run("--sample-seconds", "2"):
+            rate = poll("the throttle", lambda: re.search(r"follower.replication.throttled.rate=(\d+)", " ".join(lab.throttles())))
+        self.assertGreater(int(rate[1]), 1024)
+        self.assertIn("Their throttle is now 47.7 MiB/s", lab.balance("--execute", "--throttle", "50000000").stderr)
         poll("the end of the throttle", lambda: not lab.throttles())
 
     def test_a_list_that_an_operator_sets_during_a_run_outlasts_it(self):
