@@ -23,7 +23,8 @@ COMPACTED = {**KEPT_FOR_A_DAY, "delete.retention.ms": "1"}
 class MissedTombstones(NodeTest):
     def setUp(self):
         super().setUp()
-        settings = {"highwater.cores": 1, "log.cleaner.backoff.ms": 50, "replica.fetch.max.bytes": 1000, **damage.QUICK_CHECKPOINTS}
+        settings = {"highwater.cores": 1, "log.cleaner.backoff.ms": 50, "replica.fetch.max.bytes": 1000, "replication.quota.window.num": 2,
+                    **damage.QUICK_CHECKPOINTS}
         self.cluster = self.enterContext(Cluster(self.folder, BINARY, None, {1: "highwater", 2: "highwater"}, settings))
         self.away, self.leader = self.cluster.nodes[1], self.cluster.nodes[2]
         self.client = self.enterContext(Connection(self.leader.port))
@@ -130,12 +131,36 @@ class MissedTombstones(NodeTest):
         self.alter(BROKER, "", {"follower.replication.throttled.rate": "1"})
         self.away.start()
         until(PATIENCE, "the first records", lambda: b"doomed" in (damage.log_bytes(self.away, "slow-0") or b""))
+        # The leader compacts during a copy only once that broker is fenced.
+        self.away.process.send(signal.SIGSTOP)
         self.alter(TOPIC, "slow", COMPACTED)
         self.remove_without_trace("slow")
+        self.away.process.send(signal.SIGCONT)
         self.alter(BROKER, "", {"follower.replication.throttled.rate": "100000000"})
         self.assert_copied_without_the_key("slow")
         self.assertIn("slow-0 will be copied again", self.away.process.output)
         self.assertEqual(glob.glob(f"{self.away.data}/*.set-aside.log"), [])
+
+    def test_a_throttled_copy_ends_under_steady_updates(self):
+        quick_passes = {"internal.segment.bytes": "1000000", "segment.ms": "200", "min.cleanable.dirty.ratio": "0"}
+        damage.create(self.cluster, "busy", [[2, 1]], {**COMPACTED, **quick_passes, "follower.replication.throttled.replicas": "*"})
+        self.cluster.end(1)
+        for number in range(120):
+            self.produce("busy", b"%d" % number, b"v" * 900)
+        keys = (b"%d" % (number * 37 % 120) for number in itertools.count())
+        self.alter(BROKER, "", {"follower.replication.throttled.rate": "40000"})
+        self.away.start()
+
+        def update():
+            time.sleep(0.1)  # the writes must be slower than the throttle
+            self.produce("busy", next(keys), b"w" * 900)
+            # A pass that began before the copy may cost one attempt.
+            self.assertLess(self.away.process.output.count("will be copied again"), 3)
+            return len(placement_of(self.cluster, "busy").in_sync) == 2
+
+        until(PATIENCE, "the end of the copy", update)
+        self.produce("busy", b"doomed", b"value")
+        self.remove_without_trace("busy")
 
 
 if __name__ == "__main__":

@@ -45,12 +45,13 @@ io::Task<void> roll_on_full_disk(LogStore& store) {
 }  // namespace
 
 LogCleaner::LogCleaner(io::Reactor& reactor, Logger logger, HostedPartitions& partitions, LogDirsProxy& log_dirs,
-                       CleanerSlotsProxy slots)
+                       CleanerSlotsProxy slots, const replica::Brokers& brokers)
     : reactor_(reactor),
       logger_(logger.named("org.apache.kafka.storage.internals.log.LogCleaner", "[Cleaner] ")),
       partitions_(partitions),
       log_dirs_(log_dirs),
       slots_(slots),
+      brokers_(brokers),
       tasks_(reactor.ready()) {
   tasks_.spawn(run(generation_));
 }
@@ -75,6 +76,7 @@ io::Task<void> LogCleaner::run(std::uint64_t generation) {
     skipped_.clear();
     std::erase_if(postponed_, [this](const auto& one) { return one.second.until <= reactor_.now(); });
     std::erase_if(over_limit_, [this](const auto& one) { return one.second.until <= reactor_.now(); });
+    std::erase_if(holds_, [this](const auto& one) { return !partitions_.compacted().contains(one.first); });
     const Duration pause = std::max(settings_.backoff, least_pause);
     co_await reactor_.sleep_until(reactor_.now() + pause);
   }
@@ -137,8 +139,27 @@ io::Task<std::optional<log::DirtyPart>> LogCleaner::find_due(Partition& partitio
   log.cleaned_to = partition.compacted_to;
   log.closed = closed->segments;
   const log::DirtyPart dirty = log::find_dirty(log, rules, reactor_.expiry_now());
-  if (!dirty.is_due(rules)) co_return std::nullopt;
+  if (waits_for_copy(partition, dirty) || !dirty.is_due(rules)) co_return std::nullopt;
   co_return dirty;
+}
+
+bool LogCleaner::waits_for_copy(const Partition& partition, const log::DirtyPart& dirty) {
+  const TopicPartition& id = partition.identity().id;
+  const auto position = partition.leads() ? replica::copy_position(*partition.leader(), brokers_) : std::nullopt;
+  if (!position.has_value()) {
+    holds_.erase(id);
+    return false;
+  }
+  replica::CompactionHold& hold = holds_.try_emplace(id, reactor_.now()).first->second;
+  hold.on_position(*position, reactor_.now());
+  const LogStore& store = partition.store();
+  const DiskBudget* const budget = store.disk().budget;
+  if (budget != nullptr && budget->is_near_full()) {
+    const std::uint64_t needed = 2 * (dirty.clean_bytes + dirty.dirty_bytes);
+    if (budget->refuses_producers() || std::cmp_less(budget->free_bytes() - budget->rewrite_floor(), needed))
+      return false;
+  }
+  return hold.holds({store.settings().delete_retention_ms, dirty.clean_bytes, dirty.dirty_bytes}, reactor_.now());
 }
 
 bool LogCleaner::may_continue() const {

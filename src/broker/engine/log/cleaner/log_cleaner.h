@@ -16,6 +16,7 @@
 #include "broker/engine/log/dirs/log_dirs_proxy.h"
 #include "broker/engine/log/storage/compaction_pass.h"
 #include "broker/engine/replication/partition/hosted_partitions.h"
+#include "broker/machines/replica/compaction_hold.h"
 #include "common/foundation/base/log.h"
 #include "common/io/reactor.h"
 #include "common/io/task.h"
@@ -25,7 +26,7 @@ namespace highwater::engine {
 class LogCleaner final : private CompactionGuide {
  public:
   LogCleaner(io::Reactor& reactor, Logger logger, HostedPartitions& partitions, LogDirsProxy& log_dirs,
-             CleanerSlotsProxy slots);
+             CleanerSlotsProxy slots, const replica::Brokers& brokers);
 
   // Takes effect immediately, even during a backoff or a pass.
   void configure(const CompactionSettings& settings);
@@ -66,6 +67,7 @@ class LogCleaner final : private CompactionGuide {
   bool may_continue() const;
   io::Task<bool> has_space();
   bool is_postponed(const Partition& partition) const;
+  bool waits_for_copy(const Partition& partition, const log::DirtyPart& dirty);
   bool is_over_limit(const Partition& partition) const;
 
   io::Reactor& reactor_;
@@ -73,6 +75,7 @@ class LogCleaner final : private CompactionGuide {
   HostedPartitions& partitions_;
   LogDirsProxy& log_dirs_;
   CleanerSlotsProxy slots_;
+  const replica::Brokers& brokers_;
   CompactionSettings settings_;
   std::optional<TopicPartition> current_;  // the log of the running pass
   io::WaitGroup pass_;
@@ -85,6 +88,7 @@ class LogCleaner final : private CompactionGuide {
   std::set<TopicPartition> skipped_;  // logs whose last pass was aborted; cleared at the next backoff
   std::map<TopicPartition, Postponed> postponed_;
   std::map<TopicPartition, OverLimit> over_limit_;
+  std::map<TopicPartition, replica::CompactionHold> holds_;
   io::TaskGroup tasks_;
 };
 

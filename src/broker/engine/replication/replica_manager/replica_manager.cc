@@ -74,7 +74,7 @@ struct ReplicaManager::Impl final : PartitionEvents, ReplicaRemover::Listener {
         sweeps_directories(deps.self == 0),
         log_dirs(deps.cores, deps.self, deps.directories),
         file_reads(reactor, store.files, store_counters, deps.cores.count()),
-        cleaner(reactor, logger, partitions, log_dirs, {deps.cores, deps.self, deps.cleaner_slots}),
+        cleaner(reactor, logger, partitions, log_dirs, {deps.cores, deps.self, deps.cleaner_slots}, brokers),
         mirror_truncator({deps.cores, deps.self, partitions, set_aside, truncator, cleaner}) {
     tasks.spawn(close_idle_files());
     store.producer_expiration_ms = options.producer_expiration_ms;
