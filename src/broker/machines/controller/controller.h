@@ -113,8 +113,8 @@ class Controller {
   void on_connection_lost(NodeId broker, BrokerEpoch epoch, Instant now, Duration setup_time = {});
   // A sign of life that is no heartbeat, such as a fetch of the metadata log.
   void on_contact(NodeId broker);
-  // Instead of fence_silent(), for a broker that leads a replicated partition of these topics: takes it out of all
-  // other in-sync sets. Returns nothing if it leads none.
+  // Instead of fence_silent(), for a broker that leads a replicated partition of these topics, or is needed for
+  // min.insync.replicas: takes it out of all other in-sync sets. Returns nothing for any other broker.
   std::optional<metadata::Records> demote_silent(NodeId broker, BrokerEpoch epoch,
                                                  const liveness::AcksOneTopics& kept) const;
   // Fences a broker that several nodes find silent, and ends its session. No records if it is fenced or has restarted.

@@ -1,5 +1,6 @@
-// A silent broker that leads partitions with acks=1 writes may hold the only copy of acknowledged records. It is not
-// fenced before its session ends, and loses only its other partitions.
+// A silent broker keeps two kinds of partitions until its session ends, and is not fenced before:
+// - Those that it leads with acks=1 writes, since it may hold the only copy of acknowledged records.
+// - Those that need it for min.insync.replicas. Without it, writes would fail instead of waiting for a pause to end.
 #include "broker/machines/controller/controller.h"
 #include "broker/machines/liveness/lease_request.h"
 
@@ -8,13 +9,15 @@ namespace highwater::controller {
 std::optional<metadata::Records> Controller::demote_silent(NodeId broker, BrokerEpoch epoch,
                                                            const liveness::AcksOneTopics& kept) const {
   const metadata::BrokerImage* registered = image_->find_broker(broker);
-  if (registered == nullptr || registered->epoch != epoch || registered->fenced || kept.ids.empty())
-    return std::nullopt;
+  if (registered == nullptr || registered->epoch != epoch || registered->fenced) return std::nullopt;
   bool keeps_any = false;
   PartitionSet leaving;
   for (const TopicPartition& where : index_.in_isr(broker)) {
-    const metadata::PartitionImage& partition = *image_->find_partition(where);
-    if (partition.leader == broker && partition.replicas.size() > 1 && kept.contains(where.topic_id)) {
+    const metadata::TopicImage& topic = *image_->find_topic(where.topic_id);
+    const metadata::PartitionImage& partition = *topic.find_partition(where.index);
+    const auto in_sync = static_cast<std::int32_t>(partition.isr.size());
+    const bool is_needed = in_sync > 1 && in_sync == rules_for(topic, where.index, partition).min_insync_replicas;
+    if (is_needed || (partition.leader == broker && partition.replicas.size() > 1 && kept.contains(where.topic_id))) {
       keeps_any = true;
     } else if (partition.isr.size() > 1) {
       leaving.insert(where);

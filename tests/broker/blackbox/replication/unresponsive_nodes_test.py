@@ -1,7 +1,9 @@
 """Frozen and unreachable nodes are replaced without Kafka's timeouts."""
 
+import re
 import signal
 import struct
+import subprocess
 import unittest
 from contextlib import closing
 
@@ -13,7 +15,7 @@ from tests.harness.paths import BINARY
 from tests.harness.servers import free_port
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.group_client import Speaker
-from tests.harness.wire.kafka_wire import Connection, string, uvarint
+from tests.harness.wire.kafka_wire import Connection, record_batch, string, uvarint
 from tests.harness.wire.txn_client import END_TXN, Producer, find_coordinator
 
 # None of Kafka's timeouts expires during a test, so only failure detection can replace a node.
@@ -70,6 +72,44 @@ class UnresponsiveNodes(NodeTest):
         self.assertRegex(self.quorum.members[1].process.output, r"Fenced broker 2: it has sent no report for \d+ ms, .* too: [34]")
         self.assertGreaterEqual(Scrape(self.http[1]).sum("highwater_silent_brokers_fenced_total"), 1)
         self.assertGreaterEqual(Scrape(self.http[3], self.http[4]).sum("highwater_peer_silences_total"), 1)
+
+    def test_a_write_waits_for_a_paused_broker_that_it_needs_while_another_one_restarts(self):
+        self.start({1: "controller", 2: "broker", 3: "broker", 4: "broker"})
+        self.prepare("orders", 2)
+        members = self.quorum.members
+        self.quorum.end(4)
+        until(PATIENCE, "a smaller ISR", lambda: in_sync(members[2], "orders") == {2, 3})
+        leader = leader_on(members[2], "orders")
+        client = self.enterContext(Connection(members[leader].port))
+        for paused in (5 - leader, leader):
+            self.signal(paused, signal.SIGSTOP)
+            client.socket.sendall(client.produce_frame("orders", 0, record_batch([b"once"])))
+            until(PATIENCE, "a verdict", lambda paused=paused: re.search(f"Broker {paused} is silent|Fenced broker {paused}:", members[1].process.output))
+            self.signal(paused, signal.SIGCONT)
+            self.assertEqual(client.produced()[0], 0)
+
+    def test_an_idempotent_producer_notices_no_pause_of_its_leader(self):
+        self.start()
+        paused = self.quorum.others(self.quorum.leader())[0]
+        self.prepare("orders", paused)
+        kcat = ["kcat", "-b", ",".join(member.bootstrap for member in self.quorum.brokers()), "-t", "orders"]
+        values = [f"{number:0999}" for number in range(60)]
+
+        def read():
+            output = subprocess.run([*kcat, "-C", "-e", "-q"], capture_output=True, text=True, check=True, timeout=PATIENCE).stdout
+            return [value for value in output.split() if value.isdigit()]
+
+        producer = self.enterContext(subprocess.Popen([*kcat, "-P", "-X", "enable.idempotence=true"], stdin=subprocess.PIPE, stderr=subprocess.PIPE, text=True))
+        self.addCleanup(producer.kill)
+        print(*values[:30], sep="\n", file=producer.stdin, flush=True)
+        until(PATIENCE, "the first records", read)
+        self.signal(paused, signal.SIGSTOP)
+        print(*values[30:], sep="\n", file=producer.stdin, flush=True)
+        wait_for_new_leader(self.quorum, "orders", paused)
+        self.signal(paused, signal.SIGCONT)
+        errors = producer.communicate(timeout=PATIENCE)[1]
+        self.assertEqual(producer.returncode, 0, errors)
+        self.assertEqual(read(), values)
 
     def test_a_frozen_transaction_coordinator_fences_no_producer_of_its_successor(self):
         self.start({1: "controller", 2: "broker", 3: "broker", 4: "broker"})

@@ -16,7 +16,7 @@ namespace {
 
 enum class FenceOutcome : std::uint8_t {
   fenced,
-  demoted,  // it keeps only the partitions that take acks=1 writes
+  demoted,  // it keeps only the partitions that take acks=1 writes or need it for their minimum ISR
   kept,     // it has nothing else left
   unchanged,
   declined,
@@ -161,8 +161,10 @@ io::Task<void> SilenceFencer::fence(liveness::SilenceAgreement::Verdict verdict)
     deps_.log.warn("Fenced broker {}: it has sent no report for {} ms, and is silent to these brokers too: {}", broker,
                    verdict.limit.ms(), fmt::to_string(fmt::join(verdict.witnesses, ", ")));
   } else if (outcome == FenceOutcome::demoted || outcome == FenceOutcome::kept) {
-    deps_.log.warn("Broker {} is silent, but leads the partitions that take acks=1 writes until its session ends{}",
-                   broker, outcome == FenceOutcome::demoted ? "; it has left all other in-sync sets" : "");
+    deps_.log.warn(
+        "Broker {} is silent, but until its session ends it keeps the partitions that take acks=1 writes or need it "
+        "for min.insync.replicas{}",
+        broker, outcome == FenceOutcome::demoted ? "; it has left all other in-sync sets" : "");
     co_await deps_.reactor.sleep_until(deps_.reactor.now() + floor_);
   } else if (outcome == FenceOutcome::declined) {
     deps_.log.warn("Broker {} is silent, but keeps its session: fencing it would cause an unclean election", broker);
