@@ -13,6 +13,10 @@
 namespace highwater::node {
 namespace {
 
+// The active segment, and a second descriptor for direct writes or for a reader.
+constexpr std::int64_t descriptors_per_replica = 2;
+constexpr Duration limit_warning_interval = Duration::from_seconds(60);
+
 enum class Of : std::uint8_t { brokers, controllers };
 
 std::vector<std::string> listeners_of(const configs::BrokerSettings& settings, Of side) {
@@ -45,6 +49,29 @@ std::optional<std::string> address_of(const std::string& host, KnownHosts& hosts
   auto address = quota::numeric_address(found == hosts.addresses.end() ? host : found->second);
   if (!address) hosts.unknown.push_back(host);
   return address;
+}
+
+std::int64_t replicas_on(NodeId broker, const metadata::PartitionImage* partition) {
+  return partition == nullptr ? 0 : std::ranges::count(partition->replicas, broker);
+}
+
+std::int64_t replicas_on(NodeId broker, const metadata::TopicImage& topic) {
+  std::int64_t count = 0;
+  for (const auto& [index, partition] : topic.partitions) count += replicas_on(broker, &partition);
+  return count;
+}
+
+std::int64_t replicas_gained(NodeId broker, const metadata::MetadataImage& image,
+                             const metadata::MetadataDelta& delta) {
+  std::int64_t gained = 0;
+  for (const auto& [id, change] : delta.topics()) {
+    const metadata::TopicImage* const removed = change.removed ? delta.base()->find_topic(id) : nullptr;
+    if (removed != nullptr) gained -= replicas_on(broker, *removed);
+    for (const std::int32_t index : change.partitions)
+      gained += replicas_on(broker, image.find_partition({id, index})) -
+                replicas_on(broker, delta.base()->find_partition({id, index}));
+  }
+  return gained;
 }
 
 }  // namespace
@@ -89,21 +116,25 @@ void add_address_rates(const metadata::MetadataImage& image, quota::ConnectionLi
   }
 }
 
-ConnectionFeed::ConnectionFeed(engine::Cores& cores, const configs::BrokerSettings& settings, std::int32_t most,
+ConnectionFeed::ConnectionFeed(engine::Cores& cores, const configs::BrokerSettings& settings, Descriptors descriptors,
                                Logger log)
     : settings_(settings),
       log_(std::move(log)),
       brokers_{
           listeners_of(settings, Of::brokers),
           {cores, protection_of(settings, listeners_of(settings, Of::brokers)), quota_window(settings, "quota.window")},
-          most},
+          descriptors.shared},
       controllers_{listeners_of(settings, Of::controllers),
                    {cores, protection_of(settings, listeners_of(settings, Of::controllers)),
                     quota_window(settings, "quota.window")},
-                   quota::unlimited} {}
+                   quota::unlimited},
+      descriptors_(descriptors) {
+  brokers_.owner.on_waiting = [this](Instant now) { warn_at_limit(now); };
+}
 
 void ConnectionFeed::follow(engine::MetadataPublisher& publisher) {
   publisher.subscribe(*this);
+  for (const auto& [id, topic] : publisher.image()->topics_by_id()) replicas_ += replicas_on(settings_.node_id, topic);
   take(*publisher.image());
 }
 
@@ -112,7 +143,24 @@ void ConnectionFeed::on_image(const metadata::ImageHandle& image, const metadata
   const bool configured = std::ranges::any_of(delta.configs(), [&](const metadata::ConfigResource& resource) {
     return resource.type == metadata::ResourceType::broker && (resource.name.empty() || resource.name == self);
   });
-  if (configured || delta.quotas_changed()) take(*image);
+  replicas_ += replicas_gained(settings_.node_id, *image, delta);
+  if (configured || delta.quotas_changed() || descriptors_for_connections() != brokers_.most) take(*image);
+}
+
+// Idle logs close their files, but need them back for the next write.
+std::int32_t ConnectionFeed::descriptors_for_connections() const {
+  if (descriptors_.shared == quota::unlimited) return quota::unlimited;
+  const std::int64_t for_logs =
+      std::min({replicas_ * descriptors_per_replica, static_cast<std::int64_t>(descriptors_.log_files_max),
+                std::int64_t{descriptors_.shared} * 2 / 3});
+  return descriptors_.shared - static_cast<std::int32_t>(for_logs);
+}
+
+void ConnectionFeed::warn_at_limit(Instant now) {
+  if (now < next_warning_ || std::cmp_less(brokers_.owner.quotas().connections(), brokers_.limit)) return;
+  next_warning_ = now + limit_warning_interval;
+  log_.warn("New connections wait, because the limit of {} is reached. Look for a client that leaks them, or raise {}",
+            brokers_.limit, brokers_.limit < brokers_.most ? "max.connections" : "the limit of open files (ulimit -n)");
 }
 
 ConnectionFeed::Counter ConnectionFeed::counter_of(const std::string& listener) {
@@ -126,11 +174,13 @@ void ConnectionFeed::take(const metadata::MetadataImage& image) {
       {settings_.text, image.configs(metadata::ResourceType::broker, ""),
        image.configs(metadata::ResourceType::broker, std::to_string(settings_.node_id))});
   KnownHosts hosts{settings_.network.limited_hosts, {}};
+  brokers_.most = descriptors_for_connections();
   for (Side* side : {&brokers_, &controllers_}) {
     hosts.unknown.clear();
     quota::ConnectionLimits limits = connection_limits(values, side->listeners, hosts);
     add_address_rates(image, limits, hosts);
     limits.connections = std::min(limits.connections, side->most);
+    side->limit = limits.connections;
     side->owner.set_limits(std::move(limits));
   }
   if (std::exchange(told_hosts_, hosts.unknown) == hosts.unknown) return;

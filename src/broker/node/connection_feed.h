@@ -30,8 +30,12 @@ void add_address_rates(const metadata::MetadataImage& image, quota::ConnectionLi
 
 class ConnectionFeed final : public engine::MetadataListener {
  public:
-  // `most` bounds the connections of brokers whatever the settings say: what the process has descriptors for.
-  ConnectionFeed(engine::Cores& cores, const configs::BrokerSettings& settings, std::int32_t most, Logger log);
+  // They bound the connections of brokers whatever the settings say.
+  struct Descriptors {
+    std::int32_t shared = quota::unlimited;  // by connections and log files
+    std::size_t log_files_max = 0;
+  };
+  ConnectionFeed(engine::Cores& cores, const configs::BrokerSettings& settings, Descriptors descriptors, Logger log);
 
   // The publisher of core 0, which is destroyed before this: messages of connections may come to the last.
   void follow(engine::MetadataPublisher& publisher);
@@ -48,15 +52,21 @@ class ConnectionFeed final : public engine::MetadataListener {
   struct Side {
     std::vector<std::string> listeners;
     server::ConnectionOwner owner;
-    std::int32_t most;
+    std::int32_t most;                      // for which there are descriptors
+    std::int32_t limit = quota::unlimited;  // in effect
   };
   void take(const metadata::MetadataImage& image);
+  std::int32_t descriptors_for_connections() const;
+  void warn_at_limit(Instant now);
 
   const configs::BrokerSettings& settings_;
   Logger log_;
   Side brokers_;
   Side controllers_;
   std::vector<std::string> told_hosts_;
+  Descriptors descriptors_;
+  std::int64_t replicas_ = 0;  // of this broker
+  Instant next_warning_;
 };
 
 }  // namespace highwater::node

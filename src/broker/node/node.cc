@@ -372,7 +372,8 @@ io::Task<void> Node::Body::start_reserves() {
 }
 
 io::Task<Result<void>> Node::Body::make_rooms() {
-  connections.emplace(cores, settings, connections_max, log.named("kafka.network.SocketServer"));
+  connections.emplace(cores, settings, ConnectionFeed::Descriptors{connections_max, log_files * cores.count()},
+                      log.named("kafka.network.SocketServer"));
   if (!settings.is_broker) co_return Result<void>();
   directories.emplace(reactor(), log.named("kafka.log.LogManager"), log_directories);
   for (std::size_t i = first_away(); i < log_directories.size(); ++i) directories->set_offline(i);

@@ -23,6 +23,7 @@ io::Future<Admission> ConnectionOwner::arrive(engine::CoreIndex core, std::uint3
         asked_.emplace(ticket, std::move(reply));
         quotas_.on_arrival({ticket, core, listener, std::move(address)}, now());
         settle();
+        if (on_waiting && asked_.contains(ticket)) on_waiting(now());
       });
 }
 

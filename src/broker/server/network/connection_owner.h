@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 #include <vector>
@@ -41,6 +42,7 @@ class ConnectionOwner {
 
   // Core 0 only.
   void set_limits(quota::ConnectionLimits limits);
+  std::function<void(Instant)> on_waiting;  // a new connection has to wait
   const quota::ConnectionQuotas& quotas() const { return quotas_; }
 
   // Any core, `core` being the calling one.

@@ -20,7 +20,7 @@ std::size_t log_files_per_core(std::size_t limit, std::size_t cores) {
 }
 
 std::int32_t connections_max(std::size_t limit) {
-  const std::size_t kept = std::clamp<std::size_t>(limit / 64, 64, 4096);
+  const std::size_t kept = std::clamp<std::size_t>(limit / 64, std::clamp<std::size_t>(limit / 8, 64, 256), 4096);
   return static_cast<std::int32_t>(std::clamp<std::size_t>(limit, kept + 16, INT32_MAX) - kept);
 }
 

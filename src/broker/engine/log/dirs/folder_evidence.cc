@@ -86,7 +86,7 @@ class FolderReader {
 
   io::Task<ScannedSegment> scan(Offset base, Extent extent) {
     ScannedSegment found;
-    OpenFiles files(reactor_.files(), 1);
+    OpenFiles files(reactor_, 1);
     PooledFile segment(files, join_path(folder_, offset_file_name(base, suffix::log)));
     const auto file = co_await segment.use(io::OpenMode::read);
     if (!is_read(file)) co_return found;

@@ -81,7 +81,7 @@ class Acceptance {
  public:
   Acceptance(io::Reactor& reactor, DamagedLog log)
       : reactor_(reactor),
-        files_(reactor.files(), open_files_max),
+        files_(reactor, open_files_max),
         folder_(std::move(log.folder)),
         is_compacted_(log.is_compacted),
         was_refused_(log.was_refused),

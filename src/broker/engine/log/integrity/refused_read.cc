@@ -71,7 +71,7 @@ io::Task<ReadOutcome> read_refused_log(io::Reactor& reactor, const HostedPartiti
   if (after == bases->begin()) co_return outcome;
   const BatchRules rules{.base = *(after - 1), .limit = after == bases->end() ? INT64_MAX : *after};
 
-  OpenFiles files(reactor.files(), 1);
+  OpenFiles files(reactor, 1);
   PooledFile segment(files, join_path(directory, offset_file_name(rules.base, suffix::log)));
   const auto file = co_await segment.use(io::OpenMode::read);
   if (!file.has_value()) co_return outcome;

@@ -35,7 +35,7 @@ struct UploadSource {
 class UploadSources {
  public:
   UploadSources(io::Reactor& reactor, HostedPartitions& partitions)
-      : reactor_(reactor), partitions_(partitions), files_(reactor.files(), open_files_max) {}
+      : reactor_(reactor), partitions_(partitions), files_(reactor, open_files_max) {}
 
   // Of LogStore::closed_segment_at(offset). Reads the segment in slices. Damage is reported for repair. After a
   // failure, try again later. The task may be destroyed at any point.

@@ -93,7 +93,7 @@ io::Task<Loaded<Offset>> LogLoader::recover() {
     ++report_.recovered_segments;
   }
   // A killed process may have named its files without syncing the names.
-  auto named = co_await store_.shared_.files.file_system().sync_directory(store_.directory_);
+  auto named = co_await store_.shared_.files.sync_directory(store_.directory_);
   if (!named.has_value()) co_return std::unexpected(broken(store_.directory_, named.error()));
   co_return store_.admission_.log_end();
 }

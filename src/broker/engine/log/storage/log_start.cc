@@ -232,7 +232,7 @@ io::Task<bool> LogStore::drop_files_below(Offset offset) {
     // After a crash, their first offset would show these segments as lost. A start makes them anew from the batches.
     epochs_on_disk_ = false;
     auto removed = co_await files.remove(join_path(directory_, epoch_checkpoint_name));
-    if (removed.has_value()) removed = co_await files.sync_directory(directory_);
+    if (removed.has_value()) removed = co_await shared_.files.sync_directory(directory_);
     epochs_dirty_ = true;
     if (replacing_ || (!removed.has_value() && removed.error() != IoError::not_found)) co_return false;
   }
@@ -246,7 +246,7 @@ io::Task<bool> LogStore::drop_files_below(Offset offset) {
     if (!gone.has_value() && gone.error() != IoError::not_found) co_return false;
     at = segment_after(base);
   }
-  auto named = co_await files.sync_directory(directory_);
+  auto named = co_await shared_.files.sync_directory(directory_);
   if (named.has_value()) files_begin_ = std::max(files_begin_, begins);
   // Only a start within a segment needs more than names.
   co_return named.has_value() && begins == offset;
@@ -276,7 +276,7 @@ io::Task<void> LogStore::remove_below_start() {
   }
   if (!leaving.empty()) {
     // Until this is durable a power cut brings the files back, and the checkpoint must go on naming the start.
-    auto named = co_await files.sync_directory(directory_);
+    auto named = co_await shared_.files.sync_directory(directory_);
     if (named.has_value()) files_begin_ = std::max(files_begin_, begins);
     tasks_.spawn(remove_later(std::move(leaving)));
   }

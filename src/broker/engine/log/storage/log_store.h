@@ -55,7 +55,7 @@ namespace highwater::engine {
 // What the logs of one core share. Outlives them.
 struct StoreShared {
   StoreShared(io::Reactor& reactor, std::size_t open_files, std::size_t tail_bytes, std::size_t index_bytes)
-      : files(reactor.files(), open_files),
+      : files(reactor, open_files),
         commits(reactor, open_files),
         leaving(reactor),
         tails(tail_bytes, std::size_t{1} << 20),

@@ -4,6 +4,14 @@
 
 namespace highwater::engine {
 
+namespace {
+
+constexpr Duration descriptor_pause = Duration::from_ms(10);
+// Bounded, because those who wait may hold the descriptors themselves.
+constexpr int descriptor_pauses_max = 3000;
+
+}  // namespace
+
 OpenFiles::~OpenFiles() { HW_CHECK(open_ == 0); }
 
 void OpenFiles::opened(PooledFile& file) {
@@ -70,34 +78,38 @@ bool OpenFiles::close_oldest_idle() {
   return false;
 }
 
+template <class T, class Attempt>
+io::Task<io::IoResult<T>> OpenFiles::with_descriptor(Attempt attempt) {
+  for (int pauses = 0;;) {
+    auto result = co_await attempt();
+    if (result.has_value() || result.error() != io::IoError::too_many_files) co_return result;
+    if (close_oldest_idle()) continue;
+    if (++pauses > descriptor_pauses_max) co_return result;
+    co_await reactor_.sleep_until(reactor_.now() + descriptor_pause);
+  }
+}
+
 io::Task<io::IoResult<std::unique_ptr<io::File>>> OpenFiles::open(std::string path, io::OpenMode mode) {
-  auto opened = co_await files_.open(path, mode);
-  while (!opened.has_value() && made_room(opened.error())) opened = co_await files_.open(path, mode);
-  co_return opened;
+  return with_descriptor<std::unique_ptr<io::File>>(
+      [this, name = std::move(path), mode] { return files_.open(name, mode); });
 }
 
 io::Task<io::IoResult<std::vector<io::DirectoryEntry>>> OpenFiles::list(std::string directory) {
-  auto entries = co_await files_.list(directory);
-  while (!entries.has_value() && made_room(entries.error())) entries = co_await files_.list(directory);
-  co_return entries;
+  return with_descriptor<std::vector<io::DirectoryEntry>>(
+      [this, name = std::move(directory)] { return files_.list(name); });
 }
 
 io::Task<io::IoResult<Slice>> OpenFiles::read_file(std::string path, std::size_t limit) {
-  auto content = co_await files_.read_file(path, limit);
-  while (!content.has_value() && made_room(content.error())) content = co_await files_.read_file(path, limit);
-  co_return content;
+  return with_descriptor<Slice>([this, name = std::move(path), limit] { return files_.read_file(name, limit); });
 }
 
 io::Task<io::IoStatus> OpenFiles::replace_file(std::string path, Slice content) {
-  auto replaced = co_await files_.replace_file(path, content);
-  while (!replaced.has_value() && made_room(replaced.error())) replaced = co_await files_.replace_file(path, content);
-  co_return replaced;
+  return with_descriptor<void>(
+      [this, name = std::move(path), bytes = std::move(content)] { return files_.replace_file(name, bytes); });
 }
 
 io::Task<io::IoStatus> OpenFiles::sync_directory(std::string path) {
-  auto synced = co_await files_.sync_directory(path);
-  while (!synced.has_value() && made_room(synced.error())) synced = co_await files_.sync_directory(path);
-  co_return synced;
+  return with_descriptor<void>([this, name = std::move(path)] { return files_.sync_directory(name); });
 }
 
 io::Task<io::IoStatus> OpenFiles::write_file(std::string path, Slice content) {
@@ -133,7 +145,7 @@ void PooledFile::close() {
 io::Task<void> PooledFile::open_direct() {
   HW_CHECK(uses_ != 0);
   if (direct_ != nullptr || lacks_direct_) co_return;
-  auto opened = co_await pool_.open(path_, io::OpenMode::read_write);
+  auto opened = co_await pool_.files_.open(path_, io::OpenMode::read_write);
   if (!opened.has_value()) co_return;
   lacks_direct_ = !(*opened)->begin_direct_writes();
   if (lacks_direct_) co_return;

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "common/io/file.h"
+#include "common/io/reactor.h"
 #include "common/io/task.h"
 
 namespace highwater::engine {
@@ -21,7 +22,7 @@ class PooledFile;
 class OpenFiles {
  public:
   // `limit` may be exceeded only by files that are all in use at the same time.
-  OpenFiles(io::FileSystem& files, std::size_t limit) : files_(files), limit_(limit) {}
+  OpenFiles(io::Reactor& reactor, std::size_t limit) : reactor_(reactor), files_(reactor.files()), limit_(limit) {}
   ~OpenFiles();
   OpenFiles(const OpenFiles&) = delete;
   OpenFiles& operator=(const OpenFiles&) = delete;
@@ -47,7 +48,8 @@ class OpenFiles {
   // Looks at up to `count_max` files, and returns whether more are left.
   bool continue_sweep(std::size_t count_max);
 
-  // As those of the file system, but without a descriptor an idle file is closed and it is tried again.
+  // As those of the file system, but without a descriptor an idle file is closed. If none is idle, they wait for
+  // a descriptor, up to 30 s.
   io::Task<io::IoResult<std::unique_ptr<io::File>>> open(std::string path, io::OpenMode mode);
   io::Task<io::IoResult<std::vector<io::DirectoryEntry>>> list(std::string directory);
   io::Task<io::IoResult<Slice>> read_file(std::string path, std::size_t limit);
@@ -65,9 +67,11 @@ class OpenFiles {
   static void evict(PooledFile& file);
   // False when every open file is in use.
   bool close_oldest_idle();
-  // Whether to try again what failed like that.
-  bool made_room(io::IoError error) { return error == io::IoError::too_many_files && close_oldest_idle(); }
+  // Repeats `attempt` while it lacks a descriptor.
+  template <class T, class Attempt>
+  io::Task<io::IoResult<T>> with_descriptor(Attempt attempt);
 
+  io::Reactor& reactor_;
   io::FileSystem& files_;
   std::size_t limit_;
   std::size_t open_ = 0;
@@ -107,8 +111,7 @@ class PooledFile {
     PooledFile* file_;
   };
 
-  // Opens it when it is not open; `mode` counts only then. Without a descriptor for it an idle file is closed and it is
-  // tried again: IoError::too_many_files comes only when every file is in use, and says nothing about this one.
+  // Opens it when it is not open; `mode` counts only then. IoError::too_many_files says nothing about this file.
   // A file that may not be written is opened for reading: a closed segment shares its mode with its links in a backup.
   io::Task<io::IoResult<Use>> use(io::OpenMode mode = io::OpenMode::read_write);
 

@@ -24,8 +24,7 @@ constexpr std::size_t open_files_max = 2;
 
 class PrefixReader {
  public:
-  PrefixReader(io::Reactor& reactor, std::string directory)
-      : reactor_(reactor), files_(reactor.files(), open_files_max) {
+  PrefixReader(io::Reactor& reactor, std::string directory) : reactor_(reactor), files_(reactor, open_files_max) {
     prefix_.directory = std::move(directory);
   }
 

@@ -36,7 +36,7 @@ struct SegmentTarget {
 class SegmentTargets {
  public:
   SegmentTargets(io::Reactor& reactor, HostedPartitions& partitions)
-      : reactor_(reactor), partitions_(partitions), files_(reactor.files(), open_files_max) {}
+      : reactor_(reactor), partitions_(partitions), files_(reactor, open_files_max) {}
 
   HostedPartitions& partitions() { return partitions_; }
   OpenFiles& files() { return files_; }

@@ -93,7 +93,7 @@ io::Task<void> use_all(OpenFiles& pool, const io::TemporaryFolder& folder, int& 
 TEST_CASE("without a descriptor an idle file of a log is closed for the next") {
   const io::TemporaryFolder folder;
   auto reactor = io::make_reactor();
-  OpenFiles pool(reactor->files(), 1000);
+  OpenFiles pool(*reactor, 1000);
   rlimit before{};
   ::getrlimit(RLIMIT_NOFILE, &before);
   const int next = ::dup(0);
