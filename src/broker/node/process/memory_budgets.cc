@@ -11,7 +11,7 @@
 namespace highwater::node {
 namespace {
 
-// A core starts no fetch while its share for responses is taken, so that should exceed the largest one.
+// A fetch gets at most a quarter of a core's share for responses.
 constexpr std::int64_t queued_bytes_per_core = std::int64_t{64} << 20;
 
 // Not in the text, where a value below socket.request.max.bytes is invalid. A larger request is still read.

@@ -225,6 +225,7 @@ bool needs_watermark(const FetchRequest& request, const RequestContext& context)
 
 engine::ReadOptions read_options(const FetchRequest& request, NodeId replica, const RequestContext& context) {
   std::size_t max_bytes = size_of(std::min(request.max_bytes, context.doors.settings->fetch.max_bytes));
+  max_bytes = std::min(max_bytes, context.fetch_bytes_max);
   if (const QuotaShare* bytes = context.quota(QuotaType::fetch); bytes != nullptr && replica < 0) {
     // At least one byte, or a consumer at the end of the log would not wait.
     max_bytes = std::min(max_bytes,

@@ -54,6 +54,7 @@ Result<share::SessionFetch, ErrorCode> update_share_session(const ShareFetchRequ
 
 engine::ShareFetchOptions share_fetch_options(const ShareFetchRequest& request, const RequestContext& context) {
   std::int32_t max_bytes = std::max(std::min(request.max_bytes, context.doors.settings->fetch.max_bytes), 0);
+  max_bytes = static_cast<std::int32_t>(std::min(static_cast<std::size_t>(max_bytes), context.fetch_bytes_max));
   if (const QuotaShare* bytes = context.quota(QuotaType::fetch)) {
     const double headroom = std::clamp<double>(bytes->headroom(context.received), 1, INT32_MAX);
     max_bytes = std::min(max_bytes, static_cast<std::int32_t>(headroom));

@@ -17,7 +17,18 @@ namespace {
 // A waiting request takes several times the size of a tiny frame, so little is read ahead of a login.
 constexpr std::size_t read_bytes_before_login = 1 << 10;
 
+// However little response memory is free. A follower needs whole spans of a compacted log (offset_gaps.h).
+constexpr std::size_t consumer_fetch_bytes_min = 64 << 10;
+constexpr std::size_t follower_fetch_bytes_min = 1 << 20;
+
+// The default request.timeout.ms of Kafka's clients.
+constexpr Duration response_time_max = Duration::from_seconds(30);
+
 bool is_produce(const Handler& handler) { return handler.key == api::ApiKey::produce; }
+
+bool is_fetch(const Handler& handler) {
+  return handler.key == api::ApiKey::fetch || handler.key == api::ApiKey::share_fetch;
+}
 
 // Both wait for a disk, and what comes later takes effect later: their waits may overlap.
 bool may_overlap(const Handler& handler) { return is_produce(handler) || handler.key == api::ApiKey::offset_commit; }
@@ -144,6 +155,11 @@ void Connection::shed(std::string_view why) {
   close();
 }
 
+bool Connection::is_stalled(Instant now) const {
+  if (!sending_rest_ || write_blocked_ == Instant::never()) return false;
+  return now - write_blocked_ > stall_time || now - sending_since_ > response_time_max;
+}
+
 void Connection::check_deadlines(Instant now) {
   if (closed_) return;
   if (!follow_directory(peer_, now)) {
@@ -189,9 +205,14 @@ bool Connection::may_leave() const {
          slots_.empty() && unsent_.empty();
 }
 
+bool Connection::lacks_request_memory() const {
+  const bool produces = last_started_ != nullptr && is_produce(*last_started_);
+  return produces ? room_.memory.bytes_full() : room_.memory.other_bytes_full();
+}
+
 bool Connection::memory_allows() const {
   if (room_.memory.requests_full() && (in_flight_ > 0 || next_waiting_ < waiting_.size())) return false;
-  if (!room_.memory.bytes_full() || room_.finishing == this) return true;
+  if (!lacks_request_memory() || room_.finishing == this) return true;
   return room_.finishing == nullptr && frames_.frame_begun();
 }
 
@@ -199,7 +220,10 @@ bool Connection::memory_allows() const {
 void Connection::account() {
   RequestMemory::Held now;
   if (!closed_) {
-    now = {frames_.memory() + waiting_bytes_ + in_flight_bytes_, waiting_.size() - next_waiting_, unsent_bytes_};
+    now = {frames_.memory() + waiting_bytes_ + in_flight_bytes_, waiting_.size() - next_waiting_, unsent_memory_};
+    if (last_started_ == nullptr || !is_produce(*last_started_)) now.other_bytes = now.bytes;
+    if (last_started_ == nullptr || !is_fetch(*last_started_) || peer_.is_follower)
+      now.other_answer_bytes = now.answer_bytes;
     if (muted_) now.waiting_requests = 0;  // a throttled client must not use up the queue of the others
   }
   bool others_may_read = room_.memory.change(std::exchange(held_, now), now) == RequestMemory::Change::room_made;
@@ -218,7 +242,7 @@ void Connection::plan_batches() {
 Connection::Left Connection::read_what_is_there() {
   plan_batches();
   std::size_t total = 0;
-  if (room_.memory.bytes_full()) room_.finishing = this;
+  if (lacks_request_memory()) room_.finishing = this;
   while (total < turn_bytes_max && !input_ended_) {
     if (!room_.scratch.sole_owner()) room_.scratch = Slice::allocate(scratch_bytes);
     MutableBytes space = frames_.space(room_.scratch);
@@ -312,8 +336,7 @@ void Connection::start_what_may_start() {
     if (in_flight_ > 0 && !overlaps) break;
     if (must_stay_muted()) break;
     if (unsent_bytes_ >= unsent_bytes_max || in_flight_bytes_ >= in_flight_bytes_max) break;
-    const bool adds_little = next.handler == nullptr || is_produce(*next.handler);
-    if (room_.memory.answers_full() && !adds_little) break;
+    if (lacks_response_memory(next)) break;
     Waiting request = std::move(waiting_[next_waiting_++]);
     waiting_bytes_ -= request.bytes();
     if (room_.doors.metrics != nullptr && is_due_for_trace(request)) {
@@ -327,6 +350,13 @@ void Connection::start_what_may_start() {
   starting_ = false;
   close_when_sent();
   if (room_made_.pending() && (may_read() || may_leave())) room_made_.complete({});
+}
+
+// Produce and the nodes' probes have small responses, and writes wait for the followers' fetches.
+bool Connection::lacks_response_memory(const Waiting& request) const {
+  if (!room_.memory.answers_full() || request.handler == nullptr) return false;
+  if (is_produce(*request.handler) || request.handler->key == api::ApiKey::api_versions) return false;
+  return (is_fetch(*request.handler) && !peer_.is_follower) || room_.memory.other_answers_full();
 }
 
 bool Connection::awaits_window() {
@@ -393,13 +423,15 @@ void Connection::start(Waiting request) {
 }
 
 RequestContext Connection::context_of(Waiting request) {
+  const std::size_t fetch_bytes_min = peer_.is_follower ? follower_fetch_bytes_min : consumer_fetch_bytes_min;
   return {.frame = std::move(request.frame),
           .header = request.header,
           .peer = peer_,
           .doors = room_.doors,
           .image = room_.doors.metadata->image(),
           .received = room_.reactor.now(),
-          .batch = std::move(request.batch)};
+          .batch = std::move(request.batch),
+          .fetch_bytes_max = std::max(room_.memory.fetch_bytes_max(), fetch_bytes_min)};
 }
 
 io::Task<void> Connection::serve_one(Waiting request, std::size_t slot) {
@@ -490,10 +522,13 @@ void Connection::let_out(Slot& slot) {
   }
   queue_written();
   if (slot.answer.kind == AnswerKind::hang_up) hang_up(slot.answer.reason);
-  for (Piece& piece : slot.answer.pieces) {
-    unsent_bytes_ += piece.size();
-    unsent_.push_back(std::move(piece));
-  }
+  for (Piece& piece : slot.answer.pieces) queue(std::move(piece));
+}
+
+void Connection::queue(Piece piece) {
+  unsent_bytes_ += piece.size();
+  if (piece.in_memory()) unsent_memory_ += piece.size();
+  unsent_.push_back(std::move(piece));
 }
 
 void Connection::hang_up(std::string_view reason) {
@@ -509,8 +544,7 @@ void Connection::hang_up(std::string_view reason) {
 
 void Connection::queue_written() {
   if (!written_) return;
-  unsent_bytes_ += written_->size();
-  for (Piece& piece : written_->take_pieces()) unsent_.push_back(std::move(piece));
+  for (Piece& piece : written_->take_pieces()) queue(std::move(piece));
   written_.reset();
 }
 
@@ -541,11 +575,13 @@ void Connection::sent(std::size_t bytes) {
     write_blocked_ = Instant::never();
     last_active_ = room_.reactor.now();
   }
-  while (bytes > 0 && bytes >= unsent_[first_unsent_].size()) {
-    bytes -= unsent_[first_unsent_].size();
+  while (bytes > 0) {
+    Piece& piece = unsent_[first_unsent_];
+    if (piece.in_memory()) unsent_memory_ -= std::min(bytes, piece.size());
+    if (bytes < piece.size()) return piece.drop_front(bytes);
+    bytes -= piece.size();
     unsent_[first_unsent_++] = Piece(Slice());
   }
-  if (bytes > 0) unsent_[first_unsent_].drop_front(bytes);
 }
 
 void Connection::send_what_fits() {
@@ -567,6 +603,7 @@ void Connection::send_what_fits() {
 
 io::Task<void> Connection::send_the_rest() {
   sending_rest_ = true;
+  sending_since_ = room_.reactor.now();
   while (!unsent_.empty() && !closed_) {
     const io::IoStatus status = co_await socket_->writable();
     if (!status) close();

@@ -92,8 +92,10 @@ class Connection final : private io::TurnEndHook, private DirectOwner {
   void try_again();
   // Closes for the sake of the others: it holds memory that they need.
   void shed(std::string_view why);
-  // Bytes of answers that the peer does not take as fast as they come; 0 of what is on its way this very turn.
-  std::size_t stuck_bytes() const { return sending_rest_ ? unsent_bytes_ : 0; }
+  // Whether the peer has stopped reading its responses, or is slower than any client's timeout allows.
+  bool is_stalled(Instant now) const;
+  std::size_t response_memory() const { return unsent_memory_; }
+  std::size_t incomplete_request_memory() const { return frames_.memory(); }
 
   Instant last_active() const { return last_active_; }
   Instant frame_begun() const { return frame_begun_; }
@@ -132,6 +134,7 @@ class Connection final : private io::TurnEndHook, private DirectOwner {
   // Reading.
   bool may_read() const;
   bool memory_allows() const;
+  bool lacks_request_memory() const;
   void consider_moving();
   bool may_leave() const;
   void account();
@@ -143,6 +146,7 @@ class Connection final : private io::TurnEndHook, private DirectOwner {
 
   // Requests.
   void start_what_may_start();
+  bool lacks_response_memory(const Waiting& request) const;
   void keep_what_waits();
   bool awaits_window();
   io::Task<void> end_hold_at(Instant until);
@@ -163,6 +167,7 @@ class Connection final : private io::TurnEndHook, private DirectOwner {
   void go_on();
   void let_out(Slot& slot);
   void hang_up(std::string_view reason);
+  void queue(Piece piece);
   void queue_written();
   void send_what_fits();
   io::IoResult<std::size_t> send_some();
@@ -203,10 +208,12 @@ class Connection final : private io::TurnEndHook, private DirectOwner {
   std::vector<Piece> unsent_;
   std::size_t first_unsent_ = 0;
   std::size_t unsent_bytes_ = 0;
+  std::size_t unsent_memory_ = 0;  // the part of unsent_bytes_ that is not in files
 
   Instant last_active_;
   Instant frame_begun_ = Instant::never();
   Instant write_blocked_ = Instant::never();
+  Instant sending_since_;  // while sending_rest_
   std::optional<engine::CoreIndex> destination_;
   io::Promise<io::Done> room_made_;
   bool starting_ = false;

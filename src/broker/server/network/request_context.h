@@ -80,6 +80,7 @@ struct RequestContext {
   AnswerLength answer_length = AnswerLength::usual;
   bool request_quota_applies = true;
   std::shared_ptr<const DetachedBatch> batch = nullptr;  // of a Produce whose records are not in the frame
+  std::size_t fetch_bytes_max = SIZE_MAX;                // for which there is response memory
 
   std::int16_t version() const { return header.version; }
   std::string_view client_id() const { return header.client_id.value_or(std::string_view()); }

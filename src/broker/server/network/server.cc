@@ -12,7 +12,6 @@ namespace highwater::server {
 namespace {
 
 constexpr Duration stop_time_max = Duration::from_seconds(5);
-constexpr Duration shed_after = Duration::from_seconds(1);
 constexpr Duration accept_pause = Duration::from_ms(100);
 // Kafka's acceptor looks for throttled connections to close this often.
 constexpr Duration hold_time_min = Duration::from_ms(500);
@@ -261,10 +260,15 @@ io::Task<void> Server::watch_deadlines() {
 void Server::shed_begun_requests() {
   const Instant now = reactor_.now();
   std::vector<Connection*> begun;
+  std::size_t bytes = 0;
   for (const Seat& seat : seats_) {
     const Instant since = seat.connection->frame_begun();
-    if (since != Instant::never() && now - since > shed_after) begun.push_back(seat.connection);
+    if (since == Instant::never() || now - since <= stall_time) continue;
+    begun.push_back(seat.connection);
+    bytes += seat.connection->incomplete_request_memory();
   }
+  // Otherwise they are incomplete because we do not read them, until the requests that are being served have ended.
+  if (bytes < room_.memory.used().bytes / 2) return;
   std::ranges::sort(begun, {}, &Connection::frame_begun);
   for (Connection* connection : begun) {
     if (room_.memory.bytes_relaxed()) return;
@@ -272,14 +276,16 @@ void Server::shed_begun_requests() {
   }
 }
 
-// Those who take the least of what they asked for go first.
+// Those that hold the most memory go first.
 void Server::shed_stuck_answers() {
   std::vector<Connection*> stuck;
   for (const Seat& seat : seats_)
-    if (seat.connection->stuck_bytes() > 0) stuck.push_back(seat.connection);
-  std::ranges::sort(stuck, std::greater<>(), &Connection::stuck_bytes);
+    if (seat.connection->is_stalled(reactor_.now())) stuck.push_back(seat.connection);
+  std::ranges::sort(stuck, std::greater<>(), &Connection::response_memory);
   for (Connection* connection : stuck) {
     if (room_.memory.answers_relaxed()) return;
+    // Closing a reader of files would free next to nothing.
+    if (connection->response_memory() < written_first_bytes) return;
     connection->shed("answers take too much memory and this one is not taken");
   }
 }

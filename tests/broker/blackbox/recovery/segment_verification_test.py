@@ -12,6 +12,7 @@ from pathlib import Path
 
 from tests.harness.cases.node_case import NodeTest
 from tests.harness.faults.damage import batches, content, flip, last_byte, segments
+from tests.harness.faults.memory_limit import in_full_cgroup
 from tests.harness.faults.power_cut import Disk, is_available
 from tests.harness.node import Node
 from tests.harness.paths import BINARY
@@ -22,7 +23,7 @@ from tests.harness.wire.kafka_wire import Connection, fetch_when_led, produce_wh
 
 TOPIC, PARTITION, BATCHES, VALUE_BYTES = "old", "old-0", 64, 60_000
 OK, CORRUPT_MESSAGE, STORAGE_ERROR = 0, 2, 56
-MIB, CGROUPS = 1 << 20, Path("/sys/fs/cgroup")
+MIB = 1 << 20
 FIBMAP, PROCESS_MADVISE, MADV_PAGEOUT = 1, 440, 21
 LIBC = ctypes.CDLL(None, use_errno=True)
 
@@ -46,18 +47,6 @@ def cached_bytes(path: str) -> int:
         if LIBC.mincore(ctypes.byref(ctypes.c_char.from_buffer(mapping)), ctypes.c_size_t(len(mapping)), pages) != 0:
             raise OSError(ctypes.get_errno(), "mincore")
     return sum(page & 1 for page in pages.raw) * mmap.PAGESIZE
-
-
-def in_full_cgroup(folder: Path, limit: int) -> list[str]:
-    """Runs a program in a mount namespace in which plain files say that its cgroup has reached this limit."""
-    names = {"cgroup": ("memory.limit_in_bytes", "memory.usage_in_bytes"), "cgroup2": ("memory.max", "memory.current")}
-    for _, point, kind, *_ in map(str.split, Path("/proc/self/mounts").read_text().splitlines()):
-        if kind in names and Path(point).is_relative_to(CGROUPS):
-            group = folder / Path(point).relative_to(CGROUPS)
-            group.mkdir(parents=True, exist_ok=True)
-            for name in names[kind]:
-                (group / name).write_text(f"{limit}\n")
-    return ["unshare", "--mount", "sh", "-ec", f'mount --bind "$0" {CGROUPS}; exec "$@"', str(folder)]
 
 
 @unittest.skipUnless(is_available(), "needs root and loop devices")

@@ -1,0 +1,79 @@
+"""Slow consumers and waiting writes fill a node's memory budgets without disturbing any client."""
+
+import signal
+import socket
+import struct
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from tests.harness.cases.node_case import NodeTest
+from tests.harness.clusters import Cluster
+from tests.harness.faults import damage
+from tests.harness.faults.memory_limit import in_full_cgroup
+from tests.harness.faults.power_cut import is_available
+from tests.harness.node import Node
+from tests.harness.paths import BINARY
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import Connection, produce_when_led, record_batch, string
+
+MIB = 1 << 20
+BATCH = record_batch([b"v" * 50_000])
+
+
+class MemoryPressure(NodeTest):
+    def read_slowly(self, tail_bytes):
+        """Twelve consumers ask for 8 MB each, with 16 MiB for responses. None reads until all responses have begun. Returns their sizes."""
+        node = Node(self.folder, BINARY, {"highwater.cores": 1, "highwater.tail.bytes": tail_bytes, "log.durability": "page-cache"})
+        self.addCleanup(node.kill)
+        node.format()
+        node.command = [*in_full_cgroup(Path(self.folder, "cgroups"), 128 * MIB), *node.command]
+        client = self.enterContext(node.start().connect())
+        self.assertEqual(client.create_topic("replay", 1), 0)
+        produce_when_led(client, "replay", 0, [b"first"])
+        for _ in range(160):
+            self.assertEqual(client.produce_batch("replay", 0, BATCH)[0], 0)
+        consumers = [self.enterContext(Connection(node.port)) for _ in range(12)]
+        for consumer in consumers:
+            consumer.send(1, 4, struct.pack(">iiiibi", -1, 0, 1, 50 * MIB, 0, 1) + string("replay") + struct.pack(">iiqi", 1, 0, 0, 50 * MIB))
+            consumer.socket.recv(1, socket.MSG_PEEK)
+        self.assertNotIn("too much memory", node.process.output)
+        return [len(consumer.receive().data) for consumer in consumers]
+
+    @unittest.skipUnless(is_available(), "needs root and loop devices")
+    def test_responses_from_files_take_no_memory(self):
+        self.assertGreater(min(self.read_slowly(tail_bytes=MIB)), 3 * MIB)
+
+    @unittest.skipUnless(is_available(), "needs root and loop devices")
+    def test_responses_from_memory_get_shorter(self):
+        sizes = self.read_slowly(tail_bytes=64 * MIB)
+        self.assertGreater(min(sizes), len(BATCH))
+        self.assertLess(sizes[-1], sizes[0] / 2)
+
+    def test_writes_that_fill_the_memory_while_a_follower_pauses_are_acknowledged(self):
+        settings = {"highwater.cores": 1, "socket.request.max.bytes": MIB, "queued.max.request.bytes": MIB, "min.insync.replicas": 2,
+                    "broker.session.timeout.ms": 3_600_000}
+        cluster = self.enterContext(Cluster(self.folder, BINARY, None, {1: "highwater", 2: "highwater"}, settings))
+        cluster.create_topic("busy", [[1, 2]])
+        damage.write(cluster, "busy", 0, [BATCH])
+        number = damage.wait_in_sync(cluster, "busy")[0].leader
+        leader, follower = cluster.nodes[number], cluster.nodes[3 - number]
+        producers = [self.enterContext(Connection(leader.port)) for _ in range(4)]
+
+        def write(producer, count):
+            first = producer.correlation + 1
+            producer.socket.sendall(b"".join(producer.produce_frame("busy", 0, BATCH) for _ in range(count)))
+            return {producer.produced(first + index)[0] for index in range(count)}
+
+        self.assertEqual([write(producer, 1) for producer in producers], [{0}] * 4)
+        full = len(damage.log_bytes(leader, "busy-0")) + MIB * 3 // 4
+        follower.process.send(signal.SIGSTOP)
+        with ThreadPoolExecutor(4) as pool:
+            errors = pool.map(write, producers, [20] * 4)
+            until(PATIENCE, "waiting writes", lambda: len(damage.log_bytes(leader, "busy-0")) > full)
+            follower.process.send(signal.SIGCONT)
+            self.assertEqual(list(errors), [{0}] * 4)
+
+
+if __name__ == "__main__":
+    unittest.main()
