@@ -1,10 +1,10 @@
 # Every test belongs to a component and names the targets that it needs, so that `make test` can build those alone
 # (build_support/testing). The component is the caller's variable highwater_component.
 
-# highwater_test(NAME LABELS label... [NEEDS target...] [TIMEOUT seconds] [SERIAL] [LONG] COMMAND word...)
-#   LONG  ctest starts it early, so that it does not run alone at the end
+# highwater_test(NAME LABELS label... [NEEDS target...] [TIMEOUT seconds] [SERIAL] COMMAND word...)
+#   SERIAL  no other test and no build runs beside it
 function(highwater_test name)
-  cmake_parse_arguments(PARSE_ARGV 1 ARG "SERIAL;LONG" "TIMEOUT" "LABELS;NEEDS;COMMAND")
+  cmake_parse_arguments(PARSE_ARGV 1 ARG "SERIAL" "TIMEOUT" "LABELS;NEEDS;COMMAND")
   if(NOT ARG_TIMEOUT)
     set(ARG_TIMEOUT 1200)
   endif()
@@ -15,9 +15,12 @@ function(highwater_test name)
   endif()
   add_test(NAME ${name} COMMAND ${ARG_COMMAND} WORKING_DIRECTORY ${folder})
   set_tests_properties(${name} PROPERTIES LABELS "${ARG_LABELS}" TIMEOUT ${ARG_TIMEOUT} RUN_SERIAL ${ARG_SERIAL})
-  if(ARG_LONG)
-    set_tests_properties(${name} PROPERTIES COST 100)
+  list(POP_FRONT ARG_COMMAND program)
+  if(TARGET ${program})
+    set(program $<TARGET_FILE:${program}>)
   endif()
+  string(JOIN "\t" line ${name} ${ARG_TIMEOUT} ${ARG_SERIAL} ${folder} ${program} ${ARG_COMMAND})
+  set_property(GLOBAL APPEND_STRING PROPERTY highwater_test_commands "${line}\n")
   list(JOIN ARG_NEEDS "," needs)
   list(JOIN ARG_LABELS "," labels)
   set_property(GLOBAL APPEND_STRING PROPERTY highwater_test_needs "${name} ${highwater_component} ${labels} ${needs}\n")
@@ -27,9 +30,9 @@ endfunction()
 #   SERVICES  the components whose subcommands and connectors these tests run, or `all`. When a component is tested alone, it gets
 #             a highwater-services with only those, in components/COMPONENT
 #   NEEDS     NAME:TARGET for each further program or library that a test uses. Only such a test gets HIGHWATER_BUILD
-#   SERIAL, LONG  names of tests, as for highwater_test
+#   SERIAL    names of tests, as for highwater_test
 function(highwater_blackboxes)
-  cmake_parse_arguments(ARG "" "" "SERVICES;NEEDS;SERIAL;LONG" ${ARGN})
+  cmake_parse_arguments(ARG "" "" "SERVICES;NEEDS;SERIAL" ${ARGN})
   set(product highwater)
   if(ARG_SERVICES)
     list(APPEND product highwater-services)
@@ -42,7 +45,7 @@ function(highwater_blackboxes)
     list(APPEND product ${program})
   endif()
 
-  set(unknown ${ARG_NEEDS} ${ARG_SERIAL} ${ARG_LONG})
+  set(unknown ${ARG_NEEDS} ${ARG_SERIAL})
   file(GLOB_RECURSE scripts CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR} blackbox/*_test.py)
   foreach(script ${scripts})
     string(REGEX REPLACE ".*/(.*)_test\\.py$" "\\1" name ${script})
@@ -53,19 +56,16 @@ function(highwater_blackboxes)
     list(FILTER needs INCLUDE REGEX "^${name}:")
     list(TRANSFORM needs REPLACE ".*:" "")
     set(options "")
-    foreach(option SERIAL LONG)
-      if(name IN_LIST ARG_${option})
-        list(APPEND options ${option})
-      endif()
-    endforeach()
-    highwater_test(blackbox_${name} LABELS blackbox ${options} NEEDS ${product} ${needs}
-      COMMAND ${CMAKE_SOURCE_DIR}/build_support/testing/with_product.sh ${CMAKE_BINARY_DIR}/bin python3 -m ${module} -v)
+    if(name IN_LIST ARG_SERIAL)
+      set(options SERIAL)
+    endif()
     # A test that uses a program without declaring it must fail always, not only in a new tree.
     set(build ${CMAKE_BINARY_DIR})
     if(NOT needs)
       set(build /add-${name}-to-NEEDS-in-CMakeLists.txt)
     endif()
-    set_tests_properties(blackbox_${name} PROPERTIES ENVIRONMENT HIGHWATER_BUILD=${build})
+    highwater_test(blackbox_${name} LABELS blackbox ${options} NEEDS ${product} ${needs} COMMAND env HIGHWATER_BUILD=${build}
+      ${CMAKE_SOURCE_DIR}/build_support/testing/with_product.sh ${CMAKE_BINARY_DIR}/bin python3 -m ${module} -v)
   endforeach()
   if(unknown)
     message(FATAL_ERROR "There is no black box for: ${unknown}")
@@ -90,6 +90,8 @@ endfunction()
 function(highwater_write_test_needs)
   get_property(lines GLOBAL PROPERTY highwater_test_needs)
   file(WRITE ${CMAKE_BINARY_DIR}/tests.txt "${lines}")
+  get_property(lines GLOBAL PROPERTY highwater_test_commands)
+  file(GENERATE OUTPUT ${CMAKE_BINARY_DIR}/test_commands.txt CONTENT "${lines}")
 endfunction()
 
 # The target all_programs also has those that `all` leaves out: link tests, benchmarks and the drivers of interop tests.

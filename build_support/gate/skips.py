@@ -8,7 +8,7 @@ import os
 import re
 import sys
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 from xml.etree import ElementTree
 
@@ -32,6 +32,12 @@ def skips_in(output: str) -> Iterator[str]:
             yield line[line.index("NOT RUN") + len("NOT RUN"):].strip(": ") or line
 
 
+def skips_of_test(name: str, output: str, passed: bool) -> Iterator[tuple[str, str]]:
+    if name.startswith("blackbox_") and passed and not re.search(r"(?m)^Ran \d+ test", output):
+        yield name, "no test ran; does it call unittest.main()?"
+    yield from ((name, reason) for reason in skips_in(output))
+
+
 def skips_of(report: Path) -> Iterator[tuple[str, str]]:
     """Pairs of a test's name and a reason."""
     if report.suffix != ".xml":
@@ -40,10 +46,7 @@ def skips_of(report: Path) -> Iterator[tuple[str, str]]:
     for test in ElementTree.parse(report).iter("testcase"):
         if test.attrib["status"] not in ("run", "fail"):
             yield test.attrib["name"], "ctest did not start it"
-        output = test.findtext("system-out", "")
-        if test.attrib["name"].startswith("blackbox_") and test.attrib["status"] == "run" and not re.search(r"(?m)^Ran \d+ test", output):
-            yield test.attrib["name"], "no test ran; does it call unittest.main()?"
-        yield from ((test.attrib["name"], reason) for reason in skips_in(output))
+        yield from skips_of_test(test.attrib["name"], test.findtext("system-out", ""), test.attrib["status"] == "run")
 
 
 def allowed_skips() -> dict[tuple[str, str], str]:
@@ -51,8 +54,9 @@ def allowed_skips() -> dict[tuple[str, str], str]:
     return {(test.strip(), reason.strip()): why for test, reason, why in rows}
 
 
-def main() -> int:
-    skips = Counter(skip for report in sys.argv[1:] for skip in skips_of(Path(report)))
+def report_skips(found: Iterable[tuple[str, str]]) -> int:
+    """Returns the exit status."""
+    skips = Counter(found)
     allowed = allowed_skips()
     print("Not run:" if skips else "No test was skipped.")
     for (test, reason), count in sorted(skips.items()):
@@ -66,4 +70,4 @@ def main() -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(report_skips(skip for report in sys.argv[1:] for skip in skips_of(Path(report))))

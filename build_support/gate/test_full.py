@@ -8,7 +8,6 @@ incomplete or outdated, and 128 plus the signal's number after a stop.
 """
 
 import argparse
-import ctypes
 import fcntl
 import json
 import os
@@ -16,26 +15,22 @@ import re
 import signal
 import sys
 import time
-import traceback
-from collections import Counter, defaultdict
+from collections import Counter
 from contextlib import suppress
 from dataclasses import asdict, dataclass, field
 from enum import StrEnum
 from hashlib import sha256
 from pathlib import Path
-from typing import NoReturn
 
 from build_support.gate.changes import content_of, git, git_entries
 from build_support.gate.skips import skips_in
+from build_support.gate.supervisor import PR_SET_PDEATHSIG, STOP_SIGNALS, prctl, supervise
 
 ROOT = Path(__file__).resolve().parents[2]
 FOLDER = ROOT / "build/test-full"
 STATE = FOLDER / "state.json"
 LEDGER = "sim/ledger.txt"  # tracked, but an output of `make sim`
-STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
-GRACE_SECONDS = 10  # between SIGTERM and SIGKILL
 MAX_REASONS = 10  # of one target in the table
-PR_SET_PDEATHSIG, PR_SET_CHILD_SUBREAPER = 1, 36  # linux/prctl.h
 
 
 class Outcome(StrEnum):
@@ -120,69 +115,6 @@ def judge(status: int, output: str) -> tuple[Outcome, list[str]]:
         return Outcome.PASSED, [f"skips that allowed_skips.txt names: {len(allowed)}"] if allowed else []
     has_tested = re.search(r"(?m)^Ran [1-9]\d* test|\b[1-9]\d* passed|tests passed", output)
     return Outcome.NOT_RUN if reasons == lines[-1:] and not has_tested else Outcome.PARTLY_RUN, reasons
-
-
-def prctl(option: int, value: int) -> None:
-    if ctypes.CDLL(None, use_errno=True).prctl(option, *map(ctypes.c_ulong, (value, 0, 0, 0))) != 0:
-        raise OSError(ctypes.get_errno(), "prctl")
-
-
-def descendants() -> list[int]:
-    children = defaultdict(list)
-    for process in Path("/proc").glob("[0-9]*"):
-        with suppress(OSError, IndexError):  # the process has ended
-            children[int((process / "stat").read_bytes().rpartition(b")")[2].split()[1])].append(int(process.name))
-    found = children.pop(os.getpid(), [])
-    for pid in found:
-        found += children.pop(pid, [])
-    return found
-
-
-def reap() -> dict[int, int]:
-    """The exit status of each child that has ended."""
-    ended = {}
-    with suppress(ChildProcessError):
-        while (child := os.waitpid(-1, os.WNOHANG))[0]:
-            ended[child[0]] = os.waitstatus_to_exitcode(child[1])
-    return ended
-
-
-def end_descendants() -> None:
-    deadline, asked = time.monotonic() + GRACE_SECONDS, set[int]()
-    while remaining := descendants():
-        is_late = time.monotonic() > deadline
-        for pid in remaining if is_late else set(remaining) - asked:
-            with suppress(ProcessLookupError, PermissionError):
-                os.kill(pid, signal.SIGKILL if is_late else signal.SIGTERM)
-        asked.update(remaining)
-        signal.sigtimedwait([signal.SIGCHLD], 0.1)
-        reap()
-
-
-def supervise(command: list[str], output: int, runner: int) -> NoReturn:
-    """Runs the command in a forked process, until it ends, SIGTERM arrives or the runner dies. Then it ends all that is left.
-
-    It adopts orphans, because servers under test leave their process group. It has a group of its own, so it outlives a SIGKILL to
-    the runner's. The command stays in the runner's group, where sudo can ask for a password.
-    """
-    status = 1
-    try:
-        group, events = os.getpgrp(), (signal.SIGTERM, signal.SIGCHLD)
-        signal.pthread_sigmask(signal.SIG_BLOCK, events)
-        os.setpgid(0, 0)
-        prctl(PR_SET_CHILD_SUBREAPER, 1)
-        prctl(PR_SET_PDEATHSIG, signal.SIGTERM)
-        if os.getppid() == runner:
-            child = os.posix_spawnp(command[0], command, os.environ, setpgroup=group, setsigmask=(), setsigdef=(signal.SIGPIPE, signal.SIGXFSZ),
-                                    file_actions=[(os.POSIX_SPAWN_DUP2, output, 1), (os.POSIX_SPAWN_DUP2, output, 2)])
-            while child not in (ended := reap()) and signal.sigwait(events) == signal.SIGCHLD:
-                pass
-            end_descendants()
-            status = ended.get(child, 1)
-    except Exception:
-        traceback.print_exc()
-    finally:
-        os._exit(status)
 
 
 class Runner:

@@ -24,7 +24,7 @@ HANGS = SERVER % "" + "exec sleep 600"
 class Runs(ScratchRepositoryTest):
     def setUp(self):
         super().setUp()
-        self.copy(*(f"build_support/gate/{name}.py" for name in ("test_full", "changes", "skips")))
+        self.copy(*(f"build_support/gate/{name}.py" for name in ("test_full", "changes", "skips", "supervisor")))
         self.commit({".gitignore": "/build/\n", "Makefile": MAKEFILE, "source": "1", "sim/ledger.txt": ""})
 
     def assert_run(self, expected_status, started, *options):

@@ -67,7 +67,8 @@ def stages(tests: Sequence[Test]) -> list[Stage]:
     missing = set().union(*map(needs, tests))
     waiting = list(tests)
     result = []
-    for targets in ({"highwater"}, {SERVICES, *map(reduced_services, components)}, set(missing)):
+    for_long_tests = {target for test in tests if "unit" not in test.labels for target in test.needs}
+    for targets in ({"highwater"}, {SERVICES, *map(reduced_services, components)}, for_long_tests, set(missing)):
         if not (targets := targets & missing):
             continue
         missing -= targets

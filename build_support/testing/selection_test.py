@@ -70,19 +70,20 @@ class Stages(unittest.TestCase):
     def test_a_component_builds_only_what_it_needs(self):
         self.assertEqual(targets("common"), [["common_test"]])
         self.assertEqual(targets("broker"), [["highwater"], ["broker_engine_test", "broker_test"]])
-        self.assertEqual(targets("connect"), [["highwater"], ["services_for_connect"], ["connect_test", "mysql_catalog"]])
+        self.assertEqual(targets("connect"), [["highwater"], ["services_for_connect"], ["mysql_catalog"], ["connect_test"]])
         self.assertEqual(targets("platform"), [["highwater"], ["highwater-services"]])
         self.assertEqual(targets("tidy"), [[]])
 
     def test_the_whole_run_tests_the_real_services_program(self):
         self.assertEqual(stages(TESTS)[1].targets, ["highwater-services"])
-        self.assertNotIn("services_for_connect", stages(TESTS)[2].targets)
+        self.assertNotIn("services_for_connect", [target for stage in stages(TESTS) for target in stage.targets])
 
     def test_each_test_runs_once_and_as_early_as_it_can(self):
-        first, second, last = (names(stage.tests) for stage in stages(TESTS))
+        first, second, third, last = (names(stage.tests) for stage in stages(TESTS))
         self.assertEqual(first, ["blackbox_kcat", "blackbox_node_keys", "blackbox_common_mistakes", "tidy"])
         self.assertEqual(second, ["blackbox_connect", "blackbox_tour"])
-        self.assertCountEqual(first + second + last, names(TESTS))
+        self.assertEqual(third, ["blackbox_mysql_ddl", "sql_pull", "blackbox_sql_pull"])
+        self.assertCountEqual(first + second + third + last, names(TESTS))
 
 
 if __name__ == "__main__":

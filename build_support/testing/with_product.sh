@@ -3,6 +3,7 @@
 # With HIGHWATER_DELAYS=1, the test and every process that it starts pause at random.
 export HIGHWATER="${HIGHWATER_COMPONENT_BIN:-$1}/highwater"
 shift
+unset PYTHONDONTWRITEBYTECODE # or each black box would compile the harness again
 [ -n "${HIGHWATER_DELAYS:-}" ] || exec "$@"
 folder=$(mktemp -d) || exit
 trap 'rm -r "$folder"' EXIT

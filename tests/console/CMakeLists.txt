@@ -1,1 +1,1 @@
-highwater_blackboxes(SERVICES console registry cli LONG console NEEDS oidc:highwater)
+highwater_blackboxes(SERVICES console registry cli NEEDS oidc:highwater)

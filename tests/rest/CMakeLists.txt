@@ -1,1 +1,1 @@
-highwater_blackboxes(SERVICES rest registry cli LONG rest)
+highwater_blackboxes(SERVICES rest registry cli)

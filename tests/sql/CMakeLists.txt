@@ -1,1 +1,1 @@
-highwater_blackboxes(SERVICES sql connect registry cli LONG sql_server)
+highwater_blackboxes(SERVICES sql connect registry cli)
