@@ -1,6 +1,8 @@
 """A tiny raw client for tests: just enough of Kafka's protocol to see what a server answers, in versions without tagged
 fields. Nothing here retries; whoever tests decides what an answer means."""
 
+import ctypes
+import functools
 import socket
 import struct
 import time
@@ -15,7 +17,21 @@ for index in range(256):
     CRC32C.append(value)
 
 
+@functools.cache
+def native_crc32c():
+    """From ISA-L, which the build needs too. None on a system without it."""
+    try:
+        function = ctypes.CDLL("libisal.so.2").crc32_iscsi
+    except OSError:
+        return None
+    function.argtypes, function.restype = (ctypes.c_char_p, ctypes.c_int, ctypes.c_uint), ctypes.c_uint
+    return function
+
+
 def crc32c(data):
+    """The loop takes 0.1 s for a megabyte. Short data still uses it, as a check of the product's library."""
+    if len(data) > 256 and (native := native_crc32c()):
+        return native(bytes(data), len(data), 0xFFFFFFFF) ^ 0xFFFFFFFF
     value = 0xFFFFFFFF
     for byte in data:
         value = CRC32C[(value ^ byte) & 0xFF] ^ (value >> 8)
@@ -98,13 +114,13 @@ class Connection:
         self.socket.sendall(self.frame(key, version, body))
 
     def read(self, size):
-        data = b""
+        data = bytearray()
         while len(data) < size:
             part = self.socket.recv(size - len(data))
             if not part:
                 raise ConnectionError("the server closed the connection")
             data += part
-        return data
+        return bytes(data)
 
     def receive(self, correlation=None):
         """The next answer; to the last request when it does not say to which."""
