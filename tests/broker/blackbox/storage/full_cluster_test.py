@@ -8,13 +8,14 @@ from contextlib import ExitStack
 from tests.harness.cases.node_case import NodeTest
 from tests.harness.clusters import placements_on
 from tests.harness.faults.power_cut import is_available
-from tests.harness.faults.small_disks import MIB, fill, free_bytes, start_cluster, usable_bytes, wait_writable
+from tests.harness.faults.small_disks import MIB, RESERVE, fill, free_bytes, start_cluster, wait_writable
 from tests.harness.leader_changes import create_led_by, in_sync, leader_on, wait_in_sync
 from tests.harness.paths import BINARY
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.kafka_wire import Connection, delete_records, record_batch
 
 LARGE = record_batch([bytes(200_000)])
+PRODUCERS_FLOOR, RESERVE_FILE_BYTES = 2 * MIB, 3 * MIB  # on a disk of 32 MiB
 
 
 @unittest.skipUnless(is_available(), "needs root and loop devices")
@@ -54,8 +55,11 @@ class FullCluster(NodeTest):
         self.start(dict.fromkeys((1, 2, 3), 32 * MIB))
         create_led_by(self.cluster, "first", 1)
         full = next(node for node in self.nodes.values() if node.number != self.cluster.leader())
+        # Not by DescribeLogDirs, which subtracts a new reserve file twice until the node's next measurement.
+        reserve = os.path.join(full.data, RESERVE)
+        until(PATIENCE, "the reserve file", lambda: os.path.exists(reserve) and os.path.getsize(reserve) >= RESERVE_FILE_BYTES)
         with open(os.path.join(full.data, "other"), "wb") as file:
-            os.posix_fallocate(file.fileno(), 0, usable_bytes(full) + MIB // 4)
+            os.posix_fallocate(file.fileno(), 0, free_bytes(full.data) - PRODUCERS_FLOOR + MIB // 4)
         other = next(node for node in self.nodes.values() if node is not full)
         names = (f"t{number}" for number in itertools.count())
 
