@@ -441,8 +441,7 @@ Answer DirectProduce::answer(wire::Writer& out) {
 
 void DirectProduce::fill(const AnswerIndex& index, const engine::AppendCall::Part& part) {
   const engine::AppendOutcome& outcome = part.outcome;
-  const ErrorCode of_log = of_existing(outcome.error);
-  const ErrorCode error = follows_open_transaction_ ? engine::told_of_append(of_log) : of_log;
+  const ErrorCode error = follows_open_transaction_ ? engine::told_of_append(outcome.error) : outcome.error;
   Partition& partition = response_.responses[index.topic].partition_responses[index.partition];
   partition.error_code = api::wire_code(error);
   partition.base_offset = outcome.base_offset;

@@ -270,7 +270,6 @@ class Answering {
   }
 
   void add(const Asked& asked, engine::ReadOutcome outcome) {
-    outcome.error = of_existing(outcome.error);
     FetchResponse::PartitionData data;
     data.partition_index = asked.wish->key.partition;
     data.error_code = api::wire_code(told(outcome.error));

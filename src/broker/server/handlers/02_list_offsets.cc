@@ -7,7 +7,6 @@
 
 #include "broker/engine/replication/replica_manager/partition_router.h"
 #include "broker/server/handlers/handlers.h"
-#include "broker/server/handlers/leader_hint.h"
 #include "common/protocol/api/error_code.h"
 #include "common/protocol/api/versions.h"
 #include "common/protocol/messages/list_offsets_request.h"
@@ -123,7 +122,7 @@ ListOffsetsResponse failed_inside(const ListOffsetsRequest& request) {
 }
 
 void fill_answer(Answered& place, const engine::OffsetResult& answer, std::int16_t version) {
-  ErrorCode error = of_existing(answer.error);
+  ErrorCode error = answer.error;
   if (error == ErrorCode::offset_not_available && !api::list_offsets_knows_not_available(version)) {
     error = ErrorCode::leader_not_available;
   }

@@ -4,7 +4,6 @@
 
 #include "broker/engine/replication/replica_manager/partition_router.h"
 #include "broker/server/handlers/handlers.h"
-#include "broker/server/handlers/leader_hint.h"
 #include "common/protocol/api/error_code.h"
 #include "common/protocol/api/internal_topics.h"
 #include "common/protocol/messages/delete_records_request.h"
@@ -54,8 +53,7 @@ io::Task<DeleteRecordsResponse> delete_records(const DeleteRecordsRequest& reque
     }
   }
   const auto answers = co_await context.doors.partitions->delete_records(std::move(queries));
-  for (std::size_t i = 0; i < answers.size(); ++i)
-    asked[i]->answer = {of_existing(answers[i].error), answers[i].log_start};
+  for (std::size_t i = 0; i < answers.size(); ++i) asked[i]->answer = answers[i];
 
   DeleteRecordsResponse response;
   for (const auto& [name, partitions] : deeds) {

@@ -2,7 +2,6 @@
 // (KIP-320). v3 replica id · v4 flexible
 #include "broker/engine/replication/replica_manager/partition_router.h"
 #include "broker/server/handlers/handlers.h"
-#include "broker/server/handlers/leader_hint.h"
 #include "common/protocol/api/error_code.h"
 #include "common/protocol/api/replica_id.h"
 #include "common/protocol/messages/offset_for_leader_epoch_request.h"
@@ -47,7 +46,7 @@ io::Task<OffsetForLeaderEpochResponse> offset_for_leader_epoch(const OffsetForLe
   const auto answers = co_await context.doors.partitions->find_epoch_ends(std::move(queries));
   for (std::size_t i = 0; i < answers.size(); ++i) {
     auto& end = response.topics[indexes[i].first].partitions[indexes[i].second];
-    end.error_code = api::wire_code(of_existing(answers[i].error));
+    end.error_code = api::wire_code(answers[i].error);
     end.leader_epoch = answers[i].leader_epoch;
     end.end_offset = answers[i].end_offset;
   }

@@ -83,13 +83,11 @@ engine::ClientSupport support_of(std::int16_t version) {
 }
 
 // As GroupCoordinatorService.handleOperationException, and for clients before 2.0, which stop at "loading".
-ErrorCode told_to_clients(ErrorCode error, std::int16_t version) {
+ErrorCode commit_error(ErrorCode error, std::int16_t version) {
   const bool joins = api::txn_offset_commit_joins_transaction(version);
   if (error == ErrorCode::network_exception || (error == ErrorCode::concurrent_transactions && !joins))
     error = ErrorCode::coordinator_load_in_progress;
-  if (error == ErrorCode::not_leader_or_follower || error == ErrorCode::kafka_storage_error)
-    error = ErrorCode::not_coordinator;
-  if (error == ErrorCode::not_enough_replicas) error = ErrorCode::coordinator_not_available;
+  error = engine::told_to_clients(error);
   const bool hides_loading =
       error == ErrorCode::coordinator_load_in_progress && !api::txn_offset_commit_knows_loading(version);
   return hides_loading ? ErrorCode::coordinator_not_available : error;
@@ -125,7 +123,7 @@ io::Task<TxnOffsetCommitResponse> txn_offset_commit(const TxnOffsetCommitRequest
   if (known.topics.empty()) co_return response;
   auto answer = co_await commit(known, context);
   TxnOffsetCommitResponse rest =
-      answer.has_value() ? std::move(*answer) : refused(known, told_to_clients(answer.error(), context.version()));
+      answer.has_value() ? std::move(*answer) : refused(known, commit_error(answer.error(), context.version()));
   // A topic that is answered in part here is answered once.
   for (auto& topic : rest.topics) {
     const auto same = std::ranges::find(response.topics, topic.topic_id,

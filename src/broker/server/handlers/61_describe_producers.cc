@@ -5,7 +5,6 @@
 #include "broker/engine/replication/replica_manager/partition_router.h"
 #include "broker/machines/controller/refusals.h"
 #include "broker/server/handlers/handlers.h"
-#include "broker/server/handlers/leader_hint.h"
 #include "broker/server/handlers/pace.h"
 #include "common/protocol/api/error_code.h"
 #include "common/protocol/api/topic_name.h"
@@ -60,7 +59,7 @@ struct Questions {
 };
 
 void fill_answer(Partition& partition, const engine::ProducersResult& answer) {
-  partition.error_code = api::wire_code(of_existing(answer.error));
+  partition.error_code = api::wire_code(answer.error);
   for (const engine::ActiveProducer& producer : answer.producers)
     partition.active_producers.push_back({producer.producer_id, producer.epoch, producer.last_sequence,
                                           producer.last_timestamp, producer.coordinator_epoch,

@@ -82,7 +82,7 @@ class ShareFetchAnswer {
     ++traffic.fetches;
     if (outcome.error != ErrorCode::none) {
       ++traffic.failed_fetches;
-      return add_error(partition.id, of_existing(outcome.error));
+      return add_error(partition.id, outcome.error);
     }
     if (outcome.acquired.empty() && (!partition.must_report || outcome.next_offset == no_offset)) return;
     ShareFetchResponse::PartitionData& data = entry(partition.id);

@@ -8,14 +8,8 @@
 #include "broker/server/network/request_context.h"
 #include "common/foundation/wire/values.h"
 #include "common/machines/metadata/image.h"
-#include "common/protocol/api/error_code.h"
 
 namespace highwater::server {
-
-// What to tell of a partition that exists, though perhaps not here (ReplicaManager.getPartitionOrError).
-constexpr api::ErrorCode of_existing(api::ErrorCode error) {
-  return error == api::ErrorCode::unknown_topic_or_partition ? api::ErrorCode::not_leader_or_follower : error;
-}
 
 // Fills the hint of one partition, and the list of endpoints, in a Produce or Fetch response.
 template <class Hint, class Endpoint>

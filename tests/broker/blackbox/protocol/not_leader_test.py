@@ -3,7 +3,7 @@
 import unittest
 
 from tests.harness.cases.node_case import NodeTest
-from tests.harness.clusters import Cluster
+from tests.harness.clusters import Cluster, placements_on
 from tests.harness.paths import BINARY
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.kafka_wire import NOT_LEADER, UNKNOWN_TOPIC, delete_records, leader_of, record_batch
@@ -11,6 +11,7 @@ from tests.harness.wire.sasl_client import SaslConnection
 
 CONSUMER, DEBUGGING_REPLICA = -1, -2
 LATEST, EARLIEST, MAX_TIMESTAMP, EARLIEST_LOCAL = -1, -2, -3, -4
+NOT_COORDINATOR = 16
 
 
 def list_offset(client: SaslConnection, replica: int, timestamp: int) -> tuple[int, int]:
@@ -27,6 +28,24 @@ class NotLeader(NodeTest):
             response = other.request("DescribeProducers", 0, Topics=[{"Name": "orders", "PartitionIndexes": [0, 1]}])
             self.assertEqual([each["ErrorCode"] for each in response["Topics"][0]["Partitions"]], [NOT_LEADER, UNKNOWN_TOPIC])
             self.assertEqual([delete_records(other, "orders", partition, 0)[0] for partition in (0, 1)], [NOT_LEADER, UNKNOWN_TOPIC])
+
+    def test_a_transactional_commit_is_redirected_after_the_offsets_have_left_the_broker(self) -> None:
+        with Cluster(self.folder, BINARY, None, {1: "highwater", 2: "highwater"}) as cluster, SaslConnection(cluster.nodes[1].port) as former:
+            cluster.create_topic("orders", [[1]])
+            cluster.create_topic("__consumer_offsets", [[1]])
+            former.request("AlterPartitionReassignments", 0, Topics=[{"Name": "__consumer_offsets", "Partitions": [{"Replicas": [2]}]}])
+            until(PATIENCE, "the move", lambda: [each.replicas for each in placements_on(cluster.nodes[1], "__consumer_offsets")] == [[2]])
+
+            def commit() -> int:
+                response = former.request("TxnOffsetCommit", 3, TransactionalId="copier", GroupId="readers",
+                                          Topics=[{"Name": "orders", "Partitions": [{"CommittedOffset": 1}]}])
+                return response["Topics"][0]["Partitions"][0]["ErrorCode"]
+
+            def logs() -> list[str]:
+                return [topic["Name"] for topic in former.request("DescribeLogDirs", 1, Topics=None)["Results"][0]["Topics"]]
+
+            until(PATIENCE, "the removal of the log", lambda: logs() == ["orders"])
+            self.assertEqual(commit(), NOT_COORDINATOR)
 
     def test_the_debugging_replica_may_ask_a_follower_for_any_offset(self) -> None:
         with (Cluster(self.folder, BINARY, None, {1: "highwater", 2: "highwater"}) as cluster,

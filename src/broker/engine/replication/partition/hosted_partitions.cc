@@ -49,12 +49,10 @@ std::unique_ptr<Partition> HostedPartitions::extract(const TopicPartition& id) {
 }
 
 Result<HostedPartition*, ErrorCode> HostedPartitions::serving(const TopicPartition& id) const {
-  if (stopping_) return std::unexpected(ErrorCode::not_leader_or_follower);
   const auto found = by_id_.find(id);
-  if (found == by_id_.end()) return std::unexpected(ErrorCode::unknown_topic_or_partition);
-  // Clients retry on NOT_LEADER_OR_FOLLOWER, and refresh their metadata for an unknown partition.
-  if (found->second->is_opening()) return std::unexpected(ErrorCode::not_leader_or_follower);
-  if (found->second->is_being_removed()) return std::unexpected(ErrorCode::unknown_topic_or_partition);
+  // Never UNKNOWN_TOPIC_OR_PARTITION: the replica may have moved. Callers check in the metadata that it exists.
+  if (stopping_ || found == by_id_.end() || found->second->is_opening() || found->second->is_being_removed())
+    return std::unexpected(ErrorCode::not_leader_or_follower);
   return found->second;
 }
 

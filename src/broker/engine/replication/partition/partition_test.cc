@@ -315,7 +315,7 @@ io::Task<void> bounds(TestNode& node) {
   auto tiny = co_await node.read(0, 0, 1);
   CHECK(tiny.size() > 5000);
   auto unknown = co_await node.read(0, 7);
-  CHECK(unknown.error == ErrorCode::unknown_topic_or_partition);
+  CHECK(unknown.error == ErrorCode::not_leader_or_follower);
 
   std::vector<ReadPart> parts(1);
   parts[0].partition = test_partition();
@@ -430,7 +430,7 @@ io::Task<void> remove_under_load(TestNode& node) {
   CHECK(node.reactor().now() - before < Duration::from_seconds(1));
   (void)co_await node.host_of(0).settled();
   auto unknown = co_await node.append(one_record("late"));
-  CHECK(unknown.error == ErrorCode::unknown_topic_or_partition);
+  CHECK(unknown.error == ErrorCode::not_leader_or_follower);
 }
 
 TEST_CASE("a removed partition answers everything that waits for it, and its directory goes after the delay") {

@@ -101,7 +101,7 @@ void AppendProcessor::append_now(std::vector<AppendPart> parts, AppendOptions op
     if (serving.has_value() && i < request_parts_max) {
       part.partition = (*serving)->partition.get();
     } else {
-      part.outcome.error = serving.has_value() ? ErrorCode::unknown_topic_or_partition : serving.error();
+      part.outcome.error = ErrorCode::not_leader_or_follower;
       part.open = false;
     }
   }

@@ -414,7 +414,7 @@ io::Task<void> remove_unopened(TestNode& node) {
   CHECK(!disk_of(node).content(first_closed_segment).has_value());
   CHECK(disk_of(node).content("/data/topic-1/partition.metadata") == foreign);
   const OffsetResult end = co_await node.find(latest_timestamp, 0);
-  CHECK(end.error == ErrorCode::unknown_topic_or_partition);
+  CHECK(end.error == ErrorCode::not_leader_or_follower);
   node.host().open_deferred();
   co_await node.stop();
   CHECK(node.host().clean(0));

@@ -173,7 +173,7 @@ io::Task<void> ask_for_epochs(TestNode& node) {
   CHECK(answers[1].end_offset == no_offset);
   CHECK(answers[2].error == ErrorCode::fenced_leader_epoch);
   CHECK(answers[3].error == ErrorCode::unknown_leader_epoch);
-  CHECK(answers[4].error == ErrorCode::unknown_topic_or_partition);
+  CHECK(answers[4].error == ErrorCode::not_leader_or_follower);
 }
 
 TEST_CASE("the end of an epoch is told, an unknown one is not") {
