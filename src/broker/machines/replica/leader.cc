@@ -21,6 +21,14 @@ Leader::Leader(Start start, const Brokers& brokers)
   advance(start.now);
 }
 
+void Leader::on_next_epoch(const Members& members, Offset epoch_start, Instant now) {
+  in_sync_ = InSync(members.partition_epoch, members.in_sync);
+  epoch_start_ = epoch_start;
+  followers_.clear();
+  set_replicas(members.replicas, now);
+  advance(now);
+}
+
 // Those that stay keep what is known of them.
 void Leader::set_replicas(const std::vector<NodeId>& replicas, Instant now) {
   std::vector<Follower> followers;

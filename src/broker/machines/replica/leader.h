@@ -1,4 +1,4 @@
-// Decides how far a led partition is committed, and who may be answered. One per led partition and leader epoch, on the
+// Decides how far a led partition is committed, and who may be answered. One per led partition, on the
 // partition's core; pure. Offsets are log ends: "one past the last record".
 //
 //   local written ─┐
@@ -106,6 +106,8 @@ class Leader {
   // Within its epoch replicas may come, go, and change in being in sync. Older metadata than the present one is
   // ignored.
   void on_members(const Members& members, Instant now);
+  // The next epoch of the same leader. Tickets keep waiting; only fetches of the new epoch count.
+  void on_next_epoch(const Members& members, Offset epoch_start, Instant now);
   void on_in_sync_answer(const InSyncAnswer& answer, Instant now);
   void on_min_in_sync(std::int32_t min_in_sync, Instant now);
   // Now and then: a follower may have lagged for too long.

@@ -50,6 +50,17 @@ struct Led {
   Leader leader;
 };
 
+TEST_CASE("an append outlasts the removal of a follower, and needs a fetch in the new epoch") {
+  Led led(of_three());
+  led.grow(5);
+  led.leader.wait(7, 5, Need::in_sync);
+  led.fetch(2, 5);
+  led.leader.on_next_epoch({1, {1, 2}, {1, 2}}, 5, at(0));
+  CHECK(led.leader.take_output().answers.empty());
+  led.fetch(2, 5);
+  CHECK(led.leader.take_output().answers == std::vector<Answered>{{7, Answer::acknowledged}});
+}
+
 TEST_CASE("the only replica commits what its own log has committed") {
   Led led(alone());
   Leader& leader = led.leader;

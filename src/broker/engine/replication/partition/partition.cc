@@ -65,7 +65,11 @@ void Partition::assign(const Assignment& assignment) {
   }
   const Epoch former_epoch = std::exchange(leader_epoch_, assignment.leader_epoch);
   const bool follows_others = !leader_.has_value() && leader_epoch_ > 0;
-  stop_leading();
+  // The removal of a follower raises the epoch. A step of one leaves no room for another leader, so pending appends
+  // and the coordinator's state stay valid.
+  const bool keeps_leading = assignment.leader == identity_.self && leader_epoch_ - 1 == former_epoch && !is_suspect &&
+                             assignment.recovery != metadata::LeaderRecovery::recovering && !has_resume_note();
+  if (!keeps_leading) stop_leading();
   update_end_check(assignment, former_epoch);
   if (assignment.leader == identity_.self && !is_suspect && end_check_ != EndCheck::resuming) {
     if (follows_others) store_.admission().mutable_producers().on_leading_after_others(reactor_.now());
@@ -79,7 +83,11 @@ void Partition::assign(const Assignment& assignment) {
     start.epoch_start = store_.end();
     start.now = reactor_.now();
     start.lag_max = lag_max_;
-    leader_.emplace(std::move(start), brokers_);
+    if (leader_.has_value()) {
+      leader_->on_next_epoch(members, start.epoch_start, start.now);
+    } else {
+      leader_.emplace(std::move(start), brokers_);
+    }
     high_watermark_ = leader_->high_watermark();
     // A sole replica's high watermark jumps to the log end at once, and no further update may follow.
     store_.admission().mutable_producers().on_high_watermark(high_watermark_);
