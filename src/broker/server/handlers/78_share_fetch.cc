@@ -144,7 +144,7 @@ io::Task<void> fetch_shared_records(const engine::ShareCaller& caller, std::vect
   context.peer.affinity.note(shares.owner_of_all(parts));
   auto outcomes = co_await shares.fetch(caller, std::move(parts), options);
 
-  // A right that was revoked during the wait takes effect on the response, and a new leader is named in it.
+  // A right that was revoked during the wait takes effect on the response.
   const metadata::ImageHandle before = std::exchange(context.image, context.doors.metadata->image());
   const bool rights_changed =
       !before->acl_index().is_same_as(context.image->acl_index()) || context.peer.groups_changed >= context.received;

@@ -4,6 +4,7 @@
 
 #include <vector>
 
+#include "broker/engine/quorum/metadata_log/metadata_publisher.h"
 #include "broker/server/handlers/cluster_view.h"
 #include "broker/server/network/request_context.h"
 #include "common/foundation/wire/values.h"
@@ -15,11 +16,13 @@ namespace highwater::server {
 template <class Hint, class Endpoint>
 void hint_leader(const RequestContext& context, const TopicPartition& partition, Hint& hint,
                  std::vector<Endpoint>& endpoints) {
-  const metadata::PartitionImage* image = context.image->find_partition(partition);
+  // The request's own image may be from before a wait that the change of leader has ended.
+  const metadata::MetadataImage& newest = *context.doors.metadata->image();
+  const metadata::PartitionImage* image = newest.find_partition(partition);
   if (image == nullptr) return;
   hint.leader_id = image->leader;
   hint.leader_epoch = image->leader_epoch;
-  const ClusterView cluster(*context.image, context.listener());
+  const ClusterView cluster(newest, context.listener());
   const std::optional<Node> node = cluster.alive_node(image->leader);
   if (!node) return;
   for (const Endpoint& endpoint : endpoints) {
@@ -27,9 +30,9 @@ void hint_leader(const RequestContext& context, const TopicPartition& partition,
   }
   Endpoint endpoint;
   endpoint.node_id = image->leader;
-  endpoint.host = wire::Text::borrow(node->address->host);
+  endpoint.host = wire::Text(node->address->host);
   endpoint.port = node->address->port;
-  if (node->broker->rack) endpoint.rack = wire::Text::borrow(*node->broker->rack);
+  if (node->broker->rack) endpoint.rack = wire::Text(*node->broker->rack);
   endpoints.push_back(std::move(endpoint));
 }
 
