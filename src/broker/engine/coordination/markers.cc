@@ -1,5 +1,6 @@
 #include "broker/engine/coordination/markers.h"
 
+#include <algorithm>
 #include <map>
 #include <utility>
 
@@ -63,7 +64,8 @@ io::Task<std::vector<PartitionErrors>> Markers::write_here(std::vector<MarkerTas
     for (const auto& [name, indexes] : tasks[i].partitions) {
       const metadata::TopicImage* const topic = image->find_topic(name);
       for (const std::int32_t index : indexes) {
-        if (topic == nullptr || topic->find_partition(index) == nullptr) {
+        const metadata::PartitionImage* const partition = topic == nullptr ? nullptr : topic->find_partition(index);
+        if (partition == nullptr || std::ranges::count(partition->replicas, deps_.node_id) == 0) {
           errors[i][name][index] = ErrorCode::unknown_topic_or_partition;
         } else if (marker.producer_id < 0 || marker.producer_epoch < 0) {
           errors[i][name][index] = ErrorCode::unknown_server_error;  // as Kafka, which fails on it
