@@ -24,6 +24,8 @@ struct StateLog::Append final : AppendWaiter, Deadline {
   }
 
   void on_deadline() override {
+    // For the requests that join this append later.
+    log.deps_.deadlines.set(log.deps_.reactor.now() + log.options_.commit_timeout, *this);
     for (Release& release : std::exchange(releases, {})) release(ErrorCode::request_timed_out);
   }
 

@@ -47,13 +47,14 @@ void TxnCoordinator::look(Look look, std::move_only_function<void(ErrorCode)> re
   answer_when_committed([release = look(transactions())](ErrorCode error) mutable { release(told_to_clients(error)); });
 }
 
+bool TxnCoordinator::may_be_stale() { return partition().may_be_replaced() && !deps().host.lease().is_held(); }
+
 // A refusal writes no record, so nothing else shows that a successor has newer state. Clients take most for fatal.
 void TxnCoordinator::take_answers(std::vector<Release>& releases) {
-  const bool may_be_stale = partition().may_be_replaced() && !deps().host.lease().is_held();
   for (txn::Answered& answered : transactions().take_answers()) {
     const auto found = waiting_.find(answered.request);
     if (found == waiting_.end()) continue;
-    if (may_be_stale && answered.answer.error != ErrorCode::none) answered.answer.error = ErrorCode::not_coordinator;
+    if (answered.answer.error != ErrorCode::none && may_be_stale()) answered.answer.error = ErrorCode::not_coordinator;
     releases.push_back([answer = answered.answer, told = std::move(found->second)](ErrorCode error) mutable {
       if (error == ErrorCode::none) {
         told(answer);

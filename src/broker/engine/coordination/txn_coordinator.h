@@ -40,6 +40,8 @@ class TxnCoordinator final : public Coordinator {
   void look(Look look, std::move_only_function<void(api::ErrorCode)> refuse);
 
   void configure();
+  // Whether a successor may have newer state.
+  bool may_be_stale();
 
  private:
   txn::TxnMachine& transactions() { return static_cast<txn::TxnMachine&>(*machine()); }

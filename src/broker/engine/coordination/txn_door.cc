@@ -60,10 +60,17 @@ io::Task<JoinAnswer> TxnDoor::join_here(JoinQuery query) {
     co_return joined;
   }
   using Verified = txn::TxnMachine::Verified;
-  const std::string id = query.transactional_id;
-  auto asked = this->query<Verified>(id, [query = std::move(query)](const txn::TxnMachine& machine) {
-    return machine.verify(query.transactional_id, query.producer, query.partitions);
-  });
+  const std::optional<StateHome> home = this->home(query.transactional_id);
+  if (!home.has_value()) co_return JoinAnswer{ErrorCode::not_coordinator, {}};
+  auto verify = [host = deps_.hosts[home->core], partition = home->partition,
+                 query = std::move(query)](const txn::TxnMachine& machine) {
+    Verified result = machine.verify(query.transactional_id, query.producer, query.partitions);
+    const bool is_refused = result.error != ErrorCode::none || !result.missing.empty();
+    // A refusal ends the client's transaction, which may be known to a successor only.
+    if (is_refused && host->find_transactions(partition)->may_be_stale()) result = {ErrorCode::not_coordinator, {}};
+    return result;
+  };
+  auto asked = query_at<Verified, txn::TxnMachine>(view(), home, look, std::move(verify));
   Coordinated<Verified> verified = co_await std::move(asked);
   if (!verified.has_value()) {
     joined.error = verified.error();

@@ -118,6 +118,9 @@ io::Task<std::vector<JoinAnswer>> TxnPeers::send_joins(NodeId node, std::vector<
   using messages::AddPartitionsToTxnResponse;
   std::vector<JoinAnswer> answers(queries.size(), JoinAnswer{ErrorCode::network_exception, {}});
   messages::AddPartitionsToTxnRequest request = request_of(queries);
+  std::map<std::string, txn::Producer> sent;
+  for (const auto& transaction : request.transactions)
+    sent[transaction.transactional_id.str()] = {transaction.producer_id, transaction.producer_epoch};
   auto dialled = co_await dial(node);
   if (!dialled.has_value()) co_return answers;
   const link::CallOptions options;
@@ -128,6 +131,8 @@ io::Task<std::vector<JoinAnswer>> TxnPeers::send_joins(NodeId node, std::vector<
   for (const auto& result : answer->value.results_by_transaction) {
     for (std::size_t i = 0; i < queries.size(); ++i) {
       if (result.transactional_id != wire::Text::borrow(queries[i].transactional_id)) continue;
+      // The result for another epoch must not admit a fenced producer, which is verified when it retries.
+      if (sent.at(queries[i].transactional_id) != queries[i].producer) continue;
       answers[i] = {};
       for (const auto& topic : result.topic_results) {
         for (const auto& partition : topic.results_by_partition) {

@@ -1,5 +1,7 @@
 #include "broker/engine/coordination/txn_writes.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <array>
 #include <utility>
@@ -73,7 +75,11 @@ io::Task<std::vector<AppendOutcome>> TxnWrites::append(TxnWriter who, std::vecto
   std::vector<AppendOutcome> outcomes(parts.size());
   for (std::size_t i = 0; i < begun.size(); ++i) {
     parts[asking[i]].right = begun[i].right;
-    outcomes[asking[i]].error = told_to_producer(begun[i].error, support);
+    AppendOutcome& outcome = outcomes[asking[i]];
+    outcome.error = told_to_producer(begun[i].error, support);
+    if (outcome.error != begun[i].error)
+      outcome.message =
+          fmt::format("The transaction coordinator could not verify the write: {}", api::error_name(begun[i].error));
   }
   std::vector<AppendPart> allowed;
   std::vector<std::size_t> numbers;
@@ -142,6 +148,8 @@ io::Task<JoinAnswer> TxnWrites::join(const TxnWriter& who, txn::Partitions parti
     JoinQuery query{who.transactional_id, who.producer, partitions, joins};
     JoinAnswer joined = co_await deps_.door.join(std::move(query));
     if (joined.error == ErrorCode::producer_fenced) joined.error = ErrorCode::invalid_producer_epoch;
+    // The coordinator does not know another partition of the request yet. Clients do not retry this error.
+    if (joined.error == ErrorCode::operation_not_attempted) joined.error = ErrorCode::unknown_topic_or_partition;
     // Of rights between brokers a client should not hear.
     if (joined.error == ErrorCode::cluster_authorization_failed) joined.error = ErrorCode::invalid_txn_state;
     const bool is_over = !joins || deps_.reactor.now() >= give_up;

@@ -77,9 +77,10 @@ io::Task<ListTransactionsResponse> list_transactions(const ListTransactionsReque
   };
   auto answers = co_await context.doors.transactions->query_all<std::vector<Listed>>(std::move(question));
   for (const auto& listed : answers) {
-    if (!listed.has_value() && listed.error() == ErrorCode::coordinator_load_in_progress) {
+    // Also when a write has timed out: the list would be incomplete, and Java's admin client retries no other error.
+    if (!listed.has_value() && listed.error() != ErrorCode::not_coordinator) {
       response = {};
-      response.error_code = api::wire_code(listed.error());
+      response.error_code = api::wire_code(ErrorCode::coordinator_load_in_progress);
       co_return response;
     }
     if (!listed.has_value()) continue;

@@ -14,9 +14,15 @@ from tests.harness.monitoring import Scrape
 from tests.harness.paths import BINARY
 from tests.harness.servers import free_port
 from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.access_control import errors
 from tests.harness.wire.group_client import Speaker
+<<<<<<< HEAD
 from tests.harness.wire.kafka_wire import Connection, record_batch, string, uvarint
 from tests.harness.wire.txn_client import END_TXN, Producer, find_coordinator
+=======
+from tests.harness.wire.kafka_wire import Connection, string, uvarint
+from tests.harness.wire.txn_client import ADD_PARTITIONS, END_TXN, Producer, find_coordinator
+>>>>>>> a87cdce3 (transactions: let clients retry when a coordinator lags)
 
 # None of Kafka's timeouts expires during a test, so only failure detection can replace a node.
 SETTINGS = {"broker.session.timeout.ms": "3600000", "controller.quorum.fetch.timeout.ms": "3600000", "replica.lag.time.max.ms": "3600000",
@@ -125,6 +131,8 @@ class UnresponsiveNodes(NodeTest):
         producers = [Producer(connect(victim), name, joins=True) for name in ("first", "second")]
         self.assertEqual([producer.begin() for producer in producers], [0, 0])
         former = [producer.speaker for producer in producers]
+        verifier = connect(victim)
+        find_coordinator(verifier, "first")
         self.signal(victim, signal.SIGSTOP)
         others = [member for member in self.quorum.brokers() if member.number != victim]
         successor = until(PATIENCE, "another coordinator", lambda: next((one.number for one in others if leader_on(one, state) == one.number), None))
@@ -134,7 +142,11 @@ class UnresponsiveNodes(NodeTest):
         self.assertEqual([producers[0].end(commits=False), *(producer.add("orders", 0) for producer in producers)], [0, 0, 0])
         for producer, speaker in zip(producers, former):
             speaker.send(END_TXN, 5, {"TransactionalId": producer.identity, "ProducerId": producer.id, "ProducerEpoch": producer.epoch, "Committed": True})
+        verifier.send(ADD_PARTITIONS, 5, {"Transactions": [
+            {"TransactionalId": one.identity, "ProducerId": one.id, "ProducerEpoch": one.epoch, "VerifyOnly": True,
+             "Topics": [{"Name": "orders", "Partitions": [0]}]} for one in producers]})
         self.signal(victim, signal.SIGCONT)
+        self.assertEqual(errors(verifier.receive(ADD_PARTITIONS, 5)), {NOT_COORDINATOR})
         self.assertEqual([speaker.receive(END_TXN, 5)["ErrorCode"] for speaker in former], [NOT_COORDINATOR] * 2)
         self.assertEqual([producer.end(commits=True) for producer in producers], [0, 0])
 
