@@ -100,7 +100,7 @@ void Markers::note_late_ones(const std::vector<MarkerTask>& tasks, const std::ve
       for (const auto& [index, error] : partitions) {
         if (error != ErrorCode::network_exception) continue;
         ++late_markers_;
-        deps_.logger.warn(
+        deps_.logger.info(
             "A marker of producer {} for {}-{} came over an old connection, and may be that of an earlier transaction: "
             "the marker is not written, and the connection is closed ({} of this kind since the start)",
             tasks[i].marker.producer_id, topic, index, late_markers_);

@@ -35,12 +35,13 @@ struct AddPartitions {
   Connection connection;
 };
 
-// EndTxn.
+// EndTxn. The answer NETWORK_EXCEPTION means that nothing has changed, and that the connection must be closed.
 struct EndTransaction {
   Producer producer;
   TransactionEnd end = TransactionEnd::aborted;
   std::int16_t client_version = 0;
   Connection connection;
+  bool client_retries = true;  // after a closed connection
 };
 
 using Request = std::variant<InitProducer, AddPartitions, EndTransaction>;

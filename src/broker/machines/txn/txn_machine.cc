@@ -79,7 +79,7 @@ TxnMachine::Outcome TxnMachine::decide(const std::string& id, const AddPartition
   // First of all: the producer may already be what it will be when the transaction has ended.
   if (is_ending(old.state)) return Wait::end_of_transaction;
   if (old.producer.id != what.producer.id) return Answer{.error = ErrorCode::invalid_producer_id_mapping};
-  if (old.producer.epoch != what.producer.epoch) return Answer{.error = refuse_epoch(*entry, what.producer.epoch)};
+  if (old.producer.epoch != what.producer.epoch) return Answer{.error = ErrorCode::producer_fenced};
   const bool is_open = old.state == State::ongoing;
   if (is_open && contains_all(old.partitions, what.partitions)) {
     entry_of(id)->added_over = what.connection;
@@ -108,15 +108,14 @@ TxnMachine::Outcome TxnMachine::decide(const std::string& id, const EndTransacti
   const Transaction& old = entry->now;
   if (old.producer.id != what.producer.id) return Answer{.error = ErrorCode::invalid_producer_id_mapping};
   const bool commits = what.end == TransactionEnd::committed;
-  if (old.producer.epoch != what.producer.epoch) {
-    const bool is_aborted = !commits && what.producer.epoch == entry->doubted_epoch;
-    return Answer{.error = is_aborted ? ErrorCode::none : refuse_epoch(*entry, what.producer.epoch)};
-  }
+  if (old.producer.epoch != what.producer.epoch) return Answer{.error = ErrorCode::producer_fenced};
   if (is_ending(old.state)) return Wait::end_of_transaction;
   if (old.state == (commits ? State::complete_commit : State::complete_abort)) return Answer{};
   if (old.state != State::ongoing) return refuse_end(id, what, old.state);
-  if (const Meant about = meant(*entry, what); about != Meant::this_transaction && commits)
-    return refuse_late_commit(id, about, now);
+  if (may_be_late(*entry, what)) {
+    log_.info("An EndTxn of {} came over an old connection, which is closed so that the producer sends it again", id);
+    return Answer{.error = ErrorCode::network_exception};
+  }
   Transaction next = old;
   next.state = commits ? State::prepare_commit : State::prepare_abort;
   next.client_version = 0;
@@ -129,31 +128,14 @@ TxnMachine::Outcome TxnMachine::decide(const std::string& id, const EndTransacti
 // next transaction is open (Jepsen, Bufstream 0.1.0). The age of the connection tells which transaction a request
 // means: requests over one connection stay in order, a connection that is newer than the end of the former transaction
 // brings nothing of that transaction, and a client does not go back to an older connection.
-TxnMachine::Meant TxnMachine::meant(const Entry& entry, const EndTransaction& what) const {
+bool TxnMachine::may_be_late(const Entry& entry, const EndTransaction& what) const {
   const bool is_in_order = what.connection == Connection{} || what.connection == entry.added_over;
-  if (is_in_order || HW_PLANTED("late_commit_counts")) return Meant::this_transaction;
-  if (what.connection < entry.added_over) return Meant::former_one;
-  if (entry.ended_over) return what.connection < *entry.ended_over ? Meant::former_one : Meant::this_transaction;
-  return what.connection < loaded_at_ ? Meant::nobody_knows : Meant::this_transaction;
-}
-
-TxnMachine::Outcome TxnMachine::refuse_late_commit(const std::string& id, Meant meant, Now now) {
-  if (meant == Meant::former_one) {
-    ++late_commits_;
-    log_.warn("A commit of {} came after its transaction had ended; the open one is left as it is", id);
-    return Answer{.error = ErrorCode::invalid_txn_state};
-  }
-  // The client may not learn of this abort. In the same epoch it could go on, and commit only the rest of its records.
-  const std::int16_t doubted = entry_of(id)->now.producer.epoch;
-  if (!abort(id, now, is_exhausted(doubted) ? std::int16_t{-1} : doubted)) return Wait::producer_id;
-  entry_of(id)->doubted_epoch = doubted;
-  ++late_commits_;
-  log_.warn("A commit of {} may be that of an earlier transaction: the open one is aborted", id);
-  return Answer{.error = ErrorCode::unknown_producer_id};  // on which old clients abort and go on
-}
-
-ErrorCode TxnMachine::refuse_epoch(const Entry& entry, std::int16_t epoch) {
-  return epoch == entry.doubted_epoch ? ErrorCode::unknown_producer_id : ErrorCode::producer_fenced;
+  const bool is_first_of_epoch = entry.ended_over == Connection{};
+  if (is_in_order || is_first_of_epoch || HW_PLANTED("late_commit_counts")) return false;
+  if (what.connection < entry.added_over) return true;
+  if (entry.ended_over) return what.connection < *entry.ended_over;
+  // Any move of the coordinator leads here, so a client that would fail on a closed connection is trusted.
+  return what.client_retries && what.connection < loaded_at_;
 }
 
 TxnMachine::Outcome TxnMachine::refuse_end(const std::string& id, const EndTransaction& what, State state) const {
@@ -204,9 +186,9 @@ TxnMachine::Outcome TxnMachine::end_and_bump(const std::string& id, const EndTra
 
 // --- The end of a transaction ---------------------------------------------------------------------------------------
 
-// Aborts a transaction without its client, and ends the client's epoch. A producer that still has `last_epoch` may ask
-// for the next epoch. Returns false when a new producer id is needed first.
-bool TxnMachine::abort(const std::string& id, Now now, std::int16_t last_epoch) {
+// Aborts a transaction without its client, and ends the client's epoch.
+// Returns false when a new producer id is needed first.
+bool TxnMachine::abort(const std::string& id, Now now) {
   const Transaction& old = entry_of(id)->now;
   Transaction next = old;
   next.state = State::prepare_abort;
@@ -218,7 +200,7 @@ bool TxnMachine::abort(const std::string& id, Now now, std::int16_t last_epoch) 
     next.next_producer_id = *fresh;
   }
   if (old.producer.epoch != INT16_MAX) ++next.producer.epoch;
-  if (bumps_epochs(version_)) last_epoch = old.producer.epoch;
+  const std::int16_t last_epoch = bumps_epochs(version_) ? old.producer.epoch : std::int16_t{-1};
   begin_end(id, std::move(next), last_epoch, now);
   return true;
 }
@@ -293,9 +275,7 @@ void TxnMachine::write(const std::string& id, Transaction next, std::int16_t las
   put(id, std::move(next));
   Entry& entry = *entry_of(id);
   entry.last_epoch = last_epoch;
-  if (!is_new_epoch) return;
-  entry.ended_over = Connection{};
-  entry.doubted_epoch.reset();
+  if (is_new_epoch) entry.ended_over = Connection{};
 }
 
 std::optional<ProducerId> TxnMachine::take_producer_id() {

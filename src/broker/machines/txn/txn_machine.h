@@ -65,8 +65,6 @@ class TxnMachine final : public coordination::Machine {
 
   void configure(TxnSettings settings) { settings_ = settings; }
   std::size_t size() const { return entries_.size(); }
-  // Commits that came after their transaction had ended, or may have.
-  std::uint64_t late_commits() const { return late_commits_; }
 
  private:
   struct Entry {
@@ -79,9 +77,6 @@ class TxnMachine final : public coordination::Machine {
     // coordinator knows), and partitions were added to this one.
     std::optional<Connection> ended_over;
     Connection added_over;
-    // The epoch that ended because a commit may have belonged to an earlier transaction, so that the open one was
-    // aborted. The client may not know that yet: in this epoch it can only abort, and then begin again in the next one.
-    std::optional<std::int16_t> doubted_epoch;
   };
   struct Asked {
     RequestId request = 0;
@@ -97,11 +92,8 @@ class TxnMachine final : public coordination::Machine {
   Outcome decide(const std::string& id, const AddPartitions& what, Now now);
   Outcome decide(const std::string& id, const EndTransaction& what, Now now);
   Outcome end_and_bump(const std::string& id, const EndTransaction& what, Now now);
-  // What an old client's EndTxn is about, whose epoch does not tell one transaction from the next.
-  enum class Meant : std::uint8_t { this_transaction, former_one, nobody_knows };
-  Meant meant(const Entry& entry, const EndTransaction& what) const;
-  Outcome refuse_late_commit(const std::string& id, Meant meant, Now now);
-  static ErrorCode refuse_epoch(const Entry& entry, std::int16_t epoch);
+  // Whether an EndTxn may belong to an earlier transaction of the same epoch (decision 0009).
+  bool may_be_late(const Entry& entry, const EndTransaction& what) const;
   Outcome refuse_end(const std::string& id, const EndTransaction& what, State state) const;
 
   Entry* entry_of(std::string_view id);
@@ -110,7 +102,7 @@ class TxnMachine final : public coordination::Machine {
   void limit_time(const std::string& id, Entry& entry, Instant until);
   void forget(const std::string& id);
   void write(const std::string& id, Transaction next, std::int16_t last_epoch);
-  bool abort(const std::string& id, Now now, std::int16_t last_epoch = -1);
+  bool abort(const std::string& id, Now now);
   void begin_end(const std::string& id, Transaction next, std::int16_t last_epoch, Now now);
   void finish(const std::string& id, Now now);
   void give_up_waiting(Now now);
@@ -121,7 +113,6 @@ class TxnMachine final : public coordination::Machine {
   Logger log_;
   std::int16_t version_ = 0;  // the cluster's transaction.version
   Instant loaded_at_;
-  std::uint64_t late_commits_ = 0;
   std::map<std::string, Entry, std::less<>> entries_;
   std::set<std::pair<Instant, std::string>> open_until_;  // of ongoing ones with a timeout
   std::vector<StateRecord> records_;

@@ -130,7 +130,7 @@ TEST_CASE("with rising epochs an end that comes again is told from one that was 
   }
 }
 
-TEST_CASE("an old client's commit that comes late does not commit its next transaction") {
+TEST_CASE("an old client's EndTxn that comes late does not end its next transaction") {
   const auto commit_over = [](Connection connection) {
     return EndTransaction{first, TransactionEnd::committed, 0, connection};
   };
@@ -146,16 +146,17 @@ TEST_CASE("an old client's commit that comes late does not commit its next trans
   node.write_markers();
   node.send(add_over(newer));
   CHECK(node.answer().error == ErrorCode::none);
-  node.send(commit_over(older));
-  CHECK(node.answer().error == ErrorCode::invalid_txn_state);
-  CHECK(node.state().state == State::ongoing);
-  CHECK(node.machine.late_commits() == 1);
+  for (const TransactionEnd end : {TransactionEnd::committed, TransactionEnd::aborted}) {
+    node.send(EndTransaction{first, end, 0, older});
+    CHECK(node.answer().error == ErrorCode::network_exception);
+    CHECK(node.state().state == State::ongoing);
+  }
   node.send(commit_over(newer));
   CHECK(node.answer().error == ErrorCode::none);
   CHECK(node.state().state == State::prepare_commit);
 }
 
-TEST_CASE("when nobody can tell which transaction an old client commits, the open one and its epoch end") {
+TEST_CASE("a new coordinator has a commit over an old connection repeated, and aborts nothing") {
   for (const std::int16_t version : all_versions) {
     CAPTURE(version);
     Node node(version);
@@ -164,30 +165,24 @@ TEST_CASE("when nobody can tell which transaction an old client commits, the ope
     node.send(AddPartitions{first, {{"a", {0}}}, 0});
     const auto other = Node::loaded(node.log(), version);
     other->send(EndTransaction{first, TransactionEnd::committed, 0, Connection{1}});
-    CHECK(other->answer().error == ErrorCode::unknown_producer_id);
-    CHECK(other->state().state == State::prepare_abort);
-    CHECK(other->write_markers() == 1);
-    // The commit may have been a late one, so the client may still add to the aborted transaction.
-    other->send(AddPartitions{first, {{"b", {0}}}, 0});
-    CHECK(other->answer().error == ErrorCode::unknown_producer_id);
-    other->send(EndTransaction{first, TransactionEnd::committed, 0});
-    CHECK(other->answer().error == ErrorCode::unknown_producer_id);
-    CHECK(other->state().state == State::complete_abort);
-    // On this error clients abort, and go on in the next epoch.
-    other->send(EndTransaction{first, TransactionEnd::aborted, 0});
+    CHECK(other->answer().error == ErrorCode::network_exception);
+    CHECK(other->state().state == State::ongoing);
+    other->send(EndTransaction{first, TransactionEnd::committed, 0, other->now.instant + Duration::from_ms(1)});
     CHECK(other->answer().error == ErrorCode::none);
-    const Answer next = other->init(first);
-    CHECK(next.error == ErrorCode::none);
-    CHECK(next.producer == Producer{1000, 1});
-    CHECK(other->add(next.producer).error == ErrorCode::none);
-    // Another producer that takes over the transactional id fences the old epoch.
-    CHECK(other->write_markers() == 0);
-    other->send(InitProducer{test::minute_ms, {}});
-    CHECK(other->write_markers() == 1);
-    CHECK(other->answer().error == ErrorCode::none);
-    other->send(AddPartitions{first, {{"b", {0}}}, 0});
-    CHECK(other->answer().error == ErrorCode::producer_fenced);
+    CHECK(other->state().state == State::prepare_commit);
   }
+}
+
+// As when Flink commits a checkpoint's transaction with another producer.
+TEST_CASE("the first transaction of an epoch can be committed over any connection") {
+  Node node(1);
+  node.start();
+  node.init();
+  node.send(AddPartitions{first, {{"a", {0}}}, 0, node.now.instant + Duration::from_ms(1)});
+  CHECK(node.answer().error == ErrorCode::none);
+  node.send(EndTransaction{first, TransactionEnd::committed, 0, Connection{1}});
+  CHECK(node.answer().error == ErrorCode::none);
+  CHECK(node.state().state == State::prepare_commit);
 }
 
 TEST_CASE("a new coordinator refuses a commit over a connection older than the one that added partitions") {
@@ -199,7 +194,7 @@ TEST_CASE("a new coordinator refuses a commit over a connection older than the o
   other->send(AddPartitions{first, {{"a", {0}}}, 0, after});
   CHECK(other->answer().error == ErrorCode::none);
   other->send(EndTransaction{first, TransactionEnd::committed, 0, before});
-  CHECK(other->answer().error == ErrorCode::invalid_txn_state);
+  CHECK(other->answer().error == ErrorCode::network_exception);
   CHECK(other->state().state == State::ongoing);
   other->send(EndTransaction{first, TransactionEnd::committed, 0, after});
   CHECK(other->answer().error == ErrorCode::none);

@@ -22,9 +22,12 @@ io::Task<messages::EndTxnResponse> end_txn(const messages::EndTxnRequest& reques
     end.end = request.committed ? coordination::TransactionEnd::committed : coordination::TransactionEnd::aborted;
     end.client_version = api::end_txn_raises_epoch(context.version()) ? 2 : 0;
     end.connection = context.peer.since;
+    // KafkaJS never repeats an EndTxn. It has the old versions only, and does not name its software.
+    end.client_retries = api::txn_request_knows_fenced(context.version()) || !context.peer.software_name.empty();
     auto asked = context.doors.transactions->ask(id, end);
     const engine::Coordinated<txn::Answer> answer = co_await std::move(asked);
     error = answer.has_value() ? answer->error : answer.error();
+    if (error == ErrorCode::network_exception) context.answer = AnswerKind::hang_up;
     if (answer.has_value() && error == ErrorCode::none) {
       response.producer_id = answer->producer.id;
       response.producer_epoch = answer->producer.epoch;
