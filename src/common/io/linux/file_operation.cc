@@ -148,6 +148,7 @@ void SyncOperation::count_as_alone() {
 
 void SyncOperation::finish() {
   if (is_counted_) --volume()->alone;
+  if (volume() != nullptr && volume()->has_failed) outcome_ = std::unexpected(IoError::media);
   promise_.complete(outcome_);
 }
 

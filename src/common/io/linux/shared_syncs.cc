@@ -64,10 +64,10 @@ class SharedSyncs::WholeSync final : public Job {
     if (outcome_ == Outcome::failed) volume_->has_failed = true;
     volume_->only_alone_until = pause_until_;
     for (std::unique_ptr<SyncOperation>& operation : operations_) {
-      if (outcome_ == Outcome::synced) {
-        operation->finish();
-      } else {
+      if (outcome_ == Outcome::not_done) {
         owner_.start_alone(std::move(operation));
+      } else {
+        operation->finish();
       }
     }
   }

@@ -38,7 +38,7 @@ struct Bench {
   ReadyQueue ready;
   Background closer{inbox, "hw-files", 1000};
   // Without a descriptor syncfs fails, as it does after a write-back that failed.
-  std::shared_ptr<Volume> volume = std::make_shared<Volume>(Descriptor(), Volume::FlushesItself::yes);
+  std::shared_ptr<Volume> volume = std::make_shared<Volume>(Descriptor());
   SharedSyncs syncs{inbox, [this](std::unique_ptr<FileOperation> operation) {
                       ++alone;
                       operation->run();
@@ -48,17 +48,18 @@ struct Bench {
 
 }  // namespace
 
-TEST_CASE("after a failed sync of the whole file system each file tells for itself, for ever") {
+TEST_CASE("after a failed sync of the whole file system every sync there fails, although its own call succeeds") {
   Bench bench;
   std::vector<Future<IoStatus>> futures;
   for (int i = 0; i < 10; ++i) bench.syncs.add(bench.sync(futures));
+  bench.syncs.begin();
+  bench.syncs.add(bench.sync(futures));  // waits behind the one that fails
   bench.turn_until_ready(futures);
-  CHECK(bench.syncs.together() == 1);
-  CHECK(bench.alone == 10);
   for (int i = 0; i < 10; ++i) bench.syncs.add(bench.sync(futures));
   bench.turn_until_ready(futures);
   CHECK(bench.syncs.together() == 1);
-  CHECK(bench.alone == 20);
+  for (Future<IoStatus>& future : futures)
+    CHECK_FALSE(std::move(future).operator co_await().await_resume().has_value());
   bench.syncs.stop();
   bench.closer.stop();
   bench.inbox.discard();
@@ -87,7 +88,7 @@ TEST_CASE("a sync of the whole file system flushes the disk's cache through a fi
   // It refuses a flush, which shows that it was asked for one.
   const auto device = paths::open("/dev/null", OpenMode::read);
   REQUIRE((own && directory && device));
-  const Volume volume(std::move(*own), Volume::FlushesItself::no);
+  const Volume volume(std::move(*own));
   CHECK(volume.sync(std::array{directory->get()}));
   CHECK_FALSE(volume.sync(std::array{directory->get(), device->get()}));
 }

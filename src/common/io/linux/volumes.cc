@@ -38,24 +38,24 @@ std::shared_ptr<Volume> make_volume(int file, const std::string& path) {
   const std::string directory = path.substr(0, path.find_last_of('/') + 1);
   Descriptor fd(::open(directory.empty() ? "." : directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (!fd.valid()) return nullptr;
-  return std::make_shared<Volume>(std::move(fd), is_ext4 ? Volume::FlushesItself::yes : Volume::FlushesItself::no);
+  return std::make_shared<Volume>(std::move(fd));
 }
 
 }  // namespace
 
-Volume::Volume(Descriptor directory, FlushesItself flushes) : directory_(std::move(directory)), flushes_(flushes) {}
+Volume::Volume(Descriptor directory) : directory_(std::move(directory)) {}
 
 Volume::~Volume() = default;
 
 IoStatus Volume::sync(std::span<const int> files) const {
   if (::syncfs(directory_.get()) != 0) return std::unexpected(write_error_of(errno));
-  if (flushes_ == FlushesItself::yes) return {};
+  // That is not enough. On Linux 6.1, syncfs succeeds after ext4 has stopped for an error, while fdatasync fails.
   // XFS flushes the disk's own cache only when its journal had something to write, or for a file that is no directory.
   const auto file = std::ranges::find_if(files, [](int fd) {
     struct stat facts{};
     return ::fstat(fd, &facts) != 0 || !S_ISDIR(facts.st_mode);
   });
-  if (file != files.end() && ::fdatasync(*file) != 0) return std::unexpected(write_error_of(errno));
+  if (::fdatasync(file != files.end() ? *file : directory_.get()) != 0) return std::unexpected(write_error_of(errno));
   return {};
 }
 

@@ -22,26 +22,24 @@ class SyncOperation;
 
 class Volume {
  public:
-  enum class FlushesItself : bool { no, yes };
-  Volume(Descriptor directory, FlushesItself flushes);
+  explicit Volume(Descriptor directory);
   ~Volume();
 
   // Everything that was written to the file system so far is on the disk afterwards. `files` are the files and
   // directories that wait for it. The kernel tells of each write-back that failed since this volume was made, but only
-  // once: after a failure nothing but a sync of each file tells which ones are affected.
+  // once: after a failed commit, ext4 lets the sync of a lost file succeed.
   IoStatus sync(std::span<const int> files) const;
 
   // The rest belongs to SharedSyncs and is touched on the loop only.
   std::vector<std::unique_ptr<SyncOperation>> waiting;
   std::size_t alone = 0;    // syncs of one file each that are under way
   bool is_syncing = false;  // as a whole
-  bool has_failed = false;  // from then on each file is synced for itself
+  bool has_failed = false;  // from then on every sync fails (rule W11)
   Instant only_alone_until;
   bool is_listed = false;  // among those with something waiting
 
  private:
   Descriptor directory_;
-  FlushesItself flushes_;
 };
 
 // Beyond it syncs go file by file.
