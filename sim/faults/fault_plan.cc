@@ -66,6 +66,8 @@ void FaultPlan::strike(Rule& rule) {
     case FaultKind::stop:
       for (NodeHost* each : struck(number, what, draws)) each->stop(lasts);
       return;
+    case FaultKind::restart:
+      return restart(node, lasts);
     case FaultKind::power:
       for (NodeHost* each : struck(number, what, draws)) each->power_cut(lasts);
       return;
@@ -123,6 +125,15 @@ void FaultPlan::strike(Rule& rule) {
         store->begin(what.kind, node.name(), lasts, static_cast<std::uint64_t>(what.amount.draw(draws)));
       return;
   }
+}
+
+void FaultPlan::restart(NodeHost& node, Duration lasts) {
+  // A node that has been told to stop still serves for a while.
+  const bool is_last_one_back = restarted_ == nullptr || restarted_->starts() > starts_before_restart_;
+  if (!is_last_one_back || missing_replica(targets_.nodes).has_value()) return strikes_.pop_back();
+  restarted_ = &node;
+  starts_before_restart_ = node.starts();
+  node.stop(lasts);
 }
 
 void FaultPlan::expect_failover(std::size_t number, Duration lasts) {

@@ -57,6 +57,7 @@ class FaultPlan {
   void cut(NodeHost& node, const FaultRule& rule, Random& draws);
   void cut_nodes(std::size_t number, const FaultRule& rule, Random& draws);
   void delay(const FaultRule& rule, Duration lasts, Random& draws);
+  void restart(NodeHost& node, Duration lasts);
   void expect_failover(std::size_t number, Duration lasts);
   void jump(io::sim::Machine& machine, std::int64_t ms, Duration lasts);
   // Two machines do not reach each other, in one direction or both.
@@ -79,6 +80,8 @@ class FaultPlan {
   Duration usual_delay_;
   Instant end_;
   Instant next_sickness_;
+  const NodeHost* restarted_ = nullptr;
+  std::uint64_t starts_before_restart_ = 0;
   bool healed_ = false;
   std::optional<std::set<std::uint64_t>> only_;
   std::vector<std::string> strikes_;

@@ -57,7 +57,7 @@ void ReplicaDamage::when(Condition is_ready, Step next) {
 }
 
 std::optional<std::string> ReplicaDamage::strike(const FaultRule& rule, Random draws) {
-  if (victim_ != nullptr || missing_replica().has_value()) return std::nullopt;
+  if (victim_ != nullptr || missing_replica(nodes_).has_value()) return std::nullopt;
   rule_ = rule;
   draws_ = draws;
   if (!(rule.kind == FaultKind::metadata_damage ? choose_metadata_log() : choose_partition())) return std::nullopt;
@@ -173,7 +173,7 @@ void ReplicaDamage::note_harm(const std::string& what) {
 
 void ReplicaDamage::await_repair() {
   const auto is_whole = [this] {
-    last_flaw_ = missing_replica().or_else([this] { return flaw(); }).value_or("");
+    last_flaw_ = missing_replica(nodes_).or_else([this] { return flaw(); }).value_or("");
     return last_flaw_.empty();
   };
   when(is_whole, [this, is_whole] {
@@ -188,8 +188,8 @@ void ReplicaDamage::await_repair() {
   });
 }
 
-std::optional<std::string> ReplicaDamage::missing_replica() const {
-  for (const NodeHost* node : nodes_) {
+std::optional<std::string> missing_replica(const std::vector<NodeHost*>& nodes) {
+  for (const NodeHost* node : nodes) {
     if (!node->serving()) return node->name() + " does not serve";
     const metadata::ImageHandle image = image_on(*node);
     for (const auto& [id, topic] : image->topics_by_id()) {

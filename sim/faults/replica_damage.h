@@ -40,7 +40,6 @@ class ReplicaDamage {
   void await_replay();
   void note_harm(const std::string& what);
   void await_repair();
-  std::optional<std::string> missing_replica() const;
   std::optional<std::string> flaw();
 
   io::sim::World* world_;
@@ -62,5 +61,9 @@ class ReplicaDamage {
   std::string harm_;
   std::string last_flaw_;
 };
+
+// Names a node that does not serve, or a partition that one of them sees without a leader or with a replica out of
+// sync.
+std::optional<std::string> missing_replica(const std::vector<NodeHost*>& nodes);
 
 }  // namespace highwater::sim

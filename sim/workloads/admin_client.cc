@@ -92,6 +92,18 @@ void AdminClient::check(const std::optional<std::string>& wrong, Checker checker
   workload_->history->violation(checker, fmt::format("at {:.6f}: {}", seconds, *wrong));
 }
 
+bool AdminClient::succeeded(std::string_view call, api::ErrorCode error) {
+  if (error == api::ErrorCode::none) return true;
+  check(fmt::format("{} failed with {}", call, api::error_name(error)), Checker::no_errors);
+  return false;
+}
+
+bool AdminClient::succeeded(std::string_view call, const client::ClientResult<void>& result) {
+  if (result) return true;
+  const api::ErrorCode code = result.error().code;
+  return succeeded(call, code == api::ErrorCode::none ? api::ErrorCode::network_exception : code);
+}
+
 void AdminClient::after(client::Certainty certainty) {
   if (certainty == client::Certainty::unknown) cluster_.disconnect();
 }

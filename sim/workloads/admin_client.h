@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "checkers/rising.h"
 #include "client/cluster/cluster.h"
@@ -45,6 +46,8 @@ class AdminClient {
   io::TaskGroup& tasks() { return tasks_; }
   Instant now() const;
   bool writing() const { return workload_->writing; }
+  // Whether the scenario has planned operations only. Clients then neither stall nor crash in a transaction.
+  bool expects_no_errors() const { return workload_->scenario->checks(Checker::no_errors); }
   // The run no longer waits for this client.
   void finished();
 
@@ -58,6 +61,9 @@ class AdminClient {
 
   // Nothing is no violation.
   void check(const std::optional<std::string>& wrong, Checker checker = Checker::metadata);
+  // Whether `call` succeeded. If not, that violates `no_errors`.
+  bool succeeded(std::string_view call, api::ErrorCode error);
+  bool succeeded(std::string_view call, const client::ClientResult<void>& result);
   // After a doubtful answer the connection is given up, as clients do: a late answer shall not be taken for another.
   void after(client::Certainty certainty);
 

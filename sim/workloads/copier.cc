@@ -50,7 +50,9 @@ class Copier : public io::sim::Program {
 
  private:
   Copying& copying() { return client_.workload().copying; }
-  bool one_in(std::uint64_t count) { return client_.writing() && client_.random().below(count) == 0; }
+  bool one_in(std::uint64_t count) {
+    return client_.writing() && !client_.expects_no_errors() && client_.random().below(count) == 0;
+  }
 
   io::Task<void> run() {
     while (!copying().verified) {
@@ -85,14 +87,19 @@ class Copier : public io::sim::Program {
                             .patience = Duration::from_seconds(6)};
     client::Producer producer(client_.cluster(), options);
     const auto initialized = co_await producer.take_over();
-    if (!initialized) co_return;
+    if (!client_.succeeded("a copier's start", initialized)) co_return;
     client::Consumer consumer(client_.cluster(), draw_options());
     consumer.subscribe({.topics = client::topics_of(written_partitions(client_.workload()))});
     for (bool alive = true; alive && !copying().verified;) {
       CopyBatch batch;
       const client::ConsumerEvent event =
           co_await consumer.poll(batch, client_.reactor().now() + Duration::from_ms(300));
-      if (event.kind == client::ConsumerEvent::Kind::error) break;
+      if (event.kind == client::ConsumerEvent::Kind::lost)
+        client_.check("a copier lost its partitions", Checker::no_errors);
+      if (event.kind == client::ConsumerEvent::Kind::error) {
+        client_.check(event.error.text, Checker::no_errors);
+        break;
+      }
       if (!batch.messages.empty()) alive = co_await copy(batch, consumer, producer);
       co_await client_.pause(10, 150);
     }
@@ -106,10 +113,10 @@ class Copier : public io::sim::Program {
     if (!producer.begin_transaction()) co_return false;
     for (client::Message& message : batch.messages) (void)producer.send(message);
     const auto sent = co_await producer.send_offsets(copiers_group, consumer.identity(), batch.offsets);
-    if (!sent || one_in(25)) co_return false;
+    if (!client_.succeeded("sending a copier's offsets", sent) || one_in(25)) co_return false;
     const auto committed = co_await producer.end_transaction(client::Transactions::End::commit);
     if (committed) client_.workload().history->count_acknowledged();
-    co_return committed.has_value();
+    co_return client_.succeeded("a copier's commit", committed);
   }
 
   std::uint64_t number_;

@@ -14,6 +14,7 @@
 #include "client/admin/replicas.h"
 #include "client/consumer/fetcher.h"
 #include "common/io/sim/object_store.h"
+#include "common/protocol/api/internal_topics.h"
 #include "faults/store_faults.h"
 #include "workloads/admin_client.h"
 #include "workloads/reading.h"
@@ -54,6 +55,7 @@ class Reassigner : public io::sim::Program {
     const Workload& workload = client_.workload();
     std::vector<Place> places = workload.places;
     places.insert(places.end(), workload.transacted.begin(), workload.transacted.end());
+    if (client_.expects_no_errors()) co_await add_coordinator_partitions(places);
     const Place place = places[client_.random().below(places.size())];
     client::admin::Replicas replicas;
     for (const auto& [broker, address] : client_.cluster().brokers()) {
@@ -64,6 +66,15 @@ class Reassigner : public io::sim::Program {
     replicas.resize(static_cast<std::size_t>(workload.replication));
     const client::admin::ReplicaTargets targets{{{place.topic, place.partition}, replicas}};
     co_await client::admin::alter_reassignments(client_.admin(), targets);
+  }
+
+  io::Task<void> add_coordinator_partitions(std::vector<Place>& places) {
+    const auto metadata = co_await client::admin::fetch_metadata(client_.admin(), std::nullopt);
+    if (!metadata) co_return;
+    for (const auto& [name, topic] : metadata->topics) {
+      if (!topic || !api::is_internal_topic(name)) continue;
+      for (const auto& partition : topic->partitions) places.push_back({name, partition.index});
+    }
   }
 
   static constexpr auto preferred = client::admin::ElectionType::preferred;

@@ -111,7 +111,7 @@ class Transactor : public io::sim::Program {
     joins_ = client_.random().below(2) == 0;
     Life former = life_;
     const ErrorCode begun = co_await begin();
-    if (begun != ErrorCode::none) co_return;
+    if (!client_.succeeded("InitProducerId", begun)) co_return;
     if (former.id != no_producer_id && client_.random().below(3) == 0) co_await speak_as(std::move(former));
     for (std::uint64_t left = 1 + client_.random().below(8); left > 0 && client_.writing(); --left) {
       const bool goes_on = co_await transaction();
@@ -124,16 +124,17 @@ class Transactor : public io::sim::Program {
   io::Task<void> live_with_library() {
     client::ProducerOptions options;
     options.delivery_timeout = patience();
-    options.transactions = {.id = identity(),
-                            .timeout_ms = static_cast<std::int32_t>(client_.random().between(2'000, 8'000)),
-                            .patience = patience()};
+    options.transactions = {.id = identity(), .timeout_ms = draw_timeout_ms(), .patience = patience()};
     client::Producer producer(client_.cluster(), options);
     const auto taken = co_await producer.take_over();
-    bool goes_on = taken.has_value();
+    bool goes_on = client_.succeeded("a producer's start", taken);
     for (std::uint64_t left = 1 + client_.random().below(8); left > 0 && goes_on && client_.writing(); --left) {
       goes_on = co_await transaction_of(producer);
       co_await client_.pause(0, 60);
     }
+  }
+  std::int32_t draw_timeout_ms() {
+    return client_.expects_no_errors() ? 60'000 : static_cast<std::int32_t>(client_.random().between(2'000, 8'000));
   }
   Duration patience() { return Duration::from_seconds(client_.writing() ? 6 : 60); }
 
@@ -155,22 +156,25 @@ class Transactor : public io::sim::Program {
       auto sent = producer.send(message);
       const client::DeliveryReport report = co_await std::move(sent);
       all_written = report.certainty == client::Certainty::written;
+      if (!all_written)
+        client_.check(fmt::format("a transactional send failed with {}", api::error_name(report.code)),
+                      Checker::no_errors);
       if (all_written) atomic().acknowledged(value);
     }
     const std::uint64_t end = client_.random().below(10);
-    if (end == 0) co_return false;  // left open
+    if (end == 0 && !client_.expects_no_errors()) co_return false;  // left open
     if (end == 1) co_await client_.pause(500, 9'000);
     if (all_written && end < 8) {
       atomic().asks_to_commit(number);
       const auto committed = co_await producer.end_transaction(End::commit);
-      if (committed.has_value()) {
+      if (client_.succeeded("a commit", committed)) {
         atomic().committed(number);
         client_.workload().history->count_acknowledged();
         co_return true;
       }
     }
     const auto aborted = co_await producer.end_transaction(End::abort);
-    co_return aborted.has_value();
+    co_return client_.succeeded("an abort", aborted);
   }
 
   // --- Requests -----------------------------------------------------------------------------------------------------
@@ -220,7 +224,7 @@ class Transactor : public io::sim::Program {
   io::Task<ErrorCode> begin() {
     life_ = {};
     held_up_.reset();
-    const auto timeout_ms = static_cast<std::int32_t>(client_.random().between(2'000, 8'000));
+    const auto timeout_ms = draw_timeout_ms();
     const auto attempt = [this, timeout_ms] { return begin_once(timeout_ms); };
     const ErrorCode error = co_await insist(attempt);
     co_return error;
@@ -286,8 +290,8 @@ class Transactor : public io::sim::Program {
     data.records = wire::Records(Slice::copy_of(batch));
     const std::int16_t highest = joins_ ? produce_by_name : old_produce;
     auto answer = co_await ask<messages::ProduceResponse>(leader->node, std::move(request), highest);
-    if (!answer.has_value()) co_return ErrorCode::network_exception;
-    const ErrorCode error = api::error_from_wire(answer->value.responses.at(0).partition_responses.at(0).error_code);
+    ErrorCode error = ErrorCode::network_exception;
+    if (answer) error = api::error_from_wire(answer->value.responses.at(0).partition_responses.at(0).error_code);
     if (passes(error)) cluster.forget_topic(place.topic);
     co_return error;
   }
@@ -374,19 +378,19 @@ class Transactor : public io::sim::Program {
       const Place place = some_place();
       const std::string value = atomic().writes(number, place);
       const ErrorCode error = co_await write(life_, place, value);
-      all_written = error == ErrorCode::none;
+      all_written = client_.succeeded("a transactional Produce", error);
       if (all_written) atomic().acknowledged(value);
       if (auto former = std::exchange(held_up_, std::nullopt)) co_await commit_again(std::move(*former));
     }
     const std::uint64_t end = client_.random().below(10);
-    if (end == 0) co_return false;  // left open: the next life or its timeout ends it
+    if (end == 0 && !client_.expects_no_errors()) co_return false;  // left to the next life or its timeout
     if (end == 1) co_await client_.pause(500, 9'000);
     const bool commits = all_written && end < 8;
     if (commits) atomic().asks_to_commit(number);
     if (commits && client_.random().below(3) == 0) hold_up();
     const auto attempt = [this, commits] { return end_once(&life_, commits); };
     const ErrorCode error = co_await insist(attempt);
-    if (error != ErrorCode::none) co_return false;
+    if (!client_.succeeded("EndTxn", error)) co_return false;
     if (commits) atomic().committed(number);
     client_.workload().history->count_acknowledged();
     if (commits || !all_written || joins_ || client_.random().below(2) == 0) co_return all_written;

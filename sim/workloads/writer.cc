@@ -1,3 +1,5 @@
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <map>
 
@@ -117,6 +119,9 @@ class Writer : public io::sim::Program {
     const client::DeliveryReport report = co_await std::move(future);
     --waiting_;
     workload_->history->reported(id, report);
+    if (options_.idempotence == client::Idempotence::on && report.certainty != client::Certainty::written)
+      workload_->history->violation(Checker::no_errors,
+                                    fmt::format("an idempotent write failed with {}", api::error_name(report.code)));
   }
 
   io::sim::SimReactor* reactor_;

@@ -23,11 +23,12 @@ constexpr std::array<std::string_view, fault_kind_count> fault_names = {
     "cut_listener",  "power_in_replay", "journal_damage",
     "store_error",   "slow_store",      "hung_store",
     "store_damage",  "store_loss",      "own_store",
-    "second_writer", "late_metadata",   "foreign_claim"};
+    "second_writer", "late_metadata",   "foreign_claim",
+    "restart"};
 constexpr std::array<std::string_view, checker_count> checker_names = {
     "acked",  "dense",       "order",   "duplicates", "refused",   "metadata",     "answered",
     "files",  "groups",      "epochs",  "replicas",   "survivors", "transactions", "failover",
-    "steady", "leader_acks", "resumes", "sound",      "remote",    "synced"};
+    "steady", "leader_acks", "resumes", "sound",      "remote",    "synced",       "no_errors"};
 
 std::vector<std::string_view> words_of(std::string_view line) {
   std::vector<std::string_view> words;

@@ -60,8 +60,9 @@ enum class FaultKind : std::uint8_t {
   second_writer,    // every folder has a complete segment that the cluster never recorded
   late_metadata,    // writes to __remote_log_metadata arrive after their sender has given up
   foreign_claim,    // the store has a claim that the cluster never recorded
+  restart,          // a step of a rolling restart: a clean stop, but only while all replicas are in sync
 };
-inline constexpr std::size_t fault_kind_count = 36;
+inline constexpr std::size_t fault_kind_count = 37;
 
 struct FaultRule {
   FaultKind kind = FaultKind::kill;
@@ -92,8 +93,9 @@ enum class Checker : std::uint8_t {
   sound,         // no replica becomes suspect
   remote,        // the store holds exactly the readable segments, and brokers keep little
   synced,        // in-sync replicas have synced everything below the high watermark
+  no_errors,     // in planned operations, no client gets a final error and no transaction is aborted for it
 };
-inline constexpr std::size_t checker_count = 20;
+inline constexpr std::size_t checker_count = 21;
 
 struct Scenario {
   std::string name;
