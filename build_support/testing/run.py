@@ -52,6 +52,7 @@ def component_programs(component: str) -> Path:
 def run_plan(plan: Sequence[Stage], jobs: Sequence[Job], half_load: bool) -> Report:
     tests = [test for stage in plan for test in stage.tests]
     builds = [build_job(number, stage) for number, stage in enumerate(plan, 1) if stage.targets]
+    half_load |= os.environ.get("HIGHWATER_HALF_LOAD") == "1"
     queue = Queue(builds, jobs, int(os.environ.get("JOBS") or len(os.sched_getaffinity(0))), half_load)
     report = Report(queue, {test.name: test.component for test in tests})
     is_one_component = "highwater" in plan[0].targets and not any(SERVICES in stage.targets for stage in plan)
