@@ -21,9 +21,14 @@ bool may_see_assignments(const ShareGroupDescribeResponse::DescribedGroup& group
 
 io::Task<ShareGroupDescribeResponse> share_group_describe(const messages::ShareGroupDescribeRequest& request,
                                                           RequestContext& context) {
-  return describe_each_group<ShareGroupDescribeResponse>(
-      request, context,
-      {serves_share_groups(context), &group::GroupMachine::describe_share_group, may_see_assignments});
+  const GroupDescription<ShareGroupDescribeResponse> how{
+      serves_share_groups(context), &group::GroupMachine::describe_share_group, may_see_assignments};
+  auto response = co_await describe_each_group(request, context, how);
+  // Kafka adds the text for this type of group only.
+  for (auto& group : response.groups)
+    if (group.error_code == api::wire_code(api::ErrorCode::not_coordinator))
+      explain(group, api::ErrorCode::not_coordinator);
+  co_return response;
 }
 
 }  // namespace highwater::server
