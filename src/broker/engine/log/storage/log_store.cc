@@ -6,6 +6,7 @@
 
 #include "broker/engine/log/storage/file_names.h"
 #include "broker/engine/log/storage/open_log.h"
+#include "broker/engine/log/storage/replace_latest.h"
 #include "broker/engine/log/storage/tiered_log.h"
 #include "broker/engine/log/storage/time_index_note.h"
 #include "broker/machines/log/producer_snapshot.h"
@@ -195,8 +196,8 @@ io::Task<Result<void, StoreError>> LogStore::write_epochs() {
 io::Task<io::IoStatus> LogStore::save_epochs() {
   if (!epochs_dirty_) co_return io::IoStatus{};
   epochs_dirty_ = false;
-  io::NewFile file = epochs_file();
-  auto replaced = co_await shared_.files.replace_file(std::move(file.path), std::move(file.content));
+  const auto make = [this] { return epochs_file(); };
+  auto replaced = co_await replace_latest(shared_.files, directory_, make);
   if (replaced.has_value()) {
     epochs_on_disk_ = true;
   } else {

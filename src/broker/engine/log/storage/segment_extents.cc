@@ -7,6 +7,7 @@
 #include "broker/engine/log/storage/file_names.h"
 #include "broker/engine/log/storage/log_loader.h"
 #include "broker/engine/log/storage/log_store.h"
+#include "broker/engine/log/storage/replace_latest.h"
 #include "common/foundation/crypto/crc32c.h"
 #include "common/protocol/records/big_endian.h"
 
@@ -123,12 +124,17 @@ io::Task<io::IoStatus> SegmentExtents::save() {
   const bool says_nothing = store_.segments_.size() == 1 && store_.settings_.cleanup_compact;
   if (!is_loaded_ || !is_kept_ || says_nothing) co_return io::IoStatus{};
   Slice content = encode();
-  const auto checksum = load_be<std::uint32_t>(content.data() + checksum_at);
+  auto checksum = load_be<std::uint32_t>(content.data() + checksum_at);
   if (saved_checksum_ == checksum) co_return io::IoStatus{};
-  saved_checksum_.reset();
-  const std::uint64_t number = ++saves_;
-  const auto saved =
-      co_await store_.shared_.files.replace_file(join_path(store_.directory_, extents_name), std::move(content));
+  std::uint64_t number = 0;
+  const auto make = [&] {
+    if (number != 0) content = encode();
+    checksum = load_be<std::uint32_t>(content.data() + checksum_at);
+    saved_checksum_.reset();
+    number = ++saves_;
+    return io::NewFile{join_path(store_.directory_, extents_name), content};
+  };
+  const auto saved = co_await replace_latest(store_.shared_.files, store_.directory_, make);
   if (saved.has_value() && number == saves_) saved_checksum_ = checksum;
   co_return saved;
 }
