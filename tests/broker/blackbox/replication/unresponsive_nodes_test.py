@@ -16,13 +16,8 @@ from tests.harness.servers import free_port
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.access_control import errors
 from tests.harness.wire.group_client import Speaker
-<<<<<<< HEAD
 from tests.harness.wire.kafka_wire import Connection, record_batch, string, uvarint
-from tests.harness.wire.txn_client import END_TXN, Producer, find_coordinator
-=======
-from tests.harness.wire.kafka_wire import Connection, string, uvarint
 from tests.harness.wire.txn_client import ADD_PARTITIONS, END_TXN, Producer, find_coordinator
->>>>>>> a87cdce3 (transactions: let clients retry when a coordinator lags)
 
 # None of Kafka's timeouts expires during a test, so only failure detection can replace a node.
 SETTINGS = {"broker.session.timeout.ms": "3600000", "controller.quorum.fetch.timeout.ms": "3600000", "replica.lag.time.max.ms": "3600000",
