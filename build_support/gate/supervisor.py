@@ -75,8 +75,6 @@ def supervise(command: Sequence[str], output: int, runner: int, *, folder: str =
         defaults = {signal.SIGPIPE, signal.SIGXFSZ}
         signal.pthread_sigmask(signal.SIG_BLOCK, events)
         os.setpgid(0, 0)
-        os.dup2(output, 1)
-        os.dup2(output, 2)
         os.chdir(folder)
         if background:
             group, defaults = 0, set(signal.Signals) - {signal.SIGKILL, signal.SIGSTOP}
@@ -84,7 +82,8 @@ def supervise(command: Sequence[str], output: int, runner: int, *, folder: str =
         prctl(PR_SET_CHILD_SUBREAPER, 1)
         prctl(PR_SET_PDEATHSIG, signal.SIGTERM)
         if os.getppid() == runner:
-            child = os.posix_spawnp(command[0], list(command), os.environ, setpgroup=group, setsigmask=(), setsigdef=defaults)
+            child = os.posix_spawnp(command[0], list(command), os.environ, setpgroup=group, setsigmask=(), setsigdef=defaults,
+                                    file_actions=[(os.POSIX_SPAWN_DUP2, output, 1), (os.POSIX_SPAWN_DUP2, output, 2)])
             while child not in (ended := reap()) and signal.sigwait(events) == signal.SIGCHLD:
                 pass
             if background and child not in ended:
