@@ -25,9 +25,9 @@ FORWARDED = {"AddRaftVoter", "AlterClientQuotas", "AlterConfigs", "AlterPartitio
              "CreateDelegationToken", "CreatePartitions", "CreateTopics", "DeleteAcls", "DeleteTopics", "DescribeQuorum", "ElectLeaders",
              "ExpireDelegationToken", "IncrementalAlterConfigs", "ListPartitionReassignments", "RemoveRaftVoter", "RenewDelegationToken",
              "UnregisterBroker", "UnregisterController", "UpdateFeatures"}
-# On a controller's listener, these take part in elections, or need an authorizer or a login.
+# On a controller's listener, these take part in elections, or need an authorizer or a login. Apache cannot encode its refusal of FetchSnapshot.
 NOT_COMPARED = {"BeginQuorumEpoch", "EndQuorumEpoch", "Vote", "CreateAcls", "DeleteAcls", "CreateDelegationToken", "ExpireDelegationToken",
-                "RenewDelegationToken"}
+                "RenewDelegationToken", "FetchSnapshot"}
 
 Requests = dict[str, Value]  # by the API's name, which may be followed by a comma and the variant
 
@@ -188,7 +188,6 @@ def controller_requests(topic: Topic, cluster_id: str, forwarded: bytes) -> Requ
         "ElectLeaders": {"TopicPartitions": topic.indexes()},
         "Envelope": {"RequestData": forwarded, "RequestPrincipal": b"\0\0\5User\2u\0\0", "ClientHostAddress": bytes([127, 0, 0, 1])},
         "Fetch": fetch(log, 0) | {"Topics": log.having(CurrentLeaderEpoch=0, LastFetchedEpoch=0)},
-        "FetchSnapshot": {"Topics": log.having()},
         "UpdateFeatures": {"FeatureUpdates": [{"Feature": "group.version", "MaxVersionLevel": 1}]},
     }
     about_node = ("AddRaftVoter", "AllocateProducerIds", "AssignReplicasToDirs", "BrokerHeartbeat", "BrokerRegistration", "ControllerRegistration",

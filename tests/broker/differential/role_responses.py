@@ -1,6 +1,7 @@
 """Normalizes, stores and compares the responses of role_scenario.py."""
 
 import json
+import re
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
@@ -13,6 +14,21 @@ from tests.harness.wire.messages import default_of
 
 GOLDEN = ROOT / "golden/cluster/former_roles.txt"
 VOLATILE = {"TotalBytes", "UsableBytes", "LastTimestamp"}
+# Lines of compare() that are deliberate.
+EXPECTED = [
+    # Apache names the member that waited, and the offset at which the failed write began. Neither is valid afterwards.
+    r"former-.* JoinGroup, waiting .* MemberId: .*, got absent",
+    r"former-.* Produce, waiting .*\.(BaseOffset: .*, got -1|LogStartOffset: expected 0, got absent)",
+    # We name the new leader at once. Apache lets the fetch time out, and calls the partition of an acknowledgement unknown.
+    r"former-.* ShareFetch, waiting .* Responses: expected absent, got .*'ErrorCode': 6, 'CurrentLeader': {'LeaderId': 2,.*",
+    r"former-.* (ShareAcknowledge|ShareFetch, acknowledging).*ErrorCode: expected 3, got 6",
+    r"former-.* (ShareAcknowledge|ShareFetch, waiting).*(NodeEndpoints|CurrentLeader): expected absent, got .*'(NodeId|LeaderId)': 2\b.*",
+    # Only our active controller serves these. Clients look for it after NOT_CONTROLLER.
+    r"former-controller . (DescribeQuorum|ListPartitionReassignments) .* (ErrorCode: expected absent, got 41|Topics: .*, got absent)",
+    # Both name the leader and its epoch, which is what the sender acts on.
+    r"former-controller . (Fetch|UpdateRaftVoter) .*(ErrorCode: expected 74, got 6|LogStartOffset: expected 0, got absent|16 . NodeEndpoints: .*)",
+    r"former-controller .*ErrorMessage: expected (text, got absent|absent, got text)",
+]
 Responses = dict[tuple[str, str, int], Value]  # by situation, request and version
 
 
@@ -59,3 +75,7 @@ def load(path: Path = GOLDEN) -> Responses:
 def compare(expected: Responses, actual: Responses) -> list[str]:
     return by_versions([(key, f"{path}: expected {left}, got {right}") for key in expected.keys() | actual.keys()
                         for path, left, right in differences(expected.get(key), actual.get(key))])
+
+
+def unexplained(apache: Responses, ours: Responses) -> list[str]:
+    return [line for line in compare(apache, ours) if not any(re.fullmatch(pattern, line) for pattern in EXPECTED)]

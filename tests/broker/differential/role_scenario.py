@@ -182,7 +182,7 @@ class Scenario:
             yield self.send("Fetch, waiting", version, self.connect(), requests.fetch(empty, 0) | {"MaxWaitMs": LONG_MS})
         group = self.join_share_group(empty)["GroupId"]
         for version in self.versions["ShareFetch"]:
-            # Apache does not always end this wait early.
+            # Apache does not end this wait early.
             wait_ms = 15_000 if self.cluster.apache else LONG_MS
             yield self.send("ShareFetch, waiting", version, self.connect(), requests.share_fetch(empty, group, f"member-{version}") | {"MaxWaitMs": wait_ms})
 
@@ -289,11 +289,11 @@ class Scenario:
         connection = self.connect(active.controller_port)
         succeed(connection, key_of("RemoveRaftVoter"), 0, {"ClusterId": self.cluster.cluster_id, "VoterId": active.number,
                                                            "VoterDirectoryId": urlsafe_b64decode(active.directory_id() + "==")})
-        forwarded = APIS["ListPartitionReassignments"].frame(0, {"Topics": None})[4:]
+        forwarded = APIS["UnregisterBroker"].frame(0, {"BrokerId": 9})[4:]
         asked = requests.controller_requests(topic, str(self.cluster.cluster_id), forwarded)
 
         def leader() -> Value:
-            return dict(connection.call(key_of("FetchSnapshot"), 0, asked["FetchSnapshot"])["Topics"][0]["Partitions"][0]["CurrentLeader"])
+            return dict(connection.call(key_of("Fetch"), 15, asked["Fetch"])["Responses"][0]["Partitions"][0]["CurrentLeader"])
 
         until(PATIENCE, "another active controller", lambda: leader().get("LeaderId") == successor.number)
         self.wait_until_applied()
