@@ -10,6 +10,7 @@ from collections.abc import Sequence
 from difflib import get_close_matches
 from pathlib import Path
 
+from build_support import quick_edit
 from build_support.testing.costs import Cost, default_cost, read_costs, write_costs
 from build_support.testing.report import Report
 from build_support.testing.scheduler import Job, Queue, run_queue
@@ -93,8 +94,17 @@ def main() -> int:
     tests = read_tests(BUILD)
     if not (selected := select(tests, options.name) if options.name else tests):
         return refuse(options.name, tests)
-    plan = stages(selected)
-    report = run_plan(plan, test_jobs(plan), half_load=options.record_costs)
+    try:
+        # The recorded costs are those of the optimized code.
+        program = None if options.record_costs else quick_edit.build(BUILD, [test.name for test in selected])
+    except subprocess.CalledProcessError:
+        return 1
+    plan = [Stage([], selected)] if program else stages(selected)
+    jobs = test_jobs(plan)
+    if program:
+        for job in jobs:
+            job.command[0] = str(program)
+    report = run_plan(plan, jobs, half_load=options.record_costs)
     if options.record_costs:
         write_costs(tests, read_costs() | {result.job.name: Cost(result.seconds, result.cpu_seconds) for result in report.results if result.passed})
     return report.print_summary(time.monotonic() - started)
