@@ -15,38 +15,39 @@ from tests.harness.faults.power_cut import is_available
 from tests.harness.node import Node
 from tests.harness.paths import BINARY
 from tests.harness.waiting import PATIENCE, until
-from tests.harness.wire.kafka_wire import Connection, produce_when_led, record_batch, string
+from tests.harness.wire.kafka_wire import Connection, record_batch, string
 
 MIB = 1 << 20
 BATCH = record_batch([b"v" * 50_000])
 
 
 class MemoryPressure(NodeTest):
-    def read_slowly(self, tail_bytes):
-        """Twelve consumers ask for 8 MB each, with 16 MiB for responses. None reads until all responses have begun. Returns their sizes."""
-        node = Node(self.folder, BINARY, {"highwater.cores": 1, "highwater.tail.bytes": tail_bytes, "log.durability": "page-cache"})
+    def read_slowly(self, partitions):
+        """Twelve consumers ask for 5 MB each, with 16 MiB for responses. None reads until all responses have begun. Returns their sizes."""
+        node = Node(self.folder, BINARY, {"highwater.cores": 1, "highwater.tail.bytes": MIB, "socket.send.buffer.bytes": 65536,
+                                          "log.durability": "page-cache"})
         self.addCleanup(node.kill)
         node.format()
         node.command = [*in_full_cgroup(Path(self.folder, "cgroups"), 128 * MIB), *node.command]
         client = self.enterContext(node.start().connect())
-        self.assertEqual(client.create_topic("replay", 1), 0)
-        produce_when_led(client, "replay", 0, [b"first"])
-        for _ in range(160):
-            self.assertEqual(client.produce_batch("replay", 0, BATCH)[0], 0)
+        self.assertEqual(client.create_topic("replay", partitions), 0)
+        for number in range(100):
+            until(PATIENCE, "a write", lambda number=number: client.produce_batch("replay", number % partitions, BATCH)[0] == 0)
+        wanted = struct.pack(">i", partitions) + b"".join(struct.pack(">iqi", index, 0, 50 * MIB) for index in range(partitions))
         consumers = [self.enterContext(Connection(node.port)) for _ in range(12)]
         for consumer in consumers:
-            consumer.send(1, 4, struct.pack(">iiiibi", -1, 0, 1, 50 * MIB, 0, 1) + string("replay") + struct.pack(">iiqi", 1, 0, 0, 50 * MIB))
+            consumer.send(1, 4, struct.pack(">iiiibi", -1, 0, 1, 50 * MIB, 0, 1) + string("replay") + wanted)
             consumer.socket.recv(1, socket.MSG_PEEK)
         self.assertNotIn("too much memory", node.process.output)
         return [len(consumer.receive().data) for consumer in consumers]
 
     @unittest.skipUnless(is_available(), "needs root and loop devices")
     def test_responses_from_files_take_no_memory(self):
-        self.assertGreater(min(self.read_slowly(tail_bytes=MIB)), 3 * MIB)
+        self.assertGreater(min(self.read_slowly(partitions=1)), 3 * MIB)
 
     @unittest.skipUnless(is_available(), "needs root and loop devices")
     def test_responses_from_memory_get_shorter(self):
-        sizes = self.read_slowly(tail_bytes=64 * MIB)
+        sizes = self.read_slowly(partitions=100)  # reads below 64 KiB are copied
         self.assertGreater(min(sizes), len(BATCH))
         self.assertLess(sizes[-1], sizes[0] / 2)
 
