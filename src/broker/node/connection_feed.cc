@@ -129,7 +129,7 @@ ConnectionFeed::ConnectionFeed(engine::Cores& cores, const configs::BrokerSettin
                     quota_window(settings, "quota.window")},
                    quota::unlimited},
       descriptors_(descriptors) {
-  brokers_.owner.on_waiting = [this](Instant now) { warn_at_limit(now); };
+  brokers_.owner.set_wait_listener(*this);
 }
 
 void ConnectionFeed::follow(engine::MetadataPublisher& publisher) {
@@ -156,7 +156,7 @@ std::int32_t ConnectionFeed::descriptors_for_connections() const {
   return descriptors_.shared - static_cast<std::int32_t>(for_logs);
 }
 
-void ConnectionFeed::warn_at_limit(Instant now) {
+void ConnectionFeed::on_connection_waits(Instant now) {
   if (now < next_warning_ || std::cmp_less(brokers_.owner.quotas().connections(), brokers_.limit)) return;
   next_warning_ = now + limit_warning_interval;
   log_.warn("New connections wait, because the limit of {} is reached. Look for a client that leaks them, or raise {}",

@@ -28,7 +28,7 @@ quota::ConnectionLimits connection_limits(const configs::ConfigMap& values, cons
 // Adds the quotas of addresses (connection_creation_rate of entity type `ip`).
 void add_address_rates(const metadata::MetadataImage& image, quota::ConnectionLimits& limits, KnownHosts& hosts);
 
-class ConnectionFeed final : public engine::MetadataListener {
+class ConnectionFeed final : public engine::MetadataListener, private server::ConnectionOwner::WaitListener {
  public:
   // They bound the connections of brokers whatever the settings say.
   struct Descriptors {
@@ -57,7 +57,7 @@ class ConnectionFeed final : public engine::MetadataListener {
   };
   void take(const metadata::MetadataImage& image);
   std::int32_t descriptors_for_connections() const;
-  void warn_at_limit(Instant now);
+  void on_connection_waits(Instant now) override;
 
   const configs::BrokerSettings& settings_;
   Logger log_;

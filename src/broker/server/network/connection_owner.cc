@@ -23,7 +23,7 @@ io::Future<Admission> ConnectionOwner::arrive(engine::CoreIndex core, std::uint3
         asked_.emplace(ticket, std::move(reply));
         quotas_.on_arrival({ticket, core, listener, std::move(address)}, now());
         settle();
-        if (on_waiting && asked_.contains(ticket)) on_waiting(now());
+        if (wait_listener_ != nullptr && asked_.contains(ticket)) wait_listener_->on_connection_waits(now());
       });
 }
 

@@ -5,7 +5,6 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <string>
 #include <vector>
@@ -37,12 +36,20 @@ class RoomMaker {
 
 class ConnectionOwner {
  public:
+  class WaitListener {
+   public:
+    virtual void on_connection_waits(Instant now) = 0;
+
+   protected:
+    ~WaitListener() = default;
+  };
+
   // `listeners` by number. Made on core 0; outlives every Server and every message of theirs.
   ConnectionOwner(engine::Cores& cores, std::vector<quota::Protection> listeners, quota::Window window = {});
 
   // Core 0 only.
   void set_limits(quota::ConnectionLimits limits);
-  std::function<void(Instant)> on_waiting;  // a new connection has to wait
+  void set_wait_listener(WaitListener& listener) { wait_listener_ = &listener; }
   const quota::ConnectionQuotas& quotas() const { return quotas_; }
 
   // Any core, `core` being the calling one.
@@ -69,6 +76,7 @@ class ConnectionOwner {
   quota::ConnectionQuotas quotas_;
   std::vector<RoomMaker*> makers_;  // by core, each touched on its own core
   std::map<std::uint64_t, engine::Reply<Admission>> asked_;
+  WaitListener* wait_listener_ = nullptr;
   std::uint64_t next_ticket_ = 0;
   Instant waking_ = Instant::never();
   io::TaskGroup wakes_;  // last: its frames go first
