@@ -115,7 +115,7 @@ def headers(source):
         yield Finding("header-contract", source.path, 1, "starts without a comment: say what it is, who owns it, units, limits, errors")
     if "#pragma once" not in source.text:
         yield Finding("header-contract", source.path, 1, "lacks #pragma once")
-    if source.path.startswith("include/"):  # other people's programs read these
+    if source.path.startswith(("include/", "build_support/precompiled/")):  # public, or compiled only once
         return
     for number, included in source.system_includes():
         if (source.path, included) == ("src/common/io/linux/wait.h", "chrono"):  # it converts the public API's durations
