@@ -285,6 +285,18 @@ TEST_CASE("a silent broker keeps only the partitions that it leads with acks=1 w
   }
 }
 
+TEST_CASE("a silent leader stays for min.insync.replicas only while no other replica could join") {
+  Cluster world;
+  world.create("t", 1, 3);
+  world.configure("t", "min.insync.replicas", "2");
+  const auto replicas = world.partition("t").replicas;
+  const BrokerEpoch epoch = world.image->find_broker(replicas[0])->epoch;
+  world.beat(replicas[2], World::Wish::stay_fenced);
+  CHECK(world.controller.demote_silent(replicas[0], epoch, {}).has_value());
+  world.beat(replicas[2], World::Wish::serve);
+  CHECK_FALSE(world.controller.demote_silent(replicas[0], epoch, {}).has_value());
+}
+
 TEST_CASE("silence alone causes no unclean election") {
   Cluster world;
   world.create("t", 1, 2);
