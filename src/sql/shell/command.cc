@@ -118,7 +118,7 @@ int run_shell(ScriptRunner& runner, std::atomic<bool>& interrupted) {
   }
 }
 
-int run_command(std::vector<std::string> words) {
+int run_shell_command(std::vector<std::string> words) {
   const std::vector<tools::ArgumentRule> rules = services::with_endpoint_rules(
       {
           {"--execute", "-e", Takes::text, Need::at_most_one_of, "Run these statements and exit."},
@@ -166,7 +166,7 @@ namespace highwater::services {
 int sql_command(std::span<const std::string> words) {
   if (!words.empty() && words[0] == "test") return sql::test_command(words.subspan(1));
   if (!words.empty() && (words[0] == "owners" || words[0] == "hand-over")) return sql::owner_command(words);
-  return sql::run_command({words.begin(), words.end()});
+  return sql::run_shell_command({words.begin(), words.end()});
 }
 
 }  // namespace highwater::services
