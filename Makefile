@@ -12,7 +12,7 @@ export CCACHE_BASEDIR := $(CURDIR)
 export CCACHE_NOHASHDIR := 1
 export CTEST_OUTPUT_ON_FAILURE := 1
 
-.PHONY: help setup-build setup setup-lint setup-sanitizers build run demo test test-full test-delays test-parsers test-links lint lint-workflows dev asan tsan tidy python sim fuzz differential golden reference bench bench-table hostile damage-matrix soak interop interop-smoke install uninstall deb dist image image-test package-build kubernetes-test portability-test package-test clean
+.PHONY: help setup-build setup setup-lint setup-sanitizers build run demo test test-full test-delays test-parsers test-links lint lint-workflows dev asan tsan tidy python sim fuzz differential golden reference bench bench-table hostile damage-matrix maintenance soak interop interop-smoke install uninstall deb dist image image-test package-build kubernetes-test portability-test package-test clean
 
 help:
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' Makefile
@@ -122,6 +122,10 @@ hostile: setup ## bad input at 50,000/s for SECONDS=600, and what others feel of
 damage-matrix: setup ## each kind of damage to each kind of file, on three nodes
 	@build_support/build.sh release highwater
 	@python3 -B -m tests.broker.interop.damage_matrix build/release/bin/highwater
+
+maintenance: setup ## what applications notice of restarts, upgrades and moves, beside Apache Kafka; OPTIONS=--help
+	@build_support/build.sh release highwater maintenance_applications
+	@exec python3 -B -m tests.broker.maintenance $(OPTIONS)
 
 soak: setup ## three nodes and all services under one pipeline and seeded faults, for MINUTES=60 with SEED=1; report and plots in build/soak
 	@build_support/build.sh release highwater highwater-services

@@ -112,6 +112,12 @@ INSTALLERS = {
     "duckdb": lambda folder: pip(folder, f"duckdb=={DUCKDB}"),
     "confluent-kafka": lambda folder: pip(folder, "confluent-kafka==2.16.2"),
     "flink": flink,
+    "flink-1.20": lambda folder: maven(folder, *(f"org.apache.flink:flink-{name}:1.20.1" for name in ("clients", "streaming-java", "connector-base")),
+                                       "org.apache.flink:flink-connector-kafka:3.4.0-1.20", "org.slf4j:slf4j-reload4j:1.7.36"),
+    "kafka-2.8": lambda folder: maven(folder, "org.apache.kafka:kafka-clients:2.8.2", "org.slf4j:slf4j-reload4j:1.7.36"),
+    "kafka-3.9": lambda folder: maven(folder, "org.apache.kafka:kafka-streams:3.9.2", "org.slf4j:slf4j-reload4j:1.7.36"),
+    "kafka-4.4": lambda folder: maven(folder, "org.apache.kafka:kafka-clients:4.4.0", "org.slf4j:slf4j-reload4j:1.7.36"),
+    "kafkajs": lambda folder: npm(folder, "kafkajs@2.2.4"),
     "django": lambda folder: pip(folder, "django==5.2.*", "psycopg[binary]==3.2.*", "pymysql==1.1.*"),
     "flyway": flyway,
     "avro": lambda folder: pip(folder, "avro==1.12.0"),
@@ -139,5 +145,6 @@ def make_importable(name: str, first: bool = False) -> str:
 
 
 if __name__ == "__main__":
-    for package in sys.argv[1:] or [name for name in INSTALLERS if name not in ("azurite", "fake-gcs-server", "keycloak", "duckdb", "flink")]:  # not for connectors
+    not_for_connectors = ("azurite", "fake-gcs-server", "keycloak", "duckdb", "flink", "flink-1.20", "kafka-2.8", "kafka-3.9", "kafka-4.4", "kafkajs")
+    for package in sys.argv[1:] or [name for name in INSTALLERS if name not in not_for_connectors]:
         installed(package)

@@ -1,0 +1,45 @@
+"""The short form of `make maintenance`, and the arithmetic of its table."""
+
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+from tests.broker.maintenance.applications import DEBIAN_PYTHON, in_all_roles
+from tests.broker.maintenance.cells import Cell, History, cells_of
+from tests.broker.maintenance.report import Result, findings, table
+from tests.broker.maintenance.run import Plan, run
+
+
+class RoutineMaintenance(unittest.TestCase):
+    def test_applications_notice_no_restart_election_or_drain(self):
+        applications = in_all_roles("highwater")
+        if subprocess.run(["env", DEBIAN_PYTHON, "-c", "import confluent_kafka"], capture_output=True).returncode == 0:
+            applications += in_all_roles("librdkafka-debian")
+        else:
+            print("NOT RUN: librdkafka (Debian: python3-confluent-kafka)")
+        # After the second election, coordinators are back on brokers to which the clients have old connections.
+        operations = ("certificates", "election", "election", "election", "restart", "drain")
+        with tempfile.TemporaryDirectory() as folder:
+            result = run("highwater", Plan(applications, operations, rate=10), Path(folder, "run"))
+        self.assertEqual(findings(result, []), [], table(result, []))
+
+
+class Table(unittest.TestCase):
+    def test_a_loss_belongs_to_the_operation_in_which_the_reader_went_past_it(self):
+        history = History({0: [2], 6: [12, 21]}, errors=[(11, "aborted")], rebalances=[20])
+        self.assertEqual(cells_of(history, [0, 10, 20], {0: 1, 3: 8, 6: 9, 9: 15}, None),
+                         [Cell(pause=1), Cell(["aborted"], lost=1, pause=3), Cell(lost=1, repeated=1, rebalances=1)])
+
+    def test_a_writer_is_judged_by_its_topic_and_not_by_its_reports(self):
+        cells = cells_of(History({0: [1], 1: [1]}), [0], {0: 1, 1: 1, 2: 1}, {1: 3, 2: 1, 3: 2})
+        self.assertEqual(cells, [Cell(lost=1, repeated=3)])
+
+    def test_only_the_same_symptom_of_the_same_application_on_apache_is_excused(self):
+        apache = Result(["restart"], {"a": [Cell(["broker 1 left"], repeated=1)], "b": [Cell(["aborted"], lost=1)]})
+        ours = Result(["drain"], {"a": [Cell(["broker 2 left", "aborted"], lost=1, repeated=2)]})
+        self.assertEqual(findings(ours, [apache]), ["a in drain: aborted", "a in drain: lost records"])
+
+
+if __name__ == "__main__":
+    unittest.main()
