@@ -100,7 +100,8 @@ class Workload:
         return 0 < len(self.payloads) == len(self.submitted)
 
     def pace(self) -> None:
-        while not self.ending.wait(1 / self.rate) and not self.is_exhausted():
+        begun = time.monotonic()
+        while not self.ending.wait(begun + len(self.submitted) / self.rate - time.monotonic()) and not self.is_exhausted():
             self.submit()
 
     def has_progressed(self, name: str, first_key: int, since: float) -> bool:
@@ -121,7 +122,7 @@ class Workload:
         def look() -> bool:
             time.sleep(0.1)  # the servers need the CPU
             if self.is_exhausted():
-                raise RuntimeError("the input ended before the operations did")
+                raise RuntimeError("the input ended before the operations did; lower --rate")
             waiting.difference_update([name for name in waiting if self.has_progressed(name, first_key, since)])
             return not any(waiting.intersection(host.library.applications) for host in self.hosts if host.process.poll() is None)
 

@@ -18,7 +18,7 @@ class RoutineMaintenance(unittest.TestCase):
             applications += in_all_roles("librdkafka-debian")
         else:
             print("NOT RUN: librdkafka (Debian: python3-confluent-kafka)")
-        # After the second election, coordinators are back on brokers to which the clients have old connections.
+        # Three elections take each coordinator to every broker and back.
         operations = ("certificates", "election", "election", "election", "restart", "drain")
         with tempfile.TemporaryDirectory() as folder:
             result = run("highwater", Plan(applications, operations, rate=10), Path(folder, "run"))
