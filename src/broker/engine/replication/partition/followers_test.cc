@@ -196,6 +196,27 @@ TEST_CASE("a throttled follower that is not in sync gets no more than its rate")
   rig.run(hold_back);
 }
 
+io::Task<void> catch_up_under_throttle(TestNode& node) {
+  co_await node.start(1, 0);
+  follow(node, 0, {test_node_id});
+  quota::ReplicationThrottle& throttle = node.host().leader_throttle();
+  throttle.set_topic(test_partition().topic_id, {.all = true, .some = {}});
+  throttle.set_rate(1);
+  // The second fetch asks for what was the end at the first, but the high watermark has moved on.
+  for (Offset offset = 0; offset < 2; ++offset) {
+    auto appended = co_await node.append(one_record("a"));
+    CHECK(appended.error == ErrorCode::none);
+    const std::vector<ReadPart> parts = from({offset});
+    auto fetched = co_await node.router().read(parts, as_follower(node, Duration()));
+    CHECK(values_in(fetched.front()) == std::vector<std::string>{"a"});
+  }
+}
+
+TEST_CASE("a follower that has caught up is not throttled, because writes wait for it") {
+  Rig rig;
+  rig.run(catch_up_under_throttle);
+}
+
 io::Task<void> read_elsewhere(TestNode& node) {
   co_await node.start(1, 0);
   node.host().set_brokers({{test_node_id, {1, true, "a"}}, {follower, {1, true, "b"}}});

@@ -17,6 +17,9 @@ namespace highwater::engine {
 
 namespace {
 
+// The default of replica.lag.time.max.ms. A follower that is not throttled needs far less to join the ISR.
+constexpr Duration joining_time_max = Duration::from_seconds(30);
+
 std::size_t readable_in(const std::vector<ReadOutcome>& outcomes) {
   std::size_t sum = 0;
   for (const ReadOutcome& outcome : outcomes) sum += outcome.readable;
@@ -198,8 +201,14 @@ void ReadProcessor::note_fetches(const Call& call) {
 
 // A throttled follower gets no records for the partition and fetches again.
 bool ReadProcessor::is_throttled(const Partition& partition, const ReadOptions& options) {
-  return options.replica >= 0 && leader_throttle_.covers(partition.identity().id) &&
-         !partition.leader()->in_sync().has(options.replica) && leader_throttle_.is_exceeded(reactor_.now());
+  if (options.replica < 0 || !leader_throttle_.covers(partition.identity().id)) return false;
+  const replica::Leader& leader = *partition.leader();
+  if (leader.in_sync().may_have(options.replica)) return false;
+  // The high watermark also waits for a follower that has just caught up, so throttling it would stall the writes.
+  const replica::Follower* const follower = leader.find_follower(options.replica);
+  if (follower != nullptr && follower->is_caught_up(partition.store().end(), reactor_.now(), joining_time_max))
+    return false;
+  return leader_throttle_.is_exceeded(reactor_.now());
 }
 
 void ReadProcessor::note_response(const Call& call, std::vector<ReadOutcome>& outcomes) {
