@@ -24,6 +24,5 @@ def until(seconds, what, attempt):
         waited = time.monotonic() - begun
         if waited > seconds:
             raise AssertionError(f"{what} did not come true within {seconds} s")
-        # A dozen tests wait at once, and an attempt also costs the server. So the pause grows with the wait, further for costly attempts.
-        longest = min(0.05 + 10 * (cpu_seconds_used() - used), 0.3)
-        time.sleep(max(0.005, min(waited / 10, longest)))
+        # In a long wait, costly attempts must leave the CPU to the servers.
+        time.sleep(max(0.005, min(4 * (cpu_seconds_used() - used), waited / 10, 0.2)))
