@@ -57,7 +57,7 @@ class OnAWorker(unittest.TestCase):
         self.worker.put(path_of("orders", "stop"))
         wait_for_states(self.worker, "orders", "STOPPED")
         stored = eventually("the offset", lambda: [one for one in self.worker.get(path_of("orders", "offsets")).json()["offsets"]
-                                                   if one["offset"]["offset"] == 4])[0]
+                                                   if one["partition"]["topic"] != "heartbeats" and one["offset"]["offset"] == 4])[0]
         self.assertEqual(stored["partition"], {"cluster": "A", "partition": 0, "topic": "orders"})
 
         def change(offset):
