@@ -31,10 +31,12 @@ def start_cluster(stack: ExitStack, folder: str, binary: str, sizes: Mapping[int
     return stack.enter_context(cluster)
 
 
-def usable_bytes(node: Node) -> int:
-    """The most that DescribeLogDirs reports for one of its directories."""
+def usable_bytes(node: Node, topic: str | None = None) -> int:
+    """The most that DescribeLogDirs reports for one of its directories, or for one that has a log of `topic`."""
     with closing(Speaker(node.port)) as speaker:
-        return int(max(one["UsableBytes"] for one in speaker.call(DESCRIBE_LOG_DIRS, 4, {"Topics": []})["Results"]))
+        directories = speaker.call(DESCRIBE_LOG_DIRS, 4, {"Topics": None})["Results"]
+    holding = [one for one in directories if any(log["Name"] == topic for log in one["Topics"])]
+    return int(max(one["UsableBytes"] for one in holding or directories))
 
 
 def free_bytes(path: str) -> int:
@@ -83,7 +85,7 @@ def fill(nodes: Mapping[int, Node], topic: str, partitions: int, batches: Sequen
                 break
             acknowledged.append((index, offset, batch))
         leaders = {placement.leader for placement in placements_on(next(iter(nodes.values())), topic)}
-        return bool(leaders) and all(leader in nodes and usable_bytes(nodes[leader]) == 0 for leader in leaders)
+        return bool(leaders) and all(leader in nodes and usable_bytes(nodes[leader], topic) == 0 for leader in leaders)
 
     until(PATIENCE, "full disks", is_full)
     return acknowledged
