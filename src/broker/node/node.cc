@@ -186,6 +186,7 @@ struct Node::Body {
   engine::RemoteStorageDeps remote_storage;
   std::optional<recovery::ClockRecord> clock;
   bool listening = false;
+  bool binds_late = false;
   bool loaded = false;
   bool registered = false;
   bool given_up = false;  // the start
@@ -263,6 +264,7 @@ struct Node::Body {
   void publish_probe_results(const replica::ProbeResults& results);
   bool is_full();
   Result<void> serve_controllers();
+  io::Task<Result<void>> prepare_listeners();
   io::Task<Result<void>> listen();
   io::Task<Result<void>> start_broker();
   io::Task<void> load_partitions(std::vector<engine::FoundLog> found);
@@ -499,8 +501,10 @@ void Node::Body::note_bound(const std::vector<server::Server::Bound>& bound) {
 }
 
 // Ports are bound before the broker registers, because registration tells them; nobody is served before the end.
-io::Task<Result<void>> Node::Body::listen() {
-  std::vector<configs::Endpoint> endpoints = endpoints_of(settings, server::ListenerKind::broker);
+// A broker that returns to a cluster binds its ports after registration and recovery, which can take seconds. Until
+// then its clients are refused, and ask another broker. Any other binds now, so that a port in use fails the start
+// early.
+io::Task<Result<void>> Node::Body::prepare_listeners() {
   CoreRooms::Hosts hosts;
   hosts.shares = std::make_shared<engine::ShareNode>(cores, settings.text);
   for (const auto& core_rooms : rooms) {
@@ -509,17 +513,38 @@ io::Task<Result<void>> Node::Body::listen() {
   }
   listening = true;
   for (engine::CoreIndex core = 0; core < cores.count(); ++core) {
+    auto opened =
+        on_core(core, [&](std::unique_ptr<CoreRooms>& here) { here->open_doors(*quorum, hosts, identity.cluster_id); });
+    co_await std::move(opened);
+  }
+  std::vector<server::Server::Bound> configured;
+  for (const configs::Endpoint& endpoint : endpoints_of(settings, server::ListenerKind::broker))
+    configured.push_back({endpoint.name, {endpoint.host, endpoint.port}});
+  const metadata::ImageHandle image = publisher().image();
+  binds_late = image->find_broker(settings.node_id) != nullptr && image->brokers().size() > 1 &&
+               std::ranges::none_of(configured, [](const auto& one) { return one.address.port == 0; });
+  Result<void> outcome;
+  if (binds_late) {
+    note_bound(configured);
+  } else {
+    outcome = co_await listen();
+  }
+  co_return outcome;
+}
+
+io::Task<Result<void>> Node::Body::listen() {
+  std::vector<configs::Endpoint> endpoints = endpoints_of(settings, server::ListenerKind::broker);
+  for (engine::CoreIndex core = 0; core < cores.count(); ++core) {
     Result<void> outcome;
     std::vector<server::Server::Bound> bound;
     auto listened = on_core(core, [&](std::unique_ptr<CoreRooms>& here) {
-      here->open_doors(*quorum, hosts, identity.cluster_id);
       outcome = here->listen(endpoints);
       if (outcome) bound = here->bound();
     });
     co_await std::move(listened);
     if (!outcome) co_return outcome;
     // Port 0 was replaced by a real one on the first core; the others share that.
-    if (core == 0) note_bound(bound);
+    if (core == 0 && !binds_late) note_bound(bound);
     for (std::size_t i = 0; i < bound.size(); ++i) endpoints[i].port = bound[i].address.port;
   }
   co_return Result<void>();
@@ -587,6 +612,10 @@ io::Task<Result<void>> Node::Body::start_broker() {
 
   loaded = true;
   co_await load_partitions(std::move(*found));
+  if (binds_late) {
+    auto bound = co_await listen();
+    if (!bound) co_return bound;
+  }
   std::vector<engine::ReplicaManager*> hosts;
   for (const auto& core_rooms : rooms) hosts.push_back(&core_rooms->host());
   directory_watch.emplace(DirectoryWatch::Deps{cores, hosts, *directories, *lifecycle, rooms[0]->controller(),
@@ -708,7 +737,7 @@ io::Task<Result<void>> Node::start() {
         engine::run_unclean_recovery({body.reactor(), body.quorum->controller_events(), body.quorum->images(),
                                       body.settings.inter_broker_listener_name, body.security->inter_broker(),
                                       body.log.named("highwater.UncleanRecovery")}));
-  if (done && body.settings.is_broker) done = co_await body.listen();
+  if (done && body.settings.is_broker) done = co_await body.prepare_listeners();
   if (done && body.settings.is_broker) done = co_await body.start_broker();
   if (!done) co_return done;
   body.tasks->spawn(watch_clock(body.reactor(), body.log, doubted_ms));

@@ -52,6 +52,15 @@ class MismatchedBrokers(NodeTest):
         self.refused(run("server", config), 1, self.at, "belongs to another cluster", other, "controller.quorum.bootstrap.servers")
         self.assertEqual(self.files_of("node-1"), before)
 
+    def test_a_returning_broker_refuses_connections_while_its_former_session_lasts(self) -> None:
+        """A client that was accepted would wait for its timeout before it asks another broker."""
+        for node in (1, 2):
+            self.server(self.broker(node))
+        port = free_port()
+        successor = self.begin("server", self.broker(1, "successor", listeners=f"PLAINTEXT://127.0.0.1:{port}"))
+        successor.wait_for("DUPLICATE_BROKER_REGISTRATION")
+        self.assertRaises(ConnectionRefusedError, Speaker, port)
+
     def test_a_node_id_in_use_is_refused_and_its_owner_serves_on(self) -> None:
         owner = self.server(self.broker(1))
         with owner.connect() as client:
