@@ -187,7 +187,7 @@ TEST_CASE("whoever may not read there hears why, whatever the size") {
   Asked asked{.parts = {part(0, end + 1), part(9, 0)}, .negative = {true, true}};
   ask(asked);
   CHECK(asked.outcomes[0].error == ErrorCode::offset_out_of_range);
-  CHECK(asked.outcomes[1].error == ErrorCode::unknown_topic_or_partition);
+  CHECK(asked.outcomes[1].error == ErrorCode::not_leader_or_follower);
 }
 
 TEST_CASE("beside a part that failed the others get their records, and nobody waits for more") {
