@@ -209,7 +209,10 @@ void LeaderLoop::ask_for(const TopicPartition& id, Partition& partition) {
   quota::ReplicationThrottle& throttle = shared_.host.follower_throttle();
   if (throttle.covers(id) && !partition.has_caught_up()) {
     const Duration pause = throttle.pause(reactor_.now());
-    if (pause > Duration{}) return rest_for(id, std::min(pause, throttled_pause_max));
+    // In a new leader epoch, as after a move, no replica has caught up before its first response.
+    const metadata::PartitionImage* const state = shared_.image->find_partition(id);
+    const bool is_in_sync = state != nullptr && std::ranges::count(state->isr, shared_.options.node_id) > 0;
+    if (pause > Duration{} && !is_in_sync) return rest_for(id, std::min(pause, throttled_pause_max));
   }
   const FetchPosition place = partition.fetch_position();
   FetchWish wish{.leader_epoch = partition.leader_epoch(),
