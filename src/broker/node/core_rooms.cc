@@ -7,6 +7,7 @@
 #include "broker/engine/quorum/quorum.h"
 #include "broker/node/access_control.h"
 #include "broker/node/follower_settings.h"
+#include "broker/node/hidden_settings.h"
 #include "broker/node/listening.h"
 #include "broker/node/liveness_settings.h"
 #include "broker/node/registry_client.h"
@@ -105,7 +106,7 @@ void CoreRooms::open_doors(engine::Quorum& quorum, const Hosts& hosts, std::stri
   sessions.slots = (static_cast<std::size_t>(deps_.settings.fetch.session_slots) + sessions.cores - 1) / sessions.cores;
   fetch_sessions_.emplace(sessions, reactor_.random().split(deps_.self));
   topic_creation_.emplace(
-      server::TopicCreation::Deps{reactor_, deps_.settings, *controller_, *partitions_,
+      server::TopicCreation::Deps{reactor_, deps_.settings, *controller_, *partitions_, deps_.status,
                                   deps_.log.named("kafka.server.DefaultAutoTopicCreationManager",
                                                   broker_context(deps_.settings, "AutoTopicCreationManager"))});
   feed_.emplace(PartitionFeed::Deps{deps_.cores, deps_.self, publisher_, host_, deps_.settings,
@@ -124,12 +125,15 @@ void CoreRooms::open_doors(engine::Quorum& quorum, const Hosts& hosts, std::stri
   doors_.fetch_sessions = &*fetch_sessions_;
   doors_.belongings = &*fetch_sessions_;
   doors_.topic_creation = &*topic_creation_;
+  doors_.status = &deps_.status;
   doors_.log_levels = &deps_.log_levels;
   doors_.group_sources = deps_.security.group_sources();
   authorizer_ = make_authorizer(deps_.settings, doors_.group_sources, publisher_.image(), deps_.log, deps_.log_levels);
   if (authorizer_) authorizer_->set_loaded();
   doors_.authorizer = authorizer_.get();
   doors_.quotas = &deps_.quotas;
+  doors_.activity =
+      &activity_.emplace(deps_.diagnostics, deps_.self, server::ListenerKind::broker, publisher_.image(), deps_.log);
 }
 
 void CoreRooms::open_doors_of_transactions(const Hosts& hosts) {
@@ -223,6 +227,7 @@ io::Task<void> CoreRooms::load(std::vector<engine::FoundLog> found) {
   if (deps_.self == 0) {
     watch_.emplace(publisher_, deps_.settings.node_id, deps_.security, deps_.log.named("kafka.server.KafkaConfig"));
     watch_->start();
+    warn_of_hidden_settings(deps_.settings, *publisher_.image(), deps_.log.named("kafka.server.KafkaConfig"));
   }
   host_.retire_strays();
   co_await host_.settled();

@@ -45,6 +45,8 @@
 #include "broker/server/handlers/fetch_sessions.h"
 #include "broker/server/handlers/topic_creation.h"
 #include "broker/server/network/authorizer.h"
+#include "broker/server/network/core_activity.h"
+#include "broker/server/network/node_status.h"
 #include "broker/server/network/server.h"
 #include "common/foundation/base/log.h"
 #include "common/io/task.h"
@@ -64,6 +66,7 @@ struct CoreDeps {
   engine::Cores& cores;
   engine::CoreIndex self;
   const configs::BrokerSettings& settings;
+  server::NodeStatus& status;
   const NodeSecurity& security;
   const server::ConfigValidator& config_validator;
   const server::HandlerTable& handlers;
@@ -76,6 +79,7 @@ struct CoreDeps {
   server::ConnectionExchange& exchange;
   std::size_t log_files;  // open at a time
   LogLevels& log_levels;
+  server::Diagnostics& diagnostics;
   Logger log;  // its name and context are replaced by those of the rooms
   Instant (*metrics_clock)() = nullptr;
   engine::RemoteStorageDeps remote_storage = {};
@@ -170,6 +174,7 @@ class CoreRooms {
   std::optional<PartitionFeed> feed_;
   std::optional<SettingsWatch> watch_;  // on core 0
   std::unique_ptr<server::Authorizer> authorizer_;
+  std::optional<server::CoreActivity> activity_;
   server::Doors doors_;
   std::optional<server::Server> server_;  // last: its connections use all of the above
 };

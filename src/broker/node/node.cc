@@ -148,9 +148,11 @@ struct Node::Body {
   NodeLog log_sink;
   Logger log;
   engine::Cores cores;
+  server::Diagnostics diagnostics{settings.node_id, cores, log_sink, log_sink.levels()};
   std::shared_ptr<const NodeSecurity> security;
   std::optional<CertificateReloader> certificates;
   server::HandlerTable handlers;
+  server::NodeStatus node_status;
   server::ClientQuotas quotas;
   DirectoryLocks locks;
   std::optional<DiskReserves> reserves;
@@ -200,6 +202,7 @@ struct Node::Body {
         cores(settings.is_broker ? std::move(deps.reactors) : std::vector{deps.reactors[0]}),
         security(std::move(deps.security)),
         handlers(server::served_handlers(settings)),
+        node_status(std::move(deps.host)),
         quotas(quota_options(settings, deps.precise_clock)),
         exchange(cores),
         log_files(deps.log_files_per_core),
@@ -388,10 +391,11 @@ io::Task<Result<void>> Node::Body::make_rooms() {
   for (engine::CoreIndex core = 0; core < cores.count(); ++core) {
     auto made = on_core(core, [this, core, schedulers](std::unique_ptr<CoreRooms>& here) {
       running[core] = std::make_unique<io::TaskGroup>(cores.reactor(core).ready());
-      here = std::make_unique<CoreRooms>(CoreDeps{cores, core, settings, *security, *certificates, handlers, quotas,
+      here = std::make_unique<CoreRooms>(CoreDeps{cores,        core,          settings,       node_status,
+                                                  *security,    *certificates, handlers,       quotas,
                                                   *directories, cleaner_slots, journal_groups, remote_fetch_quota,
-                                                  *connections, exchange, log_files, log_sink.levels(), log,
-                                                  metrics_clock, remote_storage});
+                                                  *connections, exchange,      log_files,      log_sink.levels(),
+                                                  diagnostics,  log,           metrics_clock,  remote_storage});
       here->host().set_eager_logs_max(eager_logs_max / cores.owner_count());
       for (std::size_t i = first_away(); i < log_directories.size(); ++i) here->host().mark_directory_missing(i);
       for (std::size_t i = 0; i < first_away() && reserves; ++i)
@@ -477,7 +481,7 @@ void Node::Body::publish_probe_results(const replica::ProbeResults& results) {
 Result<void> Node::Body::serve_controllers() {
   controller_listeners.emplace(ControllerListeners::Deps{cores, settings, *security, *certificates, handlers, quotas,
                                                          *connections, publisher(), *quorum, log_sink.levels(),
-                                                         identity.cluster_id, log, metrics_clock});
+                                                         diagnostics, identity.cluster_id, log, metrics_clock});
   auto serving = controller_listeners->start();
   if (serving) note_bound(controller_listeners->bound());
   return serving;
@@ -784,6 +788,8 @@ void Node::give_up_start() {
 }
 
 const std::vector<BoundListener>& Node::listeners() const { return body_->listeners; }
+
+void Node::set_process_source(server::ProcessSource& source) { body_->diagnostics.process = &source; }
 
 Components Node::components() {
   Body& body = *body_;

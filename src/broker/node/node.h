@@ -15,6 +15,8 @@
 #include "broker/engine/remote/storage/remote_storage.h"
 #include "broker/machines/recovery/clock_record.h"
 #include "broker/node/reserve_file.h"
+#include "broker/server/network/node_status.h"
+#include "broker/server/network/process_source.h"
 #include "common/foundation/base/log.h"
 #include "common/foundation/base/result.h"
 #include "common/io/socket.h"
@@ -42,6 +44,7 @@ struct NodeDeps {
   engine::RemoteStorageDeps remote_storage = {};           // needed if the settings enable tiered storage
   VolumeCalls volume_calls = {};                           // needed for a disk reserve
   std::optional<recovery::ClockRecord> clock = {};         // with which this run begins; without it none is kept
+  server::HostFacts host = {};
   std::size_t eager_logs_max = 2000;  // a start opens so many in a moment; more are opened lazily after a clean stop
 };
 
@@ -73,6 +76,8 @@ class Node {
   const std::vector<BoundListener>& listeners() const;
   // For monitoring, after start().
   Components components();
+  // Call before start(). The source must outlive the node.
+  void set_process_source(server::ProcessSource& source);
   // Ready with a sentence when the node can no longer go on (a failed write of the metadata log); stop() it then. One
   // waiter; call it once, after start().
   io::Future<std::string> failed();

@@ -16,12 +16,16 @@
 #include "broker/node/node.h"
 #include "broker/node/process/core_count.h"
 #include "broker/node/process/dev_cluster.h"
+#include "broker/node/process/dev_layout.h"
 #include "broker/node/process/dev_services.h"
 #include "broker/node/process/dial_settings.h"
 #include "broker/node/process/first_start.h"
+#include "broker/node/process/host_facts.h"
 #include "broker/node/process/last_clock.h"
 #include "broker/node/process/memory_budgets.h"
 #include "broker/node/process/monitoring_start.h"
+#include "broker/node/process/peer_names.h"
+#include "broker/node/process/process_reporter.h"
 #include "broker/node/process/remote_store.h"
 #include "broker/node/security.h"
 #include "common/foundation/base/utf8.h"
@@ -29,6 +33,7 @@
 #include "common/io/linux/cores.h"
 #include "common/io/linux/resource_limits.h"
 #include "common/io/linux/volume_calls.h"
+#include "common/io/linux/volume_table.h"
 #include "common/program/daemon/descriptor_limit.h"
 #include "common/program/daemon/signals.h"
 #include "common/program/daemon/supervisor.h"
@@ -49,7 +54,8 @@ struct Manner {
   bool tells_first_steps = false;
   const DevSecurity* dev_security = nullptr;
   DevServices* services = nullptr;
-  int ready = -1;  // a descriptor that gets a byte and the metrics URL when clients are served
+  AddressFile* addresses = nullptr;  // set if `services` is
+  int ready = -1;                    // a descriptor that gets a byte and the metrics URL when clients are served
 };
 
 std::string clients_table(const Node& node) {
@@ -73,15 +79,19 @@ class NodeProcess final : public program::SignalListener {
         writer_(log),
         supervisor_(supervisor),
         log_(log, "kafka.server.KafkaRaftServer", fmt::format("[KafkaRaftServer nodeId={}] ", config.settings.node_id)),
+        peer_names_(config.settings, cores, log_),
+        reporter_(log, config.settings, security),
         node_(config.settings,
               NodeDeps{reactors_of(cores), log, program::log_files_per_core(descriptors, cores.size()),
                        program::connections_max(descriptors), precise_now, std::move(security), metrics_clock,
-                       std::move(remote_storage), VolumeCalls{io::allocate_file, io::device_of}, clock.record}),
+                       std::move(remote_storage), VolumeCalls{io::allocate_file, io::device_of}, clock.record,
+                       read_host_facts(config.settings, descriptors)}),
         begun_(reactor_.now()),
         tasks_(reactor_.ready()) {}
 
   ExitStatus run(const Manner& manner, monitoring::Endpoint* endpoint) {
     monitoring_ = endpoint;
+    node_.set_process_source(reporter_);
     for (const std::string& warning : config_.warnings) log_.named("kafka.server.KafkaConfig").warn("{}", warning);
     tasks_.spawn(start(manner));
     // A signal during the start is heard when the start is over: half-made nodes are not stopped, they are finished.
@@ -95,11 +105,16 @@ class NodeProcess final : public program::SignalListener {
       stop();
       return ExitStatus::error;
     }
+    peer_names_.follow(*node_.components().publisher);
     if (monitoring_ != nullptr) monitoring_->on_started(node_.components());
+    reporter_.on_started(node_.components(), monitoring_);
     announce(manner);
     if (!stop_asked_) tasks_.spawn(watch());
     if (const auto patience = supervisor_.patience()) tasks_.spawn(tell_life(Duration::from_ms(patience->ms() / 4)));
+    if (manner.addresses != nullptr) publish_address(*manner.addresses);
     if (manner.services != nullptr && !stop_asked_) run_services(manner);
+    if (manner.addresses != nullptr && manner.addresses->is_pending() && !stop_asked_ && failure_.empty())
+      failure_ = manner.addresses->failure_text();
     while (!stop_asked_ && failure_.empty())
       reactor_.run_until([this] { return !failure_.empty() || stop_asked_; }, forever);
     if (!failure_.empty()) fmt::print(stderr, "highwater: {}\n", failure_);
@@ -185,7 +200,9 @@ class NodeProcess final : public program::SignalListener {
 
   bool stop() {
     supervisor_.tell_stopping();
+    peer_names_.stop_following();
     if (monitoring_ != nullptr) monitoring_->on_stopping();
+    reporter_.on_stopping();
     tasks_.spawn(shut_down());
     while (!stopped_) reactor_.run_until([this] { return stopped_.has_value(); }, forever);
     if (!*stopped_) log_.error("The shutdown was not clean: {}", stopped_->error().text);
@@ -207,6 +224,13 @@ class NodeProcess final : public program::SignalListener {
 
   std::string metrics_url() const { return monitoring_ != nullptr ? monitoring_->urls().front() : ""; }
 
+  void publish_address(AddressFile& addresses) const {
+    for (const BoundListener& listener : node_.listeners())
+      if (!config_.settings.is_controller_listener(listener.name))
+        return addresses.set_nodes(
+            {{config_.settings.node_id, getpid(), io::address_text(listener.advertised), metrics_url()}});
+  }
+
   // Returns when the services have ended. The node serves until then.
   void run_services(const Manner& manner) {
     const std::string_view protocol = manner.dev_security != nullptr ? "SASL_SSL" : "PLAINTEXT";
@@ -219,7 +243,8 @@ class NodeProcess final : public program::SignalListener {
     DevServices& services = *manner.services;
     services.start(io::address_text(usable->advertised), metrics_url());
     const auto is_ending = [this] { return !failure_.empty() || stop_asked_; };
-    while (services.is_running() && !reactor_.run_until(is_ending, Duration::from_seconds(1))) services.supervise();
+    const auto interval = [&manner] { return Duration::from_ms(manner.addresses->is_pending() ? 20 : 1000); };
+    while (services.is_running() && !reactor_.run_until(is_ending, interval())) services.supervise();
     while (!services.stop()) reactor_.run_for(Duration::from_ms(5));
   }
 
@@ -230,6 +255,8 @@ class NodeProcess final : public program::SignalListener {
   const program::Supervisor& supervisor_;
   monitoring::Endpoint* monitoring_ = nullptr;
   Logger log_;
+  PeerNames peer_names_;
+  ProcessReporter reporter_;
   Node node_;
   const Instant begun_;
   std::optional<Result<void>> started_;
@@ -239,6 +266,17 @@ class NodeProcess final : public program::SignalListener {
   int stop_signal_ = 0;
   io::TaskGroup tasks_;  // last: its frames go first
 };
+
+std::shared_ptr<io::VolumeTable> volumes_of(const configs::BrokerSettings& settings) {
+  std::vector<std::string> directories{settings.metadata_log_dir};
+  if (settings.is_broker) directories.insert(directories.end(), settings.log_dirs.begin(), settings.log_dirs.end());
+  return std::make_shared<io::VolumeTable>(directories);
+}
+
+std::string_view file_engine_name(const io::LinuxReactor& reactor, const io::VolumeTable& volumes) {
+  if (volumes.access().size() > 1) return "threads for each volume";
+  return reactor.file_engine() == io::FileEngineKind::io_uring ? "io_uring" : "a file thread";
+}
 
 ExitStatus run(LoadedConfig& config, const program::LogOptions& log_options, const Manner& manner,
                AfterSignal after_signal) {
@@ -262,7 +300,8 @@ ExitStatus run(LoadedConfig& config, const program::LogOptions& log_options, con
     return ExitStatus::bad_configuration;
   }
   const StartClock clock = check_clock(config.settings, logger);
-  auto cores = io::Cores::start(reactors, {.spin = {}, .doubted_ms = clock.doubted_ms});
+  const auto volumes = volumes_of(config.settings);
+  auto cores = io::Cores::start(reactors, {.spin = {}, .doubted_ms = clock.doubted_ms, .volume_table = volumes});
   if (!cores) {
     fmt::print(stderr, "highwater: {}\n", cores.error().text);
     return ExitStatus::error;
@@ -270,7 +309,7 @@ ExitStatus run(LoadedConfig& config, const program::LogOptions& log_options, con
   for (std::size_t core = 0; core < (*cores)->size(); ++core)
     io::set_dial_options((*cores)->reactor(core), dial_options(config.settings.text));
   logger.info("Highwater {} (Kafka 4.4); {} core(s), file I/O through {}", HIGHWATER_VERSION, (*cores)->size(),
-              (*cores)->reactor(0).file_engine() == io::FileEngineKind::io_uring ? "io_uring" : "a file thread");
+              file_engine_name((*cores)->reactor(0), *volumes));
   const io::CgroupLimits limits = io::read_cgroup_limits();
   scale_limits_to_cores(config.settings, reactors);
   fit_memory_budgets(config.settings, limits, (*cores)->size());
@@ -318,6 +357,12 @@ ExitStatus load_and_run(const ConfigSources& sources, const program::LogOptions&
 }  // namespace
 
 ExitStatus run_dev(const DevOptions& options) {
+  // The other nodes' directories belong beside the first. After a final slash, earlier releases put them inside it.
+  if (options.data.size() > 1 && options.data.ends_with('/') && access((options.data + "-2").c_str(), F_OK) != 0) {
+    DevOptions without_slash = options;
+    without_slash.data.pop_back();
+    return run_dev(without_slash);
+  }
   if (const int stored = nodes_of_stored_quorum(options); options.nodes < 3 && stored >= 3) {
     fmt::print(stderr, "highwater: {0} belongs to a cluster of {1} nodes: starting with --nodes {1}\n", options.data,
                stored);
@@ -325,27 +370,34 @@ ExitStatus run_dev(const DevOptions& options) {
     all.nodes = stored;
     return run_dev(all);
   }
+  AddressFile addresses(options);
+  if (const auto prepared = addresses.prepare(); !prepared) {
+    fmt::print(stderr, "highwater: {}\n", printable(prepared.error().text));
+    return ExitStatus::error;
+  }
   const Result<DevSecurity> created = options.secure ? DevSecurity::create(options) : DevSecurity();
   if (!created) {
     fmt::print(stderr, "highwater: {}\n", created.error().text);
     return ExitStatus::error;
   }
   const DevSecurity* const security = options.secure ? &*created : nullptr;
+  if (security != nullptr) addresses.set_security_directory(security->directory());
   const auto store = dev_store_settings(options);
   if (!store) {
     fmt::print(stderr, "highwater: {}\n", printable(store.error().text));
     return ExitStatus::error;
   }
-  if (options.nodes > 1) return run_dev_cluster(options, security, *store);
+  if (options.nodes > 1) return run_dev_cluster(options, security, *store, addresses);
   configs::ConfigMap preset = dev_preset(options.data, options.port, options.listen);
   preset.insert(store->begin(), store->end());
   if (security != nullptr) security->apply(preset);
-  DevServices services(options, security);
+  DevServices services(options, security, addresses);
   const Manner manner{.formats_empty = FormatsEmpty::any,
                       .first = {},
                       .tells_first_steps = true,
                       .dev_security = security,
-                      .services = options.no_services ? nullptr : &services};
+                      .services = options.no_services ? nullptr : &services,
+                      .addresses = &addresses};
   return load_and_run({std::move(preset), "", options.overrides}, options.log, manner, AfterSignal::status_clean);
 }
 

@@ -10,6 +10,9 @@
 #include "broker/engine/share/share_partitions.h"
 #include "broker/server/handlers/cordoned.h"
 #include "broker/server/handlers/handlers.h"
+#include "broker/server/handlers/wanted_topic.h"
+#include "broker/server/network/node_status.h"
+#include "common/io/reactor.h"
 #include "common/protocol/api/error_code.h"
 #include "common/protocol/messages/describe_log_dirs_request.h"
 #include "common/protocol/messages/describe_log_dirs_response.h"
@@ -71,6 +74,33 @@ void add_faults(const engine::Faults& faults, std::vector<Directory>& directorie
   }
 }
 
+void add_sync_times(const engine::Faults& faults, Instant now, std::vector<Directory>& directories) {
+  for (std::size_t i = 0; i < directories.size(); ++i) {
+    if (faults.sync_times[i] == nullptr) continue;
+    const engine::SyncTimes::Summary times = faults.sync_times[i]->summarize(now);
+    if (times.recent) directories[i].recent_sync_us = times.recent->us();
+    if (times.last) directories[i].last_sync_us = times.last->us();
+  }
+}
+
+void add_node_status(const NodeStatus& status, const RequestContext& context, DescribeLogDirsResponse& response) {
+  constexpr Duration refusal_age_max = Duration::from_seconds(600);
+  const HostFacts& host = status.host();
+  response.open_files_max = host.open_files_max;
+  response.memory_bytes = host.memory_bytes;
+  response.clock_ms = context.doors.reactor->wall_now().ms;
+  for (Directory& directory : response.results)
+    if (const auto found = host.file_systems.find(directory.log_dir.str()); found != host.file_systems.end())
+      directory.file_system = wire::Text(found->second);
+  int active_brokers = 0;
+  for (const auto& [id, broker] : context.image->brokers())
+    if (broker.active()) ++active_brokers;
+  for (const auto& [topic, refused] : status.refused_topics())
+    if (context.doors.reactor->now() - refused <= refusal_age_max && context.image->find_topic(topic) == nullptr &&
+        wanted_topic(topic, *context.doors.settings).replication_factor > active_brokers)
+      response.refused_topics.emplace_back(topic);
+}
+
 }  // namespace
 
 io::Task<DescribeLogDirsResponse> describe_log_dirs(const DescribeLogDirsRequest& request, RequestContext& context) {
@@ -91,6 +121,8 @@ io::Task<DescribeLogDirsResponse> describe_log_dirs(const DescribeLogDirsRequest
       faults.replicas.insert(faults.replicas.begin(), stuck.begin(), stuck.end());
     }
     add_faults(faults, response.results);
+    add_sync_times(faults, context.doors.reactor->now(), response.results);
+    if (context.doors.status != nullptr) add_node_status(*context.doors.status, context, response);
   }
   co_return response;
 }

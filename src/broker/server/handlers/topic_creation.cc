@@ -21,6 +21,7 @@ TopicCreation::TopicCreation(Deps deps)
       settings_(deps.settings),
       controller_(deps.controller),
       partitions_(deps.partitions),
+      status_(deps.status),
       log_(std::move(deps.log)),
       tasks_(deps.reactor.ready()) {}
 
@@ -141,6 +142,7 @@ void TopicCreation::warn(std::string_view topic, api::ErrorCode error, std::stri
     return log_.warn("Auto topic creation failed for {} with error '{}': {}", shown(topic), api::error_name(error),
                      message);
   }
+  status_.note_refused_topic(std::string(topic), reactor_.now());
   if (!warned_of_.emplace(topic).second) return;
   log_.warn("Auto topic creation failed for {} with error '{}': {} Start more brokers, or lower {}.", topic,
             api::error_name(error), message, key);

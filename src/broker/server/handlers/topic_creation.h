@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "broker/engine/quorum/membership/controller_channel.h"
+#include "broker/server/network/node_status.h"
 #include "broker/server/network/request_context.h"
 #include "common/foundation/base/log.h"
 #include "common/io/task.h"
@@ -32,6 +33,7 @@ class TopicCreation {
     const configs::BrokerSettings& settings;
     engine::ControllerChannel& controller;
     engine::PartitionRouter& partitions;
+    NodeStatus& status;
     Logger log;
   };
   explicit TopicCreation(Deps deps);
@@ -63,6 +65,7 @@ class TopicCreation {
   const configs::BrokerSettings& settings_;
   engine::ControllerChannel& controller_;
   engine::PartitionRouter& partitions_;
+  NodeStatus& status_;
   Logger log_;
   std::uint64_t last_waiter_ = 0;
   std::map<std::uint64_t, io::Promise<io::Done>> waiters_;

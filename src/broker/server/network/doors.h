@@ -39,7 +39,9 @@ class Authorizer;
 class BelongingsKeeper;
 class ClientQuotas;
 class ConfigValidator;
+class CoreActivity;
 class FetchSessions;
+class NodeStatus;
 class ServerMetrics;
 class TopicCreation;
 
@@ -65,10 +67,12 @@ struct Doors {
   FetchSessions* fetch_sessions = nullptr;
   BelongingsKeeper* belongings = nullptr;  // null: nothing is kept for peers
   TopicCreation* topic_creation = nullptr;
+  const NodeStatus* status = nullptr;
   LogLevels* log_levels = nullptr;
   Authorizer* authorizer = nullptr;             // null: everything is allowed
   auth::GroupSources* group_sources = nullptr;  // null: nobody has groups
   ClientQuotas* quotas = nullptr;
+  CoreActivity* activity = nullptr;  // null: clients are not accounted
   ServerMetrics* metrics = nullptr;  // set by the Server; null: nothing is measured
 };
 

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "broker/engine/log/storage/disk_activity.h"
+#include "broker/engine/log/storage/sync_times.h"
 #include "broker/machines/replica/disk_reserve.h"
 #include "broker/machines/replica/eviction_order.h"
 #include "common/io/reactor.h"
@@ -34,6 +35,9 @@ class DiskBudget {
   void start_reclaiming() { is_reclaiming_.store(true, relaxed); }
   void stop_reclaiming() { is_reclaiming_.store(false, relaxed); }
   void set_shortage(std::int64_t bytes) { shortage_.store(bytes, relaxed); }
+  // The reserve file takes `bytes` that the floors have kept free for it. Call end_growth() after the next measurement.
+  void begin_growth(std::int64_t bytes);
+  void end_growth() { is_growing_.store(false, relaxed); }
 
   std::int64_t free_bytes() const { return free_.load(relaxed); }
   // A write is judged by the space before it, so one that crosses a floor is the last.
@@ -62,6 +66,9 @@ class DiskBudget {
   void offer_for_eviction(std::size_t member, std::vector<replica::EvictionOrder::Segment> segments, Instant now);
   std::size_t share_of_eviction(std::size_t member, Instant now);
 
+  // Kept here because the cores share this object for each directory.
+  SyncTimes& sync_times() { return sync_times_; }
+
  private:
   static constexpr std::memory_order relaxed = std::memory_order_relaxed;
   static constexpr std::int64_t near_bytes = std::int64_t{16} << 30;
@@ -74,10 +81,12 @@ class DiskBudget {
   std::atomic<std::int64_t> rewrites_ = INT64_MIN;
   std::atomic<std::int64_t> coordinators_ = INT64_MIN;
   std::atomic<bool> is_reclaiming_ = false;
+  std::atomic<bool> is_growing_ = false;
   DiskBudget* next_on_disk_ = this;  // a circular list
   std::atomic<std::int64_t> shortage_ = 0;
   std::mutex eviction_mutex_;
   replica::EvictionOrder eviction_;
+  SyncTimes sync_times_;
 };
 
 // Whether the disk is short of space, or was full a moment ago. Deletions then free their space without the usual

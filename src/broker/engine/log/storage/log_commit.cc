@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "broker/engine/log/storage/disk_budget.h"
 #include "broker/engine/log/storage/file_names.h"
 #include "broker/engine/log/storage/log_store.h"
 #include "broker/engine/log/storage/segment_scanner.h"
@@ -327,6 +328,8 @@ io::Task<IoStatus> LogStore::sync_segment(Segment& segment, io::SyncKind kind) {
   if (is_in_round) ++counters_.group_syncs;
   ++disk_.progress;
   counters_.sync_latency.record(reactor_.now() - started);
+  const bool is_awaited = settings_.durability == configs::Durability::fsync && !is_syncing_in_background_;
+  if (is_awaited && disk_.budget != nullptr) disk_.budget->sync_times().record(started, reactor_.now());
   segment.synced = std::max(segment.synced, covered);
   co_return IoStatus{};
 }

@@ -6,6 +6,7 @@
 #include <memory>
 #include <utility>
 
+#include "broker/engine/log/storage/disk_budget.h"
 #include "broker/engine/log/storage/log_store.h"
 #include "common/foundation/crypto/crc32c.h"
 #include "common/io/write_back.h"
@@ -82,6 +83,7 @@ io::Task<bool> LogStore::commit_to_journal(JournalWrite write) {
     co_return true;
   }
   counters_.sync_latency.record(reactor_.now() - started);
+  if (disk_.budget != nullptr) disk_.budget->sync_times().record(started, reactor_.now());
   if (!journaled_from_.has_value()) journaled_from_ = durable_end_;
   durable_end_ = write.entry.end;
   answer_flushes();

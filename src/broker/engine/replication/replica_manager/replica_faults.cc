@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/engine/log/storage/disk_activity.h"
+#include "broker/engine/log/storage/disk_budget.h"
 #include "broker/engine/replication/partition/hosted_partitions.h"
 #include "broker/engine/replication/partition/remote_copies.h"
 #include "broker/engine/replication/partition/remote_guard.h"
@@ -82,6 +83,10 @@ io::Task<Faults> PartitionRouter::find_faults() {
     std::ranges::move(found.replicas, std::back_inserter(all.replicas));
     for (std::size_t i = 0; i < all.directories.size(); ++i)
       if (all.directories[i] == DirectoryFault::none) all.directories[i] = found.directories[i];
+  }
+  for (std::size_t i = 0; i < all.directories.size(); ++i) {
+    DiskBudget* const budget = managers_[self_]->disk_activity(i).budget;
+    all.sync_times.push_back(budget != nullptr ? &budget->sync_times() : nullptr);
   }
   co_return all;
 }

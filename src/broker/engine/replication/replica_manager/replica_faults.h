@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/engine/log/storage/sync_times.h"
 #include "common/protocol/api/log_faults.h"
 
 namespace highwater::engine {
@@ -20,6 +21,7 @@ struct Faults {
   std::vector<Replica> replicas;
   // In the order of the configuration. While the node cannot write, `full` marks each one that has ever lacked space.
   std::vector<api::DirectoryFault> directories;
+  std::vector<const SyncTimes*> sync_times;  // likewise; null for a directory without a disk reserve
 };
 
 }  // namespace highwater::engine

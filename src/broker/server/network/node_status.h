@@ -1,0 +1,44 @@
+// What a broker reports to `highwater status` beside the state of its logs. One per node, shared by its cores.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <utility>
+
+#include "common/foundation/base/mutex.h"
+#include "common/foundation/base/time.h"
+
+namespace highwater::server {
+
+// As of the node's start. Unknown in the simulator.
+struct HostFacts {
+  std::int64_t open_files_max = -1;
+  std::int64_t memory_bytes = -1;
+  std::map<std::string, std::string> file_systems;  // by log directory
+};
+
+class NodeStatus {
+ public:
+  explicit NodeStatus(HostFacts host) : host_(std::move(host)) {}
+
+  const HostFacts& host() const { return host_; }
+
+  // A client needed this topic of a coordinator, and there were too few brokers for its replicas.
+  void note_refused_topic(const std::string& topic, Instant now) {
+    const MutexLock lock(mutex_);
+    refused_topics_[topic] = now;
+  }
+  // With the time of the last refusal.
+  std::map<std::string, Instant> refused_topics() const {
+    const MutexLock lock(mutex_);
+    return refused_topics_;
+  }
+
+ private:
+  const HostFacts host_;
+  mutable Mutex mutex_;
+  std::map<std::string, Instant> refused_topics_ HW_GUARDED_BY(mutex_);  // at most the three internal topics
+};
+
+}  // namespace highwater::server
