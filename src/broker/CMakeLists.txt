@@ -178,13 +178,15 @@ highwater_module(broker/server/network NO_EXCEPTIONS PARSER
   DEPS broker/auth broker/engine/log/storage broker/engine/quorum/metadata_log broker/engine/replication/partition broker/engine/routing
     broker/machines/controller broker/machines/quota common/foundation/metrics common/foundation/wire common/io common/io/tls
     common/machines/access common/machines/metadata common/machines/sasl common/protocol/api common/protocol/messages
+    broker/machines/liveness common/foundation/json common/protocol/activity
+  LIBRARIES PkgConfig::ABSL
   TEST_DEPS common/io/sim)
 highwater_module(broker/server/handlers COLD NO_EXCEPTIONS
   DEPS broker/auth broker/engine/coordination broker/engine/log/storage broker/engine/quorum/controller broker/engine/quorum/membership
     broker/engine/quorum/metadata_log broker/engine/quorum/raft broker/engine/replication/partition
     broker/engine/replication/replica_manager broker/engine/share broker/machines/controller broker/machines/group
     broker/machines/liveness broker/machines/replica broker/machines/share broker/machines/share_state broker/machines/txn
-    broker/server/network common/foundation/compress
+    broker/server/network common/foundation/compress common/protocol/activity
     common/foundation/crypto common/foundation/regex common/foundation/wire common/io common/machines/access common/machines/configs
     common/machines/metadata common/protocol/api common/protocol/messages common/protocol/records
   LIBRARIES PkgConfig::ABSL PkgConfig::RE2
@@ -207,7 +209,7 @@ highwater_module(broker/node/config COLD PARSER DEPS common/auth/providers commo
 highwater_module(broker/node/format ADMIN
   DEPS broker/engine/log/dirs broker/engine/log/integrity broker/engine/log/storage broker/engine/quorum/metadata_log
     broker/engine/log/journal broker/engine/remote/restore broker/engine/remote/storage broker/machines/log broker/machines/raft
-    broker/machines/restore broker/machines/tiering broker/node common/protocol/api
+    broker/machines/restore broker/machines/tiering broker/node common/link common/protocol/api common/protocol/messages
     broker/node/config common/foundation/crypto common/io common/io/linux common/machines/configs common/machines/metadata)
 highwater_module(broker/node/backup COLD
   DEPS broker/engine/remote/restore
@@ -220,7 +222,7 @@ highwater_module(broker/node/init ADMIN
   DEPS broker/engine/log/journal broker/engine/quorum/metadata_log broker/node broker/node/config common/auth/providers common/io
     common/io/linux common/machines/configs common/machines/sasl)
 highwater_module(broker/node/monitoring
-  DEPS broker/engine/coordination broker/engine/log/journal broker/engine/quorum broker/engine/quorum/metadata_log
+  DEPS broker/engine/coordination broker/engine/log/cleaner broker/engine/log/journal broker/engine/quorum broker/engine/quorum/metadata_log
     broker/engine/remote/reads broker/engine/remote/tiering broker/engine/replication/fetcher broker/engine/replication/partition
     broker/engine/replication/repair broker/engine/share broker/node broker/server/handlers broker/server/network common/foundation/metrics
     common/http common/http/server common/io common/io/linux common/link common/machines/configs common/machines/metadata
@@ -231,8 +233,8 @@ highwater_module(broker/node/process ADMIN
   DEPS broker/engine/log/dirs broker/engine/quorum/metadata_log broker/engine/remote/storage broker/machines/raft broker/machines/recovery
     broker/node broker/node/config
     broker/node/format broker/node/monitoring broker/server/network common/foundation/crypto common/io common/io/linux
-    common/io/linux/identity common/io/tls common/machines/configs common/object_store common/program common/program/daemon
-    common/program/launcher
+    common/io/linux/identity common/io/tls common/machines/configs common/machines/metadata common/object_store common/program common/program/daemon
+    common/foundation/json common/program/launcher
   LIBRARIES Threads::Threads
   DEFINITIONS HIGHWATER_VERSION="${PROJECT_VERSION}")
 highwater_module(broker/node/scripts ADMIN

@@ -99,6 +99,8 @@ void GroupCoordinator::do_errands() {
   const group::Rebalances started = groups().take_rebalances();
   shared_.rebalances.share += started.share;
   shared_.rebalances.streams += started.streams;
+  shared_.rebalances.consumer += started.consumer;
+  shared_.rebalances.classic += started.classic;
 }
 
 // The record that announces the job is committed first, so that a successor knows of all state that may exist.

@@ -51,6 +51,8 @@ struct StreamsHeartbeatAnswer {
 struct Rebalances {
   std::uint64_t share = 0;
   std::uint64_t streams = 0;
+  std::uint64_t consumer = 0;
+  std::uint64_t classic = 0;  // counted when they complete
 };
 
 using Answer =

@@ -93,6 +93,7 @@ void ClassicGroups::take_assignments(ClassicGroup& group, const messages::SyncGr
   book_.write(std::move(record));
   answer_syncs(group, ErrorCode::none, now);
   group.transition(State::stable, now.wall);
+  ++book_.rebalances.classic;
 }
 
 void ClassicGroups::answer_syncs(ClassicGroup& group, ErrorCode error, Now now) {

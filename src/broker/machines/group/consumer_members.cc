@@ -152,6 +152,7 @@ void ConsumerGroups::begin_epoch(ConsumerGroup& group) { write_epoch(group, hash
 void ConsumerGroups::write_epoch(ConsumerGroup& group, std::int64_t hash) {
   const std::int32_t epoch = group.epoch() + 1;
   write(key_of<ConsumerGroupMetadataKey>(group), ConsumerGroupMetadataValue{epoch, hash});
+  ++book_.rebalances.consumer;
   book_.log.info("[GroupId {}] Bumped group epoch to {} with metadata hash {}.", group.id(), epoch, hash);
   if (group.has_partition_metadata_record) {
     erase<ConsumerGroupPartitionMetadataValue>(key_of<ConsumerGroupPartitionMetadataKey>(group));

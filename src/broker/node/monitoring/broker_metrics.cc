@@ -13,6 +13,10 @@ Labels partition_labels(const metadata::TopicImage& topic, std::int32_t index) {
   return {{"topic", topic.name}, {"partition", std::to_string(index)}};
 }
 
+Labels directory_labels(const std::string& path, const Report& out) {
+  return {{out.name("logDirectory", "logdirectory"), path}};
+}
+
 void write_traffic(const Snapshot& node, Report& out) {
   using server::TopicTraffic;
   const std::string prefix = "kafka_server_brokertopicmetrics_";
@@ -74,7 +78,9 @@ void write_leaders(const Snapshot& node, NodeId self, Report& out) {
       out.gauge("kafka_cluster_partition_underreplicated", "1 if the ISR is smaller than the replication factor.")};
   PartitionFlag at_min{out.gauge("kafka_cluster_partition_atminisr", "1 if the ISR has its minimum size.")};
   PartitionFlag under_min{out.gauge("kafka_cluster_partition_underminisr", "1 if the ISR is too small for acks=all.")};
-  std::size_t leaders = 0, reassigning = 0;
+  Family& unstable = out.gauge("kafka_cluster_partition_laststableoffsetlag",
+                               "Offsets that open transactions withhold from read_committed consumers.");
+  std::size_t leaders = 0, reassigning = 0, late = 0;
   for (const ReplicaSample& replica : node.replicas) {
     const metadata::PartitionImage* partition = node.image->find_partition(replica.id);
     if (!replica.leads || partition == nullptr || partition->leader != self) continue;
@@ -86,6 +92,9 @@ void write_leaders(const Snapshot& node, NodeId self, Report& out) {
     placement.add(labels, *partition);
     newest.add(labels, replica.high_watermark);
     oldest.add(labels, replica.start);
+    unstable.add(labels, replica.high_watermark - replica.last_stable);
+    const std::int64_t written = replica.open_transaction_timestamp.value_or(0);
+    if (written > 0 && written < node.late_transaction_before) ++late;
     replicas.add(labels, factor);
     in_sync.add(labels, partition->isr.size());
     under_replicated.add(labels, partition->isr.size() < factor);
@@ -99,6 +108,10 @@ void write_leaders(const Snapshot& node, NodeId self, Report& out) {
       .add(under_replicated.count);
   out.gauge(prefix + "atminisrpartitioncount", "Led partitions whose ISR has its minimum size.").add(at_min.count);
   out.gauge(prefix + "underminisrpartitioncount", "Led partitions that reject acks=all.").add(under_min.count);
+  out.gauge(
+         prefix + "partitionswithlatetransactionscount",
+         "Led partitions whose oldest open transaction has been idle for transaction.max.timeout.ms plus five minutes.")
+      .add(late);
   out.meter(prefix + "isrshrinks", "Times that the ISR of a led partition shrank.").add(node.changes.isr_shrinks);
   out.meter(prefix + "isrexpands", "Times that the ISR of a led partition grew.").add(node.changes.isr_expands);
 }
@@ -108,7 +121,9 @@ void write_logs(const Snapshot& node, Report& out) {
   Family& segments = out.gauge("kafka_log_log_numlogsegments", "Segments of a replica.");
   Family& start = out.gauge("kafka_log_log_logstartoffset", "The log start offset of a replica.");
   Family& end = out.gauge("kafka_log_log_logendoffset", "The log end offset of a replica.");
+  std::size_t producer_ids = 0;
   for (const ReplicaSample& replica : node.replicas) {
+    producer_ids += replica.producer_ids;
     const metadata::TopicImage* topic = node.image->find_topic(replica.id.topic_id);
     if (topic == nullptr) continue;
     const Labels labels = partition_labels(*topic, replica.id.index);
@@ -119,13 +134,17 @@ void write_logs(const Snapshot& node, Report& out) {
   }
   out.gauge("kafka_server_replicamanager_partitioncount", "Replicas on this broker.")
       .add(node.replicas.size() + node.offline_replicas + node.unchecked_replicas);
+  out.gauge("kafka_server_replicamanager_produceridcount", "Producer ids, summed over the replicas.").add(producer_ids);
   out.gauge("highwater_logs_unchecked",
             "Logs that the broker has not opened since its start. They lack metrics of their own.")
       .add(node.unchecked_replicas);
   out.gauge("kafka_server_replicamanager_offlinereplicacount", "Replicas whose log has failed.")
       .add(node.offline_replicas);
   out.gauge("kafka_log_logmanager_offlinelogdirectorycount", "Log directories that have failed.")
-      .add(node.offline_directories);
+      .add(node.offline_directories.size());
+  Family& offline = out.gauge("kafka_log_logmanager_logdirectoryoffline", "1 if the log directory has failed.");
+  for (const std::string& path : node.online_directories) offline.add(directory_labels(path, out), 0);
+  for (const std::string& path : node.offline_directories) offline.add(directory_labels(path, out), 1);
   for (const auto& [path, is_unwritable] : node.is_unwritable) {
     const metrics::Labels labels = {{"path", path}};
     out.gauge("highwater_log_dir_unwritable", "1 while the log directory is full or its syncs hang.")
@@ -148,6 +167,20 @@ void write_logs(const Snapshot& node, Report& out) {
       .add(node.set_aside_failures);
   out.histogram("highwater_log_fsync_duration_seconds", "Time to sync a segment of a partition.")
       .add(node.sync_latency);
+  out.add_quantiles("kafka_log_logflushstats_logflushrateandtimems", "Time of syncs.", {}, node.sync_latency);
+}
+
+void write_cleaner(const CleanerSample& cleaner, Report& out) {
+  const std::string prefix = "kafka_log_logcleanermanager_";
+  out.gauge(prefix + "max_dirty_percent", "The uncompacted share of the dirtiest log.")
+      .add(static_cast<int>(100 * cleaner.dirty_ratio_max));
+  out.gauge(prefix + "time_since_last_run_ms", "Time since the cleaner last looked for a log to compact.")
+      .add(cleaner.since_search_max.ms());
+  Family& uncleanable = out.gauge(prefix + "uncleanable_partitions_count", "Logs that cannot be compacted.");
+  for (const auto& [path, count] : cleaner.uncleanable) uncleanable.add(directory_labels(path, out), count);
+  out.gauge("kafka_log_logcleaner_max_clean_time_secs", "The longest of the cores' last compactions.")
+      .add(static_cast<double>(cleaner.pass_max.ms()) / 1000);
+  out.counter("highwater_log_compactions_total", "Completed compactions.").add(cleaner.passes);
 }
 
 // What no leader can report comes from the active broker with the lowest id.
@@ -172,6 +205,7 @@ void write_broker_metrics(const Snapshot& node, NodeId self, Report& out) {
   write_traffic(node, out);
   write_leaders(node, self, out);
   write_logs(node, out);
+  write_cleaner(node.cleaner, out);
   write_repair_metrics(node.repair, out);
   write_schema_metrics(node.schemas, out);
   write_tiering_metrics(node, out);

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "broker/engine/coordination/coordination_host.h"
+#include "broker/engine/log/cleaner/log_cleaner.h"
 #include "broker/engine/quorum/quorum.h"
 #include "broker/engine/remote/reads/remote_reads.h"
 #include "broker/engine/remote/tiering/remote_log_manager.h"
@@ -32,6 +33,8 @@ constexpr std::size_t software_kinds_max = 1000;
 constexpr std::size_t software_name_bytes_max = 100;
 constexpr std::size_t group_label_bytes_max = std::size_t{64} << 20;
 constexpr std::size_t series_overhead_bytes = 80;
+// Kafka: ProducerStateManager.LATE_TRANSACTION_BUFFER_MS.
+constexpr std::int64_t late_transaction_margin_ms = 300'000;
 
 // Visits the next entries of a map that may have changed since the last slice. `visit` returns its cost in items.
 // Returns whether entries remain.
@@ -75,9 +78,19 @@ void add_tiering_counters(const CoreComponents& core, TieringSample& out) {
   out.downloaded_bytes += storage.bytes_downloaded;
 }
 
+void add_cleaner(const CoreComponents& core, CleanerSample& out) {
+  const engine::LogCleaner& cleaner = core.replicas->cleaner();
+  out.dirty_ratio_max = std::max(out.dirty_ratio_max, cleaner.stats().dirty_ratio_max);
+  out.since_search_max = std::max(out.since_search_max, core.reactor->now() - cleaner.stats().last_search);
+  out.pass_max = std::max(out.pass_max, cleaner.stats().last_pass);
+  out.passes += cleaner.compactions();
+  for (const auto& directory : core.replicas->directories()) out.uncleanable.try_emplace(directory.path);
+}
+
 void add_core_counters(const CoreComponents& core, Snapshot& out) {
   out.core_cpu_seconds.push_back(metrics::cpu_seconds(RUSAGE_THREAD));
-  for (const server::Server* each : core.servers) add_server_counters(*each->metrics(), out);
+  for (const server::Server* each : core.servers)
+    if (each->metrics() != nullptr) add_server_counters(*each->metrics(), out);
   if (core.replicas == nullptr) return;
   out.core_messages += core.messages_received() + core.replicas->counters().journal.messages;
   out.sync_latency += core.replicas->counters().store.sync_latency;
@@ -90,6 +103,7 @@ void add_core_counters(const CoreComponents& core, Snapshot& out) {
   out.disk_handovers += core.disks->handovers();
   for (std::size_t i = 0; i < core.replicas->directories().size(); ++i)
     out.is_unwritable[core.replicas->directories()[i].path] |= core.disks->is_unwritable(i);
+  add_cleaner(core, out.cleaner);
   add_schema_counters(core.replicas->schemas(), out.schemas);
   out.fetch_sessions += core.fetch_sessions->size();
   out.fetch_session_evictions += core.fetch_sessions->evictions();
@@ -128,8 +142,10 @@ std::size_t add_replica(const TopicPartition& id, const engine::HostedPartition&
   }
   const engine::Partition& partition = *hosted.partition;
   const engine::LogStore& store = partition.store();
+  const auto& producers = store.admission().producers();
   out.replicas.push_back({id, partition.leads(), hosted.settings.min_insync_replicas, store.start(),
-                          partition.high_watermark(), store.end(), store.size_bytes(), store.segment_count()});
+                          partition.high_watermark(), store.end(), store.size_bytes(), store.segment_count(),
+                          partition.last_stable_offset(), producers.size(), producers.oldest_open_txn_timestamp()});
   out.follower_lag_max = std::max(out.follower_lag_max, partition.follower_lag());
   return 1 + store.segment_count() / 8;
 }
@@ -211,12 +227,13 @@ void Collector::copy_node(Snapshot& out) const {
   out.image = node_.publisher->image();
   out.quorum = node_.quorum->metrics();
   out.changes = changes_;
+  out.late_transaction_before =
+      node_.cores.front().reactor->wall_now().ms - settings_.transaction_max_timeout_ms - late_transaction_margin_ms;
   if (node_.reserves != nullptr) out.reserves = node_.reserves->samples();
   if (node_.directories == nullptr) return;
   const auto& all = node_.directories->all();
   for (std::size_t i = 0; i < all.size(); ++i)
-    if (!node_.directories->is_offline(i)) out.online_directories.push_back(all[i].path);
-  out.offline_directories = all.size() - out.online_directories.size();
+    (node_.directories->is_offline(i) ? out.offline_directories : out.online_directories).push_back(all[i].path);
 }
 
 bool Collector::copy_server(io::Reactor& reactor, const server::Server& source, Snapshot& out) {
@@ -234,7 +251,7 @@ bool Collector::copy_server(io::Reactor& reactor, const server::Server& source, 
                          return std::size_t{1};
                        });
   };
-  return caller_.repeat(reactor, connections) && caller_.repeat(reactor, topics);
+  return caller_.repeat(reactor, connections) && (source.metrics() == nullptr || caller_.repeat(reactor, topics));
 }
 
 bool Collector::copy_replicas(const CoreComponents& core, Snapshot& out) {
@@ -243,6 +260,8 @@ bool Collector::copy_replicas(const CoreComponents& core, Snapshot& out) {
     return visit_slice(core.replicas->hosted().all(), next, [&](const auto& id, const auto& hosted) {
       if (const auto stats = core.tiering != nullptr ? core.tiering->stats(id) : std::nullopt)
         out.tiering->add_replica(id.topic_id, *stats, core.reactor->now());
+      if (hosted.is_online() && core.replicas->cleaner().is_uncleanable(*hosted.partition))
+        ++out.cleaner.uncleanable[core.replicas->directories()[hosted.partition->identity().directory].path];
       return add_replica(id, hosted, out);
     });
   };
@@ -259,6 +278,8 @@ bool Collector::copy_groups(const CoreComponents& core, Snapshot& out) {
   const bool listed = caller_.call(*core.reactor, [&] {
     out.share_rebalances += core.coordination->rebalances().share;
     out.streams_rebalances += core.coordination->rebalances().streams;
+    out.consumer_rebalances += core.coordination->rebalances().consumer;
+    out.classic_rebalances += core.coordination->rebalances().classic;
     for (const auto& [id, coordinator] : core.coordination->group_coordinators()) {
       const group::GroupMachine* machine = coordinator->loaded_groups();
       if (machine == nullptr) continue;

@@ -36,6 +36,10 @@ void write_group_protocols(const Snapshot& node, Report& out) {
   const std::string rebalances = out.name("_group_rebalance_count_total", "_group_rebalance_count");
   out.counter(prefix + "share" + rebalances, "New epochs of share groups.").add(node.share_rebalances);
   out.counter(prefix + "streams" + rebalances, "New epochs of streams groups.").add(node.streams_rebalances);
+  out.counter(prefix + "consumer" + rebalances, "New epochs of consumer groups.").add(node.consumer_rebalances);
+  out.counter(prefix + "group_completed_rebalance_count" + out.name("_total", ""),
+              "Completed rebalances of classic groups.")
+      .add(node.classic_rebalances);
 }
 
 void write_group_states(const Snapshot& node, Report& out) {
@@ -44,6 +48,8 @@ void write_group_states(const Snapshot& node, Report& out) {
   };
   const std::string prefix = "kafka_coordinator_group_groupmetadatamanager_numgroups";
   out.gauge(prefix, "Classic and consumer groups that this broker coordinates.").add(count({}));
+  out.gauge("kafka_coordinator_group_groupmetadatamanager_numoffsets", "Committed offsets.")
+      .add(node.committed_offsets);
   out.gauge(prefix + "empty", "Groups without members.").add(count("Empty"));
   out.gauge(prefix + "stable", "Stable groups.").add(count("Stable"));
   out.gauge(prefix + "preparingrebalance", "Groups in state PreparingRebalance or Assigning.")

@@ -77,6 +77,9 @@ void write_controller_metrics(const Snapshot& node, WallTime now, Report& out) {
   out.gauge(prefix + "offlinepartitionscount", "Partitions without a leader.").add(offline);
   out.gauge(prefix + "preferredreplicaimbalancecount", "Partitions that their first replica does not lead.")
       .add(imbalanced);
+  out.gauge(prefix + "lastappliedrecordoffset", "Offset of the last applied metadata record.").add(image.offset());
+  out.gauge(prefix + "lastappliedrecordtimestamp", "Timestamp of the last applied metadata record.")
+      .add(image.timestamp_ms());
   out.gauge(prefix + "lastappliedrecordlagms", "Age of the last applied metadata record.")
       .add(std::max<std::int64_t>(now.ms - image.timestamp_ms(), 0));
   out.meter("kafka_controller_controllerstats_uncleanleaderelections", "Elections of a replica that was not in sync.")

@@ -27,6 +27,17 @@ struct ReplicaSample {
   Offset end = 0;
   std::uint64_t bytes = 0;
   std::size_t segments = 0;
+  Offset last_stable = 0;
+  std::size_t producer_ids = 0;
+  std::optional<std::int64_t> open_transaction_timestamp;  // of the last write of the oldest one
+};
+
+struct CleanerSample {
+  double dirty_ratio_max = 0;
+  Duration since_search_max;
+  Duration pass_max;
+  std::uint64_t passes = 0;
+  std::map<std::string, std::size_t> uncleanable;  // by log directory
 };
 
 struct GroupSample {
@@ -120,7 +131,9 @@ struct Snapshot {
   std::uint64_t group_syncs = 0;
   std::vector<engine::RepairCounters> repair;  // by core
   std::vector<std::string> online_directories;
-  std::size_t offline_directories = 0;
+  std::vector<std::string> offline_directories;
+  CleanerSample cleaner;
+  std::int64_t late_transaction_before = 0;   // a timestamp
   std::map<std::string, bool> is_unwritable;  // by log directory
   std::uint64_t disk_handovers = 0;
   std::vector<ReserveSample> reserves;
@@ -136,6 +149,8 @@ struct Snapshot {
   std::size_t committed_offsets = 0;
   std::uint64_t share_rebalances = 0;
   std::uint64_t streams_rebalances = 0;
+  std::uint64_t consumer_rebalances = 0;
+  std::uint64_t classic_rebalances = 0;
   std::size_t group_label_bytes = 0;
   std::size_t omitted_groups = 0;
   std::size_t loaded_group_partitions = 0;  // of __consumer_offsets, whose groups were all visited

@@ -9,19 +9,22 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, suppress
 from http.client import HTTPException
+from unittest import mock
 
 from tests.harness.cases.doc_runner import DocTest
 from tests.harness.cases.node_case import run
 from tests.harness.clusters import Cluster
 from tests.harness.monitoring import PACKAGING, MonitoredCluster, Scrape, get
+from tests.harness.node import SINGLE_NODE
 from tests.harness.paths import BINARY
 from tests.harness.security.certificates import Authority
 from tests.harness.servers import free_port
 from tests.harness.storage.tiering import objects_in
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.access_control import succeed, topics_request
-from tests.harness.wire.group_client import Speaker, commit
+from tests.harness.wire.group_client import ClassicMember, ConsumerMember, Speaker, commit, gather, settle
 from tests.harness.wire.kafka_wire import produce_when_led, record_batch
+from tests.harness.wire.txn_client import Producer
 
 TRAFFIC = "kafka_server_brokertopicmetrics_"
 MARKUP = '<b>"} 1\nup{a="\\é'
@@ -131,6 +134,35 @@ class MonitoringTest(DocTest):
         self.assertEqual(get(port, "/metrics?dialect=jmx")[0], 400)
         self.assertEqual(get(port, "/metrics", {"Content-Length": "100000"})[0], 413)
         self.assertEqual(get(port, "/metrics", {"Origin": "http://page.example"})[0], 403)
+
+    def test_late_transactions_producer_ids_and_rebalances_are_counted(self):
+        node, port = self.single(**SINGLE_NODE, transaction_state_log_num_partitions="1")
+        with node.connect() as connection, closing(Speaker(node.port)) as speaker:
+            connection.create_topic("t", 2)
+            producer = Producer(speaker, "pay", joins=True)
+            self.assertEqual([producer.begin(900_000), producer.put("t", 0, [b"recent"])], [0, 0])
+            with mock.patch("time.time", return_value=time.time() - 1201):
+                self.assertEqual(producer.put("t", 1, [b"late"]), 0)
+            commit(speaker, "classic", {"t": {0: 0}})
+        classic, consumer = ClassicMember(node.port, "classic", "a", ["t"]), ConsumerMember(node.port, "new", "b", SubscribedTopicNames=["t"])
+        for member in (classic, consumer):
+            self.addCleanup(member.speaker.close)
+        gather([classic], [{"t": [0, 1]}])
+        settle([consumer], 2)
+        expected = {"replicamanager_partitionswithlatetransactionscount": 1, "replicamanager_produceridcount": 2,
+                    "group_coordinator_metrics_group_completed_rebalance_count_total": 1, "group_coordinator_metrics_consumer_group_rebalance_count_total": 1}
+        seen = Scrape(port)
+        self.assertEqual({name: seen.sum("kafka_server_" + name) for name in expected}, expected)
+
+    def test_the_cleaner_reports_a_dirty_log_and_its_compaction(self):
+        node, port = self.single(log_cleanup_policy="compact", log_cleaner_backoff_ms="20", log_roll_ms="1", log_cleaner_min_cleanable_ratio="1")
+        dirty = "kafka_log_logcleanermanager_max_dirty_percent"
+        self.shell(f"for i in 1 2; do echo k:v | highwater console-producer --bootstrap-server {node.bootstrap} --topic t "
+                   "--property parse.key=true --property key.separator=:; done")
+        until(PATIENCE, "a dirty log", lambda: Scrape(port).sum(dirty) == 100)
+        self.shell(f"highwater configs --bootstrap-server {node.bootstrap} --alter --topic t --add-config min.cleanable.dirty.ratio=0.1")
+        until(PATIENCE, "a clean log", lambda: (seen := Scrape(port)).sum(dirty) == 0 and seen.sum("highwater_log_compactions_total") == 1)
+        self.assertEqual(Scrape(port).values("kafka_log_logcleanermanager_uncleanable_partitions_count", logDirectory=self.data), [0])
 
     def test_other_host_names_are_accepted_if_they_are_listed(self):
         _, port = self.single(highwater_http_allowed_hosts="node.test")

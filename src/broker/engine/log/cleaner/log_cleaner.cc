@@ -87,6 +87,7 @@ io::Task<std::optional<LogCleaner::Choice>> LogCleaner::choose() {
   const std::set<TopicPartition>& all = partitions_.compacted();
   std::optional<Choice> dirtiest;
   std::size_t visited = 0;
+  dirty_ratio_max_ = 0;
   for (auto at = all.begin(); at != all.end();) {
     const TopicPartition id = *at;
     const HostedPartition& hosted = *partitions_.find(id);
@@ -101,6 +102,8 @@ io::Task<std::optional<LogCleaner::Choice>> LogCleaner::choose() {
     }
     at = all.upper_bound(id);
   }
+  stats_.last_search = reactor_.now();
+  stats_.dirty_ratio_max = dirty_ratio_max_;
   co_return dirtiest;
 }
 
@@ -110,7 +113,7 @@ io::Task<std::optional<log::DirtyPart>> LogCleaner::evaluate(TopicPartition id) 
                          !hosted->future.has_value() && !hosted->users.is_awaited() &&
                          !hosted->partition->is_uncleanable && hosted->partition->integrity.damaged.empty() &&
                          !skipped_.contains(id) && !is_postponed(*hosted->partition) &&
-                         !is_over_limit(*hosted->partition);
+                         !is_over_limit(*hosted->partition) && !hosted->partition->store().disk().is_stalled;
   if (!may_begin) co_return std::nullopt;
   hosted->users.begin();
   co_await roll_on_full_disk(hosted->partition->store());
@@ -139,6 +142,7 @@ io::Task<std::optional<log::DirtyPart>> LogCleaner::find_due(Partition& partitio
   log.cleaned_to = partition.compacted_to;
   log.closed = closed->segments;
   const log::DirtyPart dirty = log::find_dirty(log, rules, reactor_.expiry_now());
+  dirty_ratio_max_ = std::max(dirty_ratio_max_, dirty.ratio());
   if (waits_for_copy(partition, dirty) || !dirty.is_due(rules)) co_return std::nullopt;
   co_return dirty;
 }
@@ -277,6 +281,7 @@ io::Task<void> LogCleaner::record_result(Partition& partition, Offset begin, Com
       co_return;
   }
   ++compactions_;
+  stats_.last_pass = took;
   const Partition::Identity& identity = partition.identity();
   // A truncation may be in progress.
   report.cleaned_to = std::min(report.cleaned_to, partition.kept_end());

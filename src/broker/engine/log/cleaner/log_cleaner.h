@@ -37,6 +37,14 @@ class LogCleaner final : private CompactionGuide {
   io::Future<io::Done> pass_ended() { return pass_.ended(reactor_); }
   std::uint64_t compactions() const { return compactions_; }
 
+  struct Stats {
+    Instant last_search;         // for a log to compact
+    double dirty_ratio_max = 0;  // that it found
+    Duration last_pass;
+  };
+  const Stats& stats() const { return stats_; }
+  bool is_uncleanable(const Partition& partition) const { return partition.is_uncleanable || is_over_limit(partition); }
+
  private:
   struct Choice {
     TopicPartition id;
@@ -89,6 +97,8 @@ class LogCleaner final : private CompactionGuide {
   std::map<TopicPartition, Postponed> postponed_;
   std::map<TopicPartition, OverLimit> over_limit_;
   std::map<TopicPartition, replica::CompactionHold> holds_;
+  Stats stats_{.last_search = reactor_.now()};
+  double dirty_ratio_max_ = 0;  // of the running search
   io::TaskGroup tasks_;
 };
 

@@ -406,6 +406,8 @@ LeaderLease& ReplicaManager::lease() { return impl_->lease; }
 
 SchemaValidator& ReplicaManager::schemas() const { return impl_->schemas; }
 
+const LogCleaner& ReplicaManager::cleaner() const { return impl_->cleaner; }
+
 DiskActivity& ReplicaManager::disk_activity(std::size_t directory) {
   return impl_->store.disks[impl_->options.directories[directory].path];
 }
@@ -479,6 +481,8 @@ bool ReplicaManager::append_here(AppendCall& call) {
   if (impl_->deferred.has_any() && std::ranges::any_of(call.parts, is_held)) return false;
   return impl_->appends.append_here(call);
 }
+
+const AppendWaits& ReplicaManager::append_waits() const { return impl_->appends.waits(); }
 
 void ReplicaManager::begin_transactions(std::vector<TransactionQuery> queries,
                                         Reply<std::vector<TransactionResult>> reply) {

@@ -28,6 +28,7 @@
 
 namespace highwater::engine {
 
+class AppendWaits;
 class JournalGroups;
 class ReadSessions;
 
@@ -53,6 +54,7 @@ struct ReplicaManagerOptions {
 
 class CleanerSlots;
 class HostedPartitions;
+class LogCleaner;
 
 struct ReplicaManagerCounters {
   PartitionCounters partitions;
@@ -174,6 +176,7 @@ class ReplicaManager {
   void set_probe_results(const replica::ProbeResults& results);
   LeaderLease& lease();
   SchemaValidator& schemas() const;
+  const LogCleaner& cleaner() const;
   DiskActivity& disk_activity(std::size_t directory);
   // Of the whole broker, for the responses to probes.
   void set_disk_state(replica::DiskState state);
@@ -205,6 +208,7 @@ class ReplicaManager {
   // See PartitionRouter for the requests. A non-zero `watch` identifies a read for cancel_read().
   void append(std::vector<AppendPart> parts, AppendOptions options, Reply<std::vector<AppendOutcome>> reply);
   bool append_here(AppendCall& call);
+  const AppendWaits& append_waits() const;  // on any core
   void begin_transactions(std::vector<TransactionQuery> queries, Reply<std::vector<TransactionResult>> reply);
   void read(std::vector<ReadPart> parts, ReadOptions options, std::uint64_t watch,
             Reply<std::vector<ReadOutcome>> reply);
