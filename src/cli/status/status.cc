@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <chrono>
 #include <cstring>
 #include <nlohmann/json.hpp>
 
@@ -25,6 +26,8 @@ namespace {
 namespace health = client::health;
 
 constexpr std::array status_rules = {
+    ArgumentRule{"--production", "", Takes::nothing, Need::none,
+                 "Also check the hosts, the settings, and whether the cluster survives the loss of a node or rack."},
     usage::connect_rule,
     usage::sql_rule,
     ArgumentRule{"--controllers", "", Takes::text, Need::none,
@@ -35,11 +38,13 @@ constexpr std::array status_rules = {
     config_rule,
     output_rule,
 };
-constexpr ProgramRule status_program{"highwater status",
-                                     "Checks the health of a cluster and its connectors, queries and mirrors. Exit "
-                                     "status: 0 healthy, 1 error, 2 degraded, 3 critical.",
-                                     status_rules,
-                                     {}};
+constexpr ProgramRule status_program{
+    "highwater status",
+    "Checks the health of a cluster and its connectors, queries and mirrors. Exit "
+    "status: 0 healthy, 1 error, 2 degraded, 3 critical; with --production, 4 if there is advice.\n"
+    "highwater status -b localhost:9092 --production",
+    status_rules,
+    {}};
 
 std::string broker_table(const health::Health& cluster) {
   std::vector<nlohmann::ordered_json> rows;
@@ -65,14 +70,39 @@ std::string with_examples(std::string_view summary, const std::vector<std::strin
 }
 
 void print_problem(const health::Problem& problem) {
-  say("{}  {}\n", health::status_name(problem.severity),
-      with_examples(problem.summary, problem.examples, problem.count));
+  say("{:<8}  {}\n", health::severity_name(problem), with_examples(problem.summary, problem.examples, problem.count));
   if (!problem.remedy.empty()) say("          Remedy: {}\n", problem.remedy);
+  for (const std::string& command : problem.commands) say("            {}\n", command);
   for (const auto& [cause, affected] : problem.causes) {
     const health::CauseText text = health::text_of(cause);
     say("          Cause: {}\n", with_examples(text.summary, health::examples_of(affected), affected.size()));
     say("          Remedy: {}\n", text.remedy);
   }
+}
+
+void print_production(const health::Production& production) {
+  std::vector<nlohmann::ordered_json> rows;
+  bool lacks_syncs = false;
+  for (const auto& [id, host] : production.hosts)
+    for (const auto& directory : host.directories) {
+      lacks_syncs |= directory.last_sync_us < 0;
+      rows.push_back({{"broker", id},
+                      {"open_files", host.facts.open_files_max},
+                      {"memory", fmt::format("{} MiB", host.facts.memory_bytes >> 20)},
+                      {"file_system", directory.file_system.empty() ? "-" : directory.file_system},
+                      {"sync", directory.last_sync_us < 0
+                                   ? "-"
+                                   : fmt::format("{:.1f} ms", static_cast<double>(directory.last_sync_us) / 1000)},
+                      {"directory", directory.path}});
+    }
+  if (!rows.empty()) write_out('\n' + rows_text(rows, Output::table));
+  if (lacks_syncs) write_out("A sync time is known after a few seconds of writes to the directory.\n");
+  const auto answer = [](std::optional<bool> survives) {
+    if (!survives) return "unknown";
+    return *survives ? "yes" : "no";
+  };
+  say("\nSurvives the loss of a node: {}. Of a rack: {}{}.\n", answer(production.survives_node_loss),
+      answer(production.survives_rack_loss), production.has_racks ? "" : " (no broker has broker.rack)");
 }
 
 void print_health(const health::Health& cluster) {
@@ -85,8 +115,10 @@ void print_health(const health::Health& cluster) {
       cluster.controller != no_node ? std::to_string(cluster.controller) : "unknown", cluster.topics,
       cluster.partitions);
   write_out(broker_table(cluster));
-  if (!cluster.problems.empty()) write_out("\n");
+  if (cluster.production) print_production(*cluster.production);
+  if (!cluster.problems.empty() || !cluster.advice.empty()) write_out("\n");
   for (const health::Problem& problem : cluster.problems) print_problem(problem);
+  for (const health::Problem& advice : cluster.advice) print_problem(advice);
   std::set<std::string> skipped = cluster.skipped;
   for (const usage::Service service : {usage::Service::connect, usage::Service::sql})
     skipped.erase(std::string(usage::name_of(service)));  // a note tells why
@@ -132,6 +164,8 @@ Outcome<std::unique_ptr<Session>> open_controllers(const Arguments& arguments, c
   if (!servers && path) return terse("--controller-config needs --controllers");
   if (!servers) return std::unique_ptr<Session>();
   if (servers->empty()) return terse("--controllers is empty: it takes HOST:PORT, such as localhost:9093");
+  if (!path && !target.profile.empty() && is_secured(*target.session))
+    return terse("--controllers needs --controller-config, because a profile's login is sent only to its own servers");
   if (path && ::access(path->c_str(), R_OK) != 0)
     return terse(printable(fmt::format("'{}' cannot be read: {}", *path, std::strerror(errno))));
   const Outcome<Properties> properties = path ? read_command_config(path) : Outcome<Properties>(target.properties);
@@ -143,12 +177,26 @@ Outcome<std::unique_ptr<Session>> open_controllers(const Arguments& arguments, c
                         .config_option = "--controller-config"});
 }
 
-void check_controllers(Session& session, health::Health& cluster, std::vector<std::string>& notes) {
-  const health::ControllerObservation seen = session.wait(health::observe_controllers(session.admin(), cluster));
+void check_controllers(Session& session, Duration timeout, health::Health& cluster, std::vector<std::string>& notes) {
+  const health::ControllerObservation seen =
+      session.wait(health::observe_controllers(session.admin(), cluster, timeout));
   health::add_controllers(seen, cluster);
   if (!seen.cluster)
     notes.push_back(printable("The controllers were not checked: " +
                               session.refusal(seen.cluster.error(), "describeCluster").text));
+}
+
+// The options with which the commands of remedies reach the same cluster as the same user.
+std::string connection_options(const Arguments& arguments, const Target& target) {
+  if (!target.profile.empty()) return "--profile " + health::shell_word(target.profile);
+  std::string options = "--bootstrap-server " + health::shell_word(target.servers);
+  if (const auto path = arguments.text("--command-config")) options += " --command-config " + health::shell_word(*path);
+  return options;
+}
+
+int exit_status_of(const health::Health& cluster) {
+  if (cluster.status != health::Status::healthy) return cluster.status == health::Status::degraded ? 2 : 3;
+  return cluster.production && (!cluster.advice.empty() || cluster.production->survives_node_loss != true) ? 4 : 0;
 }
 
 }  // namespace
@@ -156,16 +204,23 @@ void check_controllers(Session& session, health::Health& cluster, std::vector<st
 int run_status(std::span<const std::string> words) {
   const auto arguments = Arguments::read(status_program, words);
   if (!arguments) return tell_person(status_program, arguments.error());
+  const auto begun = std::chrono::steady_clock::now();
   const Outcome<Target> target = open_target(*arguments);
+  // That has looked up the bootstrap servers. With a slow name server, the name of each node takes as long.
+  const std::chrono::nanoseconds lookup_time = std::chrono::steady_clock::now() - begun;
+  const Duration timeout = Duration::from_seconds(5) + Duration{lookup_time.count()};
   if (!target) return tell_person(target.error());
   const Outcome<usage::Services> services = services_of(*target, *arguments);
   if (!services) return tell_person(services.error());
   const Outcome<std::unique_ptr<Session>> controllers = open_controllers(*arguments, *target);
   if (!controllers) return tell_person(controllers.error());
-  auto cluster = target->session->call("describeCluster", health::check_health(target->session->admin()));
+  const health::Options options{arguments->has("--production") ? health::Depth::production : health::Depth::advice,
+                                connection_options(*arguments, *target)};
+  auto cluster =
+      target->session->call("describeCluster", health::check_health(target->session->admin(), timeout, options));
   if (!cluster) return tell_person(cluster.error());
   std::vector<std::string> notes = check_work(*target->session, *services, *cluster);
-  if (*controllers != nullptr) check_controllers(**controllers, *cluster, notes);
+  if (*controllers != nullptr) check_controllers(**controllers, timeout, *cluster, notes);
   if (target->output == Output::json) {
     highwater::Json json = health::to_json(*cluster);
     highwater::Json& list = json.add("notes", highwater::Json::array());
@@ -175,8 +230,8 @@ int run_status(std::span<const std::string> words) {
     print_health(*cluster);
     if (!notes.empty()) write_out(fmt::format("\n{}\n", fmt::join(notes, "\n")));
   }
-  if (const int written = end_well(); written != 0 || cluster->status == health::Status::healthy) return written;
-  return cluster->status == health::Status::degraded ? 2 : 3;
+  const int written = end_well();
+  return written != 0 ? written : exit_status_of(*cluster);
 }
 
 }  // namespace highwater::tools

@@ -1,30 +1,48 @@
 #include "client/admin/log_dirs.h"
 
 #include "client/admin/call.h"
+#include "common/foundation/base/try.h"
 #include "common/protocol/messages/alter_replica_log_dirs_request.h"
 #include "common/protocol/messages/alter_replica_log_dirs_response.h"
 #include "common/protocol/messages/describe_log_dirs_request.h"
 #include "common/protocol/messages/describe_log_dirs_response.h"
 
 namespace highwater::client::admin {
+namespace {
+
+io::Task<Result<std::vector<DescribedDirectory>>> directories_of(io::Task<Result<BrokerReport>> call) {
+  HW_CO_ASSIGN(BrokerReport report, co_await std::move(call));
+  co_return std::move(report.directories);
+}
+
+}  // namespace
 
 io::Task<Result<std::vector<DescribedDirectory>>> describe_log_dirs(Client client, NodeId broker,
                                                                     const Partitions& partitions, LogFaults faults) {
-  using Directories = std::vector<DescribedDirectory>;
+  return directories_of(report_broker(client, broker, partitions, faults));
+}
+
+io::Task<Result<BrokerReport>> report_broker(Client client, NodeId broker, const Partitions& partitions,
+                                             LogFaults faults) {
   messages::DescribeLogDirsRequest request;
   request.include_remote_sizes = true;
   request.include_faults = faults == LogFaults::include;
   if (partitions.empty()) request.topics.reset();
   for (const auto& [topic, index] : partitions) topic_entry(*request.topics, topic).partitions.push_back(index);
   const auto parse = [](const auto& response, NodeId) {
-    Directories directories;
+    BrokerReport report{.facts = {{}, response.open_files_max, response.memory_bytes, response.clock_ms}};
+    for (const auto& topic : response.refused_topics) report.facts.refused_topics.push_back(topic.str());
+    std::vector<DescribedDirectory>& directories = report.directories;
     for (const auto& one : response.results) {
       directories.push_back({one.log_dir.str(),
                              api::error_from_wire(one.error_code),
                              {},
                              one.total_bytes,
                              one.usable_bytes,
-                             static_cast<api::DirectoryFault>(one.fault)});
+                             static_cast<api::DirectoryFault>(one.fault),
+                             one.recent_sync_us,
+                             one.last_sync_us,
+                             one.file_system.str()});
       for (const auto& topic : one.topics)
         for (const auto& log : topic.partitions)
           directories.back().logs.push_back({topic.name.str(), log.partition_index, log.partition_size, log.offset_lag,
@@ -33,9 +51,9 @@ io::Task<Result<std::vector<DescribedDirectory>>> describe_log_dirs(Client clien
                                              log.remote_size >= 0 ? std::optional(log.remote_size) : std::nullopt,
                                              static_cast<api::ReplicaFault>(log.fault)});
     }
-    return unless_failed(response, std::move(directories));
+    return unless_failed(response, std::move(report));
   };
-  return call<messages::DescribeLogDirsResponse, Directories>(client, Target::node(broker), std::move(request), parse);
+  return call<messages::DescribeLogDirsResponse, BrokerReport>(client, Target::node(broker), std::move(request), parse);
 }
 
 io::Task<Results<Partition>> move_logs(Client client, NodeId broker,

@@ -27,6 +27,23 @@ struct DescribedDirectory {
   std::int64_t total_bytes = -1;  // -1: unknown
   std::int64_t usable_bytes = -1;
   api::DirectoryFault fault = api::DirectoryFault::unknown;
+  // With the faults; see docs/formats/wire.md.
+  std::int64_t recent_sync_us = -1;
+  std::int64_t last_sync_us = -1;
+  std::string file_system = {};
+};
+
+// Reported with the faults, except by Apache Kafka and Highwater up to 1.1.0.
+struct BrokerFacts {
+  std::vector<std::string> refused_topics;  // internal ones that clients need, and that lack brokers
+  std::int64_t open_files_max = -1;
+  std::int64_t memory_bytes = -1;
+  std::int64_t clock_ms = -1;
+};
+
+struct BrokerReport {
+  std::vector<DescribedDirectory> directories;
+  BrokerFacts facts;
 };
 
 // If included, a Highwater broker adds an entry without a size for each log that has a fault, requested or not.
@@ -36,6 +53,9 @@ enum class LogFaults : std::uint8_t { omit, include };
 io::Task<Result<std::vector<DescribedDirectory>>> describe_log_dirs(Client client, NodeId broker,
                                                                     const Partitions& partitions = {},
                                                                     LogFaults faults = LogFaults::omit);
+// The same request, with what the response says about the broker.
+io::Task<Result<BrokerReport>> report_broker(Client client, NodeId broker, const Partitions& partitions,
+                                             LogFaults faults);
 
 // Starts moving each log to its directory.
 io::Task<Results<Partition>> move_logs(Client client, NodeId broker,

@@ -13,14 +13,22 @@
 #include "common/protocol/messages/list_offsets_response.h"
 
 namespace highwater::client::admin {
+namespace {
 
-io::Task<Result<PartitionErrors>> probe_leader(Client client, NodeId leader, std::span<const Partition> partitions) {
+messages::ListOffsetsRequest end_offsets_request(std::span<const Partition> partitions, EndKind kind) {
   messages::ListOffsetsRequest request;
   request.replica_id = no_node;
   for (const auto& [topic, index] : partitions)
     topic_entry(request.topics, topic)
         .partitions.push_back(
             {.partition_index = index, .current_leader_epoch = no_epoch, .timestamp = latest_timestamp});
+  request.isolation_level = std::to_underlying(kind);
+  return request;
+}
+
+}  // namespace
+
+io::Task<Result<PartitionErrors>> probe_leader(Client client, NodeId leader, std::span<const Partition> partitions) {
   const auto parse = [asked = partitions.size()](const auto& response, NodeId) -> Result<PartitionErrors> {
     PartitionErrors errors;
     std::size_t answered = 0;
@@ -32,7 +40,22 @@ io::Task<Result<PartitionErrors>> probe_leader(Client client, NodeId leader, std
     if (answered != asked) return malformed();
     return errors;
   };
-  return call<messages::ListOffsetsResponse, PartitionErrors>(client, Target::node(leader), std::move(request), parse);
+  return call<messages::ListOffsetsResponse, PartitionErrors>(
+      client, Target::node(leader), end_offsets_request(partitions, EndKind::high_watermark), parse);
+}
+
+io::Task<Result<std::map<Partition, Offset>>> probe_ends(Client client, NodeId leader,
+                                                         std::span<const Partition> partitions, EndKind kind) {
+  using Ends = std::map<Partition, Offset>;
+  const auto parse = [](const auto& response, NodeId) -> Result<Ends> {
+    Ends ends;
+    for (const auto& topic : response.topics)
+      for (const auto& one : topic.partitions)
+        if (one.error_code == 0 && one.offset >= 0) ends[{topic.name.str(), one.partition_index}] = one.offset;
+    return ends;
+  };
+  return call<messages::ListOffsetsResponse, Ends>(client, Target::node(leader), end_offsets_request(partitions, kind),
+                                                   parse);
 }
 
 io::Task<Result<bool>> is_quorum_out_of_space(Client client) {

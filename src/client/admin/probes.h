@@ -13,6 +13,11 @@ using PartitionErrors = std::map<Partition, api::ErrorCode>;
 // retried. Partitions of one topic should be adjacent.
 io::Task<Result<PartitionErrors>> probe_leader(Client client, NodeId leader, std::span<const Partition> partitions);
 
+// The same request for its offsets. Leaves out the partitions that are refused.
+enum class EndKind : std::int8_t { high_watermark = 0, last_stable = 1 };  // the isolation levels on the wire
+io::Task<Result<std::map<Partition, Offset>>> probe_ends(Client client, NodeId leader,
+                                                         std::span<const Partition> partitions, EndKind kind);
+
 // Whether the active controller has dropped records for lack of space, and has committed none since. Only Highwater's
 // controller reports that; Apache's stops instead.
 io::Task<Result<bool>> is_quorum_out_of_space(Client client);

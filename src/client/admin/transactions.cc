@@ -17,6 +17,7 @@ namespace highwater::client::admin {
 io::Task<Result<std::vector<ListedTransaction>>> list_transactions(Client client, const TransactionFilter& filter) {
   messages::ListTransactionsRequest request;
   request.producer_id_filters = filter.producers;
+  for (const std::string& state : filter.states) request.state_filters.emplace_back(state);
   if (filter.longer_than_ms) request.duration_filter = *filter.longer_than_ms;
   if (!filter.id_pattern.empty()) request.transactional_id_pattern = wire::Text(filter.id_pattern);
   const auto parse = [](const auto& response, NodeId node) {

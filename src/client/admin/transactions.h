@@ -16,6 +16,7 @@ struct TransactionFilter {
   std::optional<std::int64_t> longer_than_ms;
   std::string id_pattern;  // RE2 syntax; empty: all
   std::vector<ProducerId> producers;
+  std::vector<std::string> states = {};  // empty: all
 };
 
 io::Task<Result<std::vector<ListedTransaction>>> list_transactions(Client client, const TransactionFilter& filter);

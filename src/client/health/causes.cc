@@ -30,7 +30,8 @@ CauseText text_of(Cause cause) {
       return {"disk_stalled", "The disk completes no writes", "Check the disk. Writes resume when it responds."};
     case Cause::disk_full:
       return {"disk_full", "The disk is full, or has only its reserve left",
-              "To lose nothing, add space, move partitions, or make the uploads of tiered topics work. Otherwise "
+              "To lose nothing, remove other files such as backups from the disk, add space, move partitions, or make "
+              "the uploads of tiered topics work. Otherwise "
               "delete a topic, or lower a retention or delete records, which frees whole segments only."};
     case Cause::log_offline:
       return {"log_offline", "The broker cannot use the log", "Search the broker's log for the partition's name."};

@@ -5,18 +5,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/health/checks.h"
+
 namespace highwater::client::health {
 namespace {
 
-constexpr std::int64_t disk_used_percent_max = 90;
-constexpr std::int64_t voter_lag_max_ms = 10'000;
-
-struct Rule {
-  Status severity;
-  std::string_view code;
-  std::string_view summary;
-  std::string_view remedy = {};
-};
 constexpr Rule no_controller{Status::critical, "no_controller", "No active controller responds",
                              "Start a majority of the controllers, and check their metadata disks and their network."};
 constexpr Rule controller_cannot_commit{Status::critical, "controller_cannot_commit",
@@ -50,6 +43,14 @@ constexpr Rule voters_missing{
     "Controllers that do not vote, so the failure of one voter stops the cluster",
     "On each of them, run: highwater metadata-quorum --bootstrap-server HOST:9092 --command-config NODE.properties "
     "add-controller. If one was removed on purpose, stop it or take controller out of its process.roles."};
+constexpr Rule voters_not_added{voters_missing.severity, voters_missing.code, voters_missing.summary,
+                                "If one was removed on purpose, stop it or take controller out of its process.roles. "
+                                "Otherwise run add-controller on each, or:"};
+constexpr Rule voters_replaced{
+    Status::degraded, voters_behind.code, "Controllers that run on a new disk, and so have no vote",
+    "Replace the former voter. Run add-controller on the controller's host, with its file as NODE.properties:"};
+constexpr Rule combined_voters_replaced{voters_replaced.severity, voters_replaced.code, voters_replaced.summary,
+                                        "Replace the former voter:"};
 constexpr Rule log_dirs_offline{Status::degraded, "log_dirs_offline", "Log directories that have failed",
                                 "Repair or replace the disks, and restart their brokers."};
 constexpr Rule log_dirs_stalled{Status::degraded, "log_dirs_stalled", "Log directories that complete no writes",
@@ -65,18 +66,6 @@ constexpr Rule tls_stores_refused{
     "The node's log says why. Correct the key store or trust store, or put the previous one back."};
 constexpr Rule state_unknown{Status::degraded, "state_unknown", "Checks that failed, so the state is unknown",
                              "Run the command again. If this lasts, read the brokers' logs."};
-
-Problem& report(Health& health, const Rule& rule, std::string subject = {}) {
-  health.status = std::max(health.status, rule.severity);
-  auto problem = std::ranges::find(health.problems, rule.code, &Problem::code);
-  if (problem == health.problems.end())
-    problem = health.problems.insert(problem, {.severity = rule.severity,
-                                               .code = std::string(rule.code),
-                                               .summary = std::string(rule.summary),
-                                               .remedy = std::string(rule.remedy)});
-  if (++problem->count <= examples_max && !subject.empty()) problem->examples.push_back(std::move(subject));
-  return *problem;
-}
 
 bool has(const admin::Replicas& nodes, NodeId node) { return std::ranges::find(nodes, node) != nodes.end(); }
 
@@ -247,7 +236,33 @@ class PartitionCheck {
   std::set<std::string_view> reported_;  // codes of problems
 };
 
-void check_directory(const admin::DescribedDirectory& directory, BrokerHealth& broker, Health& health) {
+// Deleting records is the wrong remedy if other files take the space.
+void report_full(const admin::DescribedDirectory& directory, const Directories& all, const std::string& name,
+                 Health& health) {
+  constexpr double mebibyte = 1 << 20;
+  double logs = 0;
+  for (const admin::DescribedDirectory& each : all)
+    if (each.total_bytes == directory.total_bytes)  // so it may be on the same disk
+      for (const admin::DescribedLog& described : each.logs) logs += static_cast<double>(described.size_bytes);
+  const auto used = static_cast<double>(directory.total_bytes - directory.usable_bytes);
+  // The reserve, the journal and the indexes take up to a quarter of a small disk.
+  if (logs >= 0.7 * used) {
+    report(health, disks_full, name);
+    return;
+  }
+  const std::string remedy = fmt::format(
+      "The partitions take only {:.0f} of the {:.0f} MiB in use, so remove other files first. A backup on this disk "
+      "keeps "
+      "deleted segments through its hard links. On the broker's host, list what holds the space:",
+      logs / mebibyte, used / mebibyte);
+  // du counts a file where it meets it first, so a backup is left with what only it holds.
+  report(health, {disks_full.severity, disks_full.code, disks_full.summary, remedy}, name)
+      .commands.push_back(
+          fmt::format("du -xh -d 3 {0} \"$(stat -c %m {0})\" | sort -rh | head -20", shell_word(directory.path)));
+}
+
+void check_directory(const admin::DescribedDirectory& directory, const Directories& all, BrokerHealth& broker,
+                     Health& health) {
   const std::string name = fmt::format("{} on broker {}", directory.path, broker.node.id);
   if (directory.code != api::ErrorCode::none) {
     report(health, log_dirs_offline, name);
@@ -262,15 +277,13 @@ void check_directory(const admin::DescribedDirectory& directory, BrokerHealth& b
   }
   if (directory.fault == api::DirectoryFault::unknown) health.skipped.insert("damaged logs and stalled disks");
   if (directory.fault == api::DirectoryFault::stalled) report(health, log_dirs_stalled, name);
-  if (directory.total_bytes <= 0 || directory.usable_bytes < 0 || directory.usable_bytes > directory.total_bytes) {
+  const std::optional<std::int64_t> used = used_percent(directory);
+  if (!used) {
     health.skipped.insert("disk space");
     return;
   }
-  const auto used =
-      static_cast<std::int64_t>(100 * static_cast<double>(directory.total_bytes - directory.usable_bytes) /
-                                static_cast<double>(directory.total_bytes));
-  broker.disk_used_percent = std::max(broker.disk_used_percent.value_or(0), used);
-  if (used >= disk_used_percent_max || is_full(directory)) report(health, disks_full, name);
+  broker.disk_used_percent = std::max(broker.disk_used_percent, used);
+  if (is_almost_full(directory)) report_full(directory, all, name, health);
 }
 
 bool is_denied(const admin::Error& error) {
@@ -296,7 +309,8 @@ void check_broker(const Observation& seen, BrokerHealth& broker, Health& health)
   } else if (!directories || directories->empty()) {
     health.skipped.insert("log directories");
   } else {
-    for (const admin::DescribedDirectory& directory : *directories) check_directory(directory, broker, health);
+    for (const admin::DescribedDirectory& directory : *directories)
+      check_directory(directory, *directories, broker, health);
   }
 }
 
@@ -329,7 +343,41 @@ void check_missing_voters(const Observation& seen, std::int64_t leader_time, Hea
   }
   for (const admin::QuorumReplica& voter : seen.quorum->voters) missing.erase(voter.id);
   if (!tolerates_failure(voters + missing.size())) return;
-  for (const NodeId node : missing) report(health, voters_missing, std::to_string(node));
+  for (const NodeId node : missing) {
+    if (seen.observers_with_controller_role.contains(node) && seen.cluster.nodes.size() >= 3) {
+      add_command(report(health, voters_not_added, std::to_string(node)), seen, "grow", "--internal-only --execute");
+    } else {
+      report(health, voters_missing, std::to_string(node));
+    }
+  }
+}
+
+// A voter is a node id together with a directory id, so the same node fetches as an observer after a loss of its disk.
+void check_voter(const Observation& seen, const admin::QuorumReplica& voter, Health& health) {
+  const admin::QuorumDescription& quorum = *seen.quorum;
+  const bool is_replaced = voter.id != quorum.leader && voter.directory != Uuid() &&
+                           std::ranges::any_of(quorum.observers, [&](const admin::QuorumReplica& observer) {
+                             return observer.id == voter.id && observer.directory != voter.directory &&
+                                    observer.last_fetch_timestamp >
+                                        std::max(voter.last_fetch_timestamp, leader_time_of(quorum) - voter_lag_max_ms);
+                           });
+  if (!is_replaced) {
+    if (is_behind(quorum, voter)) report(health, voters_behind, std::to_string(voter.id));
+    return;
+  }
+  // `grow` adds up to three voters, and only brokers.
+  const bool can_grow =
+      quorum.voters.size() == 3 && seen.directories.contains(voter.id) && seen.cluster.nodes.size() >= 3;
+  Problem& problem = report(health, can_grow ? combined_voters_replaced : voters_replaced, std::to_string(voter.id));
+  add_command(problem, seen, "metadata-quorum",
+              fmt::format("remove-controller --controller-id {} --controller-directory-id={}", voter.id,
+                          voter.directory.to_text()));
+  if (can_grow) {
+    add_command(problem, seen, "grow", "--internal-only --execute");
+  } else {
+    problem.commands.emplace_back(
+        "highwater metadata-quorum --bootstrap-server HOST:9092 --command-config NODE.properties add-controller");
+  }
 }
 
 void check_quorum(const Observation& seen, Health& health) {
@@ -346,12 +394,8 @@ void check_quorum(const Observation& seen, Health& health) {
   if (!seen.is_quorum_out_of_space) report(health, state_unknown, "space for the metadata log");
   if (seen.is_quorum_out_of_space.value_or(false))
     report(health, controller_cannot_commit, std::to_string(quorum->leader));
-  std::int64_t leader_time = 0;  // our own clock may differ
-  for (const auto& voter : quorum->voters) leader_time = std::max(leader_time, voter.last_caught_up_timestamp);
-  for (const auto& voter : quorum->voters)
-    if (voter.id != quorum->leader && voter.last_caught_up_timestamp < leader_time - voter_lag_max_ms)
-      report(health, voters_behind, std::to_string(voter.id));
-  check_missing_voters(seen, leader_time, health);
+  for (const auto& voter : quorum->voters) check_voter(seen, voter, health);
+  check_missing_voters(seen, leader_time_of(*quorum), health);
 }
 
 Json causes_json(const Problem& problem) {
@@ -374,7 +418,42 @@ Json string_array(const auto& strings) {
   return array;
 }
 
+Json problems_json(const std::vector<Problem>& problems) {
+  Json array = Json::array();
+  for (const Problem& problem : problems)
+    array
+        .push(Json::object({{"severity", severity_name(problem)},
+                            {"code", problem.code},
+                            {"summary", problem.summary},
+                            {"count", problem.count},
+                            {"examples", string_array(problem.examples)},
+                            {"remedy", problem.remedy.empty() ? Json() : Json(problem.remedy)},
+                            {"commands", string_array(problem.commands)}}))
+        .add("causes", causes_json(problem));
+  return array;
+}
+
+void add_production(const Production& production, Json& all) {
+  all.add("survives_node_loss", production.survives_node_loss ? Json(*production.survives_node_loss) : Json());
+  all.add("survives_rack_loss", production.survives_rack_loss ? Json(*production.survives_rack_loss) : Json());
+  Json& hosts = all.add("hosts", Json::array());
+  for (const auto& [broker, host] : production.hosts) {
+    Json& entry = hosts.push(Json::object({{"broker", broker},
+                                           {"open_files_max", host.facts.open_files_max},
+                                           {"memory_bytes", host.facts.memory_bytes}}));
+    Json& directories = entry.add("directories", Json::array());
+    for (const admin::DescribedDirectory& one : host.directories)
+      directories.push(Json::object({{"path", one.path},
+                                     {"file_system", one.file_system.empty() ? Json() : Json(one.file_system)},
+                                     {"sync_us", one.last_sync_us < 0 ? Json() : Json(one.last_sync_us)}}));
+  }
+}
+
 }  // namespace
+
+std::string_view severity_name(const Problem& problem) {
+  return problem.severity == advice_only ? "advice" : status_name(problem.severity);
+}
 
 std::string_view status_name(Status status) {
   if (status == Status::healthy) return "healthy";
@@ -415,6 +494,13 @@ Health evaluate(const Observation& seen) {
   check_stores(seen.refused_stores, "broker", health);
   for (const std::string& topic : seen.restoring) report(health, restore_unfinished, topic);
   if (seen.are_restores_unknown) report(health, state_unknown, "settings of the topics");
+  check_applications(seen, health);
+  check_settings(seen, health);
+  if (seen.options.depth == Depth::production) {
+    health.production.emplace();
+    check_survival(seen, health);
+    check_hosts(seen, health);
+  }
   std::ranges::sort(health.problems, [](const Problem& left, const Problem& right) {
     return left.severity != right.severity ? left.severity > right.severity : left.code < right.code;
   });
@@ -445,24 +531,16 @@ Json to_json(const Health& health) {
                       {"leaders", broker.leaders},
                       {"replicas", broker.replicas},
                       {"disk_used_percent", broker.disk_used_percent ? Json(*broker.disk_used_percent) : Json()}}));
-  Json problems = Json::array();
-  for (const Problem& problem : health.problems)
-    problems
-        .push(Json::object({{"severity", status_name(problem.severity)},
-                            {"code", problem.code},
-                            {"summary", problem.summary},
-                            {"count", problem.count},
-                            {"examples", string_array(problem.examples)},
-                            {"remedy", problem.remedy.empty() ? Json() : Json(problem.remedy)}}))
-        .add("causes", causes_json(problem));
   Json all = Json::object({{"status", status_name(health.status)},
                            {"cluster_id", health.cluster_id},
                            {"controller", health.controller != no_node ? Json(health.controller) : Json()},
                            {"topics", health.topics},
                            {"partitions", health.partitions},
                            {"brokers", brokers}});
-  all.add("problems", std::move(problems));
+  all.add("problems", problems_json(health.problems));
   all.add("skipped", string_array(health.skipped));
+  all.add("advice", problems_json(health.advice));
+  if (health.production) add_production(*health.production, all);
   return all;
 }
 

@@ -24,13 +24,26 @@ struct AffectedPartition {
 std::vector<std::string> examples_of(std::span<const AffectedPartition> affected);
 
 struct Problem {
-  Status severity = Status::degraded;
-  std::string code;  // stable, for scripts
+  Status severity = Status::degraded;  // healthy for advice
+  std::string code;                    // stable, for scripts
   std::string summary;
   std::size_t count = 0;
   std::vector<std::string> examples;                       // of the affected brokers, partitions or directories
   std::string remedy;                                      // empty if each cause has its own
   std::map<Cause, std::vector<AffectedPartition>> causes;  // every partition that cannot be written or read
+  std::vector<std::string> commands = {};                  // that carry out the remedy, quoted for a shell
+};
+
+// "advice", "degraded" or "critical".
+std::string_view severity_name(const Problem& problem);
+// One word of a shell command, without control characters.
+std::string shell_word(std::string_view text);
+
+struct Production {
+  std::optional<bool> survives_node_loss;  // nothing if unknown
+  std::optional<bool> survives_rack_loss;
+  bool has_racks = false;
+  std::map<NodeId, admin::BrokerReport> hosts;
 };
 
 struct BrokerHealth {
@@ -50,11 +63,14 @@ struct Health {
   std::map<NodeId, BrokerHealth> brokers;
   std::vector<Problem> problems;  // critical ones first
   std::set<std::string> skipped;  // checks that the caller may not run, or that the cluster lacks
+  std::vector<Problem> advice;    // does not affect the status
+  std::optional<Production> production;
 };
 
 // Fails only if no broker returns the metadata. Waits at most `timeout` for each response, and asks brokers
 // concurrently. A partition counts as offline only if it stays so for about two seconds, which an election does not.
-io::Task<admin::Result<Health>> check_health(admin::Client client, Duration timeout = Duration::from_seconds(5));
+io::Task<admin::Result<Health>> check_health(admin::Client client, Duration timeout = Duration::from_seconds(5),
+                                             Options options = {});
 // No broker knows the TLS stores of a node that is only a controller. `client` was bootstrapped with the controllers.
 io::Task<ControllerObservation> observe_controllers(admin::Client client, const Health& health,
                                                     Duration timeout = Duration::from_seconds(5));

@@ -5,8 +5,7 @@
 #include "client/admin/configs.h"
 #include "client/admin/replicas.h"
 #include "client/admin/timed_calls.h"
-#include "client/health/health.h"
-#include "common/foundation/base/whole_number.h"
+#include "client/health/checks.h"
 #include "common/machines/configs/restore_keys.h"
 #include "common/protocol/api/mirror.h"
 #include "common/protocol/api/restore_lock.h"
@@ -14,20 +13,15 @@
 namespace highwater::client::health {
 namespace {
 
-// A broker answers so many within a few milliseconds (rule L1).
-constexpr std::size_t partitions_per_probe = 2000;
 constexpr std::size_t topics_per_probe = 200;
 constexpr std::array recheck_pauses{Duration::from_ms(250), Duration::from_ms(500), Duration::from_ms(1000)};
 // A broker accepts writes as soon as it has space, but calls the disk full for up to three seconds more.
 constexpr int full_rechecks_max = 7;
 constexpr Duration full_recheck_pause = Duration::from_ms(500);
 
-std::unexpected<admin::Error> no_response() {
-  return std::unexpected(admin::Error{.cause = ClientError::of(link::LinkError::timed_out)});
-}
+constexpr Duration transaction_age_min = Duration::from_seconds(10);
 
 using admin::TimedCalls;
-using ByLeader = std::map<NodeId, std::vector<admin::Partition>>;
 
 bool is_out_of_sync(const admin::Result<admin::TopicDescription>& topic) {
   return topic && std::ranges::any_of(topic->partitions, [](const admin::PartitionDescription& partition) {
@@ -74,12 +68,7 @@ class Observer {
       : client_(client), reactor_(client.cluster->reactor()), timeout_(timeout), seen_(seen) {}
 
   io::Task<void> observe_brokers() {
-    ByLeader led;
-    for (const auto& [name, topic] : seen_.topics) {
-      if (!topic) continue;
-      for (const auto& partition : topic->partitions)
-        if (partition.leader != no_node) led[partition.leader].push_back({name, partition.index});
-    }
+    const ByLeader led = partitions_by_leader();
     io::TaskGroup running(reactor_.ready());
     for (const admin::Node& node : seen_.cluster.nodes)
       if (!node.is_fenced) running.spawn(observe_directories(node.id));
@@ -125,26 +114,52 @@ class Observer {
   }
 
   io::Task<void> observe_min_isr() {
-    const bool needs_all =
-        std::ranges::any_of(seen_.directories, [](const auto& broker) { return has_unwritable(broker.second); });
+    const bool is_production = seen_.options.depth == Depth::production;
+    const bool needs_all = is_production || std::ranges::any_of(seen_.directories, [](const auto& broker) {
+                             return has_unwritable(broker.second);
+                           });
+    const std::vector<std::string> keys{"min.insync.replicas", "unclean.leader.election.enable"};
     std::set<admin::ConfigResource> topics;
     for (const auto& [name, topic] : seen_.topics)
       if (needs_all || is_out_of_sync(topic)) topics.insert({admin::ConfigKind::topic, name});
     admin::Results<admin::ConfigResource, admin::ConfigEntries> configs;
     TimedCalls calls(reactor_);
-    if (!topics.empty()) calls.add(admin::describe_configs(client_, topics, {{"min.insync.replicas"}}), configs);
+    if (!topics.empty()) calls.add(admin::describe_configs(client_, topics, {keys}), configs);
     co_await calls.wait(timeout_);
     for (const auto& [topic, entries] : configs) {
-      if (!entries || entries->empty()) continue;
-      if (const auto value = whole_number<std::size_t>(entries->front().value.value_or("")))
-        seen_.min_isr[topic.name] = *value;
+      if (!entries) continue;
+      if (const auto value = number_of(*entries, keys.front())) seen_.min_isr[topic.name] = *value;
+      if (is_production) seen_.topic_settings[topic.name] = *entries;
     }
+  }
+
+  // Not while a broker is silent or a partition offline, which would cost another wait.
+  io::Task<void> observe_transactions() {
+    if (has_silent_broker() || !failed_partitions().empty()) co_return;
+    seen_.transactions =
+        co_await find_open_transactions_at(client_, partitions_by_leader(), transaction_age_min, timeout_);
+  }
+
+  io::Task<void> observe_settings() {
+    if (seen_.options.depth == Depth::problems) co_return;
+    admin::ConfigQuery query{.with_synonyms = true};
+    if (seen_.options.depth == Depth::advice)
+      query.keys = {"min.insync.replicas", "offsets.topic.replication.factor",
+                    "transaction.state.log.replication.factor"};
+    admin::Results<NodeId, admin::ConfigEntries> described;
+    TimedCalls calls(reactor_);
+    for (const auto& [broker, directories] : seen_.directories)
+      if (!is_unreachable(directories) && !seen_.silent_leaders.contains(broker))
+        calls.add(admin::describe_config(client_, {admin::ConfigKind::broker, std::to_string(broker)}, query),
+                  described[broker] = no_response());
+    co_await calls.wait(timeout_);
+    for (auto& [broker, entries] : described)
+      if (entries) seen_.settings[broker] = std::move(*entries);
   }
 
   // Among the topics whose settings the caller may read. Not while a broker is silent, which would cost another wait.
   io::Task<void> observe_restores() {
-    const auto is_silent = [](const auto& broker) { return is_unreachable(broker.second); };
-    if (!seen_.silent_leaders.empty() || std::ranges::any_of(seen_.directories, is_silent)) co_return;
+    if (has_silent_broker()) co_return;
     const std::vector<std::string> keys{std::string(configs::restore_key), std::string(api::mirror_topic_key)};
     for (auto next = seen_.topics.begin(); next != seen_.topics.end();) {
       std::set<admin::ConfigResource> topics;
@@ -188,6 +203,21 @@ class Observer {
   }
 
  private:
+  ByLeader partitions_by_leader() const {
+    ByLeader led;
+    for (const auto& [name, topic] : seen_.topics) {
+      if (!topic) continue;
+      for (const auto& partition : topic->partitions)
+        if (partition.leader != no_node) led[partition.leader].push_back({name, partition.index});
+    }
+    return led;
+  }
+
+  bool has_silent_broker() const {
+    const auto is_silent = [](const auto& broker) { return is_unreachable(broker.second); };
+    return !seen_.silent_leaders.empty() || std::ranges::any_of(seen_.directories, is_silent);
+  }
+
   io::Task<void> observe_role(NodeId broker) {
     const admin::ConfigResource resource{admin::ConfigKind::broker, std::to_string(broker)};
     const std::vector<std::string> keys{"process.roles", "controller.quorum.bootstrap.servers"};
@@ -211,10 +241,19 @@ class Observer {
   }
 
   io::Task<void> describe_directories(NodeId broker, const admin::Partitions& logs) {
+    admin::Result<admin::BrokerReport> answer = no_response();
+    const WallTime asked = reactor_.wall_now();
     TimedCalls calls(reactor_);
-    calls.add(admin::describe_log_dirs(client_, broker, logs, admin::LogFaults::include),
-              seen_.directories[broker] = no_response());
+    calls.add(admin::report_broker(client_, broker, logs, admin::LogFaults::include), answer);
     co_await calls.wait(timeout_);
+    if (!answer) {
+      seen_.directories[broker] = std::unexpected(answer.error());
+      co_return;
+    }
+    if (const std::int64_t clock = answer->facts.clock_ms; clock >= 0)
+      seen_.clocks[broker] = {clock - reactor_.wall_now().ms, clock - asked.ms};
+    seen_.directories[broker] = std::move(answer->directories);
+    seen_.facts[broker] = std::move(answer->facts);
   }
 
   io::Task<void> observe_directories(NodeId broker) {
@@ -226,7 +265,9 @@ class Observer {
       co_await reactor_.sleep_until(reactor_.now() + full_recheck_pause);
       co_await describe_directories(broker, no_logs);
     }
-    if (has_unwritable(directories) && directories->size() > 1) co_await describe_directories(broker, all_logs);
+    const bool needs_sizes = directories && std::ranges::any_of(*directories, is_almost_full);
+    if (needs_sizes || (has_unwritable(directories) && directories->size() > 1))
+      co_await describe_directories(broker, all_logs);
     if (reports_faults(directories)) co_await observe_stores(broker);
   }
 
@@ -293,13 +334,14 @@ class Observer {
 
 }  // namespace
 
-io::Task<admin::Result<Health>> check_health(admin::Client client, Duration timeout) {
+io::Task<admin::Result<Health>> check_health(admin::Client client, Duration timeout, Options options) {
   auto metadata = co_await admin::fetch_metadata(client, std::nullopt);
   if (!metadata) co_return std::unexpected(metadata.error());
   auto cluster = co_await admin::describe_cluster(client, admin::FencedBrokers::include);
   // Brokers before Kafka 4.0 do not list the fenced ones.
   if (!cluster && cluster.error().is_unsupported()) cluster = co_await admin::describe_cluster(client);
   Observation seen;
+  seen.options = std::move(options);
   seen.cluster =
       cluster.value_or(admin::ClusterDescription{.id = client.cluster->cluster_id(), .nodes = metadata->brokers});
   seen.topics = std::move(metadata->topics);
@@ -310,6 +352,8 @@ io::Task<admin::Result<Health>> check_health(admin::Client client, Duration time
   co_await observer.observe_eligible();
   co_await observer.observe_min_isr();
   co_await observer.observe_restores();
+  co_await observer.observe_transactions();
+  co_await observer.observe_settings();
   co_await observer.observe_controller();
   co_await observer.observe_roles();
   co_return evaluate(seen);

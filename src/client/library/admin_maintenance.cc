@@ -93,6 +93,7 @@ Result<ClusterHealth> check_health(Admin& admin, Milliseconds limit) {
   for (const client::health::Problem& one : found.problems) {
     health.problems.push_back(
         {static_cast<ClusterHealth::Status>(one.severity), one.code, one.summary, one.count, one.examples, one.remedy});
+    if (!one.commands.empty()) health.problems.back().remedy += fmt::format(" {}", fmt::join(one.commands, "; "));
     for (const auto& [cause, affected] : one.causes) {
       const client::health::CauseText text = client::health::text_of(cause);
       health.problems.back().causes.push_back({std::string(text.code), std::string(text.summary),

@@ -67,9 +67,10 @@ class Guide(DocTest):
         self.shell(f"kafka-topics --bootstrap-server {broker} --create --topic lax --replica-assignment 1:2:3 --config min.insync.replicas=1")
 
         def reports(*at_risk):
-            output = self.shell(f"set +e\n{check}")  # `status` can fail until every broker has the new topics
-            roles = sorted(re.findall(r"\b(?:Leader|Follower)\b", output))
-            return "Topics: 3." in output and roles == ["Follower", "Follower", "Leader"] and tuple(re.findall(r"at risk: (\S+)", output)) == at_risk
+            output = self.shell(f"set +e\n{check}\ntrue")
+            advice = " ".join(line for line in output.splitlines() if line.startswith("advice"))
+            named = tuple(sorted(re.findall(r"\b(?:lax|plain|single)\b", advice)))
+            return "Topics: 3." in output and "Survives the loss of a node: no" in output and named == at_risk
 
         until(PATIENCE, "all topics at risk", lambda: reports("lax", "plain", "single"))
         self.shell(set_minimum)
