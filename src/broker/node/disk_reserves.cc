@@ -3,12 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <memory>
 #include <string_view>
 #include <utility>
 
 #include "broker/engine/log/journal/journal_format.h"
-#include "common/io/on_worker.h"
 #include "common/machines/configs/values.h"
 
 namespace highwater::node {
@@ -19,14 +17,6 @@ constexpr Duration low_space_interval = Duration::from_ms(250);
 constexpr std::string_view full_disk_remedy =
     "To lose nothing, add space, move partitions, or make the uploads of tiered topics work. Otherwise delete a topic, "
     "or lower a retention or delete records, which frees whole segments only";
-
-struct DeviceLookup {
-  VolumeCalls calls;
-  std::string path;
-  io::IoResult<std::uint64_t> device = 0;
-
-  void run() { device = calls.device_of(path); }
-};
 
 std::int64_t signed_bytes(std::uint64_t bytes) {
   return static_cast<std::int64_t>(std::min<std::uint64_t>(bytes, INT64_MAX / 4));
@@ -63,13 +53,13 @@ io::Task<void> DiskReserves::start(std::vector<std::string> directories) {
       (void)co_await reactor_.files().remove(reserve_path(path));
       continue;
     }
-    const auto lookup = std::make_shared<DeviceLookup>(DeviceLookup{calls_, path});
-    if (directories.size() > 1) co_await io::on_worker(reactor_, lookup, &DeviceLookup::run);
-    if (!lookup->device) {
-      log_.warn("{} has no disk reserve: {}", path, io::io_error_text(lookup->device.error()));
+    io::IoResult<std::uint64_t> device = 0;
+    if (directories.size() > 1) device = co_await calls_.device_of(reactor_.files(), path);
+    if (!device) {
+      log_.warn("{} has no disk reserve: {}", path, io::io_error_text(device.error()));
       continue;
     }
-    Volume& volume = volumes_[*lookup->device];
+    Volume& volume = volumes_[*device];
     Directory& directory = volume.emplace_back(path, configured);
     if (volume.size() > 1) directory.budget.share_disk_with(volume.front().budget);
     co_await measure(directory);
@@ -102,6 +92,7 @@ io::Task<void> DiskReserves::run(Volume& volume) {
       if (!directory.is_measured) continue;
       const bool is_resized = co_await resize(directory);
       if (is_resized) co_await measure(directory);
+      directory.budget.end_growth();
       if (directory.reserve.is_low()) interval = low_space_interval;
     }
   }
@@ -173,8 +164,7 @@ io::Task<bool> DiskReserves::resize(Directory& directory) {
       log_.warn("Released {:.1f} MiB of {}, which now holds {:.1f} MiB", in_mebibytes(held - wanted),
                 reserve_path(directory.path), in_mebibytes(wanted));
   } else if (may_grow_ && (wanted > held || may_be_sparse)) {
-    // The floors of other directories on this disk do not allow for the growth.
-    directory.budget.charge(static_cast<std::size_t>(wanted - held));
+    directory.budget.begin_growth(wanted - held);
     done = co_await grow_reserve(reactor_, calls_, directory.path, static_cast<std::uint64_t>(wanted));
     directory.is_allocated = done.has_value();
   } else {

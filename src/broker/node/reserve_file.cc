@@ -1,23 +1,10 @@
 #include "broker/node/reserve_file.h"
 
-#include <memory>
 #include <utility>
 
-#include "common/io/on_worker.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::node {
-namespace {
-
-struct ReserveAllocation {
-  VolumeCalls calls;
-  std::string path;
-  std::uint64_t bytes = 0;
-  io::IoStatus status = {};
-
-  void run() { status = calls.allocate_file(path, bytes); }
-};
-
-}  // namespace
 
 std::string reserve_path(const std::string& directory) { return directory + "/highwater-reserve"; }
 
@@ -31,10 +18,9 @@ io::Task<io::IoResult<std::uint64_t>> size_of_file(io::FileSystem& files, std::s
 
 io::Task<io::IoStatus> grow_reserve(io::Reactor& reactor, VolumeCalls calls, std::string directory,
                                     std::uint64_t bytes) {
-  const auto allocation = std::make_shared<ReserveAllocation>(ReserveAllocation{calls, reserve_path(directory), bytes});
-  co_await io::on_worker(reactor, allocation, &ReserveAllocation::run);
-  if (!allocation->status) co_return allocation->status;
-  const auto file = co_await reactor.files().open(allocation->path, io::OpenMode::read_write);
+  const std::string path = reserve_path(directory);
+  HW_CO_TRY(co_await calls.allocate_file(reactor.files(), path, bytes));
+  const auto file = co_await reactor.files().open(path, io::OpenMode::read_write);
   if (!file) co_return std::unexpected(file.error());
   auto synced = co_await (*file)->sync(io::SyncKind::data_and_metadata);
   if (synced) synced = co_await reactor.files().sync_directory(std::move(directory));

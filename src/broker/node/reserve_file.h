@@ -10,10 +10,11 @@
 
 namespace highwater::node {
 
-// Blocking calls, as in io/linux/volume_calls.h. They are null in the simulator, whose nodes keep no reserve.
+// As in io/linux/volume_calls.h. They are null in the simulator, whose nodes keep no reserve.
 struct VolumeCalls {
-  io::IoStatus (*allocate_file)(const std::string& path, std::uint64_t bytes) = nullptr;
-  io::IoResult<std::uint64_t> (*device_of)(const std::string& path) = nullptr;
+  io::Future<io::IoStatus> (*allocate_file)(io::FileSystem& files, const std::string& path,
+                                            std::uint64_t bytes) = nullptr;
+  io::Future<io::IoResult<std::uint64_t>> (*device_of)(io::FileSystem& files, const std::string& path) = nullptr;
 };
 
 std::string reserve_path(const std::string& directory);

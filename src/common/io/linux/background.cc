@@ -2,7 +2,6 @@
 
 #include <chrono>
 
-#include "common/foundation/base/check.h"
 #include "common/io/linux/idle_threads.h"
 #include "common/io/linux/start_thread.h"
 
@@ -35,7 +34,6 @@ void Background::submit(std::unique_ptr<Job> job) {
   }
   {
     const std::lock_guard lock(mutex_);
-    HW_CHECK(queue_.size() < limit_);
     queue_.push_back(std::move(job));
     if (helpers_.size() < helpers_max && queue_.size() >= jobs_per_helper * (helpers_.size() + 1) && needs_help())
       add_helper();

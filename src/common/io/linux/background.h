@@ -47,7 +47,7 @@ class Background {
 
   // The queue is at its limit: the caller answers with an error. Stays true at most until the next job is done.
   bool full();
-  // Must not be full. After stop() the job runs on the spot, and nobody hears of its end.
+  // New work asks full() first. After stop() the job runs on the spot, and nobody hears of its end.
   void submit(std::unique_ptr<Job> job);
   void stop();
   std::uint64_t submitted() const { return submitted_; }

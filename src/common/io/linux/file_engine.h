@@ -1,12 +1,16 @@
-// What carries out the file operations of one core: a ring when there is one, and the file thread, which also does
-// everything that has a path. The reactor's worker does the cached part of read_on_worker(). Counts what it refuses.
+// Carries out the file operations of one core on one volume, and counts what it refuses. The file thread does
+// everything that has a path. Reads, writes and syncs go to a ring if there is one, or else to that thread too. Beside
+// other volumes it is isolated: it uses thread pools instead, and neither a ring nor the reactor's worker, which all
+// volumes would share (docs/decisions/0002).
 #pragma once
 
 #include <memory>
+#include <vector>
 
 #include "common/io/linux/background.h"
 #include "common/io/linux/file_operation.h"
 #include "common/io/linux/group_syncs.h"
+#include "common/io/linux/job_pool.h"
 #include "common/io/linux/linux_reactor.h"
 #include "common/io/linux/page_watch.h"
 #include "common/io/linux/ring.h"
@@ -17,8 +21,12 @@ namespace highwater::io {
 
 class FileEngine {
  public:
-  FileEngine(Poller& poller, Inbox& inbox, ReadyQueue& ready, Background& worker, const LinuxOptions& options);
+  // `options` must have a volume table.
+  FileEngine(Poller& poller, Inbox& inbox, ReadyQueue& ready, Background& worker, const LinuxOptions& options,
+             LoopAccess access);
 
+  LoopAccess access() const { return access_; }
+  bool is_isolated() const { return access_ != LoopAccess::reads_and_writes; }
   FileEngineKind kind() const { return ring_ != nullptr ? FileEngineKind::io_uring : FileEngineKind::thread; }
   ReadyQueue& ready() { return *ready_; }
   Background& thread() { return thread_; }
@@ -26,6 +34,8 @@ class FileEngine {
 
   // False, and the operation gone, when there are too many under way.
   bool start(std::unique_ptr<FileOperation> operation);
+  // The small writes of a turn share one hand-over to a thread.
+  bool write_small(std::unique_ptr<WriteOperation> operation);
   bool sync(std::unique_ptr<SyncOperation> operation);
   void sync_in_group(std::unique_ptr<SyncOperation> operation, SyncKind kind) {
     groups_.add(std::move(operation), kind);
@@ -41,16 +51,20 @@ class FileEngine {
   }
   // To be called at the end of a turn; false when it has to be called again soon.
   bool submit() {
+    submit_small_writes();
     syncs_.begin();
     groups_.begin();
     return ring_ == nullptr || ring_->submit();
   }
   // Finishes everything; what is closed later is closed on the spot.
   void stop() {
+    submit_small_writes();
     syncs_.stop();
     groups_.stop();
     ring_.reset();
-    durable_thread_.stop();
+    pool_.stop();
+    write_pool_.stop();
+    durable_pool_.stop();
     write_back_thread_.stop();
     thread_.stop();
   }
@@ -66,12 +80,17 @@ class FileEngine {
   class CachedFirst;
 
   bool is_full();
+  void submit_small_writes();
   void carry_out(std::unique_ptr<FileOperation> operation);
 
   ReadyQueue* ready_;
   std::size_t limit_;
+  LoopAccess access_;
   Background thread_;
-  Background durable_thread_;  // without a ring, so that durable writes do not wait for checkpoints and other syncs
+  JobPool pool_;
+  JobPool write_pool_;  // for small_writes_
+  std::vector<std::unique_ptr<WriteOperation>> small_writes_;
+  JobPool durable_pool_;  // without a ring, so that durable writes do not wait for checkpoints and other syncs
   Background write_back_thread_;
   Background* worker_;
   std::unique_ptr<Ring> ring_;

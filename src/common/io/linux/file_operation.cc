@@ -14,20 +14,22 @@ namespace {
 
 class CloseJob final : public Job {
  public:
-  explicit CloseJob(Descriptor fd) : fd_(std::move(fd)) {}
+  CloseJob(Descriptor fd, std::shared_ptr<Volume> volume) : fd_(std::move(fd)), volume_(std::move(volume)) {}
   Order order() const override { return Order::leading; }  // a later open may need the descriptor
-  void run() override { fd_.reset(); }
+  void run() override {
+    if (volume_ != nullptr && volume_->traits().preallocates) volume_->state().remove_file(fd_.get());
+    fd_.reset();
+  }
   void finish() override {}
 
  private:
   Descriptor fd_;
+  std::shared_ptr<Volume> volume_;
 };
 
 }  // namespace
 
-OpenFile::~OpenFile() {
-  if (!closer_->full()) closer_->submit(std::make_unique<CloseJob>(std::move(fd_)));
-}
+OpenFile::~OpenFile() { closer_->submit(std::make_unique<CloseJob>(std::move(fd_), std::move(volume_))); }
 
 FileOperation::FileOperation(Kind kind, std::shared_ptr<OpenFile> file, std::uint64_t offset)
     : kind_(kind), file_(std::move(file)), offset_(offset) {}
@@ -40,14 +42,28 @@ unsigned FileOperation::vector_count() const {
   return static_cast<unsigned>(end - next_);
 }
 
+IoStatus FileOperation::durable_outcome() const {
+  if (volume() != nullptr && volume()->state().has_failed()) return std::unexpected(IoError::media);
+  return outcome_;
+}
+
 bool FileOperation::advance(std::int64_t result) {
+  if (result == -EINTR) return false;
+  if (kind_ == Kind::probe) {
+    volume()->on_probe_error(static_cast<int>(-result));
+    return true;
+  }
+  const bool is_sync = kind_ == Kind::sync_data || kind_ == Kind::sync_all;
   if (result < 0) {
     const int error = static_cast<int>(-result);
-    if (error == EINTR) return false;
+    if (is_sync && volume() != nullptr) volume()->on_sync_error(error);
     outcome_ = std::unexpected(kind_ == Kind::read ? io_error_of(error) : write_error_of(error));
     return true;
   }
-  if (kind_ == Kind::sync_data || kind_ == Kind::sync_all) return true;
+  if (is_sync) {
+    if (needs_probe_) kind_ = Kind::probe;
+    return !needs_probe_;
+  }
   auto moved = static_cast<std::size_t>(result);
   if (moved == 0 && next_ < vectors_.size()) {
     // A read at the end of the file; a write that moves nothing and names no reason is doubt.
@@ -82,6 +98,9 @@ void FileOperation::run() {
       case Kind::sync_all:
         result = ::fsync(fd());
         break;
+      case Kind::probe:
+        outcome_ = volume()->confirm();
+        return;
     }
     if (!advance(result < 0 ? -errno : result)) continue;
     if (!is_durable_write() || !outcome_.has_value()) return;
@@ -139,7 +158,9 @@ WriteOperation::WriteOperation(std::shared_ptr<OpenFile> file, std::uint64_t off
 
 SyncOperation::SyncOperation(std::shared_ptr<OpenFile> file, SyncKind kind, Promise<IoStatus> promise)
     : FileOperation(kind == SyncKind::data_and_metadata ? Kind::sync_all : Kind::sync_data, std::move(file), 0),
-      promise_(std::move(promise)) {}
+      promise_(std::move(promise)) {
+  needs_probe_ = volume() != nullptr && volume()->traits().needs_probe;
+}
 
 void SyncOperation::count_as_alone() {
   if (volume() == nullptr || std::exchange(is_counted_, true)) return;
@@ -148,8 +169,7 @@ void SyncOperation::count_as_alone() {
 
 void SyncOperation::finish() {
   if (is_counted_) --volume()->alone;
-  if (volume() != nullptr && volume()->has_failed) outcome_ = std::unexpected(IoError::media);
-  promise_.complete(outcome_);
+  promise_.complete(durable_outcome());
 }
 
 }  // namespace highwater::io

@@ -46,12 +46,14 @@ class OpenFile {
 
 class FileOperation : public Job {
  public:
-  enum class Kind : std::uint8_t { read, write, durable_write, durable_direct_write, sync_data, sync_all };
+  // A `probe` follows a sync on a volume that needs one.
+  enum class Kind : std::uint8_t { read, write, durable_write, durable_direct_write, sync_data, sync_all, probe };
 
   // What the next system call has to do.
   Kind kind() const { return kind_; }
   bool is_durable_write() const { return kind_ == Kind::durable_write || kind_ == Kind::durable_direct_write; }
   int fd() const { return file_->fd(); }
+  const std::shared_ptr<Volume>& volume() const { return file_->volume(); }
   std::uint64_t offset() const { return offset_; }
   const iovec* vectors() const { return vectors_.data() + next_; }
   unsigned vector_count() const;
@@ -63,8 +65,11 @@ class FileOperation : public Job {
 
  protected:
   FileOperation(Kind kind, std::shared_ptr<OpenFile> file, std::uint64_t offset);
+  // For what promises durability.
+  IoStatus durable_outcome() const;
 
   Kind kind_;
+  bool needs_probe_ = false;
   std::shared_ptr<OpenFile> file_;
   std::uint64_t offset_;
   std::vector<iovec> vectors_;
@@ -105,7 +110,7 @@ class WriteOperation final : public FileOperation {
   // Before it starts, so that watches of the file outlast it.
   void announce(std::shared_ptr<FileChanges> changes) { announced_.emplace(std::move(changes), fd(), offset()); }
   void set_promise(Promise<IoStatus> promise) { promise_ = std::move(promise); }
-  void finish() override { promise_.complete(outcome_); }
+  void finish() override { promise_.complete(kind_ == Kind::write ? outcome_ : durable_outcome()); }
 
  private:
   std::vector<Slice> slices_;
@@ -117,7 +122,6 @@ class WriteOperation final : public FileOperation {
 class SyncOperation final : public FileOperation {
  public:
   SyncOperation(std::shared_ptr<OpenFile> file, SyncKind kind, Promise<IoStatus> promise);
-  const std::shared_ptr<Volume>& volume() const { return file_->volume(); }
   // From now until finish() it is one of those that its volume syncs one by one.
   void count_as_alone();
   void finish() override;

@@ -75,6 +75,7 @@ class GroupSyncs::Group final : public Job {
     }
     for (; written < begun_; ++written) sync_range(members_[written], SYNC_FILE_RANGE_WAIT_BEFORE);
     if (lane_.context != 0 || ::syscall(SYS_io_setup, group_files_max, &lane_.context) == 0) sync_at_once();
+    if (lane_.volume != nullptr) (void)lane_.volume->confirm();  // for all members, which find a failure in its state
   }
 
   void finish() override {
@@ -124,7 +125,7 @@ class GroupSyncs::Group final : public Job {
       if (count < 0 && errno == EINTR) continue;
       if (count < 0) return give_up(std::span(pointers).first(static_cast<std::size_t>(submitted)));
       for (const io_event& event : std::span(events).first(static_cast<std::size_t>(count)))
-        members_[event.data].is_done = members_[event.data].operation->advance(event.res);
+        members_[event.data].is_done = event.res == 0 || members_[event.data].operation->advance(event.res);
       left -= count;
     }
   }

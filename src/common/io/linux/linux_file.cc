@@ -11,6 +11,7 @@
 #include <cerrno>
 #include <utility>
 
+#include "common/foundation/base/try.h"
 #include "common/io/linux/kernel_errors.h"
 #include "common/io/linux/pages.h"
 #include "common/io/linux/sent_file.h"
@@ -38,10 +39,18 @@ struct CacheFacts {
 
 }  // namespace
 
-IoResult<std::size_t> LinuxFile::clamp(std::uint64_t offset, std::size_t length) const {
+IoResult<std::uint64_t> LinuxFile::cached_size() const {
+  if (engine_->access() == LoopAccess::none) {
+    struct statx known{};
+    if (::statx(file_->fd(), "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_SIZE, &known) == 0) return known.stx_size;
+  }
   struct stat facts{};
   if (::fstat(file_->fd(), &facts) != 0) return std::unexpected(io_error_of(errno));
-  const auto end = static_cast<std::uint64_t>(facts.st_size);
+  return static_cast<std::uint64_t>(facts.st_size);
+}
+
+IoResult<std::size_t> LinuxFile::clamp(std::uint64_t offset, std::size_t length) const {
+  HW_ASSIGN(const std::uint64_t end, cached_size());
   return offset >= end ? 0 : static_cast<std::size_t>(std::min<std::uint64_t>(length, end - offset));
 }
 
@@ -50,6 +59,8 @@ IoResult<std::optional<Slice>> LinuxFile::try_read(std::uint64_t offset, std::si
   if (!there) return std::unexpected(there.error());
   if (*there == 0) return Slice();
   if (!has_nowait_) return std::optional<Slice>();
+  // Even with RWF_NOWAIT, a missing page may start a read-ahead, which waits for room in the disk's queue.
+  if (engine_->is_isolated() && cached(offset, *there) != Cached::all) return std::optional<Slice>();
   Slice buffer = read_buffer(offset, *there);
   std::size_t got = 0;
   while (got < *there) {
@@ -71,7 +82,7 @@ IoResult<std::optional<Slice>> LinuxFile::try_read(std::uint64_t offset, std::si
 }
 
 bool LinuxFile::has_all_pages(std::uint64_t offset, std::size_t length) {
-  if (!has_cachestat_ || length == 0) return false;
+  if (!has_cachestat_ || length == 0 || engine_->access() == LoopAccess::none) return false;
   CacheRange range{offset, length};
   CacheFacts facts{};
   if (::syscall(cachestat_number, file_->fd(), &range, &facts, 0) != 0) {
@@ -83,6 +94,13 @@ bool LinuxFile::has_all_pages(std::uint64_t offset, std::size_t length) {
 }
 
 std::optional<FilePart> LinuxFile::part(std::uint64_t offset, std::size_t length) const {
+  // sendfile would wait for pages that are being read, and on XFS for a write that holds the file's lock.
+  if (engine_->is_isolated() && length > 0) {
+    std::uint8_t last = 0;
+    const iovec vector{&last, 1};
+    if (::preadv2(file_->fd(), &vector, 1, static_cast<off_t>(offset + length - 1), RWF_NOWAIT) != 1)
+      return std::nullopt;
+  }
   Descriptor own(::fcntl(file_->fd(), F_DUPFD_CLOEXEC, 0));
   if (!own.valid()) return std::nullopt;
   return FilePart{std::make_shared<SentFile>(std::move(own)), offset, length};
@@ -95,11 +113,12 @@ std::optional<FilePart> LinuxFile::cached_part(std::uint64_t offset, std::size_t
 // cachestat is the cheaper call, but mincore also works on older kernels and on stacked file systems.
 Cached LinuxFile::cached(std::uint64_t offset, std::size_t length) {
   if (length == 0 || has_all_pages(offset, length)) return Cached::all;
+  if (engine_->access() == LoopAccess::none) return Cached::unknown;
   return resident_pages(file_->fd(), offset, length);
 }
 
 std::unique_ptr<PageWatch> LinuxFile::watch(std::uint64_t offset, std::size_t length) {
-  if (length == 0 || !engine_->page_table().is_readable()) return nullptr;
+  if (length == 0 || engine_->access() == LoopAccess::none || !engine_->page_table().is_readable()) return nullptr;
   std::shared_ptr<FileChanges> changes = changes_.lock();
   if (changes == nullptr) changes_ = changes = std::make_shared<FileChanges>();
   return LinuxPageWatch::begin_on(file_->fd(), std::move(changes), offset, length);
@@ -162,13 +181,15 @@ Future<IoStatus> LinuxFile::write(std::uint64_t offset, std::vector<Slice> slice
   const std::size_t call_max = is_direct_ ? SIZE_MAX : write_call_bytes_max;  // direct writes need no page cache
   auto operation = std::make_unique<WriteOperation>(file_, offset, std::move(slices), call_max);
   if (auto changes = changes_.lock()) operation->announce(std::move(changes));
-  if (operation->length() <= most_on_the_loop && !is_direct_) {
+  const bool is_small = operation->length() <= most_on_the_loop && !is_direct_;
+  if (is_small && !engine_->is_isolated()) {
     if (operation->length() > 0) operation->run();
     return Future<IoStatus>::ready(operation->outcome());
   }
   auto [promise, future] = make_future<IoStatus>(engine_->ready());
   operation->set_promise(std::move(promise));
-  if (!engine_->start(std::move(operation))) return Future<IoStatus>::ready(std::unexpected(IoError::other));
+  const bool is_started = is_small ? engine_->write_small(std::move(operation)) : engine_->start(std::move(operation));
+  if (!is_started) return Future<IoStatus>::ready(std::unexpected(IoError::other));
   return std::move(future);
 }
 
@@ -187,7 +208,7 @@ void LinuxFile::start_write_back(std::uint64_t end) {
 
 bool LinuxFile::begin_direct_writes() {
   struct statx facts{};
-  if (::statx(file_->fd(), "", AT_EMPTY_PATH, STATX_DIOALIGN, &facts) != 0) return false;
+  if (::statx(file_->fd(), "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_DIOALIGN, &facts) != 0) return false;
   const auto fits = [](std::uint32_t unit) { return unit != 0 && direct_unit % unit == 0; };
   const bool has_them =
       (facts.stx_mask & STATX_DIOALIGN) != 0 && fits(facts.stx_dio_offset_align) && fits(facts.stx_dio_mem_align);
@@ -231,18 +252,16 @@ Future<IoStatus> LinuxFile::truncate(std::uint64_t size) {
   });
 }
 
-Future<IoResult<std::uint64_t>> LinuxFile::size() {
-  using Answer = IoResult<std::uint64_t>;
-  struct stat facts{};
-  if (::fstat(file_->fd(), &facts) != 0) return Future<Answer>::ready(std::unexpected(io_error_of(errno)));
-  return Future<Answer>::ready(static_cast<std::uint64_t>(facts.st_size));
-}
+Future<IoResult<std::uint64_t>> LinuxFile::size() { return Future<IoResult<std::uint64_t>>::ready(cached_size()); }
 
 Future<IoResult<WallTime>> LinuxFile::modified() {
-  using Answer = IoResult<WallTime>;
-  struct stat facts{};
-  if (::fstat(file_->fd(), &facts) != 0) return Future<Answer>::ready(std::unexpected(io_error_of(errno)));
-  return Future<Answer>::ready(WallTime{facts.st_mtim.tv_sec * 1000 + facts.st_mtim.tv_nsec / 1'000'000});
+  const auto read_time = [file = file_]() -> IoResult<WallTime> {
+    struct stat facts{};
+    if (::fstat(file->fd(), &facts) != 0) return std::unexpected(io_error_of(errno));
+    return WallTime{facts.st_mtim.tv_sec * 1000 + facts.st_mtim.tv_nsec / 1'000'000};
+  };
+  if (engine_->access() == LoopAccess::none) return engine_->call<WallTime>(read_time);
+  return Future<IoResult<WallTime>>::ready(read_time());
 }
 
 Future<IoStatus> LinuxFile::set_modified(WallTime time) {

@@ -1,6 +1,6 @@
-// A file of the kernel. What the page cache answers at once happens on the loop, because handing it over would cost
-// more than doing it; everything that waits for a disk goes to the engine. Only read_for_worker() leaves that copy to
-// the worker.
+// A file of the kernel. What the page cache answers at once happens on the loop, as far as the engine's LoopAccess
+// allows, because handing it over would cost more than doing it; everything else goes to the engine. Only
+// read_for_worker() leaves that copy to the worker.
 #pragma once
 
 #include <cstdint>
@@ -41,6 +41,7 @@ class LinuxFile final : public File {
   IoStatus try_lock() override;
 
  private:
+  IoResult<std::uint64_t> cached_size() const;
   // How much of a read can be there at all: memory is not taken for what lies beyond the end.
   IoResult<std::size_t> clamp(std::uint64_t offset, std::size_t length) const;
   // By cachestat(2); false where the kernel lacks it.

@@ -1,5 +1,6 @@
 #include "common/io/linux/linux_file_system.h"
 
+#include <fcntl.h>
 #include <sys/stat.h>
 #include <sys/sysinfo.h>
 
@@ -22,11 +23,11 @@ constexpr std::size_t sharing_max = 256;
 
 class DirectorySyncJob final : public Job {
  public:
-  DirectorySyncJob(std::string path, Promise<IoStatus> promise, std::size_t& under_way)
-      : path_(std::move(path)), promise_(std::move(promise)), under_way_(&under_way) {
+  DirectorySyncJob(std::string path, Volumes& volumes, Promise<IoStatus> promise, std::size_t& under_way)
+      : path_(std::move(path)), volumes_(&volumes), promise_(std::move(promise)), under_way_(&under_way) {
     ++under_way;
   }
-  void run() override { outcome_ = paths::sync_directory(path_); }
+  void run() override { outcome_ = paths::sync_directory(path_, volumes_); }
   void finish() override {
     --*under_way_;
     promise_.complete(outcome_);
@@ -34,6 +35,7 @@ class DirectorySyncJob final : public Job {
 
  private:
   std::string path_;
+  Volumes* volumes_;
   Promise<IoStatus> promise_;
   std::size_t* under_way_;
   IoStatus outcome_;
@@ -53,8 +55,11 @@ class OpenJob final : public Job {
   void run() override {
     if (!mode_.has_value()) path_ += '/';  // a file is refused, and the volume is that of the directory itself
     fd_ = paths::open(path_, mode_.value_or(OpenMode::read));
+    // A read on the loop must not update the access time, which may wait for the disk. Only the owner may ask that.
+    if (fd_ && engine_->access() == LoopAccess::cached_reads) ::fcntl(fd_->get(), F_SETFL, O_NOATIME);
     if (!fd_ || mode_ == OpenMode::read) return;
     volume_ = engine_->volumes().volume_of(fd_->get(), path_);
+    if (volume_ != nullptr && volume_->traits().preallocates) volume_->state().add_file(fd_->get());
     struct stat facts{};
     if (::fstat(fd_->get(), &facts) == 0) names_ = facts.st_nlink;
   }
@@ -89,6 +94,17 @@ Future<Opened> open_on_thread(FileEngine& engine, std::string path, std::optiona
   auto [promise, future] = make_future<Opened>(engine.ready());
   engine.thread().submit(std::make_unique<OpenJob>(std::move(path), mode, engine, std::move(promise)));
   return std::move(future);
+}
+
+// Counting the preallocated space takes a call per open file, so it is left out while much is free.
+IoResult<DiskSpace> space_with_preallocated(const std::string& path, VolumeTable& table) {
+  constexpr std::uint64_t ample_bytes = std::uint64_t{32} << 30;
+  IoResult<DiskSpace> space = paths::space(path);
+  struct stat facts{};
+  if (space && space->usable_bytes < ample_bytes && ::stat(path.c_str(), &facts) == 0)
+    space->usable_bytes = std::min(space->usable_bytes + table.state_of(facts.st_dev)->preallocated_bytes(),
+                                   std::max(space->total_bytes, space->usable_bytes));
+  return space;
 }
 
 }  // namespace
@@ -135,7 +151,8 @@ Future<IoStatus> LinuxFileSystem::sync_on_thread(std::string path) {
     return Future<IoStatus>::ready(std::unexpected(IoError::other));
   }
   auto [promise, future] = make_future<IoStatus>(engine_->ready());
-  engine_->thread().submit(std::make_unique<DirectorySyncJob>(std::move(path), std::move(promise), syncs_on_thread_));
+  engine_->thread().submit(
+      std::make_unique<DirectorySyncJob>(std::move(path), engine_->volumes(), std::move(promise), syncs_on_thread_));
   return std::move(future);
 }
 
@@ -161,7 +178,8 @@ Task<void> LinuxFileSystem::sync_waiting() {
 }
 
 Future<IoResult<DiskSpace>> LinuxFileSystem::space(std::string path) {
-  return engine_->call<DiskSpace>([path = std::move(path)] { return paths::space(path); });
+  return engine_->call<DiskSpace>(
+      [this, path = std::move(path)] { return space_with_preallocated(path, engine_->volumes().table()); });
 }
 
 Future<IoResult<MemorySpace>> LinuxFileSystem::memory() {
@@ -190,12 +208,14 @@ Future<std::vector<std::optional<std::uint64_t>>> LinuxFileSystem::sizes(std::ve
 }
 
 Future<IoStatus> LinuxFileSystem::replace_file(std::string path, Slice content) {
-  return engine_->call<void>(
-      [path = std::move(path), content = std::move(content)] { return paths::replace_file(path, content); });
+  return engine_->call<void>([this, path = std::move(path), content = std::move(content)] {
+    return paths::replace_file(path, content, &engine_->volumes());
+  });
 }
 
 Future<IoStatus> LinuxFileSystem::replace_files(std::vector<NewFile> files) {
-  return engine_->call<void>([files = std::move(files)] { return paths::replace_files(files); });
+  return engine_->call<void>(
+      [this, files = std::move(files)] { return paths::replace_files(files, engine_->volumes()); });
 }
 
 }  // namespace highwater::io

@@ -1,5 +1,5 @@
-// Everything that has a path, in call order on the file thread. Only when many syncs of directories wait, further ones
-// go to SharedSyncs like those of files, and later calls may then overtake them.
+// Everything that has a path on one volume, in call order on its file thread. Only when many syncs of directories wait,
+// further ones go to SharedSyncs like those of files, and later calls may then overtake them.
 #pragma once
 
 #include <cstddef>

@@ -10,12 +10,11 @@
 
 #include "common/foundation/base/expiry_clock.h"
 #include "common/io/linux/clock.h"
-#include "common/io/linux/file_engine.h"
 #include "common/io/linux/inbox.h"
-#include "common/io/linux/linux_file_system.h"
 #include "common/io/linux/linux_network.h"
 #include "common/io/linux/poller.h"
 #include "common/io/linux/timers.h"
+#include "common/io/linux/volume_router.h"
 
 namespace highwater::io {
 
@@ -51,13 +50,12 @@ class Body final : public LinuxReactor {
         expiry_clock_(now_, read_wall(), options.doubted_ms),
         random_(options.seed != 0 ? options.seed : kernel_seed()),
         worker_(inbox_, "hw-worker", options.worker_queue_limit),
-        engine_(poller_, inbox_, ready(), worker_, options),
-        files_(engine_),
+        files_(poller_, inbox_, ready(), worker_, options),
         network_(*this, poller_, inbox_, options.port_sharing) {}
 
   ~Body() override {
     worker_.stop();
-    engine_.stop();
+    files_.stop();
     // What has ended but was never heard of: it may hold files, so it goes before the engine does.
     inbox_.discard();
   }
@@ -89,7 +87,7 @@ class Body final : public LinuxReactor {
     stop_.store(true, std::memory_order_release);
     inbox_.wake();
   }
-  FileEngineKind file_engine() const override { return engine_.kind(); }
+  FileEngineKind file_engine() const override { return files_.kind(); }
   LinuxCounters counters() const override;
 
  private:
@@ -111,8 +109,7 @@ class Body final : public LinuxReactor {
   Timers timers_;
   Inbox inbox_;
   Background worker_;
-  FileEngine engine_;
-  LinuxFileSystem files_;
+  VolumeRouter files_;
   LinuxNetwork network_;
 };
 
@@ -121,7 +118,7 @@ bool Body::run_loop(std::move_only_function<bool()> condition, Instant limit) {
   for (;;) {
     ++counters_.turns;
     const bool drained = run_ready(options_.resume_limit);
-    const bool handed_over = engine_.submit();
+    const bool handed_over = files_.submit();
     if (condition && condition()) return true;
     if (stop_.exchange(false, std::memory_order_acquire) || now_ >= limit) return false;
     wait(drained && handed_over, limit);
@@ -153,10 +150,7 @@ void Body::wait(bool drained, Instant limit) {
 LinuxCounters Body::counters() const {
   LinuxCounters counters = counters_;
   counters.wakeups = inbox_.wakeups();
-  counters.file_jobs = engine_.file_jobs();
-  counters.ring_operations = engine_.ring_operations();
-  counters.whole_syncs = engine_.whole_syncs();
-  counters.refused = engine_.refused();
+  files_.add_counters(counters);
   return counters;
 }
 

@@ -14,6 +14,8 @@
 
 namespace highwater::io {
 
+class VolumeTable;
+
 enum class FileEngineKind : std::uint8_t {
   automatic,  // io_uring when the kernel and the container allow it, else the file thread
   io_uring,   // making the reactor fails when it is not allowed
@@ -36,6 +38,8 @@ struct LinuxOptions {
   Duration spin;                          // polls this long before it sleeps; 0 is right unless a core is to spare
   std::uint64_t seed = 0;                 // of random(); 0 takes one from the kernel
   std::int64_t doubted_ms = 0;            // expiry_now() begins this far behind the wall clock, as after a jump
+  // The same for all cores of a node. With several volumes, each has its own threads, and io_uring is not used.
+  std::shared_ptr<VolumeTable> volume_table = {};
 };
 
 struct LinuxCounters {

@@ -10,9 +10,12 @@
 #include <cerrno>
 #include <cstdio>
 #include <memory>
+#include <set>
 #include <utility>
 
+#include "common/foundation/base/try.h"
 #include "common/io/linux/kernel_errors.h"
+#include "common/io/linux/volumes.h"
 
 namespace highwater::io::paths {
 
@@ -43,12 +46,6 @@ int flags_of(OpenMode mode) {
       return O_RDWR | O_CREAT | O_TRUNC;
   }
   return O_RDONLY;
-}
-
-std::string parent_of(const std::string& path) {
-  const std::size_t slash = path.find_last_of('/');
-  if (slash == std::string::npos) return ".";
-  return slash == 0 ? "/" : path.substr(0, slash);
 }
 
 bool is_directory(int parent, const dirent& entry) {
@@ -89,7 +86,21 @@ IoStatus write_all(int fd, ByteView bytes) {
   return {};
 }
 
+IoStatus sync_descriptor(int fd, const std::string& path, Volumes* volumes) {
+  const std::shared_ptr<Volume> volume = volumes != nullptr ? volumes->volume_of(fd, path) : nullptr;
+  if (::fsync(fd) == 0) return volume != nullptr ? volume->confirm() : IoStatus();
+  const int error = errno;
+  if (volume != nullptr) volume->on_sync_error(error);
+  return std::unexpected(write_error_of(error));
+}
+
 }  // namespace
+
+std::string parent_of(const std::string& path) {
+  const std::size_t slash = path.find_last_of('/');
+  if (slash == std::string::npos) return ".";
+  return slash == 0 ? "/" : path.substr(0, slash);
+}
 
 IoResult<Descriptor> open(const std::string& path, OpenMode mode) {
   for (;;) {
@@ -151,11 +162,10 @@ IoStatus remove_tree(const std::string& path) {
   return {};
 }
 
-IoStatus sync_directory(const std::string& path) {
+IoStatus sync_directory(const std::string& path, Volumes* volumes) {
   const Descriptor fd(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (!fd.valid()) return last_error();
-  if (::fsync(fd.get()) != 0) return std::unexpected(write_error_of(errno));
-  return {};
+  return sync_descriptor(fd.get(), path + '/', volumes);
 }
 
 IoResult<DiskSpace> space(const std::string& path) {
@@ -195,71 +205,55 @@ std::vector<std::optional<std::uint64_t>> sizes(const std::vector<std::string>& 
 
 namespace {
 
-// One descriptor on each file system that was written to. The kernel tells of every write-back that failed there since
-// the descriptor was opened (Linux 5.8 and later), so they are taken before the writes.
-class TouchedFileSystems {
- public:
-  IoStatus add(const std::string& directory) {
-    Descriptor fd(::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-    if (!fd.valid()) return last_error();
-    struct stat facts{};
-    if (::fstat(fd.get(), &facts) != 0) return last_error();
-    for (const auto& [device, known] : by_device_)
-      if (device == facts.st_dev) return {};
-    by_device_.emplace_back(facts.st_dev, std::move(fd));
-    return {};
-  }
-  IoStatus sync() const {
-    for (const auto& [device, fd] : by_device_)
-      if (::syncfs(fd.get()) != 0) return std::unexpected(write_error_of(errno));
-    return {};
-  }
+IoResult<Descriptor> write_temporary(const std::string& path, const Slice& content) {
+  HW_ASSIGN(Descriptor fd, open(path + ".tmp", OpenMode::create_truncate));
+  HW_TRY(write_all(fd.get(), content.view()));
+  return fd;
+}
 
- private:
-  std::vector<std::pair<dev_t, Descriptor>> by_device_;
-};
+// The caller syncs the directory.
+IoStatus replace_content(const std::string& path, const Slice& content, Volumes* volumes) {
+  HW_ASSIGN(Descriptor fd, write_temporary(path, content));
+  HW_TRY(sync_descriptor(fd.get(), path, volumes));
+  fd.reset();
+  return rename(path + ".tmp", path);
+}
 
-IoStatus write_temporary(const std::string& temporary, const Slice& content) {
-  IoResult<Descriptor> fd = open(temporary, OpenMode::create_truncate);
-  if (!fd) return std::unexpected(fd.error());
-  return write_all(fd->get(), content.view());
+// Null unless all directories are on one volume that can be synced as a whole.
+std::shared_ptr<Volume> common_volume(const std::set<std::string>& directories, Volumes& volumes) {
+  std::shared_ptr<Volume> common;
+  for (const std::string& directory : directories) {
+    const IoResult<Descriptor> fd = open(directory, OpenMode::read);
+    const std::shared_ptr<Volume> volume = fd ? volumes.volume_of(fd->get(), directory + '/') : nullptr;
+    if (volume == nullptr || !volume->traits().syncs_whole || (common != nullptr && volume != common)) return nullptr;
+    common = volume;
+  }
+  return common;
 }
 
 }  // namespace
 
-IoStatus replace_file(const std::string& path, const Slice& content) {
-  const std::string temporary = path + ".tmp";
-  {
-    IoResult<Descriptor> fd = open(temporary, OpenMode::create_truncate);
-    if (!fd) return std::unexpected(fd.error());
-    if (IoStatus written = write_all(fd->get(), content.view()); !written) return written;
-    if (::fsync(fd->get()) != 0) return std::unexpected(write_error_of(errno));
-  }
-  if (IoStatus renamed = rename(temporary, path); !renamed) return renamed;
-  return sync_directory(parent_of(path));
+IoStatus replace_file(const std::string& path, const Slice& content, Volumes* volumes) {
+  HW_TRY(replace_content(path, content, volumes));
+  return sync_directory(parent_of(path), volumes);
 }
 
-IoStatus replace_files(const std::vector<NewFile>& files) {
+IoStatus replace_files(const std::vector<NewFile>& files, Volumes& volumes) {
   constexpr std::size_t few = 8;
-  if (files.size() <= few) {
-    for (const NewFile& file : files)
-      if (IoStatus replaced = replace_file(file.path, file.content); !replaced) return replaced;
+  std::set<std::string> directories;
+  for (const NewFile& file : files) directories.insert(parent_of(file.path));
+  const std::shared_ptr<Volume> volume = files.size() > few ? common_volume(directories, volumes) : nullptr;
+  if (volume == nullptr) {
+    for (const NewFile& file : files) HW_TRY(replace_content(file.path, file.content, &volumes));
+    for (const std::string& directory : directories) HW_TRY(sync_directory(directory, &volumes));
     return {};
   }
-  TouchedFileSystems touched;
-  std::string last_parent;
-  for (const NewFile& file : files) {
-    std::string parent = parent_of(file.path);
-    if (parent == last_parent) continue;
-    if (IoStatus added = touched.add(parent); !added) return added;
-    last_parent = std::move(parent);
-  }
-  for (const NewFile& file : files)
-    if (IoStatus written = write_temporary(file.path + ".tmp", file.content); !written) return written;
-  if (IoStatus synced = touched.sync(); !synced) return synced;
-  for (const NewFile& file : files)
-    if (IoStatus renamed = rename(file.path + ".tmp", file.path); !renamed) return renamed;
-  return touched.sync();
+  for (const NewFile& file : files) HW_TRY(write_temporary(file.path, file.content));
+  HW_ASSIGN(const Descriptor last, open(files.back().path + ".tmp", OpenMode::read));
+  const int flushed[] = {last.get()};
+  HW_TRY(volume->sync(flushed));
+  for (const NewFile& file : files) HW_TRY(rename(file.path + ".tmp", file.path));
+  return volume->sync(flushed);
 }
 
 }  // namespace highwater::io::paths

@@ -4,6 +4,7 @@
 #include <sched.h>
 #include <sys/epoll.h>
 #include <sys/uio.h>
+#include <sys/xattr.h>
 
 #include <cerrno>
 #include <cstdlib>
@@ -87,6 +88,9 @@ void Ring::prepare(FileOperation& operation) {
     case FileOperation::Kind::sync_all:
       io_uring_prep_fsync(entry, operation.fd(), 0);
       break;
+    case FileOperation::Kind::probe:
+      io_uring_prep_fsetxattr(entry, operation.volume()->directory(), probe_attribute, "", XATTR_REPLACE, 0);
+      break;
   }
   io_uring_sqe_set_data(entry, &operation);
 }
@@ -123,7 +127,11 @@ void Ring::collect() {
 
 void Ring::ended(std::unique_ptr<FileOperation> operation, std::int32_t result) {
   const bool declined = result == -EAGAIN || result == -ENOMEM || result == -ECANCELED || result == -EOPNOTSUPP;
-  if (declined) return decline_(std::move(operation));
+  const bool is_unknown = result == -EINVAL && operation->kind() == FileOperation::Kind::probe;  // before Linux 5.19
+  if (declined || is_unknown) return decline_(std::move(operation));
+  // The write includes its sync.
+  if (result == -EIO && operation->is_durable_write() && operation->volume() != nullptr)
+    operation->volume()->on_sync_error(EIO);
   if (operation->advance(result)) return operation->finish();
   waiting_.push_front(std::move(operation));
 }

@@ -1,5 +1,5 @@
 // io_uring for reads, writes and syncs of files. Operations beyond the ring's size wait in a queue of ours; what the
-// kernel declines (no memory, no such opcode) is given back to run on the file thread. Buffers are ordinary memory:
+// kernel declines (no memory, no such opcode) is given back to run on a thread. Buffers are ordinary memory:
 // nothing is registered, so RLIMIT_MEMLOCK does not matter (rule W10).
 #pragma once
 

@@ -55,16 +55,16 @@ class SharedSyncs::WholeSync final : public Job {
     std::vector<int> files;
     files.reserve(operations_.size());
     for (const std::unique_ptr<SyncOperation>& operation : operations_) files.push_back(operation->fd());
-    outcome_ = volume_->sync(files) ? Outcome::synced : Outcome::failed;
+    (void)volume_->sync(files);  // the operations find a failure in the volume's state
+    is_done_ = true;
     const Instant ended = read_monotonic();
     if (ended - begun > long_sync) pause_until_ = ended + (ended - begun) * pause_factor;
   }
   void finish() override {
     volume_->is_syncing = false;
-    if (outcome_ == Outcome::failed) volume_->has_failed = true;
     volume_->only_alone_until = pause_until_;
     for (std::unique_ptr<SyncOperation>& operation : operations_) {
-      if (outcome_ == Outcome::not_done) {
+      if (!is_done_) {
         owner_.start_alone(std::move(operation));
       } else {
         operation->finish();
@@ -73,12 +73,10 @@ class SharedSyncs::WholeSync final : public Job {
   }
 
  private:
-  enum class Outcome : std::uint8_t { not_done, synced, failed };
-
   SharedSyncs& owner_;
   std::shared_ptr<Volume> volume_;
   std::vector<std::unique_ptr<SyncOperation>> operations_;
-  Outcome outcome_ = Outcome::not_done;
+  bool is_done_ = false;
   Instant pause_until_;
 };
 
@@ -87,7 +85,7 @@ SharedSyncs::SharedSyncs(Inbox& inbox, Start alone)
 
 void SharedSyncs::add(std::unique_ptr<SyncOperation> operation) {
   const std::shared_ptr<Volume>& volume = operation->volume();
-  if (stopping_ || volume == nullptr || volume->has_failed) return start_alone(std::move(operation));
+  if (stopping_ || volume == nullptr || !volume->traits().syncs_whole) return start_alone(std::move(operation));
   if (!std::exchange(volume->is_listed, true)) busy_.push_back(volume);
   volume->waiting.push_back(std::move(operation));
   ++waiting_;
@@ -104,7 +102,7 @@ void SharedSyncs::begin() {
 void SharedSyncs::begin(const std::shared_ptr<Volume>& volume) {
   std::vector<std::unique_ptr<SyncOperation>>& waiting = volume->waiting;
   const bool pauses = volume->only_alone_until != Instant() && read_monotonic() < volume->only_alone_until;
-  if (volume->has_failed || stopping_) {
+  if (volume->state().has_failed() || stopping_) {
     waiting_ -= waiting.size();
     for (std::unique_ptr<SyncOperation>& operation : std::exchange(waiting, {})) start_alone(std::move(operation));
     return;

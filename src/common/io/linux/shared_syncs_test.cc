@@ -38,7 +38,8 @@ struct Bench {
   ReadyQueue ready;
   Background closer{inbox, "hw-files", 1000};
   // Without a descriptor syncfs fails, as it does after a write-back that failed.
-  std::shared_ptr<Volume> volume = std::make_shared<Volume>(Descriptor());
+  std::shared_ptr<Volume> volume =
+      std::make_shared<Volume>(Descriptor(), Volume::Traits{.syncs_whole = true}, std::make_shared<VolumeState>());
   SharedSyncs syncs{inbox, [this](std::unique_ptr<FileOperation> operation) {
                       ++alone;
                       operation->run();
@@ -88,7 +89,7 @@ TEST_CASE("a sync of the whole file system flushes the disk's cache through a fi
   // It refuses a flush, which shows that it was asked for one.
   const auto device = paths::open("/dev/null", OpenMode::read);
   REQUIRE((own && directory && device));
-  const Volume volume(std::move(*own));
+  const Volume volume(std::move(*own), {.syncs_whole = true}, std::make_shared<VolumeState>());
   CHECK(volume.sync(std::array{directory->get()}));
   CHECK_FALSE(volume.sync(std::array{directory->get(), device->get()}));
 }

@@ -12,6 +12,15 @@ void DiskBudget::set_floors(const replica::SpaceFloors& floors) {
   coordinators_.store(floors.coordinators, relaxed);
 }
 
+void DiskBudget::begin_growth(std::int64_t bytes) {
+  is_growing_.store(true, relaxed);
+  // The floors first, so that no writer is refused in between.
+  for (std::atomic<std::int64_t>* value : {&producers_, &followers_, &rewrites_, &free_})
+    value->fetch_sub(bytes, relaxed);
+  for (DiskBudget* other = next_on_disk_; other != this; other = other->next_on_disk_)
+    other->free_.fetch_sub(bytes, relaxed);
+}
+
 void DiskBudget::charge(std::size_t bytes) {
   for (DiskBudget* one = next_on_disk_;; one = one->next_on_disk_) {
     if (one->is_near_full()) one->free_.fetch_sub(static_cast<std::int64_t>(bytes), relaxed);
@@ -21,6 +30,7 @@ void DiskBudget::charge(std::size_t bytes) {
 
 std::int64_t DiskBudget::usable_bytes(std::int64_t measured) const {
   if (refuses_producers()) return 0;
+  if (is_growing_.load(relaxed)) measured = std::min(measured, free_bytes());  // it may lack a part of the growth
   return std::max<std::int64_t>(measured - std::max<std::int64_t>(producers_.load(relaxed), 0), 0);
 }
 

@@ -15,6 +15,17 @@ using Write = DiskBudget::Write;
 constexpr replica::SpaceFloors test_floors{
     .producers = 3000, .followers = 2000, .rewrites = 1500, .coordinators = 1000};
 
+TEST_CASE("a reserve file that grows changes neither the usable space nor who may write") {
+  DiskBudget budget;
+  budget.set_free_bytes(1000);
+  budget.set_floors({.producers = 900, .followers = 800, .rewrites = 700, .coordinators = 10});
+  budget.begin_growth(600);
+  CHECK_FALSE(budget.refuses_producers());
+  for (const std::int64_t measured : {1000, 700, 400}) CHECK(budget.usable_bytes(measured) == 100);
+  budget.end_growth();
+  CHECK(budget.usable_bytes(500) == 200);
+}
+
 TEST_CASE("producers stop first, then followers, then coordinators, and uploads never") {
   DiskBudget budget;
   budget.set_floors(test_floors);
