@@ -2,10 +2,12 @@
 // recovery points and start offsets every minute, and only when something moved. In between, only the logs
 // whose high watermark may have changed are looked at. What a start after a crash has to read
 // again is bounded in bytes too: after so many the recovery points are written at once. Lives on core 0.
+// The directories share the collection of the positions, but none waits for the writes of another.
 // Kafka: ReplicaManager.checkpointHighWatermarks, LogManager.checkpointLogRecoveryOffsets.
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "broker/engine/log/dirs/log_dirs.h"
@@ -36,12 +38,34 @@ class Checkpoints {
   const std::vector<engine::ReplicaManager*>& hosts() const { return deps_.hosts; }
 
  private:
-  io::Task<std::vector<engine::LogPosition>> positions();
-  io::Task<Result<void>> write_changed();
-  void note(const Result<void>& written);
+  using Positions = std::vector<engine::LogPosition>;
+  using Lock = engine::OffsetCheckpoints::Lock;
+  // The files to write.
+  struct Due {
+    bool high_watermarks = false;
+    bool recovery_points = false;
+    bool log_starts = false;  // and the cleaner's checkpoint
+  };
+  struct Collected {
+    Positions logs;
+    bool has_all = true;  // otherwise those whose high watermark may have changed
+  };
+  struct Directory {
+    std::optional<Due> late;  // while write_late() waits for the lock
+    bool is_failing = false;  // one line per trouble, not one per round
+  };
+
+  io::Task<Positions> positions();
+  io::Task<Collected> collect(Due due);
+  io::Task<void> start_round(Due due, io::TaskGroup& writers);
+  io::Task<void> write_locked(std::size_t number, Lock lock, std::shared_ptr<const Collected> collected, Due due);
+  io::Task<void> write_late(std::size_t number);
+  io::Task<Result<void>> write_with_all_positions(std::size_t number, Due due);
+  io::Task<Result<void>> write(std::size_t number, const Collected& collected, Due due);
+  void note(std::size_t number, const Result<void>& written);
 
   Deps deps_;
-  bool failing_ = false;  // one line per trouble, not one per round
+  std::vector<Directory> directories_;
 };
 
 }  // namespace highwater::node

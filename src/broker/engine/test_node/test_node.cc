@@ -93,13 +93,13 @@ io::Task<void> TestNode::stop() {
     co_await host->stop();
     for (LogPosition& position : host->positions()) positions.push_back(std::move(position));
   }
-  auto written = co_await directories_->checkpoints().write_recovery_points(positions);
-  CHECK(written.has_value());
-  written = co_await directories_->checkpoints().write_high_watermarks(positions);
-  CHECK(written.has_value());
-  written = co_await directories_->checkpoints().write_log_starts(positions);
-  CHECK(written.has_value());
   for (std::size_t i = 0; i < directories_->all().size(); ++i) {
+    auto written = co_await directories_->checkpoints(i).write_recovery_points(positions);
+    CHECK(written.has_value());
+    written = co_await directories_->checkpoints(i).write_high_watermarks(positions);
+    CHECK(written.has_value());
+    written = co_await directories_->checkpoints(i).write_log_starts(positions);
+    CHECK(written.has_value());
     if (!std::ranges::all_of(hosts_, [i](const auto& host) { return host->clean(i); })) continue;
     closed.push_back({i});
     for (const auto& host : hosts_) closed.back().closed_lines += host->closed_lines(i);

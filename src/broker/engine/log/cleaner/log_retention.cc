@@ -29,6 +29,10 @@ Offset relied_end(const std::vector<LogStore::Leaving>& segments) {
   return end;
 }
 
+bool is_online_in(const HostedPartition& hosted, std::size_t directory) {
+  return hosted.is_online() && hosted.partition->identity().directory == directory;
+}
+
 }  // namespace
 
 LogRetention::LogRetention(io::Reactor& reactor, Logger logger, HostedPartitions& partitions, LogDirsProxy& log_dirs,
@@ -42,10 +46,10 @@ LogRetention::LogRetention(io::Reactor& reactor, Logger logger, HostedPartitions
       options_(options),
       eviction_(reactor, partitions),
       tasks_(reactor.ready()) {
-  tasks_.spawn(run());
+  for (std::size_t directory = 0; directory < log_dirs.count(); ++directory) tasks_.spawn(run(directory));
 }
 
-io::Task<void> LogRetention::run() {
+io::Task<void> LogRetention::run(std::size_t directory) {
   const auto has_reserve = [](const auto& disk) { return disk.second.budget != nullptr; };
   const auto needs_space = [](const auto& disk) { return is_reclaiming(disk.second); };
   const auto is_short = [](const auto& disk) {
@@ -60,7 +64,7 @@ io::Task<void> LogRetention::run() {
     const bool is_due = began >= next;
     if (is_due || (began >= next_reclaim && std::ranges::any_of(disks_, needs_space))) {
       const Logs logs = is_due ? Logs::all : Logs::on_full_disks;
-      co_await check(logs);
+      co_await check(directory, logs);
       if (is_due) next = reactor_.now() + options_.check_interval;
       // A shortage may last, so these checks take at most a fifth of the time.
       next_reclaim = began + std::clamp((reactor_.now() - began) * 5, reclaim_pause_min, reclaim_pause_max);
@@ -74,31 +78,32 @@ io::Task<void> LogRetention::run() {
 }
 
 io::Task<void> LogRetention::evict() {
+  if (std::exchange(is_evicting_, true)) co_return;
   const std::map<TopicPartition, Offset> ends = co_await eviction_.choose();
+  is_evicting_ = false;
   for (const auto& [id, end] : ends)
-    if (confirming_.insert(id).second) tasks_.spawn(delete_confirmed(id, end, end));
+    if (deleting_.insert(id).second) tasks_.spawn(delete_confirmed(id, end, end));
 }
 
 // The table may change across a suspension, so iteration resumes by key.
-io::Task<void> LogRetention::check(Logs logs) {
+io::Task<void> LogRetention::check(std::size_t directory, Logs logs) {
   const HostedPartitions::Map& all = partitions_.all();
   std::vector<Due> due;
   std::size_t visited = 0;
   for (auto at = all.begin(); at != all.end();) {
     const TopicPartition id = at->first;
-    const LogStore* store = at->second.is_online() ? &at->second.partition->store() : nullptr;
-    if (store != nullptr && (logs == Logs::all || is_reclaiming(store->disk())) && !confirming_.contains(id)) {
+    const LogStore* store = is_online_in(at->second, directory) ? &at->second.partition->store() : nullptr;
+    if (store != nullptr && (logs == Logs::all || is_reclaiming(store->disk())) && !deleting_.contains(id)) {
       visited += store->segment_count();
       Due one = co_await find_due(id);
       if (const Offset end = relied_end(one.segments); end != no_offset && guard() != nullptr) {
-        confirming_.insert(id);
-        tasks_.spawn(delete_confirmed(id, end));
+        if (deleting_.insert(id).second) tasks_.spawn(delete_confirmed(id, end));
       } else if (!one.segments.empty()) {
         due.push_back(std::move(one));
       }
     }
     if (due.size() == logs_per_checkpoint) {
-      co_await delete_segments(std::move(due));
+      co_await delete_in(directory, std::move(due));
       due = std::vector<Due>();
     }
     if (visited >= segments_per_slice) {
@@ -107,7 +112,19 @@ io::Task<void> LogRetention::check(Logs logs) {
     }
     at = all.upper_bound(id);
   }
-  if (!due.empty()) co_await delete_segments(std::move(due));
+  if (!due.empty()) co_await delete_in(directory, std::move(due));
+}
+
+// Meanwhile a log may have passed to another directory's task, or to an eviction.
+io::Task<void> LogRetention::delete_in(std::size_t directory, std::vector<Due> due) {
+  std::erase_if(due, [this, directory](const Due& one) {
+    const HostedPartition* const hosted = partitions_.find(one.id);
+    return hosted == nullptr || !is_online_in(*hosted, directory) || !deleting_.insert(one.id).second;
+  });
+  std::vector<TopicPartition> taken(due.size());
+  std::ranges::transform(due, taken.begin(), &Due::id);
+  co_await delete_segments(std::move(due));
+  for (const TopicPartition& id : taken) deleting_.erase(id);
 }
 
 io::Task<LogRetention::Due> LogRetention::find_due(TopicPartition id, Offset evicted_end) {
@@ -153,7 +170,7 @@ io::Task<void> LogRetention::delete_confirmed(TopicPartition id, Offset end, Off
     co_await delete_segments(std::move(due));
     if (end <= confirmed || confirmed <= std::exchange(before, confirmed)) break;
   }
-  confirming_.erase(id);
+  deleting_.erase(id);
 }
 
 io::Task<void> LogRetention::delete_segments(std::vector<Due> due) {

@@ -36,9 +36,11 @@ class LogRetention {
     std::vector<LogStore::Leaving> segments;
   };
 
-  io::Task<void> run();
+  // One for each log directory, so that a disk that hangs does not let the others fill.
+  io::Task<void> run(std::size_t directory);
   enum class Logs : bool { all, on_full_disks };
-  io::Task<void> check(Logs logs);
+  io::Task<void> check(std::size_t directory, Logs logs);
+  io::Task<void> delete_in(std::size_t directory, std::vector<Due> due);
   io::Task<void> evict();
   // With `evicted_end`, the uploaded segments below it instead of those that are due.
   io::Task<Due> find_due(TopicPartition id, Offset evicted_end = no_offset);
@@ -56,7 +58,8 @@ class LogRetention {
   const DiskActivities& disks_;
   Options options_;
   SegmentEviction eviction_;
-  std::set<TopicPartition> confirming_;  // left to delete_confirmed()
+  bool is_evicting_ = false;
+  std::set<TopicPartition> deleting_;  // each by one task
   io::TaskGroup tasks_;
 };
 

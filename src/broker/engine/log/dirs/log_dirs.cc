@@ -106,13 +106,6 @@ std::string marker_note(const FinalCheckpoints& stop) {
   return fmt::format("{} {}", stop.recovery_points, stop.high_watermarks);
 }
 
-std::vector<std::string> paths_of(const std::vector<LogDirs::Directory>& directories) {
-  std::vector<std::string> paths;
-  paths.reserve(directories.size());
-  for (const LogDirs::Directory& directory : directories) paths.push_back(directory.path);
-  return paths;
-}
-
 }  // namespace
 
 LogDirs::LogDirs(io::Reactor& reactor, Logger logger, std::vector<Directory> all)
@@ -120,17 +113,18 @@ LogDirs::LogDirs(io::Reactor& reactor, Logger logger, std::vector<Directory> all
       logger_(std::move(logger)),
       all_(std::move(all)),
       offline_(all_.size()),
-      checkpoints_(reactor, logger_, paths_of(all_), manifests_, offline_),
       unopened_lines_(all_.size()),
       clocks_(all_.size()),
       damaged_(all_.size()),
       tasks_(reactor.ready()) {
-  for (const Directory& directory : all_) manifests_.emplace_back(reactor, directory.path);
+  for (std::size_t i = 0; i < all_.size(); ++i)
+    checkpoints_.emplace_back(reactor, logger_, i, all_[i].path, manifests_.emplace_back(reactor, all_[i].path));
 }
 
 void LogDirs::set_offline(std::size_t number) {
   offline_[number] = true;
   manifests_[number].set_offline();
+  checkpoints_[number].set_offline();
 }
 
 io::Task<Result<std::vector<FoundLog>>> LogDirs::open(std::optional<PreviousRegistration> previous) {
@@ -198,7 +192,7 @@ io::Task<Result<std::optional<BrokerEpoch>>> LogDirs::examine_run(std::size_t nu
     if (!removed.has_value() && removed.error() != IoError::not_found)
       co_return std::unexpected(broken(starts, removed.error()));
   }
-  auto read = co_await checkpoints_.read(number, std::move(manifest.copies));
+  auto read = co_await checkpoints_[number].read(std::move(manifest.copies));
   if (!read.has_value()) co_return std::unexpected(read.error());
 
   using State = recovery::RunEvidence::Checkpoint;
@@ -209,11 +203,11 @@ io::Task<Result<std::optional<BrokerEpoch>>> LogDirs::examine_run(std::size_t nu
   };
   recovery::RunEvidence run{
       .has_marker = marker.has_value(),
-      .recovery_points = state_of(checkpoints_.of(number).recovery_points, &FinalCheckpoints::recovery_points),
-      .high_watermarks = state_of(checkpoints_.of(number).high_watermarks, &FinalCheckpoints::high_watermarks)};
+      .recovery_points = state_of(checkpoints_[number].files().recovery_points, &FinalCheckpoints::recovery_points),
+      .high_watermarks = state_of(checkpoints_[number].files().high_watermarks, &FinalCheckpoints::high_watermarks)};
   if (marker.has_value()) run.marker = parse_clean_shutdown(as_text(marker->view()));
   if (run.marker.has_value() && (run.recovery_points != State::final || listed_in != run.marker)) {
-    const std::string note = marker_note(final_checkpoints(checkpoints_.of(number)));
+    const std::string note = marker_note(final_checkpoints(checkpoints_[number].files()));
     run.marker_has_checksums = as_text(marker->view()) == clean_shutdown_text(*run.marker, note);
   }
   lost_logs_.note_run(number, run);
@@ -303,12 +297,12 @@ io::Task<Result<std::optional<BrokerEpoch>>> LogDirs::open_one(std::size_t numbe
   }
   note_missing(number, entries, own);
   evidence.is_blank = evidence.is_blank && found.size() == found_before &&
-                      checkpoints_.of(number).high_watermarks.on_disk == OffsetCheckpoint::OnDisk::absent;
+                      checkpoints_[number].files().high_watermarks.on_disk == OffsetCheckpoint::OnDisk::absent;
   co_return epoch;
 }
 
 void LogDirs::add_checkpointed(FoundLog& log) const {
-  const OffsetCheckpoints::Files& checkpoints = checkpoints_.of(log.directory);
+  const OffsetCheckpoints::Files& checkpoints = checkpoints_[log.directory].files();
   log.high_watermark = find_offset(checkpoints.high_watermarks.offsets, log);
   log.log_start = find_offset(checkpoints.log_starts.offsets, log).value_or(0);
   if (checkpoints.protected_starts.on_disk == OffsetCheckpoint::OnDisk::current)
@@ -347,8 +341,8 @@ void LogDirs::note_missing(std::size_t number, const std::vector<io::DirectoryEn
   const auto note = [&missing](const OffsetsByName::key_type& name, Offset offset) {
     if (offset > 0) missing[name] = std::max(missing[name], offset);
   };
-  for_each_unlisted(checkpoints_.of(number).recovery_points.offsets, present_[number], note);
-  for_each_unlisted(checkpoints_.of(number).high_watermarks.offsets, present_[number], note);
+  for_each_unlisted(checkpoints_[number].files().recovery_points.offsets, present_[number], note);
+  for_each_unlisted(checkpoints_[number].files().high_watermarks.offsets, present_[number], note);
   for (const FoundLog& log : found)
     if (!log.topic_id.has_value() && !log.is_copy)
       note({log.topic, log.index}, std::max(log.recovery_point, log.high_watermark.value_or(0)));
@@ -403,8 +397,12 @@ void LogDirs::note_removed(const std::string& topic, const TopicPartition& parti
 }
 
 io::Task<void> LogDirs::end_start(BrokerEpoch epoch) {
-  // First, because its holder may be waiting for a manifest.
-  const OffsetCheckpoints::Lock held = co_await checkpoints_.lock();
+  // First, because a holder may be waiting for a manifest.
+  std::vector<OffsetCheckpoints::Lock> held;
+  for (OffsetCheckpoints& one : checkpoints_) {
+    auto lock = co_await one.lock();
+    held.push_back(std::move(lock));
+  }
   const LostLogs lost = std::exchange(lost_logs_, {});
   std::vector<ReplicaList> lists = std::exchange(present_, {});
   for (ManifestWriter& manifest : manifests_) manifest.hold();
@@ -419,8 +417,8 @@ io::Task<void> LogDirs::end_start(BrokerEpoch epoch) {
     const auto keep_as_removed = [&evidence, &list = lists[i]](const OffsetsByName::key_type& name, Offset /*end*/) {
       if (evidence.replicas.topic_ids.contains(name)) list.topic_ids.emplace(name, Uuid{});
     };
-    for_each_unlisted(checkpoints_.of(i).recovery_points.offsets, lists[i], keep_as_removed);
-    for_each_unlisted(checkpoints_.of(i).high_watermarks.offsets, lists[i], keep_as_removed);
+    for_each_unlisted(checkpoints_[i].files().recovery_points.offsets, lists[i], keep_as_removed);
+    for_each_unlisted(checkpoints_[i].files().high_watermarks.offsets, lists[i], keep_as_removed);
     lists[i].broker_epoch = epoch;
     // Their logs may be in a directory that is offline, so this start has not decided whether they are lost.
     if (has_offline) lists[i].journaled = evidence.replicas.journaled;
@@ -457,10 +455,10 @@ io::Task<Result<void>> LogDirs::write_run_files(std::size_t number, const Direct
       co_return std::unexpected(broken(marker, removed.error()));
   }
   // The sync that follows the list persists their names too.
-  const auto restored = co_await checkpoints_.restore_ends(number);
+  const auto restored = co_await checkpoints_[number].restore_ends();
   if (!restored.has_value()) co_return restored;
-  std::string text =
-      directory_manifest_text(list, checkpoints_.copies(number), clocks_[number], std::exchange(damaged_[number], {}));
+  std::string text = directory_manifest_text(list, checkpoints_[number].copies(), clocks_[number],
+                                             std::exchange(damaged_[number], {}));
   const auto replaced = co_await manifests_[number].replace(std::move(text));
   if (!replaced.has_value()) co_return std::unexpected(broken(join_path(root, replica_list_name), replaced.error()));
   for (const std::string_view name : {protected_starts_name, protected_compacted_name})
@@ -496,7 +494,7 @@ io::Task<Result<void>> LogDirs::mark_clean(BrokerEpoch epoch, std::vector<Closed
     if (offline_[i]) continue;
     auto removed = co_await remove_journal(reactor_.files(), all_[i].path);
     if (!removed.has_value()) co_return removed;
-    const FinalCheckpoints stop = final_checkpoints(checkpoints_.of(i));
+    const FinalCheckpoints stop = final_checkpoints(checkpoints_[i].files());
     const std::string last_lines = unopened_lines_[i] + stop_line(stop);
     const auto listed = co_await manifests_[i].append(closed_lines + last_lines);
     // If these lines are not written either, the next start examines each folder instead.

@@ -84,7 +84,7 @@ class LogDirs {
   // Any core may use it.
   PreferredDirectories& preferred() { return preferred_; }
 
-  OffsetCheckpoints& checkpoints() { return checkpoints_; }
+  OffsetCheckpoints& checkpoints(std::size_t number) { return checkpoints_[number]; }
 
   using LogName = OffsetCheckpoints::LogName;
   using LogEnd = OffsetCheckpoints::LogEnd;
@@ -150,12 +150,12 @@ class LogDirs {
   Logger logger_;
   std::vector<Directory> all_;
   std::optional<BrokerEpoch> previous_epoch_;
-  std::vector<bool> offline_;             // by directory
-  std::deque<ManifestWriter> manifests_;  // likewise
-  OffsetCheckpoints checkpoints_;
-  std::vector<std::string> unopened_lines_;  // by directory
-  std::vector<std::string> clocks_;          // likewise, as the last run has left them
-  std::vector<DamagedSegments> damaged_;     // by directory, until end_start()
+  std::vector<bool> offline_;                  // by directory
+  std::deque<ManifestWriter> manifests_;       // likewise
+  std::deque<OffsetCheckpoints> checkpoints_;  // likewise
+  std::vector<std::string> unopened_lines_;    // by directory
+  std::vector<std::string> clocks_;            // likewise, as the last run has left them
+  std::vector<DamagedSegments> damaged_;       // by directory, until end_start()
   LostLogs lost_logs_;
   PreferredDirectories preferred_;
   std::vector<ReplicaList> present_;  // by directory, during the start: the logs that were found or created

@@ -16,6 +16,7 @@ class LogDirsProxy {
   LogDirsProxy(Cores& cores, CoreIndex self, LogDirs& directories)
       : cores_(cores), self_(self), directories_(directories) {}
 
+  std::size_t count() const { return directories_.all().size(); }
   PreferredDirectories& preferred() { return directories_.preferred(); }
 
   // See LogDirs and OffsetCheckpoints. The futures complete on the calling core.
@@ -30,7 +31,8 @@ class LogDirsProxy {
   io::Future<Result<void>> forget(LogDirs::LogName name) {
     return cores_.call<Result<void>>(
         self_, 0, [&target = directories_, name = std::move(name)](Reply<Result<void>> reply) mutable {
-          target.checkpoints().forget(std::move(name), std::move(reply));
+          OffsetCheckpoints& checkpoints = target.checkpoints(name.directory);
+          checkpoints.forget(std::move(name), std::move(reply));
         });
   }
   io::Future<std::vector<recovery::DirectoryTrace>> traces_of(AbsentReplica replica) {
@@ -69,22 +71,20 @@ class LogDirsProxy {
     cores_.post(
         0, [&target = directories_, topic = std::move(topic), partition] { target.note_removed(topic, partition); });
   }
-  io::Future<Result<void>> raise_log_starts(std::vector<LogPosition> logs) {
-    return cores_.call<Result<void>>(
-        self_, 0, [&target = directories_, logs = std::move(logs)](Reply<Result<void>> reply) mutable {
-          target.checkpoints().raise_log_starts(std::move(logs), std::move(reply));
-        });
-  }
+  // Waits only for the directories of these logs.
+  io::Task<Result<void>> raise_log_starts(std::vector<LogPosition> logs);
   io::Future<Result<void>> lower_ends(LogDirs::LogEnd log) {
     return cores_.call<Result<void>>(self_, 0,
                                      [&target = directories_, log = std::move(log)](Reply<Result<void>> reply) mutable {
-                                       target.checkpoints().lower_ends(std::move(log), std::move(reply));
+                                       OffsetCheckpoints& checkpoints = target.checkpoints(log.name.directory);
+                                       checkpoints.lower_ends(std::move(log), std::move(reply));
                                      });
   }
   io::Future<Result<void>> note_compacted(LogDirs::LogEnd log) {
     return cores_.call<Result<void>>(self_, 0,
                                      [&target = directories_, log = std::move(log)](Reply<Result<void>> reply) mutable {
-                                       target.checkpoints().note_compacted(std::move(log), std::move(reply));
+                                       OffsetCheckpoints& checkpoints = target.checkpoints(log.name.directory);
+                                       checkpoints.note_compacted(std::move(log), std::move(reply));
                                      });
   }
 

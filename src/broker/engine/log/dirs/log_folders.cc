@@ -16,6 +16,9 @@ namespace {
 
 constexpr Duration path_first_backoff = Duration::from_ms(5);
 constexpr Duration path_timeout = Duration::from_seconds(10);
+constexpr Duration removal_first_backoff = Duration::from_ms(250);
+constexpr Duration removal_backoff_max = Duration::from_seconds(10);
+constexpr Duration removal_timeout = Duration::from_seconds(300);
 constexpr Duration space_error_interval = Duration::from_seconds(60);
 constexpr std::size_t empty_log_bytes = 16 << 10;  // a block each for the folder and its small files
 
@@ -54,7 +57,8 @@ io::Task<LogFolders::Created> LogFolders::create(LogDirs::LogName name, Uuid top
 
 std::vector<bool> LogFolders::full_directories() {
   std::vector<bool> full(health_.count());
-  for (std::size_t i = 0; i < full.size(); ++i) full[i] = budget_of(i) != nullptr && budget_of(i)->refuses_producers();
+  for (std::size_t i = 0; i < full.size(); ++i)
+    full[i] = disk_of(i).is_stalled || (budget_of(i) != nullptr && budget_of(i)->refuses_producers());
   return full;
 }
 
@@ -255,8 +259,27 @@ io::Task<void> LogFolders::remove(std::string path) {
   for (const io::DirectoryEntry& entry : listed.value_or(std::vector<io::DirectoryEntry>{}))
     if (entry.name.contains(suffix::log)) co_await leaving_files_.remove(join_path(path, entry.name));
   auto removed = co_await reactor_.files().remove_tree(path);
-  if (!removed.has_value()) logger_.warn("Removing {} failed: {}", path, io::io_error_text(removed.error()));
   removals_.end();
+  if (removed.has_value()) co_return;
+  const bool may_be_open = removed.error() == io::IoError::not_empty || removed.error() == io::IoError::other;
+  // Any other name may soon be that of a new log.
+  if (may_be_open && is_deleted_directory(path.substr(path.rfind('/') + 1))) {
+    tasks_.spawn(repeat_removal(std::move(path)));
+  } else {
+    logger_.warn("Removing {} failed: {}", path, io::io_error_text(removed.error()));
+  }
+}
+
+// FUSE and NFS keep a removed file under a hidden name while it is open, as it is in LeavingFiles. A stop does not wait
+// for this; the next start removes the folder.
+io::Task<void> LogFolders::repeat_removal(std::string path) {
+  for (Retry retry({removal_first_backoff, removal_backoff_max}, reactor_.now() + removal_timeout);;) {
+    co_await reactor_.sleep_until(reactor_.now() + retry.next_delay());
+    const auto removed = co_await reactor_.files().remove_tree(path);
+    if (removed.has_value() || removed.error() == io::IoError::not_found) co_return;
+    if (retry.is_over(reactor_.now()))
+      co_return logger_.warn("Removing {} failed: {}", path, io::io_error_text(removed.error()));
+  }
 }
 
 }  // namespace highwater::engine

@@ -63,7 +63,7 @@ class LogFolders {
   DiskActivity& disk_of(std::size_t directory) { return disks_[health_.directory(directory).path]; }
   // Null if the log directory has no reserve.
   DiskBudget* budget_of(std::size_t directory) { return disk_of(directory).budget; }
-  // For each log directory, whether it refuses producers.
+  // For each log directory, whether it refuses producers or hangs.
   std::vector<bool> full_directories();
   FoundLogs& found() { return found_; }
   const FoundLogs& found() const { return found_; }
@@ -74,6 +74,7 @@ class LogFolders {
   io::Task<bool> set_stray_aside(std::string folder);
   io::Task<void> retire_stray(FoundLog log, io::WaitGroup& pending);
   io::Task<void> remove_incomplete(FoundLog log, io::WaitGroup& pending);
+  io::Task<void> repeat_removal(std::string path);
   io::Task<void> remove_after(std::string path, Duration delay);
 
   io::Reactor& reactor_;

@@ -1,9 +1,8 @@
-// The checkpoint files of a node's log directories. Owned by LogDirs, on core 0. Kafka: OffsetCheckpointFile.
+// The checkpoint files of one log directory. Owned by LogDirs, on core 0. Kafka: OffsetCheckpointFile.
 #pragma once
 
 #include <compare>
 #include <cstdint>
-#include <deque>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -47,9 +46,11 @@ struct OffsetCheckpoint {
 
 class OffsetCheckpoints {
  public:
-  // Nothing is written to a directory that is `offline`.
-  OffsetCheckpoints(io::Reactor& reactor, Logger logger, std::vector<std::string> roots,
-                    std::deque<ManifestWriter>& manifests, const std::vector<bool>& offline);
+  OffsetCheckpoints(io::Reactor& reactor, Logger logger, std::size_t number, std::string root,
+                    ManifestWriter& manifest);
+
+  // From now on writes succeed without touching the directory.
+  void set_offline() { is_offline_ = true; }
 
   struct Files {
     OffsetCheckpoint recovery_points{recovery_point_checkpoint_name};
@@ -60,12 +61,12 @@ class OffsetCheckpoints {
     OffsetCheckpoint compacted{compacted_checkpoint_name};
     OffsetCheckpoint protected_compacted{protected_compacted_name, OffsetCopy::compacted};  // written with `compacted`
   };
-  // Call once for each online directory, before anything is written. A copy that the manifest lacks is read from its
+  // Call once, before anything is written. A copy that the manifest lacks is read from its
   // own file. An error names the file.
-  io::Task<Result<void>> read(std::size_t number, OffsetCopies copies);
+  io::Task<Result<void>> read(OffsetCopies copies);
   // For a new manifest. Requires the Lock.
-  OffsetCopies copies(std::size_t number) const;
-  const Files& of(std::size_t number) const { return files_[number]; }
+  OffsetCopies copies() const;
+  const Files& files() const { return files_; }
 
   // Exclusive right to write checkpoints. Hold it from collecting the log positions until they are written, so that
   // stale positions cannot undo a forget().
@@ -82,6 +83,7 @@ class OffsetCheckpoints {
     OffsetCheckpoints* owner_;
   };
   io::Task<Lock> lock();
+  std::optional<Lock> try_lock();
 
   struct LogName {
     std::size_t directory = 0;
@@ -109,7 +111,7 @@ class OffsetCheckpoints {
   // Replies when the cleaner checkpoint is written. If it is lost, the same range is merely compacted again.
   void note_compacted(LogEnd log, Reply<Result<void>> reply);
 
-  // Each durably replaces its file in every directory where the content changed. Requires the Lock.
+  // Each durably replaces its file if the content changed, and ignores other directories' logs. Requires the Lock.
   io::Task<Result<void>> write_recovery_points(const std::vector<LogPosition>& logs);
   io::Task<Result<void>> write_high_watermarks(const std::vector<LogPosition>& logs);
   io::Task<Result<void>> write_log_starts(const std::vector<LogPosition>& logs);
@@ -118,7 +120,7 @@ class OffsetCheckpoints {
   io::Task<Result<void>> update_high_watermarks(const std::vector<LogPosition>& logs);
   // Empties or creates the checkpoints of the log ends if they are damaged or missing. Requires the Lock. The caller
   // syncs the directory.
-  io::Task<Result<void>> restore_ends(std::size_t number);
+  io::Task<Result<void>> restore_ends();
 
  private:
   using Checkpoint = OffsetCheckpoint;
@@ -127,11 +129,10 @@ class OffsetCheckpoints {
     LogName name;
     Reply<Result<void>> reply;
   };
-  io::Task<Result<void>> read_offsets(std::size_t number, Checkpoint& checkpoint);
-  io::Task<Result<void>> write_offsets(std::size_t number, Checkpoint& checkpoint, OffsetsByName offsets);
-  io::Task<Result<void>> write_file(std::size_t number, Checkpoint& checkpoint, const OffsetsByName& offsets);
-  io::Task<Result<void>> write_copy(std::size_t number, Checkpoint& checkpoint, const OffsetsByName& offsets);
-  io::Task<Result<void>> write_all(Checkpoint Files::* which, std::vector<OffsetsByName> by_directory);
+  io::Task<Result<void>> read_offsets(Checkpoint& checkpoint);
+  io::Task<Result<void>> write_offsets(Checkpoint& checkpoint, OffsetsByName offsets);
+  io::Task<Result<void>> write_file(Checkpoint& checkpoint, const OffsetsByName& offsets);
+  io::Task<Result<void>> write_copy(Checkpoint& checkpoint, const OffsetsByName& offsets);
   enum class Others : std::uint8_t { kept, removed };  // the entries of logs that are not named
   io::Task<Result<void>> write_ends(Checkpoint Files::* which, const std::vector<LogPosition>& logs,
                                     Offset LogPosition::* end, Others others);
@@ -144,22 +145,23 @@ class OffsetCheckpoints {
     Reply<Result<void>> reply;
   };
   io::Task<void> write_compacted_of(LogEnd log, Reply<Result<void>> reply);
-  io::Task<Result<void>> protect_compacted(std::size_t number);
+  io::Task<Result<void>> protect_compacted();
   io::Task<void> write_lowered();
   io::Task<Result<void>> write_lower(const std::vector<Lowered>& lowered, Checkpoint Files::* which);
   io::Task<void> write_forgotten();
   io::Task<void> write_raised();
   io::Task<Result<void>> write_log_starts_of(const std::vector<Raised>& raised, Checkpoint Files::* which);
-  io::Task<std::vector<OffsetsByName>> starts_of(const std::vector<LogPosition>& logs, Checkpoint Files::* which) const;
+  io::Task<OffsetsByName> starts_of(const std::vector<LogPosition>& logs, Checkpoint Files::* which) const;
   io::Task<Result<void>> write_without(const std::vector<Forgotten>& forgotten, Checkpoint Files::* which);
   void unlock();
 
   io::Reactor& reactor_;
   Logger logger_;
-  std::vector<std::string> roots_;
-  std::deque<ManifestWriter>& manifests_;
-  const std::vector<bool>& offline_;
-  std::vector<Files> files_;  // by directory
+  std::size_t number_;
+  std::string root_;
+  ManifestWriter& manifest_;
+  bool is_offline_ = false;
+  Files files_;
   bool is_locked_ = false;
   std::vector<io::Promise<io::Done>> lock_waiters_;
   std::vector<Forgotten> forgotten_;

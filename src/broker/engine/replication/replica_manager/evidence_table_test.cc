@@ -128,10 +128,12 @@ io::Task<void> write_records(TestNode& node, Offset end) {
 }
 
 io::Task<void> write_end_checkpoints(TestNode& node) {
-  auto written = co_await node.directories().checkpoints().write_recovery_points(node.host().positions());
-  if (written.has_value())
-    written = co_await node.directories().checkpoints().write_high_watermarks(node.host().positions());
-  REQUIRE(written.has_value());
+  for (std::size_t i = 0; i < node.directories().all().size(); ++i) {
+    auto written = co_await node.directories().checkpoints(i).write_recovery_points(node.host().positions());
+    if (written.has_value())
+      written = co_await node.directories().checkpoints(i).write_high_watermarks(node.host().positions());
+    REQUIRE(written.has_value());
+  }
   table_history.moments.push_back(files_on(node));
 }
 

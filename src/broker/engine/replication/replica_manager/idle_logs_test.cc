@@ -159,14 +159,14 @@ io::Task<void> checkpoint_changes(TestNode& node) {
   HostedPartitions& hosted = node.host().hosted();
   CHECK(!hosted.take_changed().has_value());
   std::vector<LogPosition> positions = node.host().positions();
-  auto written = co_await node.directories().checkpoints().write_high_watermarks(positions);
+  auto written = co_await node.directories().checkpoints(0).write_high_watermarks(positions);
   CHECK(written.has_value());
 
   co_await write_one(node, 7);
   co_await write_one(node, 7);
   positions = hosted.take_changed().value_or(std::vector<LogPosition>{});
   CHECK(positions.size() == 1);
-  written = co_await node.directories().checkpoints().update_high_watermarks(positions);
+  written = co_await node.directories().checkpoints(0).update_high_watermarks(positions);
   CHECK(written.has_value());
   OffsetsByName stored = stored_high_watermarks(node);
   CHECK(stored.size() == log_count);
@@ -179,7 +179,7 @@ io::Task<void> checkpoint_changes(TestNode& node) {
   co_await node.host().settled();
   CHECK(!hosted.take_changed().has_value());
   positions = node.host().positions();
-  written = co_await node.directories().checkpoints().write_high_watermarks(positions);
+  written = co_await node.directories().checkpoints(0).write_high_watermarks(positions);
   CHECK(written.has_value());
   stored = stored_high_watermarks(node);
   CHECK(stored.size() == log_count - 1);

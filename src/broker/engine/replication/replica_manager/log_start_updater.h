@@ -24,14 +24,17 @@ class LogStartUpdater {
     HostedPartition* hosted = nullptr;
     Offset start = 0;
   };
-  io::Task<void> run();
-  std::vector<Move> take_due();
+  struct Directory {
+    std::set<TopicPartition> due;
+    bool is_running = false;
+  };
+  io::Task<void> run(Directory& directory);
+  std::vector<Move> take_due(Directory& directory);
 
   io::Reactor& reactor_;
   HostedPartitions& partitions_;
   LogDirsProxy& log_dirs_;
-  std::set<TopicPartition> due_;
-  bool running_ = false;
+  std::vector<Directory> directories_;  // so that a disk that hangs holds up no other
   io::TaskGroup tasks_;
 };
 

@@ -23,11 +23,11 @@ io::Future<ErrorCode> truncate(TestNode& node, Offset end) {
 }
 
 io::Task<void> write_checkpoints(TestNode& node) {
-  auto turn = co_await node.directories().checkpoints().lock();
+  auto turn = co_await node.directories().checkpoints(0).lock();
   const std::vector<LogPosition> positions = node.host().positions();
-  auto written = co_await node.directories().checkpoints().write_high_watermarks(positions);
+  auto written = co_await node.directories().checkpoints(0).write_high_watermarks(positions);
   CHECK(written.has_value());
-  written = co_await node.directories().checkpoints().write_recovery_points(positions);
+  written = co_await node.directories().checkpoints(0).write_recovery_points(positions);
   CHECK(written.has_value());
 }
 

@@ -11,6 +11,63 @@
 
 namespace highwater::engine {
 
+namespace {
+
+// A hung disk holds up the measurement of its space, also before it counts as stalled.
+constexpr Duration space_wait = Duration::from_seconds(2);
+constexpr Duration space_wait_beside_stall = Duration::from_ms(500);
+
+struct SpaceQueries {
+  std::size_t left = 0;
+  io::Promise<io::Done> ended;
+};
+
+io::Task<void> describe_space(io::FileSystem& files, const DiskBudget* budget, DirectoryDescription& directory,
+                              SpaceQueries& queries) {
+  const auto space = co_await files.space(directory.path);
+  if (space.has_value()) {
+    directory.total_bytes = static_cast<std::int64_t>(std::min<std::uint64_t>(space->total_bytes, INT64_MAX));
+    directory.usable_bytes = static_cast<std::int64_t>(std::min<std::uint64_t>(space->usable_bytes, INT64_MAX));
+    if (budget != nullptr) directory.usable_bytes = budget->usable_bytes(directory.usable_bytes);
+  } else {
+    directory.error = ErrorCode::kafka_storage_error;
+  }
+  if (--queries.left == 0 && queries.ended.pending()) queries.ended.complete({});
+}
+
+io::Task<void> end_space_queries(io::Reactor& reactor, Duration wait, SpaceQueries& queries) {
+  co_await reactor.sleep_until(reactor.now() + wait);
+  if (queries.ended.pending()) queries.ended.complete({});
+}
+
+// The space of a directory that does not answer stays unknown.
+io::Task<std::vector<DirectoryDescription>> describe_spaces(io::Reactor& reactor, ReplicaManager& manager,
+                                                            const Faults& faults) {
+  std::vector<DirectoryDescription> all(manager.directories().size());
+  SpaceQueries queries;
+  io::TaskGroup tasks(reactor.ready());
+  Duration wait = space_wait;
+  for (std::size_t i = 0; i < all.size(); ++i) {
+    all[i].path = manager.directories()[i].path;
+    if (manager.directory_failed(i)) {
+      all[i].error = ErrorCode::kafka_storage_error;
+    } else if (faults.directories[i] == api::DirectoryFault::stalled) {
+      wait = space_wait_beside_stall;
+    } else {
+      ++queries.left;
+      tasks.spawn(describe_space(reactor.files(), manager.disk_activity(i).budget, all[i], queries));
+    }
+  }
+  if (queries.left == 0) co_return all;
+  auto [promise, ended] = reactor.make_future<io::Done>();
+  queries.ended = std::move(promise);
+  tasks.spawn(end_space_queries(reactor, wait, queries));
+  co_await std::move(ended);
+  co_return all;
+}
+
+}  // namespace
+
 template <class Query, class Outcome>
 io::Task<std::vector<Outcome>> PartitionRouter::scatter(std::vector<Query> queries,
                                                         QueryMethod<Query, Outcome> method) {
@@ -67,29 +124,8 @@ void PartitionRouter::clear_preferred_directory(std::string_view topic, std::int
 
 io::Task<std::vector<DirectoryDescription>> PartitionRouter::describe_directories() {
   using Logs = std::vector<LogDescription>;
-  const std::vector<LogDirs::Directory>& directories = managers_[self_]->directories();
-  std::vector<DirectoryDescription> all(directories.size());
-  io::FileSystem& files = cores_.reactor(self_).files();
   const Faults faults = co_await find_faults();
-  // A hung sync can hold the file thread, on which each measurement would wait with it.
-  const bool may_hang = std::ranges::count(faults.directories, api::DirectoryFault::stalled) > 0;
-  for (std::size_t i = 0; i < directories.size(); ++i) {
-    all[i].path = directories[i].path;
-    if (managers_[self_]->directory_failed(i)) {
-      all[i].error = ErrorCode::kafka_storage_error;
-      continue;
-    }
-    if (may_hang) continue;
-    auto space = co_await files.space(directories[i].path);
-    if (!space.has_value()) {
-      all[i].error = ErrorCode::kafka_storage_error;
-      continue;
-    }
-    all[i].total_bytes = static_cast<std::int64_t>(std::min<std::uint64_t>(space->total_bytes, INT64_MAX));
-    all[i].usable_bytes = static_cast<std::int64_t>(std::min<std::uint64_t>(space->usable_bytes, INT64_MAX));
-    if (const DiskBudget* budget = managers_[self_]->disk_activity(i).budget)
-      all[i].usable_bytes = budget->usable_bytes(all[i].usable_bytes);
-  }
+  std::vector<DirectoryDescription> all = co_await describe_spaces(cores_.reactor(self_), *managers_[self_], faults);
   for (CoreIndex core = 0; core < cores_.count(); ++core) {
     auto asked = cores_.call<Logs>(
         self_, core, [manager = managers_[core]](Reply<Logs> reply) { reply.complete(manager->describe_logs()); });

@@ -54,11 +54,11 @@ io::Future<std::vector<AppendOutcome>> begin_append(TestNode& node, std::size_t 
 }
 
 io::Task<void> checkpoint(TestNode& node, std::vector<LogPosition> positions) {
-  auto written = co_await node.directories().checkpoints().write_high_watermarks(positions);
+  auto written = co_await node.directories().checkpoints(0).write_high_watermarks(positions);
   CHECK(written.has_value());
-  written = co_await node.directories().checkpoints().write_recovery_points(positions);
+  written = co_await node.directories().checkpoints(0).write_recovery_points(positions);
   CHECK(written.has_value());
-  written = co_await node.directories().checkpoints().write_log_starts(std::move(positions));
+  written = co_await node.directories().checkpoints(0).write_log_starts(std::move(positions));
   CHECK(written.has_value());
 }
 
@@ -66,7 +66,7 @@ io::Task<void> checkpoint(TestNode& node, std::vector<LogPosition> positions) {
 io::Task<void> checkpoint_for_ever(TestNode& node) {
   for (;;) {
     co_await node.reactor().sleep_until(node.reactor().now() + Duration::from_us(700));
-    auto turn = co_await node.directories().checkpoints().lock();
+    auto turn = co_await node.directories().checkpoints(0).lock();
     std::vector<LogPosition> positions = node.host_of(recreated()).positions();
     if (&node.host_of(recreated()) != &node.host_of(test_partition()))
       for (LogPosition& position : node.host_of(test_partition()).positions()) positions.push_back(std::move(position));

@@ -81,7 +81,7 @@ io::Task<void> move_where_another_was(TestNode& node) {
   node.host().assign(test_assignment(test_partition(), other_directory_id), {});
   (void)co_await node.host().settled();
   for (int i = 0; i < 10; ++i) (void)co_await node.append(one_record(std::to_string(i)));
-  auto written = co_await node.directories().checkpoints().write_recovery_points(node.host().positions());
+  auto written = co_await node.directories().checkpoints(1).write_recovery_points(node.host().positions());
   CHECK(written.has_value());
   node.host().remove(test_partition());
   (void)co_await node.host().settled();
