@@ -4,7 +4,6 @@
 
 #include <cstdlib>
 
-#include "cli/framework/properties_file.h"
 #include "client/internal/admin.h"
 #include "common/foundation/base/try.h"
 #include "common/http/message.h"
@@ -13,34 +12,12 @@
 namespace highwater::declared {
 namespace {
 
-struct ServiceOption {
-  const char* option;
-  const char* variable;
-  const char* local_url;
-};
-
-Result<std::optional<Service>> open_service(const tools::Arguments& arguments, const ServiceOption& names,
+Result<std::optional<Service>> open_service(const tools::Arguments& arguments, const tools::ServiceKind& kind,
                                             bool is_local) {
-  const char* const variable = std::getenv(names.variable);
-  if (!is_local && !arguments.has(names.option) && (variable == nullptr || *variable == '\0')) return std::nullopt;
-  // The files are for the first of a list. A password in a URL may have a comma too.
-  const std::string urls = arguments.text(names.option).value_or(variable == nullptr ? "" : variable);
-  const std::size_t comma = urls.find(',');
-  const bool is_list = comma != std::string::npos && urls.find('@', comma) >= urls.find("://", comma);
-  HW_ASSIGN(services::Endpoint endpoint,
-            is_list ? services::Endpoint::open_at(arguments, urls.substr(0, comma), names.option)
-                    : services::Endpoint::open(arguments, names.variable, names.local_url, names.option));
-  return Service{std::move(endpoint), names.option};
-}
-
-Result<kafka::Config> read_client_config(const tools::Arguments& arguments) {
-  const auto path = arguments.text("--command-config");
-  if (!path) return kafka::Config();
-  const auto file = tools::read_properties_file(*path);
-  if (!file) return failure(fmt::format("Cannot read --command-config {}.", file.error().text));
-  const auto resolved = tools::resolve_settings(*file);
-  if (!resolved) return failure(fmt::format("--command-config {}: {}.", *path, resolved.error().text));
-  return kafka::Config(resolved->begin(), resolved->end());
+  HW_ASSIGN(const auto urls, services::named_urls(arguments, kind, kind.option));
+  if (!is_local && urls.empty() && !arguments.has(kind.option)) return std::nullopt;
+  HW_ASSIGN(services::Endpoint endpoint, services::Endpoint::open(arguments, kind, kind.option));
+  return Service{std::move(endpoint), std::string(kind.option), arguments.has(kind.option) || !is_local};
 }
 
 io::Task<bool> wait_for(io::Reactor& reactor, Duration time) {
@@ -81,23 +58,24 @@ Result<void> Service::change(std::string_view method, const std::string& target,
   return {};
 }
 
-bool Service::is_listening() const {
+bool Service::is_expected() const {
+  if (is_named) return true;
   const auto response = endpoint.client.send({.url = endpoint.url + "/"});
   return response || response.error().kind != http::ClientError::Kind::unreachable;
 }
 
 Result<Targets> Targets::open(const tools::Arguments& arguments) {
-  HW_ASSIGN(kafka::Config client, read_client_config(arguments));
-  if (const auto servers = arguments.text("--bootstrap-server")) client["bootstrap.servers"] = *servers;
-  const bool is_local = client.try_emplace("bootstrap.servers", "localhost:9092").second;
+  HW_ASSIGN(const tools::ClusterChoice choice, services::chosen_cluster(arguments));
+  const Properties settings = tools::without_service_keys(choice.client.settings);
+  kafka::Config client(settings.begin(), settings.end());
+  const bool is_local = choice.servers.empty();
+  client["bootstrap.servers"] = is_local ? tools::local_servers : choice.servers;
   HW_ASSIGN(const kafka::Admin admin, checked(kafka::Admin::open(client)));
   Targets targets{std::move(client), admin.with({.unreachable_timeout = kafka::Milliseconds(10'000)}), {}, {}, {},
                   &arguments};
-  HW_ASSIGN(targets.registry,
-            open_service(arguments, {"--registry", "HIGHWATER_REGISTRY_URL", "http://localhost:8081"}, is_local));
-  HW_ASSIGN(targets.connect,
-            open_service(arguments, {"--connect", "HIGHWATER_CONNECT_URL", "http://localhost:8083"}, is_local));
-  HW_ASSIGN(targets.sql, open_service(arguments, {"--sql", "HIGHWATER_SQL_URL", "http://localhost:8088"}, is_local));
+  HW_ASSIGN(targets.registry, open_service(arguments, tools::registry_service, is_local));
+  HW_ASSIGN(targets.connect, open_service(arguments, tools::connect_service, is_local));
+  HW_ASSIGN(targets.sql, open_service(arguments, tools::sql_service, is_local));
   return targets;
 }
 
@@ -111,8 +89,10 @@ Result<const usage::Services*> Targets::surveyed_services() {
 Login Targets::login() const {
   const auto protocol = client.find("security.protocol");
   const bool has_sasl = protocol != client.end() && http::to_lower(protocol->second).starts_with("sasl");
+  const auto choice = services::chosen_cluster(*arguments);
   const bool has_own = arguments->has("--user") || arguments->has("--token") ||
-                       client.contains("basic.auth.user.info") || std::getenv("HIGHWATER_TOKEN") != nullptr;
+                       (choice && choice->client.settings.contains("basic.auth.user.info")) ||
+                       std::getenv("HIGHWATER_TOKEN") != nullptr;
   return has_sasl || has_own ? Login::required : Login::none;
 }
 

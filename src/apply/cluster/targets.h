@@ -16,13 +16,15 @@ namespace highwater::declared {
 
 struct Service {
   services::Endpoint endpoint;
-  std::string option;  // that names its URL
+  std::string option;     // that names its URL
+  bool is_named = false;  // by an option, or together with its cluster
 
   // Nothing if the service has no such object. The code of a failure is its HTTP status.
   Result<std::optional<Json>> find(std::string_view method, const std::string& target, const Json& body = {}) const;
   Result<Json> call(std::string_view method, const std::string& target, const Json& body = {}) const;
   Result<void> change(std::string_view method, const std::string& target, const Json& body = {}) const;
-  bool is_listening() const;
+  // Whether it is named, or else listens.
+  bool is_expected() const;
 };
 
 enum class Login : std::uint8_t { none, required };
@@ -36,7 +38,7 @@ struct Targets {
   const tools::Arguments* arguments = nullptr;  // outlives the object
   std::optional<usage::Services> all_services = {};
 
-  // Without --bootstrap-server, the services default to those of `highwater dev`. Otherwise they must be named, so that
+  // Unless a cluster is named, the services default to those of `highwater dev`. Otherwise they must be named, so that
   // one run never changes two clusters.
   static Result<Targets> open(const tools::Arguments& arguments);
   // For the map of use, which also asks further Connect clusters and SQL services.

@@ -17,6 +17,36 @@ using Rules = std::span<const ArgumentRule>;
 
 bool is_positional(const ArgumentRule& rule) { return !rule.name.starts_with('-'); }
 
+constexpr ArgumentRule implied_profile_rule{"--profile", "", Takes::text, Need::none,
+                                            "A saved cluster, or none (HIGHWATER_PROFILE, or the current profile)."};
+constexpr ArgumentRule implied_json_rule{"--json", "", Takes::nothing, Need::none, "The same as --output json."};
+
+// The options that Highwater's own commands have without declaring them. They cannot be abbreviated, so they never make
+// the abbreviation of another option ambiguous.
+std::vector<const ArgumentRule*> implied_rules(const ProgramRule& program, Rules rules) {
+  std::vector<const ArgumentRule*> implied;
+  if (!program.name.starts_with("highwater ")) return implied;
+  const bool declares_json = std::ranges::count(rules, implied_json_rule.name, &ArgumentRule::name) > 0;
+  for (const ArgumentRule& rule : rules) {
+    if (rule.name == "--command-config") implied.push_back(&implied_profile_rule);
+    if (rule.name == "--output" && rule.meaning.contains("json") && !declares_json)
+      implied.push_back(&implied_json_rule);
+  }
+  return implied;
+}
+
+// The first line of a program's or command's meaning describes it. Each further line is an example.
+std::string_view summary_in(std::string_view meaning) { return meaning.substr(0, meaning.find('\n')); }
+
+std::string examples_in(std::string_view meaning) {
+  std::string text;
+  while (meaning.contains('\n')) {
+    meaning.remove_prefix(meaning.find('\n') + 1);
+    text += fmt::format("Example: {}\n", summary_in(meaning));
+  }
+  return text;
+}
+
 // "--id/-i"
 std::string names(const ArgumentRule& rule) {
   return rule.letter.empty() ? std::string(rule.name) : fmt::format("{}/{}", rule.name, rule.letter);
@@ -54,13 +84,20 @@ void add_rows(std::string& text, Rules rules) {
 }
 
 std::string help_of(const ProgramRule& program, const CommandRule* command) {
-  std::string text =
-      fmt::format("{}\n{}\n\n", usage_of(program, command), command == nullptr ? program.meaning : command->meaning);
-  if (command == nullptr)
-    for (const CommandRule& each : program.commands) text += fmt::format("  {}\n      {}\n", each.name, each.meaning);
+  const std::string_view meaning = command == nullptr ? program.meaning : command->meaning;
+  std::string text = fmt::format("{}\n{}\n\n", usage_of(program, command), summary_in(meaning));
+  std::string examples = examples_in(meaning);
+  if (command == nullptr) {
+    for (const CommandRule& each : program.commands)
+      text += fmt::format("  {}\n      {}\n", each.name, summary_in(each.meaning));
+    for (const CommandRule& each : program.commands.first(std::min<std::size_t>(program.commands.size(), 2)))
+      examples += examples_in(each.meaning);
+  }
   text += "  --help/-h\n      Print this help.\n";
-  add_rows(text, command == nullptr ? program.arguments : command->arguments);
-  return text;
+  const Rules rules = command == nullptr ? program.arguments : command->arguments;
+  add_rows(text, rules);
+  for (const ArgumentRule* rule : implied_rules(program, rules)) add_rows(text, {rule, 1});
+  return examples.empty() ? text : text + '\n' + examples;
 }
 
 // What Java says of a text that is not of the type.
@@ -162,7 +199,13 @@ class ArgumentReader {
         ++beginnings;
       }
     }
+    for (const ArgumentRule* implied : implied_rules(*program_, rules)) {
+      if (implied->name != name) continue;
+      rule = implied;
+      beginnings = 1;
+    }
     if (beginnings != 1) return unrecognized(rules, word);
+    if (rule == &implied_json_rule) arguments_.given_["--output"].emplace_back("json");
     std::vector<std::string>& values = arguments_.given_[rule->name];
     if (rule->takes == Takes::nothing) return check_alone(rules, *rule);
     std::string value;
@@ -194,6 +237,7 @@ class ArgumentReader {
   Misread unrecognized(Rules rules, std::string_view word) const {
     NearestWord nearest(word);
     for (const ArgumentRule& rule : rules) nearest.offer(rule.name);
+    for (const ArgumentRule* rule : implied_rules(*program_, rules)) nearest.offer(rule->name);
     const std::string hint =
         nearest.found().empty() ? std::string() : fmt::format("\nDid you mean:\n\t{}", nearest.found());
     const std::string question =

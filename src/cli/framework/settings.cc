@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "cli/framework/cluster_choice.h"
 #include "cli/framework/console.h"
 #include "cli/framework/properties_file.h"
 #include "cli/framework/session.h"
@@ -79,7 +80,7 @@ std::unexpected<Refusal> wrong_setting(const WrongSetting& wrong, const Properti
 }
 
 void warn_about_settings(const Connection& connection) {
-  Properties settings = without_source(connection.properties);
+  Properties settings = without_service_keys(without_source(connection.properties));
   // add-controller takes a node's configuration file, in which server keys are expected.
   if (settings.contains("process.roles"))
     std::erase_if(settings, [](const auto& entry) { return client::unknown_setting(entry.first).has_value(); });

@@ -76,7 +76,7 @@ enum class Use : std::uint8_t { encoding, decoding };
 
 template <Use use>
 Outcome<std::unique_ptr<tools::RecordCodec>> open_schema_codec(const tools::Arguments& arguments) {
-  auto endpoint = Endpoint::open(arguments, "HIGHWATER_REGISTRY_URL", "http://localhost:8081");
+  auto endpoint = Endpoint::open(arguments, tools::registry_service, "--registry");
   if (!endpoint) return terse(endpoint.error().text);
   const RegistryPtr registry = serde::http_registry_on(endpoint->url, std::move(endpoint->client));
   const std::string topic = arguments.text("topic").value_or("");

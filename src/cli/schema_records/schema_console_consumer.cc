@@ -130,7 +130,7 @@ Outcome<std::shared_ptr<tools::SchemaDecoder>> open_decoder(const Properties& gi
 template <Format format>
 int run_consumer(std::span<const std::string> words, std::string_view purpose, std::string_view formatter_class) {
   std::signal(SIGPIPE, SIG_IGN);
-  return tools::run_schema_consumer(words, {purpose, formatter_class, open_decoder<format>});
+  return tools::run_schema_consumer(words, {purpose, formatter_class, open_decoder<format>, find_console_registry});
 }
 
 }  // namespace

@@ -283,7 +283,7 @@ int run_producer(std::span<const std::string> words, std::string_view purpose, s
   const auto open = [](const std::string& topic, const tools::LineReader& lines, const Properties& properties) {
     return open_encoder(format, topic, lines, properties);
   };
-  return tools::run_schema_producer(words, {purpose, reader_class, open});
+  return tools::run_schema_producer(words, {purpose, reader_class, open, find_console_registry});
 }
 
 }  // namespace

@@ -1,10 +1,11 @@
 #include "cli/schema_records/schema_properties.h"
 
-#include <fmt/core.h>
-
-#include <cstdlib>
+#include <fmt/format.h>
 
 #include "cli/framework/console.h"
+#include "cli/framework/properties_file.h"
+#include "cli/service_client/served_cluster.h"
+#include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
 
 namespace highwater::services {
@@ -20,11 +21,31 @@ tools::Outcome<std::shared_ptr<serde::Registry>> SchemaProperties::take_registry
   serde::Config config(unread.begin(), unread.end());
   for (const auto& [key, value] : unread)
     if (serde::Registry::is_setting(key)) take(key);
-  const char* const url = std::getenv("HIGHWATER_REGISTRY_URL");
-  config.emplace("schema.registry.url", url != nullptr && *url != '\0' ? url : "http://localhost:8081");
   auto registry = serde::Registry::open(config);
   if (!registry) return config_exception(registry.error().text);
   return std::move(*registry);
+}
+
+tools::Outcome<void> find_console_registry(const std::string& servers, const Properties& client,
+                                           Properties& properties) {
+  const std::string key(tools::registry_service.key);
+  if (properties.contains(key)) return {};
+  HW_ASSIGN(const Properties settings, tools::resolve_settings(client));
+  const tools::ClusterRequest request{.servers = servers, .file = tools::ClientFile{client, settings}};
+  HW_ASSIGN(const tools::ClusterChoice choice, tools::choose_cluster(request));
+  HW_ASSIGN(const auto urls, choice.urls(tools::registry_service, std::nullopt));
+  if (!urls.empty()) {
+    properties[key] = fmt::format("{}", fmt::join(urls, ","));
+    for (const auto& entry : settings)
+      if (choice.file.has_url(urls.front()) && serde::Registry::is_setting(entry.first)) properties.insert(entry);
+    return {};
+  }
+  const Endpoint local = anonymous_local_endpoint(tools::registry_service);
+  properties[key] = local.url;
+  const std::string served = served_cluster_id(local, tools::registry_service).value_or("");
+  if (served.empty() || chosen_cluster_id(choice).value_or(served) == served) return {};
+  return config_exception(fmt::format(
+      "The registry at {} serves another cluster than {}. Name one with --property {}=URL.", local.url, servers, key));
 }
 
 void SchemaProperties::warn_of_unread() const {

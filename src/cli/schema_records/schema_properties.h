@@ -21,13 +21,18 @@ class SchemaProperties {
 
   std::optional<std::string> take(std::string_view key) { return reader_.untrimmed(key); }
   tools::Outcome<std::optional<bool>> take_flag(std::string_view key);
-  // Sends nothing yet. Without schema.registry.url: HIGHWATER_REGISTRY_URL, or http://localhost:8081.
+  // Sends nothing yet.
   tools::Outcome<std::shared_ptr<serde::Registry>> take_registry();
   void warn_of_unread() const;
 
  private:
   SettingReader reader_;
 };
+
+// Without schema.registry.url in `properties`, adds the registry of the client's file, of HIGHWATER_REGISTRY_URL or of
+// this machine. Fails if the last one is known to serve another cluster.
+tools::Outcome<void> find_console_registry(const std::string& servers, const Properties& client,
+                                           Properties& properties);
 
 // Under the names of Java's exceptions, which scripts search for.
 std::unexpected<tools::Refusal> config_exception(std::string text);

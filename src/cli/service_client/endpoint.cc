@@ -3,11 +3,14 @@
 #include <fmt/core.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdio>
 #include <cstdlib>
 
-#include "cli/framework/properties_file.h"
+#include "cli/framework/question.h"
+#include "cli/service_client/served_cluster.h"
 #include "common/auth/bearer/bearer_login.h"
+#include "common/foundation/base/setting_reader.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
 #include "common/foundation/base/whole_number.h"
@@ -27,7 +30,7 @@ constexpr tools::ArgumentRule endpoint_rules[] = {
     {"--token", "", Takes::text, Need::none, "An OAuth access token (HIGHWATER_TOKEN)."},
     {"--cacert", "", Takes::text, Need::none, "A file with the certificate authorities to trust."},
     {"--command-config", "", Takes::text, Need::none,
-     "A Kafka client's properties file, for its ssl.* keys and its login."},
+     "A Kafka client's properties file, for its addresses, ssl.* keys and login."},
 };
 
 std::optional<std::string> option_or_variable(const tools::Arguments& arguments, std::string_view option,
@@ -71,14 +74,17 @@ Result<void> add_login_of_file(Properties file, http::ClientOptions& options) {
   return {};
 }
 
-Result<Properties> read_client_file(const tools::Arguments& arguments) {
-  Properties properties;
-  if (const auto path = arguments.text("--command-config")) {
-    auto file = tools::read_properties_file(*path);
-    if (!file) return failure(fmt::format("Cannot read --command-config {}.", file.error().text));
-    auto resolved = tools::resolve_settings(*file);
-    if (!resolved) return failure(fmt::format("--command-config {}: {}.", *path, resolved.error().text));
-    properties = std::move(*resolved);
+Result<Properties> settings_for(const tools::Arguments& arguments, const std::string& url) {
+  HW_ASSIGN(const tools::ClusterChoice choice, chosen_cluster(arguments));
+  Properties properties = choice.settings_for(url);
+  if (std::ranges::count(choice.client.urls(tools::registry_service), url) > 0) {
+    Properties own = SettingReader(properties).with_prefix("schema.registry.");
+    // A store of the registry does not inherit the type or password of the brokers' store.
+    for (const std::string store : {"ssl.truststore.", "ssl.keystore."})
+      if (own.contains(store + "location"))
+        std::erase_if(properties, [&](const auto& entry) { return entry.first.starts_with(store); });
+    own.merge(properties);
+    properties = std::move(own);
   }
   if (const auto path = arguments.text("--cacert")) {
     std::erase_if(properties, [](const auto& entry) { return entry.first.starts_with("ssl.truststore."); });
@@ -95,6 +101,46 @@ std::string_view advice_for(const http::ClientError& error, std::string_view url
   return "Check --url, and that the service is running.";
 }
 
+Result<void> check_local_service(const Endpoint& local, const tools::ServiceKind& service,
+                                 const tools::ClusterChoice& choice, std::string_view option) {
+  const std::string where =
+      choice.profile.empty() ? "the file of --command-config" : "profile '" + choice.profile + "'";
+  const std::string remedy =
+      fmt::format("Name the cluster's {} with {}, or with {} in {}.", service.title, option, service.key, where);
+  const auto unknown = [&](std::string_view why) {
+    return failure(fmt::format("Cannot tell whether the {} at {} serves {}: {}\n{}", service.title, local.url,
+                               choice.servers, why, remedy));
+  };
+  // Without TLS, the login is sent only if the service requires one. It is never a profile's.
+  const Endpoint anonymous = anonymous_local_endpoint(service);
+  const bool is_plain = local.url == anonymous.url;
+  Result<std::string> served = served_cluster_id(is_plain ? anonymous : local, service);
+  if (is_plain && !served && served.error().code != 0) served = served_cluster_id(local, service);
+  if (!served) return unknown(served.error().text);
+  if (served->empty()) {
+    const Failure doubt = unknown("it does not state its cluster.").error();
+    if (!choice.profile.empty()) return std::unexpected(doubt);
+    report({"Warning: " + doubt.text});
+    return {};
+  }
+  const Result<std::string> chosen = chosen_cluster_id(choice);
+  if (!chosen) return unknown(chosen.error().text);
+  if (*chosen == *served) return {};
+  return failure(
+      fmt::format("The {} at {} serves another cluster than {}. {}", service.title, local.url, choice.servers, remedy));
+}
+
+// A variable may be left over from work on another cluster, but clusters may also share a service.
+Result<void> check_variable(const Endpoint& named, const tools::ServiceKind& service,
+                            const tools::ClusterChoice& choice, const tools::Arguments& arguments) {
+  const std::string served = served_cluster_id(named, service).value_or("");
+  if (served.empty() || chosen_cluster_id(choice).value_or(served) == served) return {};
+  const auto agreed = tools::ask_or_warn(arguments, fmt::format("The {} of {} serves another cluster than {}.",
+                                                                service.title, service.variable, choice.servers));
+  if (!agreed) return failure(agreed.error().text);
+  return {};
+}
+
 }  // namespace
 
 std::vector<tools::ArgumentRule> with_endpoint_rules(std::initializer_list<tools::ArgumentRule> own,
@@ -105,17 +151,39 @@ std::vector<tools::ArgumentRule> with_endpoint_rules(std::initializer_list<tools
   return rules;
 }
 
-Result<Endpoint> Endpoint::open(const tools::Arguments& arguments, const char* variable, std::string_view default_url,
-                                const char* url_option) {
-  // A trust store or TLS to the cluster implies https, unless --url or the variable names a scheme.
-  if (default_url.starts_with("http://localhost")) default_url.remove_prefix(default_url.find("localhost"));
-  const char* option = arguments.has("--registry") ? "--registry" : "--url";
-  if (url_option != nullptr) option = url_option;
-  return open_at(arguments, option_or_variable(arguments, option, variable).value_or(std::string(default_url)), option);
+Result<tools::ClusterChoice> chosen_cluster(const tools::Arguments& arguments) {
+  auto choice = tools::choose_cluster(arguments);
+  if (!choice) return failure(choice.error().text);
+  return std::move(*choice);
+}
+
+Result<std::vector<std::string>> named_urls(const tools::Arguments& arguments, const tools::ServiceKind& service,
+                                            std::string_view option) {
+  HW_ASSIGN(const tools::ClusterChoice choice, chosen_cluster(arguments));
+  auto urls = choice.urls(service, arguments.text(option));
+  if (!urls) return failure(urls.error().text);
+  return std::move(*urls);
+}
+
+Result<Endpoint> Endpoint::open(const tools::Arguments& arguments, const tools::ServiceKind& service,
+                                std::string_view option) {
+  HW_ASSIGN(const std::vector<std::string> urls, named_urls(arguments, service, option));
+  if (urls.empty() && arguments.has(option))
+    return failure(fmt::format("{} is empty: it takes the URL of the {}.", option, service.title));
+  HW_ASSIGN(const tools::ClusterChoice choice, chosen_cluster(arguments));
+  HW_ASSIGN(Endpoint endpoint,
+            open_at(arguments, urls.empty() ? std::string(service.local_address) : urls.front(), option));
+  if (choice.servers.empty() || arguments.has(option)) return endpoint;
+  if (urls.empty()) {
+    HW_TRY(check_local_service(endpoint, service, choice, option));
+  } else if (!choice.client.has_url(urls.front())) {
+    HW_TRY(check_variable(endpoint, service, choice, arguments));
+  }
+  return endpoint;
 }
 
 Result<Endpoint> Endpoint::open_at(const tools::Arguments& arguments, std::string url, std::string_view option) {
-  const auto file = read_client_file(arguments);
+  const auto file = settings_for(arguments, url);
   if (!file) return std::unexpected(file.error());
   const auto tls = http::load_client_tls(*file, "");
   if (!tls) return std::unexpected(tls.error());

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "cli/framework/arguments.h"
+#include "cli/framework/cluster_choice.h"
 #include "common/foundation/json/json.h"
 #include "common/http/client/client.h"
 
@@ -20,17 +21,22 @@ struct Endpoint {
   std::string url;  // without a trailing slash
   http::Client client;
 
-  // Without `url_option` (by default --url or --registry), the environment variable counts (such as
-  // HIGHWATER_REGISTRY_URL), then `default_url`.
-  static Result<Endpoint> open(const tools::Arguments& arguments, const char* variable, std::string_view default_url,
-                               const char* url_option = nullptr);
-  // For a URL that the user has given with `option`.
+  // The first service of named_urls(), or else the local one. If the command names a cluster, the local service is
+  // first asked whether it serves that one.
+  static Result<Endpoint> open(const tools::Arguments& arguments, const tools::ServiceKind& service,
+                               std::string_view option = "--url");
+  // Sends nothing yet. `option` is the one that can give this URL.
   static Result<Endpoint> open_at(const tools::Arguments& arguments, std::string url, std::string_view option);
 
   // Sends `body` unless it is null. An empty response is null. A status other than 2xx fails with error_message() and
   // the body's error_code. The cause is not_found if the route exists, but what it names does not.
   Result<Json> call(std::string_view method, std::string_view target, const Json& body = {}) const;
 };
+
+Result<tools::ClusterChoice> chosen_cluster(const tools::Arguments& arguments);
+// Those of `option`, or else of the profile, the client's file or the variable. Empty if nothing names the service.
+Result<std::vector<std::string>> named_urls(const tools::Arguments& arguments, const tools::ServiceKind& service,
+                                            std::string_view option);
 
 // The server's message, with advice for a 401.
 std::string error_message(const http::Response& response);

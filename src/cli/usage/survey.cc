@@ -4,14 +4,13 @@
 
 #include <algorithm>
 #include <array>
-#include <cstdlib>
 #include <future>
 #include <memory>
 #include <span>
 #include <utility>
 
 #include "cli/service_client/endpoint.h"
-#include "common/foundation/base/text.h"
+#include "cli/service_client/served_cluster.h"
 #include "common/foundation/base/try.h"
 #include "common/http/url.h"
 
@@ -21,17 +20,9 @@ namespace {
 constexpr Duration report_time_max = Duration::from_seconds(15);
 constexpr std::size_t topics_per_question = 100;  // the longest names then fit into a request's line
 
-struct ServiceOption {
-  Service service;
-  const char* option;
-  const char* variable;
-  const char* local_url;
-};
-constexpr std::array<ServiceOption, 3> service_options{{
-    {Service::connect, "--connect", "HIGHWATER_CONNECT_URL", "http://localhost:8083"},
-    {Service::sql, "--sql", "HIGHWATER_SQL_URL", "http://localhost:8088"},
-    {Service::registry, "--registry", "HIGHWATER_REGISTRY_URL", "http://localhost:8081"},
-}};
+constexpr std::array surveyed_services{std::pair(Service::connect, tools::connect_service),
+                                       std::pair(Service::sql, tools::sql_service),
+                                       std::pair(Service::registry, tools::registry_service)};
 
 ServiceAddress address_of(Service service, services::Endpoint opened, bool is_configured) {
   const auto send = [endpoint = std::make_shared<services::Endpoint>(std::move(opened))](http::ClientRequest request) {
@@ -77,16 +68,15 @@ std::set<std::string> ask_withheld(const ServiceAddress& address, std::set<std::
 
 Result<Services> read_services(const tools::Arguments& arguments, std::string_view bootstrap_servers) {
   Services all;
-  for (const ServiceOption& names : service_options) {
-    const char* const variable = std::getenv(names.variable);
-    const auto urls = list_items(arguments.text(names.option).value_or(variable != nullptr ? variable : ""));
+  for (const auto& [service, kind] : surveyed_services) {
+    HW_ASSIGN(const std::vector<std::string> urls, services::named_urls(arguments, kind, kind.option));
     for (const std::string& url : urls) {
-      HW_ASSIGN(services::Endpoint endpoint, services::Endpoint::open_at(arguments, url, names.option));
-      all.addresses.push_back(address_of(names.service, std::move(endpoint), true));
+      HW_ASSIGN(services::Endpoint endpoint, services::Endpoint::open_at(arguments, url, kind.option));
+      all.addresses.push_back(address_of(service, std::move(endpoint), true));
     }
     // Any program of this machine may listen there, so it gets no credentials.
-    if (urls.empty() && bootstrap_servers == "localhost:9092")
-      all.addresses.push_back(address_of(names.service, {names.local_url, http::Client()}, false));
+    if (urls.empty() && bootstrap_servers == tools::local_servers)
+      all.addresses.push_back(address_of(service, services::anonymous_local_endpoint(kind), false));
   }
   return all;
 }

@@ -61,20 +61,29 @@ std::vector<ArgumentRule> creation_rules(std::vector<ArgumentRule> own) {
 std::vector<MirrorCommand> mirror_commands() {
   using tools::comparison::topic_rule;
   std::vector<MirrorCommand> commands{
-      {"list", "List the mirrors with their state and lag.", mirror_cli::list_mirrors, {}},
-      {"create", "Start to copy topics from another cluster, with the same offsets.", mirror_cli::create_mirror,
+      {"list",
+       "List the mirrors with their state and lag.\n"
+       "highwater mirror list",
+       mirror_cli::list_mirrors,
+       {}},
+      {"create",
+       "Start to copy topics from another cluster, with the same offsets.\n"
+       "highwater mirror create move --source old.properties --topics 'orders.*'",
+       mirror_cli::create_mirror,
        creation_rules({name_rule,
                        {"--topics", "", Takes::text, Need::required,
                         "A regular expression for whole topic names; can be repeated."}})},
       {"status",
-       "Show each partition's lag, and what is not copied.",
+       "Show each partition's lag, and what is not copied.\n"
+       "highwater mirror status move --wait",
        mirror_cli::show_status,
        {name_rule,
         {"--wait", "", Takes::nothing, Need::none,
          "First wait until all that the source has now is copied; exit with 1 after --timeout."},
         timeout_rule}},
       {"verify",
-       "Compare the records, settings, groups, schemas and ACLs of both clusters.",
+       "Compare the records, settings, groups, schemas and ACLs of both clusters.\n"
+       "highwater mirror verify move",
        mirror_cli::verify_mirror,
        {name_rule,
         topic_rule,
@@ -85,16 +94,22 @@ std::vector<MirrorCommand> mirror_commands() {
         {"--bootstrap-server", "-b", Takes::text, Need::none, "A server of the target (the worker's)."},
         {"--target-registry", "", Takes::text, Need::none,
          "The target's registry, as this machine reaches it (the mirror's)."}}},
-      {"pause", "Stop copying for now.", mirror_cli::pause_mirror, {name_rule, timeout_rule}},
+      {"pause",
+       "Stop copying for now.\n"
+       "highwater mirror pause move",
+       mirror_cli::pause_mirror,
+       {name_rule, timeout_rule}},
       {"resume",
-       "Go on after a pause or a failure.",
+       "Go on after a pause or a failure.\n"
+       "highwater mirror resume move",
        mirror_cli::resume_mirror,
        {name_rule,
         {"--accept-loss", "", Takes::nothing, Need::none, "Go on without records that the source has removed."},
         yes_rule,
         timeout_rule}},
       {"promote",
-       "Copy the rest from a source that no longer grows, and make the topics writable.",
+       "Copy the rest from a source that no longer grows, and make the topics writable.\n"
+       "highwater mirror promote move --dry-run",
        mirror_cli::promote_mirror,
        {name_rule,
         topic_rule,
@@ -104,21 +119,30 @@ std::vector<MirrorCommand> mirror_commands() {
         source_server_rule,
         timeout_rule}},
       {"failover",
-       "Make the topics writable without the source, and report what is missing.",
+       "Make the topics writable without the source, and report what is missing.\n"
+       "highwater mirror failover move",
        mirror_cli::fail_over,
        {name_rule, topic_rule, yes_rule, timeout_rule}},
-      {"failback", "After promote or failover, mirror the topics back to their old source.", mirror_cli::fail_back,
+      {"failback",
+       "After promote or failover, mirror the topics back to their old source.\n"
+       "highwater mirror failback move --to-url http://old:8083 --source new.properties",
+       mirror_cli::fail_back,
        creation_rules({name_rule,
                        {"--to-url", "", Takes::text, Need::required, "A Connect worker of the old source."},
                        {"--to-command-config", "", Takes::text, Need::none, "As --command-config, for that worker."},
                        {"--name", "", Takes::text, Need::none, "The name of the new mirror there (NAME-back)."},
                        {"--topics", "", Takes::text, Need::none, "A regular expression (the old mirror's)."}})},
       {"hand-over",
-       "Give a mirror another owner. It goes on where it is.",
+       "Give a mirror another owner. It goes on where it is.\n"
+       "highwater mirror hand-over move --to Group:platform",
        mirror_cli::hand_mirror_over,
        {name_rule,
         {"--to", "", Takes::text, Need::none, "The new owner, as Group:NAME or User:NAME. By default, you."}}},
-      {"delete", "Delete a mirror. Its topics remain.", mirror_cli::delete_mirror, {name_rule, yes_rule}}};
+      {"delete",
+       "Delete a mirror. Its topics remain.\n"
+       "highwater mirror delete move",
+       mirror_cli::delete_mirror,
+       {name_rule, yes_rule}}};
   const std::vector<ArgumentRule> common = worker_rules();
   for (MirrorCommand& command : commands) command.rules.insert(command.rules.end(), common.begin(), common.end());
   return commands;
@@ -131,7 +155,7 @@ Result<int> run_mirror_command(const MirrorCommand& command, const tools::Argume
        {"--source", "--source-server", "--bootstrap-server", "--topic", "--target-registry", "--owner"})
     if (arguments.text(option) == "") return failure(std::string(option) + " is empty.");
   if (arguments.integer("--timeout").value_or(1) < 1) return failure("--timeout must be at least 1.");
-  HW_ASSIGN(const Endpoint worker, Endpoint::open(arguments, "HIGHWATER_CONNECT_URL", "http://localhost:8083"));
+  HW_ASSIGN(const Endpoint worker, Endpoint::open(arguments, tools::connect_service));
   return command.run({worker, arguments, arguments.text("name").value_or("")});
 }
 

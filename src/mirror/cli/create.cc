@@ -3,12 +3,13 @@
 
 #include <algorithm>
 #include <chrono>
-#include <cstdlib>
 #include <set>
 #include <tuple>
 #include <utility>
 
+#include "cli/framework/profile_store.h"
 #include "cli/service_client/confirmation.h"
+#include "cli/service_client/served_cluster.h"
 #include "common/foundation/base/try.h"
 #include "common/http/url.h"
 #include "connect/api/config.h"
@@ -85,12 +86,33 @@ Result<void> add_registries(const Arguments& arguments, const SourceFile& source
            "schema.registry.url to the file of --source, and repeat the command with --replace."});
     return {};
   }
-  const char* variable = std::getenv("HIGHWATER_REGISTRY_URL");
-  const std::string usual = variable != nullptr && *variable != '\0' ? variable : "http://localhost:8081";
   if (is_known && !arguments.has("--target-registry"))
     config.insert(reverse.target_registry.begin(), reverse.target_registry.end());
-  config.emplace("target.schema.registry.url", arguments.text("--target-registry").value_or(usual));
+  if (const auto url = arguments.text("--target-registry")) config.emplace("target.schema.registry.url", *url);
   return {};
+}
+
+// If the mirror copies schemas, and no option has named the registry of the cluster that `worker` serves.
+Result<void> add_default_registry(const Endpoint& worker, const Arguments& arguments, Properties& config) {
+  constexpr const char* key = "target.schema.registry.url";
+  if (!config.contains("source.schema.registry.url") || config.contains(key)) return {};
+  // In a failback, the profile or file describes the new source.
+  std::vector<std::string> urls = tools::split_urls(tools::environment_variable(tools::registry_service.variable));
+  if (!arguments.has("--to-url")) {
+    HW_ASSIGN(urls, services::named_urls(arguments, tools::registry_service, "--target-registry"));
+  }
+  const Endpoint local = services::anonymous_local_endpoint(tools::registry_service);
+  for (std::string& url : urls)
+    if (!url.contains("://")) url.insert(0, worker.url.starts_with("https") ? "https://" : "http://");
+  config[key] = urls.empty() ? local.url : fmt::format("{}", fmt::join(urls, ","));
+  // The local registry of a worker on another machine cannot be asked from here.
+  if (!urls.empty() || !http::Url::parse(worker.url).value_or(http::Url()).is_loopback()) return {};
+  const std::string served = services::served_cluster_id(local, tools::registry_service).value_or("");
+  if (served.empty() || services::served_cluster_id(worker, tools::connect_service).value_or(served) == served)
+    return {};
+  return failure(fmt::format(
+      "The registry at {} serves another cluster than the worker at {}. Name the right one with --target-registry.",
+      local.url, worker.url));
 }
 
 // For keys that the task applies once for each value.
@@ -263,7 +285,7 @@ Result<Endpoint> open_other_worker(const Arguments& arguments) {
   const auto rules = services::with_endpoint_rules({});
   const auto own = Arguments::read({"highwater mirror", "", rules, {}}, words);
   if (!own) return failure(own.error().text);
-  auto worker = Endpoint::open(*own, "", "");
+  auto worker = Endpoint::open(*own, tools::connect_service);
   if (!worker) return failure("The worker of --to-url: " + worker.error().text);
   if (const auto reached = worker->call("GET", "/connectors"); !reached)
     return failure(
@@ -282,6 +304,7 @@ Result<int> create_mirror(const Invocation& call) {
       for (const char* key : {"mirror.state", "mirror.state.topics", "mirror.accept.loss", "mirror.continue.at"})
         if (existing->config().contains(key)) config[key] = existing->config()[key].text();
   HW_TRY(add_options(call.worker, call.arguments, {}, config));
+  HW_TRY(add_default_registry(call.worker, call.arguments, config));
   return start(call, config);
 }
 
@@ -310,6 +333,7 @@ Result<int> fail_back(const Invocation& call) {
                      "that the way back needs.",
                      fmt::join(reverse.dropped, ", "))});
   HW_ASSIGN(const Endpoint worker, open_other_worker(call.arguments));
+  HW_TRY(add_default_registry(worker, call.arguments, config));
   return start({worker, call.arguments, call.arguments.text("--name").value_or(call.name + "-back")}, config);
 }
 

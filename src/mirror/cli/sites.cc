@@ -65,16 +65,11 @@ Result<tools::Connection> source_connection(const tools::Arguments& arguments, c
 }
 
 Result<tools::Connection> target_connection(const tools::Arguments& arguments, const Json& report) {
-  auto connection = tools::read_connection(arguments);
-  if (!connection) return refused_on("target", connection.error());
-  connection->audience = tools::Connection::Audience::people;
-  if (connection->servers.empty()) {
-    const auto settings = tools::resolve_settings(connection->properties);
-    if (!settings) return refused_on("target", settings.error());
-    connection->servers = SettingReader(*settings).word("bootstrap.servers", report["target_servers"].text());
-  }
-  if (connection->servers.empty()) connection->servers = "localhost:9092";
-  return std::move(*connection);
+  HW_ASSIGN(tools::ClusterChoice choice, services::chosen_cluster(arguments));
+  const std::string servers = choice.servers.empty() ? report["target_servers"].text() : choice.servers;
+  return tools::Connection{.servers = servers.empty() ? tools::local_servers : servers,
+                           .properties = std::move(choice.client.written),
+                           .audience = tools::Connection::Audience::people};
 }
 
 Result<Site> Site::open(std::string_view name, const tools::Connection& connection) {

@@ -133,7 +133,8 @@ int run_shell_command(std::vector<std::string> words) {
   const tools::ProgramRule program{"highwater sql",
                                    "Run SQL statements on a SQL server, in a shell or from a file. 'highwater sql test "
                                    "FILE...' tests queries without one. 'highwater sql owners' and 'highwater sql "
-                                   "hand-over' manage the owners of queries.",
+                                   "hand-over' manage the owners of queries.\n"
+                                   "highwater sql -e 'SHOW STREAMS;'",
                                    rules};
   // As in `ksql -e "..." -- http://localhost:8088`.
   std::erase(words, "--");
@@ -146,7 +147,7 @@ int run_shell_command(std::vector<std::string> words) {
   if (!arguments) return services::report(program, arguments.error());
   Result<ScriptOptions> options = read_options(*arguments);
   if (!options) return services::report(options.error());
-  auto endpoint = services::Endpoint::open(*arguments, "HIGHWATER_SQL_URL", "http://localhost:8088");
+  auto endpoint = services::Endpoint::open(*arguments, tools::sql_service);
   if (!endpoint) return services::report(endpoint.error());
   std::atomic<bool>& interrupted = catch_interrupts();
   ScriptRunner runner(std::move(*endpoint), std::move(*options), interrupted);

@@ -30,10 +30,14 @@ Result<void> print_owners(const services::Endpoint& endpoint, const tools::Argum
 Result<void> hand_query_over(const services::Endpoint& endpoint, const tools::Arguments& arguments) {
   const std::string id = arguments.text("query").value_or("");
   if (id.empty()) return failure("The query's id is empty.");
+  HW_TRY(services::check_output_format(arguments));
   const auto owner = arguments.text("--to");
   HW_ASSIGN(const Json result, endpoint.call("PUT", "/highwater/owners/" + http::escape(id),
                                              owner ? Json::object({{"owner", *owner}}) : Json::object()));
-  fmt::print("Query {} now belongs to {}.\n", printable(id), printable(result["owner"].text()));
+  if (services::wants_json(arguments))
+    fmt::print("{}\n", Json::object({{"query", id}, {"owner", result["owner"]}}).dump());
+  else
+    fmt::print("Query {} now belongs to {}.\n", printable(id), printable(result["owner"].text()));
   return {};
 }
 
@@ -49,16 +53,22 @@ int owner_command(std::span<const std::string> words) {
   const auto list_rules =
       rules_with({{"--orphaned", "", Takes::nothing, Need::none, "Only queries whose owner has left."},
                   services::output_format_rule});
-  const auto owner_rules = rules_with(
-      {{"query", "", Takes::text, Need::required, "The id of the query, as SHOW QUERIES prints it."},
-       {"--to", "", Takes::text, Need::none, "The new owner, as Group:NAME or User:NAME. By default, you."}});
-  const tools::CommandRule commands[] = {
-      {"owners", "List the owners of the persistent queries, and why any does not work.", list_rules},
-      {"hand-over", "Give a query another owner. Its offsets and state remain.", owner_rules}};
+  const auto owner_rules =
+      rules_with({{"query", "", Takes::text, Need::required, "The id of the query, as SHOW QUERIES prints it."},
+                  {"--to", "", Takes::text, Need::none, "The new owner, as Group:NAME or User:NAME. By default, you."},
+                  services::output_format_rule});
+  const tools::CommandRule commands[] = {{"owners",
+                                          "List the owners of the persistent queries, and why any does not work.\n"
+                                          "highwater sql owners --orphaned",
+                                          list_rules},
+                                         {"hand-over",
+                                          "Give a query another owner. Its offsets and state remain.\n"
+                                          "highwater sql hand-over CSAS_ORDERS_3 --to User:bob",
+                                          owner_rules}};
   const tools::ProgramRule program{"highwater sql", "Manage the owners of queries.", plain_rules, commands};
   const auto arguments = tools::Arguments::read(program, words);
   if (!arguments) return services::report(program, arguments.error());
-  const auto endpoint = services::Endpoint::open(*arguments, "HIGHWATER_SQL_URL", "http://localhost:8088");
+  const auto endpoint = services::Endpoint::open(*arguments, tools::sql_service);
   if (!endpoint) return services::report(endpoint.error());
   const auto done =
       arguments->command() == "owners" ? print_owners(*endpoint, *arguments) : hand_query_over(*endpoint, *arguments);

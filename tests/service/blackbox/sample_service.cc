@@ -110,7 +110,8 @@ int call_command(std::span<const std::string> words) {
   const tools::ProgramRule program{"call", "Send a GET request.", rules};
   const auto arguments = tools::Arguments::read(program, words);
   if (!arguments) return report(program, arguments.error());
-  const auto endpoint = Endpoint::open(*arguments, "SAMPLE_URL", "http://localhost:8079");
+  const auto endpoint =
+      Endpoint::open(*arguments, {"sample", "sample.url", "--sample", "SAMPLE_URL", "localhost:8079"});
   if (!endpoint) return report(endpoint.error());
   const auto body = endpoint->call("GET", arguments->text("path").value_or(""));
   if (!body) return report(body.error());

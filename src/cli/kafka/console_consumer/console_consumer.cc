@@ -144,7 +144,7 @@ Outcome<Plan> read_plan(const Options& options, const SchemaConsumer* schemas) {
         static_cast<std::int32_t>(std::clamp<std::int64_t>(**silence, 1, plan.consumer.fetch.wait_ms_max));
   }
   plan.skips_errors = options.has("skip-message-on-error");
-  auto formatter = read_formatter(options, schemas);
+  auto formatter = read_formatter(options, schemas, plan.properties);
   if (!formatter) return std::unexpected(formatter.error());
   plan.formatter = std::move(*formatter);
   return plan;

@@ -8,6 +8,7 @@
 #include "cli/framework/console.h"
 #include "cli/framework/session.h"
 #include "cli/record_io/producer_settings.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::tools {
 namespace {
@@ -56,7 +57,8 @@ Outcome<Properties> read_consumer_properties(const Options& options, std::string
   return file;
 }
 
-Outcome<std::optional<Formatter>> read_formatter(const Options& options, const SchemaConsumer* schemas) {
+Outcome<std::optional<Formatter>> read_formatter(const Options& options, const SchemaConsumer* schemas,
+                                                 const Properties& client) {
   const std::string_view usual = schemas != nullptr ? schemas->formatter_class : default_formatter;
   const std::string wanted = text_of(options, "formatter").value_or(std::string(usual));
   if (options.count({"property", "formatter-property"}) == 2)
@@ -71,6 +73,8 @@ Outcome<std::optional<Formatter>> read_formatter(const Options& options, const S
        parse_pairs(options.values(options.has("property") ? "property" : "formatter-property")))
     properties->insert_or_assign(key, value);
   if (wanted == no_formatter) return std::nullopt;
+  if (schemas != nullptr && wanted == usual)
+    HW_TRY(schemas->find_registry(text_of(options, "bootstrap-server").value_or(""), client, *properties));
   Outcome<Formatter> formatter = schemas != nullptr && wanted == usual ? Formatter::make(*schemas, *properties)
                                                                        : Formatter::make(wanted, *properties);
   if (!formatter) return std::unexpected(formatter.error());

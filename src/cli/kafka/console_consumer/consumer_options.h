@@ -14,6 +14,7 @@ Outcome<void> check_former_names(const Options& options, std::string_view former
 // From the file, the single properties and --group.
 Outcome<Properties> read_consumer_properties(const Options& options, std::string_view former_config);
 // Empty if records are only counted.
-Outcome<std::optional<Formatter>> read_formatter(const Options& options, const SchemaConsumer* schemas = nullptr);
+Outcome<std::optional<Formatter>> read_formatter(const Options& options, const SchemaConsumer* schemas = nullptr,
+                                                 const Properties& client = {});
 
 }  // namespace highwater::tools

@@ -33,6 +33,8 @@ struct SchemaConsumer {
   std::string_view formatter_class;
   // `properties` are those of --property that Formatter does not read.
   Outcome<std::shared_ptr<SchemaDecoder>> (*open)(const Properties& properties);
+  // Adds the registry to those properties if they name none. `client` are the settings for `servers`.
+  Outcome<void> (*find_registry)(const std::string& servers, const Properties& client, Properties& properties);
 };
 
 }  // namespace highwater::tools

@@ -143,7 +143,7 @@ struct Reader {
   std::unique_ptr<MessageEncoder> encoder = {};  // only with schemas
 };
 
-Outcome<Reader> read_reader(const Options& options, const SchemaProducer* schemas) {
+Outcome<Reader> read_reader(const Options& options, const SchemaProducer* schemas, const Properties& client) {
   const auto wanted = options.text("line-reader"), file = options.text("reader-config");
   if (!wanted) return std::unexpected(wanted.error());
   if (*wanted && **wanted != (schemas != nullptr ? schemas->reader_class : line_reader_class))
@@ -157,6 +157,7 @@ Outcome<Reader> read_reader(const Options& options, const SchemaProducer* schema
   HW_ASSIGN(reader.lines, LineReader::make(*properties));
   if (schemas == nullptr) return reader;
   std::erase_if(*properties, [](const auto& entry) { return LineReader::is_property(entry.first); });
+  HW_TRY(schemas->find_registry(options.values("bootstrap-server").front(), client, *properties));
   HW_ASSIGN(reader.encoder, schemas->open(options.values("topic").front(), reader.lines, *properties));
   return reader;
 }
@@ -251,10 +252,10 @@ int tell_trace(const Refusal& refusal) {
 }
 
 int copy(const Options& options, const SchemaProducer* schemas) {
-  Outcome<Reader> reader = read_reader(options, schemas);
-  if (!reader) return tell_trace(reader.error());
   Outcome<Properties> properties = read_properties(options);
   if (!properties) return tell_trace(properties.error());
+  Outcome<Reader> reader = read_reader(options, schemas, *properties);
+  if (!reader) return tell_trace(reader.error());
   const Outcome<ProducerSettings> settings = read_producer_settings(*properties);
   if (!settings) return tell_trace(settings.error());
   const Connection connection{.servers = options.values("bootstrap-server").front(),

@@ -29,6 +29,8 @@ struct SchemaProducer {
   // `properties` are those of --property that LineReader does not read.
   Outcome<std::unique_ptr<MessageEncoder>> (*open)(const std::string& topic, const LineReader& lines,
                                                    const Properties& properties);
+  // Adds the registry to those properties if they name none. `client` are the settings for `servers`.
+  Outcome<void> (*find_registry)(const std::string& servers, const Properties& client, Properties& properties);
 };
 
 int run_schema_producer(std::span<const std::string> arguments, const SchemaProducer& schemas);
