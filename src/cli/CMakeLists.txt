@@ -1,12 +1,13 @@
 highwater_component(cli USES common client broker serde
-  EXPORTS cli/commands cli/comparison cli/formats cli/framework cli/queries cli/service_client cli/usage cli/usage/admin cli/usage/map
+  EXPORTS cli/activity cli/commands cli/comparison cli/formats cli/framework cli/queries cli/service_client cli/usage cli/usage/admin cli/usage/map
     cli/verify)
 
 highwater_compile_together(cli_shared cli/commands cli/comparison cli/formats cli/kafka/console_consumer cli/kafka/console_producer
-  cli/kafka/topics cli/record_io cli/verify)
+  cli/kafka/acls cli/kafka/consumer_groups cli/kafka/topics cli/record_io cli/verify)
 highwater_compile_together(cli_framework cli/framework cli/queries)
-highwater_compile_together(cli_service_calls cli/service_client cli/usage cli/usage/admin)
-highwater_compile_together(cli_tools cli/balance cli/dispatch/all cli/kafka/* cli/status)
+highwater_compile_together(cli_service_calls cli/activity cli/service_client cli/usage cli/usage/admin)
+highwater_compile_together(cli_tools cli/balance cli/dispatch/all cli/grow cli/kafka/* cli/status)
+highwater_compile_together(cli_diagnosis cli/debug cli/top)
 highwater_compile_together(cli_recovery cli/restore cli/tiered)
 
 highwater_module(cli/framework COLD NO_EXCEPTIONS PARSER
@@ -21,7 +22,7 @@ highwater_module(cli/kafka/broker_api_versions ADMIN NO_EXCEPTIONS DEPS cli/fram
 highwater_module(cli/kafka/client_metrics ADMIN NO_EXCEPTIONS DEPS cli/framework cli/queries)
 highwater_module(cli/kafka/cluster ADMIN NO_EXCEPTIONS DEPS cli/framework cli/kafka/broker_api_versions client/admin)
 highwater_module(cli/kafka/configs ADMIN NO_EXCEPTIONS
-  DEPS cli/framework cli/queries client/admin common/foundation/crypto common/io/linux common/machines/configs)
+  DEPS cli/framework cli/queries client/admin common/foundation/crypto common/io/linux common/machines/configs common/protocol/api)
 highwater_module(cli/record_io NO_EXCEPTIONS DEPS cli/framework cli/queries client/consumer client/producer common/io common/io/linux
   common/protocol/records)
 highwater_module(cli/kafka/console_consumer NO_EXCEPTIONS
@@ -56,21 +57,31 @@ highwater_module(cli/kafka/verifiable_consumer COLD NO_EXCEPTIONS DEPS cli/frame
 highwater_module(cli/kafka/verifiable_producer COLD NO_EXCEPTIONS DEPS cli/framework cli/record_io)
 highwater_module(cli/kafka/verifiable_share_consumer COLD NO_EXCEPTIONS DEPS cli/framework cli/queries cli/record_io client/share)
 highwater_module(cli/service_client ADMIN
-  DEPS cli/framework common/auth/bearer common/foundation/crypto common/foundation/json common/http common/http/client common/machines/sasl)
+  DEPS cli/framework client/admin common/auth/bearer common/foundation/crypto common/foundation/json common/http common/http/client
+    common/machines/sasl)
 highwater_module(cli/usage/map COLD PARSER DEPS common/foundation/json common/protocol/api)
 highwater_module(cli/usage ADMIN
   DEPS cli/framework cli/service_client cli/usage/map client/admin common/foundation/json common/http common/http/client
     common/protocol/api common/protocol/messages)
 highwater_module(cli/usage/admin ADMIN DEPS cli/usage client/internal)
 highwater_module(cli/commands NO_EXCEPTIONS
-  DEPS cli/formats cli/framework cli/kafka/topics cli/queries cli/record_io cli/usage cli/usage/map client/admin client/cluster
-    client/consumer client/producer client/rights common/foundation/crypto common/io common/io/linux common/machines/configs
-    common/program/launcher common/protocol/api common/protocol/records
-  ADMIN_FILES acl group target topic topic_use user_overview)
-highwater_module(cli/balance ADMIN NO_EXCEPTIONS DEPS cli/commands cli/framework client/admin client/balance)
+  DEPS cli/formats cli/framework cli/kafka/acls cli/kafka/consumer_groups cli/kafka/topics cli/queries cli/record_io cli/usage cli/usage/map
+    client/admin client/cluster client/consumer client/health client/producer client/rights common/foundation/crypto common/http common/io
+    common/io/linux common/machines/configs common/program/launcher common/protocol/api common/protocol/records
+  ADMIN_FILES acl acl_changes blocked_readers group group_reset profile target tool_address topic topic_use user_overview)
+highwater_module(cli/balance ADMIN NO_EXCEPTIONS DEPS cli/commands cli/framework client/admin client/balance common/machines/balance)
+highwater_module(cli/grow ADMIN NO_EXCEPTIONS
+  DEPS cli/balance cli/commands cli/framework cli/kafka/metadata_quorum client/admin client/balance common/machines/balance
+    common/machines/metadata common/protocol/api)
 highwater_module(cli/comparison ADMIN NO_EXCEPTIONS DEPS cli/commands cli/framework)
 highwater_module(cli/dispatch)
 highwater_module(cli/status ADMIN NO_EXCEPTIONS DEPS cli/commands cli/framework cli/usage cli/usage/map client/health common/http common/io)
+highwater_module(cli/activity ADMIN DEPS client/admin common/foundation/json common/protocol/activity common/protocol/api)
+highwater_module(cli/top ADMIN NO_EXCEPTIONS DEPS cli/activity cli/commands cli/framework common/foundation/json common/protocol/activity)
+highwater_module(cli/debug ADMIN NO_EXCEPTIONS
+  DEPS cli/activity cli/commands cli/framework client/admin client/health common/foundation/compress common/foundation/json
+    common/machines/configs common/program/daemon
+  LIBRARIES PkgConfig::RE2)
 highwater_module(cli/tiered ADMIN NO_EXCEPTIONS
   DEPS broker/engine/log/storage broker/engine/remote/restore broker/engine/remote/storage broker/machines/controller broker/machines/log
     broker/machines/restore broker/machines/tiering
@@ -86,13 +97,14 @@ highwater_module(cli/verify NO_EXCEPTIONS
   DEPS broker/machines/log cli/commands cli/framework cli/kafka/topics cli/queries common/link common/protocol/messages
     common/protocol/records)
 highwater_module(cli/dispatch/all ADMIN NO_EXCEPTIONS
-  DEPS cli/balance cli/commands cli/dispatch cli/kafka/acls cli/kafka/broker_api_versions cli/kafka/client_metrics cli/kafka/cluster
+  DEPS cli/balance cli/commands cli/dispatch cli/grow cli/kafka/acls cli/kafka/broker_api_versions cli/kafka/client_metrics cli/kafka/cluster
     cli/kafka/configs cli/kafka/console_consumer cli/kafka/console_producer cli/kafka/console_share_consumer cli/kafka/consumer_groups
     cli/kafka/consumer_perf_test cli/kafka/delegation_tokens cli/kafka/delete_records cli/kafka/dump_log cli/kafka/e2e_latency
     cli/kafka/features cli/kafka/get_offsets cli/kafka/groups cli/kafka/leader_election cli/kafka/log_dirs cli/kafka/metadata_quorum
     cli/kafka/metadata_shell cli/kafka/producer_perf_test cli/kafka/reassign_partitions cli/kafka/share_groups
     cli/kafka/streams_application_reset cli/kafka/streams_groups cli/kafka/topics cli/kafka/transactions cli/kafka/verifiable_consumer
-    cli/kafka/verifiable_producer cli/kafka/verifiable_share_consumer cli/restore cli/status cli/tiered cli/verify common/program/launcher)
+    cli/kafka/verifiable_producer cli/kafka/verifiable_share_consumer cli/restore cli/status cli/tiered cli/verify
+    cli/debug cli/top common/program/launcher)
 highwater_module(cli/dispatch/none COLD NO_EXCEPTIONS DEPS cli/dispatch)
 highwater_module(cli/main ADMIN
   DEPS broker/node broker/node/backup broker/node/format broker/node/init broker/node/process broker/node/scripts cli/dispatch

@@ -4,6 +4,7 @@
 #include <array>
 #include <nlohmann/json.hpp>
 
+#include "cli/commands/acl_changes.h"
 #include "cli/commands/cli.h"
 #include "cli/commands/target.h"
 #include "cli/commands/user_overview.h"
@@ -37,16 +38,6 @@ constexpr std::array explain_rules = {
     config_rule,
     output_rule};
 constexpr std::array check_rules = {server_rule, config_rule, output_rule};
-constexpr std::array subcommands = {
-    CommandRule{"explain",
-                "Show who may use a resource, and by which rule. With --user and --operation, the exit status is 0 "
-                "only if it is allowed. With --user alone, show all that the user may do and owns.",
-                explain_rules},
-    CommandRule{"check", "List the ACLs that can match no user or no topic. The exit status is 1 if there are any.",
-                check_rules},
-};
-constexpr ProgramRule program_rule{
-    "highwater acl", "Explains and checks ACLs. To change them, use kafka-acls.", {}, subcommands};
 
 Outcome<rights::Question> read_question(const Arguments& arguments) {
   rights::Question question{
@@ -114,12 +105,51 @@ Outcome<bool> check(const Arguments& arguments) {
   return warnings.empty();
 }
 
+// False gives the exit status 1.
+Outcome<bool> run_acl_command(const Arguments& arguments) {
+  const std::string_view command = arguments.command();
+  if (command == "explain") return explain(arguments);
+  if (command == "check") return check(arguments);
+  HW_TRY(command == "list"     ? list_acl_rules(arguments)
+         : command == "delete" ? delete_acl_rules(arguments)
+                               : add_acl_rules(arguments));
+  return true;
+}
+
 }  // namespace
 
 int run_acl(std::span<const std::string> words) {
-  const auto arguments = Arguments::read(program_rule, words);
-  if (!arguments) return tell_person(program_rule, arguments.error());
-  const Outcome<bool> is_fine = arguments->command() == "explain" ? explain(*arguments) : check(*arguments);
+  const std::array commands = {
+      CommandRule{"list",
+                  "List the ACLs: all, or those that apply to a resource or name a user.\n"
+                  "highwater acl list --topic orders",
+                  acl_list_rules()},
+      CommandRule{"allow",
+                  "Add ACLs that allow. Users and resources may be repeated.\n"
+                  "highwater acl allow --user alice --consumer --topic orders --group readers",
+                  acl_add_rules()},
+      CommandRule{"deny",
+                  "Add ACLs that deny, whatever others allow.\n"
+                  "highwater acl deny --user bob --operation Write --topic pay. --prefixed",
+                  acl_add_rules()},
+      CommandRule{"delete",
+                  "Delete the ACLs that match all options.\n"
+                  "highwater acl delete --user alice --topic orders",
+                  acl_delete_rules()},
+      CommandRule{"explain",
+                  "Show who may use a resource, and by which rule. With --user and --operation, the exit status is 0 "
+                  "only if it is allowed. With --user alone, show all that the user may do and owns.\n"
+                  "highwater acl explain --user alice --topic orders",
+                  explain_rules},
+      CommandRule{"check",
+                  "List the ACLs that can match no user or no topic. The exit status is 1 if there are any.\n"
+                  "highwater acl check",
+                  check_rules},
+  };
+  const ProgramRule program{"highwater acl", "Lists, changes, explains and checks ACLs.", {}, commands};
+  const auto arguments = Arguments::read(program, with_command(words));
+  if (!arguments) return tell_person(program, arguments.error());
+  const Outcome<bool> is_fine = run_acl_command(*arguments);
   if (!is_fine) return tell_person(is_fine.error());
   const int status = end_well();
   return *is_fine ? status : failed;

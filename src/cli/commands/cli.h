@@ -1,5 +1,4 @@
-// The short verbs: `highwater topic`, `group`, `acl`, `produce` and `consume`. For people, who get tables, a sentence
-// when something is wrong, and localhost:9092 when they name no server; for programs --output json.
+// The short commands. They print tables, or JSON with --output json, and one sentence when something is wrong.
 #pragma once
 
 #include <span>
@@ -10,6 +9,7 @@ namespace highwater::tools {
 int run_topic(std::span<const std::string> arguments);
 int run_group(std::span<const std::string> arguments);
 int run_acl(std::span<const std::string> arguments);
+int run_profile(std::span<const std::string> arguments);
 int run_produce(std::span<const std::string> arguments);
 int run_consume(std::span<const std::string> arguments);
 

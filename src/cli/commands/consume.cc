@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "cli/commands/cli.h"
+#include "cli/commands/key_separator.h"
 #include "cli/commands/progress.h"
 #include "cli/commands/record_codec.h"
 #include "cli/commands/start_offsets.h"
@@ -46,14 +47,19 @@ constexpr std::array option_rules = {
     ArgumentRule{"--count", "-c", Takes::long_integer, Need::none, "Stop after this many records."},
     ArgumentRule{"--group", "-g", Takes::text, Need::none,
                  "Join this consumer group and resume from its committed offsets."},
+    ArgumentRule{"--committed", "", Takes::nothing, Need::none,
+                 "Leave out aborted records, and stop before an open transaction."},
     ArgumentRule{"--schema", "-s", Takes::nothing, Need::none, "Print records that have a registered schema as JSON."},
     registry_rule,
     server_rule,
     config_rule,
     ArgumentRule{"--output", "-o", Takes::text, Need::none, "table (the bare values, default) or json."},
 };
-constexpr ProgramRule program_rule{
-    "highwater consume", "Prints the records of a topic, from its beginning until ^C.", option_rules, {}};
+constexpr ProgramRule program_rule{"highwater consume",
+                                   "Prints the records of a topic, from its beginning until ^C.\n"
+                                   "highwater consume orders --last 10 --end",
+                                   option_rules,
+                                   {}};
 
 std::string text_of(ByteView bytes) { return {reinterpret_cast<const char*>(bytes.data()), bytes.size()}; }
 
@@ -338,6 +344,7 @@ Outcome<Plan> read_plan(const Arguments& arguments, Target& target) {
   if (const Outcome<void> reached = reach_leaders(*target.session, topic); !reached)
     return std::unexpected(reached.error());
   if (const auto group = arguments.text("--group")) target.properties["group.id"] = *group;
+  if (arguments.has("--committed")) target.properties["isolation.level"] = "read_committed";
   const std::string reset = arguments.has("--new") ? "latest" : "earliest";
   if (const std::string given = std::exchange(target.properties["auto.offset.reset"], reset);
       !given.empty() && given != reset)
@@ -348,7 +355,7 @@ Outcome<Plan> read_plan(const Arguments& arguments, Target& target) {
   Outcome<client::ConsumerOptions> consumer = read_consumer_settings(target.properties);
   if (!consumer) return std::unexpected(consumer.error());
   Plan plan{.consumer = std::move(*consumer),
-            .separator = arguments.text("--keys"),
+            .separator = arguments.text("--keys").transform(unescape_separator),
             .count = arguments.long_integer("--count"),
             .stops_at_end = arguments.has("--end"),
             .output = target.output};
@@ -357,7 +364,7 @@ Outcome<Plan> read_plan(const Arguments& arguments, Target& target) {
   if (chooses_records && plan.consumer.group)
     return terse(
         "A group reads from its committed offsets, so --partition, --offset, --since and --last do not apply. To move "
-        "it, use highwater consumer-groups --reset-offsets.");
+        "it, use highwater group reset.");
   plan.subscribes = plan.consumer.group || (!chooses_records && !plan.stops_at_end);
   if (plan.subscribes && !plan.stops_at_end) return plan;
   HW_ASSIGN(plan.partitions, choose_partitions(arguments, topic, found->second.leaders.size()));

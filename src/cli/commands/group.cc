@@ -1,9 +1,12 @@
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
 #include <nlohmann/json.hpp>
 
+#include "cli/commands/blocked_readers.h"
 #include "cli/commands/cli.h"
+#include "cli/commands/group_reset.h"
 #include "cli/commands/target.h"
 #include "cli/framework/console.h"
 #include "cli/framework/endings.h"
@@ -24,13 +27,29 @@ constexpr std::array list_rules = {server_rule, config_rule, output_rule};
 constexpr std::array one_rules = {ArgumentRule{"group", "", Takes::text, Need::required, "The group ID."}, server_rule,
                                   config_rule, output_rule};
 constexpr std::array subcommands = {
-    CommandRule{"list", "List all groups.", list_rules},
-    CommandRule{"show", "Show a group's offset, lag and consumer for each partition.", one_rules},
-    CommandRule{"describe", "The same as show.", one_rules},
-    CommandRule{"delete", "Delete an empty group and its offsets.", one_rules},
+    CommandRule{"list",
+                "List all groups.\n"
+                "highwater group list",
+                list_rules},
+    CommandRule{"show",
+                "Show a group's offset, lag and consumer for each partition.\n"
+                "highwater group show readers",
+                one_rules},
+    CommandRule{"describe",
+                "The same as show.\n"
+                "highwater group describe readers",
+                one_rules},
+    CommandRule{"reset",
+                "Move the offsets of a group that has no members.\n"
+                "highwater group reset readers --since 2h --dry-run",
+                group_reset_rules},
+    CommandRule{"delete",
+                "Delete an empty group and its offsets.\n"
+                "highwater group delete readers",
+                one_rules},
 };
 constexpr ProgramRule program_rule{
-    "highwater group", "Lists, shows and deletes consumer, share and streams groups.", {}, subcommands};
+    "highwater group", "Lists, shows, resets and deletes consumer, share and streams groups.", {}, subcommands};
 
 Outcome<void> list(const Target& target) {
   const auto groups = list_groups(*target.session, {});
@@ -157,6 +176,10 @@ Outcome<void> show(const Target& target, const ListedGroup& group) {
   const std::string& dead_letter_topic = view.dead_letters.topic;
   if (const std::string problem = view.dead_letters.problem(); !problem.empty())
     complain("No dead letter can be written: {}\n", shown(problem));
+  PartitionNames partitions;
+  for (const Json& row : view.rows)
+    if (!row["end"].is_null())
+      partitions.insert({row["topic"].get<std::string>(), row["partition"].get<std::int32_t>()});
   if (target.output == Output::json) {
     Json json{{"group", group.id},
               {"state", view.state},
@@ -164,12 +187,14 @@ Outcome<void> show(const Target& target, const ListedGroup& group) {
               {"members", view.members},
               {"partitions", view.rows}};
     if (!dead_letter_topic.empty()) json["dead_letter_topic"] = dead_letter_topic;
+    add_open_transactions(*target.session, partitions, json);
     write_out(json_line(json) + '\n');
     return {};
   }
   say("{}, {} member{}\n", view.state, view.members, view.members == 1 ? "" : "s");
   if (!dead_letter_topic.empty()) say("Dead-letter topic: {}\n", shown(dead_letter_topic));
   write_out(rows_text(view.rows, target.output));
+  warn_of_open_transactions(*target.session, partitions);
   return {};
 }
 
@@ -178,7 +203,12 @@ Outcome<void> work(const Arguments& arguments) {
   if (!target) return std::unexpected(target.error());
   if (arguments.command() == "list") return list(*target);
   const std::string name = *arguments.text("group");
+  if (arguments.has("--topic") && !name.empty()) {
+    HW_ASSIGN(const auto groups, list_groups(*target->session, {}));
+    if (std::ranges::count(groups, name, &ListedGroup::id) == 0) return reset_group(*target, arguments, {.id = name});
+  }
   HW_ASSIGN(const ListedGroup group, find(*target, name));
+  if (arguments.command() == "reset") return reset_group(*target, arguments, group);
   if (arguments.command() != "delete") return show(*target, group);
   const Outcome<void> deleted = delete_group(*target->session, name);
   if (!deleted && deleted.error().code == api::ErrorCode::non_empty_group)

@@ -2,8 +2,10 @@
 #include <unistd.h>
 
 #include <array>
+#include <nlohmann/json.hpp>
 
 #include "cli/commands/cli.h"
+#include "cli/commands/key_separator.h"
 #include "cli/commands/progress.h"
 #include "cli/commands/record_codec.h"
 #include "cli/commands/segment_messages.h"
@@ -15,6 +17,8 @@
 #include "cli/record_io/interruption.h"
 #include "cli/record_io/outbox.h"
 #include "cli/record_io/standard_input.h"
+#include "client/admin/key_placement.h"
+#include "common/foundation/base/try.h"
 #include "common/program/launcher/service_verbs.h"
 #include "common/protocol/api/internal_topics.h"
 
@@ -24,7 +28,11 @@ namespace {
 constexpr std::array option_rules = {
     ArgumentRule{"topic", "", Takes::text, Need::required, "The topic to write to."},
     ArgumentRule{"--keys", "-k", Takes::text, Need::none,
-                 "Separator between key and value, such as ':' in 'key:value'."},
+                 "Separator between key and value, such as ':' in 'key:value'; '\\t' is a tab."},
+    ArgumentRule{"--header", "-H", Takes::text, Need::none,
+                 "NAME=VALUE of a header for every record. May be repeated."},
+    ArgumentRule{"--tombstones", "-Z", Takes::nothing, Need::none,
+                 "With --keys: write an empty value as null, which deletes the key in a compacted topic."},
     ArgumentRule{"--schema", "-s", Takes::nothing, Need::none,
                  "Each line is JSON: encode it by the schema of the subject TOPIC-value, and keys by TOPIC-key."},
     ArgumentRule{"--schema-version", "", Takes::integer, Need::none, "Version of the value schema (default: latest)."},
@@ -35,19 +43,49 @@ constexpr std::array option_rules = {
     registry_rule,
     server_rule,
     config_rule,
+    output_rule,
 };
-constexpr ProgramRule program_rule{
-    "highwater produce", "Writes each line of standard input as a record.", option_rules, {}};
+constexpr ProgramRule program_rule{"highwater produce",
+                                   "Writes each line of standard input as a record.\n"
+                                   "highwater produce orders -k '\\t' -H source=import < orders.tsv",
+                                   option_rules,
+                                   {}};
 
 constexpr std::size_t line_bytes_max = 256 << 20;
 constexpr std::string_view utf8_mark = "\xEF\xBB\xBF";
 constexpr Duration making_max = Duration::from_seconds(10);  // of a topic
 
+struct LineFormat {
+  std::optional<std::string> separator;
+  bool has_tombstones = false;
+  std::vector<client::MessageHeader> headers = {};
+};
+
+Outcome<LineFormat> read_line_format(const Arguments& arguments) {
+  LineFormat format{arguments.text("--keys").transform(unescape_separator), arguments.has("--tombstones")};
+  if (format.separator == "") return terse("--keys/-k is empty: it takes the text between key and value, such as ':'");
+  if (format.has_tombstones && !format.separator) return terse("--tombstones needs --keys: a tombstone deletes a key");
+  for (const std::string& header : arguments.values("--header")) {
+    const auto pair = split_setting(header);
+    if (!pair) return terse(fmt::format("A header must be NAME=VALUE, not '{}'.", shown(header)));
+    format.headers.push_back({pair->first, pair->second});
+  }
+  return format;
+}
+
+struct Placement {
+  std::int32_t partition = client::any_partition;  // of --partition
+  std::optional<admin::KeyPlacement> keys = {};
+
+  std::int32_t partition_of(const client::Message& message) const {
+    return keys && message.key ? keys->partition_of(*message.key).value_or(partition) : partition;
+  }
+};
+
 class Writer final : private Outbox::Listener {
  public:
-  Writer(Session& session, std::string topic, std::optional<std::string> separator, const ProducerSettings& settings,
-         RecordCodec* codec)
-      : separator_(std::move(separator)),
+  Writer(Session& session, std::string topic, LineFormat format, const ProducerSettings& settings, RecordCodec* codec)
+      : format_(std::move(format)),
         codec_(codec),
         uncommitted_(!settings.transactions.id.empty()),
         input_(session.reactor()),
@@ -56,12 +94,13 @@ class Writer final : private Outbox::Listener {
 
   // With a transactional.id the whole input is one transaction.
   // `segment` replaces the standard input unless it is null.
-  io::Task<bool> run(SegmentMessages* segment, std::int32_t partition) {
+  io::Task<bool> run(SegmentMessages* segment, const Placement& placement) {
     const Outcome<void> begun = co_await outbox_.need_transaction();
     if (!begun) refusal_ = begun.error();
     while (segment != nullptr && !refusal_) {
       std::optional<client::Message> message = segment->next();
       if (!message) break;
+      const std::int32_t partition = placement.partition_of(*message);
       co_await outbox_.send(std::move(*message), partition);
       progress_.tell(written_);
     }
@@ -72,8 +111,16 @@ class Writer final : private Outbox::Listener {
       lines_.add(chunk);
       std::string line;
       while (!refusal_ && lines_.next(line)) {
+        ++line_number_;
+        if (format_.has_tombstones && !line.contains(*format_.separator)) {
+          refusal_ =
+              terse(fmt::format("Line {} has no '{}' after its key.", line_number_, shown(*format_.separator))).error();
+          break;
+        }
         std::optional<client::Message> message = codec_ == nullptr ? message_of(line) : encode(line);
-        if (message) co_await outbox_.send(std::move(*message), partition);
+        if (!message) continue;
+        const std::int32_t partition = placement.partition_of(*message);
+        co_await outbox_.send(std::move(*message), partition);
       }
       progress_.tell(written_);
       if (lines_.waiting() > line_bytes_max) refusal_ = terse("A line is longer than 256 MiB.").error();
@@ -99,20 +146,25 @@ class Writer final : private Outbox::Listener {
   const std::optional<Refusal>& refusal() const { return refusal_; }
 
  private:
-  client::Message message_of(const std::string& line) const {
+  client::Message message_of(const std::string& line) {
     client::Message message;
-    const std::size_t end = separator_ ? line.find(*separator_) : std::string::npos;
+    message.headers = format_.headers;
+    const std::size_t end = format_.separator ? line.find(*format_.separator) : std::string::npos;
     if (end == std::string::npos) {
+      if (format_.separator && !std::exchange(has_warned_of_separator_, true))
+        complain("Warning: line {} has no '{}'. Such lines are written without a key.\n", line_number_,
+                 shown(*format_.separator));
       message.value = line;
     } else {
       message.key = line.substr(0, end);
-      message.value = line.substr(end + separator_->size());
+      message.value = line.substr(end + format_.separator->size());
+      if (format_.has_tombstones && message.value->empty()) message.value.reset();
     }
     return message;
   }
   // Returns nothing for a blank line, and after setting refusal_.
   std::optional<client::Message> encode(std::string& line) {
-    if (++line_number_ == 1 && line.starts_with(utf8_mark)) line.erase(0, utf8_mark.size());
+    if (line_number_ == 1 && line.starts_with(utf8_mark)) line.erase(0, utf8_mark.size());
     if (line_number_ == 1 && (line.starts_with("\xFF\xFE") || line.starts_with("\xFE\xFF"))) {
       refusal_ = terse("The input is UTF-16: save it as UTF-8.").error();
       return std::nullopt;
@@ -143,7 +195,8 @@ class Writer final : private Outbox::Listener {
     }
   }
 
-  std::optional<std::string> separator_;
+  LineFormat format_;
+  bool has_warned_of_separator_ = false;
   RecordCodec* codec_;  // null without --schema
   std::uint64_t line_number_ = 0;
   bool uncommitted_;
@@ -188,9 +241,20 @@ Outcome<std::int32_t> partition_of(const Arguments& arguments, Session& session,
   return *partition;
 }
 
+// Keys go where the topic's other producers put them, unless the user has chosen a partition or a partitioner.
+Outcome<Placement> find_placement(const Arguments& arguments, const Target& target, const std::string& topic) {
+  Session& session = *target.session;
+  HW_ASSIGN(const std::int32_t partition, partition_of(arguments, session, topic));
+  const bool is_chosen = arguments.has("--partition") || target.properties.contains("partitioner.class") ||
+                         target.properties.contains("partitioner.ignore.keys");
+  if (is_chosen || (!arguments.has("--keys") && !arguments.has("--segment"))) return Placement{partition};
+  Placement placement{partition, session.wait(admin::sample_key_placement(session.admin(), topic))};
+  if (const std::string_view warning = placement.keys->warning(); !warning.empty()) complain("{}\n", warning);
+  return placement;
+}
+
 Outcome<int> work(const Arguments& arguments, OpenCodec open_codec, SegmentMessages* segment) {
-  if (arguments.text("--keys") == "")
-    return terse("--keys/-k is empty: it takes the text between key and value, such as ':'");
+  HW_ASSIGN(LineFormat format, read_line_format(arguments));
   const auto codec = codec_for(arguments, open_codec);
   if (!codec) return std::unexpected(codec.error());
   const Outcome<Target> target = open_target(arguments, MissingTopics::made);
@@ -201,16 +265,18 @@ Outcome<int> work(const Arguments& arguments, OpenCodec open_codec, SegmentMessa
   if (api::is_internal_topic(topic))
     return terse(fmt::format("'{}' is an internal topic: only brokers write to it", topic));
   if (const Outcome<void> found = find_topic(*target->session, topic); !found) return std::unexpected(found.error());
-  const Outcome<std::int32_t> partition = partition_of(arguments, *target->session, topic);
-  if (!partition) return std::unexpected(partition.error());
+  HW_ASSIGN(const Placement placement, find_placement(arguments, *target, topic));
   if (segment == nullptr && isatty(STDIN_FILENO) == 1)
     complain("Each line becomes a record of '{}'; press ^D to finish.\n", shown(topic));
   Session& session = *target->session;
   Interruption interruption(session.reactor());
-  Writer writer(session, topic, arguments.text("--keys"), *settings, codec->get());
-  const bool done = session.wait_unless_stopped(writer.run(segment, *partition)).has_value();
+  Writer writer(session, topic, std::move(format), *settings, codec->get());
+  const bool done = session.wait_unless_stopped(writer.run(segment, placement)).has_value();
   if (!done) session.wait(writer.finish());
-  complain("{} record{} written to '{}'\n", writer.written(), writer.written() == 1 ? "" : "s", shown(topic));
+  if (target->output == Output::json)
+    write_out(json_line({{"topic", topic}, {"written", writer.written()}}) + '\n');
+  else
+    complain("{} record{} written to '{}'\n", writer.written(), writer.written() == 1 ? "" : "s", shown(topic));
   if (writer.refusal()) tell_person(*writer.refusal());
   const int status = !done ? interruption.status() : writer.refusal() ? failed : success;
   if (done && !writer.refusal()) return status;
@@ -220,8 +286,8 @@ Outcome<int> work(const Arguments& arguments, OpenCodec open_codec, SegmentMessa
 }
 
 Outcome<int> work_from_segment(const Arguments& arguments, const std::string& path) {
-  if (arguments.has("--keys") || arguments.has("--schema"))
-    return terse("--segment writes records as they are: leave out --keys and --schema");
+  if (arguments.has("--keys") || arguments.has("--schema") || arguments.has("--header"))
+    return terse("--segment writes records as they are: leave out --keys, --header and --schema");
   const Outcome<MappedFile> file = MappedFile::open(path);
   if (!file) return terse(fmt::format("Cannot read '{}'", shown(path)));
   Outcome<SegmentMessages> segment = SegmentMessages::open(file->bytes());

@@ -1,57 +1,54 @@
 #include "cli/commands/target.h"
 
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include <cerrno>
 #include <cstring>
 #include <nlohmann/json.hpp>
 
+#include "cli/framework/cluster_choice.h"
 #include "cli/framework/console.h"
 #include "cli/framework/endings.h"
-#include "cli/framework/properties_file.h"
 #include "cli/framework/shown.h"
 #include "cli/framework/words.h"
-#include "client/cluster/settings.h"
 #include "common/foundation/base/nearest_word.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::tools {
 namespace {
 
 constexpr Duration leader_time_max = Duration::from_seconds(5);
 
-// An empty value usually comes from a variable that a script never set. To take the default instead would be a guess.
-Outcome<void> refuse_empty(const Arguments& arguments) {
-  if (arguments.text("--bootstrap-server") == "")
-    return terse("--bootstrap-server/-b is empty: it takes HOST:PORT, such as localhost:9092");
-  if (arguments.text("--group") == "") return terse("--group/-g is empty: it takes the name of a group");
-  return {};
-}
-
 }  // namespace
 
-Outcome<Target> open_target(const Arguments& arguments, MissingTopics missing) {
-  Target target;
+Outcome<Output> output_of(const Arguments& arguments) {
   const std::string output = arguments.text("--output").value_or("table");
   if (output != "table" && output != "json")
     return terse(fmt::format("--output must be table or json, not '{}'.", output));
-  if (output == "json") target.output = Output::json;
-  if (const Outcome<void> fine = refuse_empty(arguments); !fine) return std::unexpected(fine.error());
-  const auto config = arguments.text("--command-config");
-  if (config && ::access(config->c_str(), R_OK) != 0)
-    return terse(fmt::format("'{}' cannot be read: {}", shown(*config), std::strerror(errno)));
-  Outcome<Connection> connection = read_connection(arguments);
-  if (!connection) return std::unexpected(connection.error());
-  if (connection->servers.empty()) {
-    const Outcome<Properties> settings = resolve_settings(connection->properties);
-    if (!settings) return terse(settings.error().text);
-    connection->servers = SettingReader(*settings).word("bootstrap.servers", "localhost:9092");
-  }
-  connection->creates_topics = missing == MissingTopics::made;
-  connection->audience = Connection::Audience::people;
-  target.properties = connection->properties;
-  target.servers = connection->servers;
-  Outcome<std::unique_ptr<Session>> session = Session::open(*connection);
+  return output == "json" ? Output::json : Output::table;
+}
+
+Outcome<std::pair<std::string, std::string>> split_setting(const std::string& setting) {
+  const std::size_t equals = setting.find('=');
+  if (equals == std::string::npos || equals == 0)
+    return terse(fmt::format("A setting must be KEY=VALUE, not '{}'.", shown(setting)));
+  return std::pair(setting.substr(0, equals), setting.substr(equals + 1));
+}
+
+Outcome<Target> open_target(const Arguments& arguments, MissingTopics missing) {
+  Target target;
+  HW_ASSIGN(target.output, output_of(arguments));
+  if (arguments.text("--group") == "") return terse("--group/-g is empty: it takes the name of a group");
+  HW_ASSIGN(ClusterChoice choice, choose_cluster(arguments));
+  target.profile = choice.profile;
+  target.properties = std::move(choice.client.written);
+  target.servers = choice.servers.empty() ? local_servers : choice.servers;
+  Outcome<std::unique_ptr<Session>> session =
+      Session::open({.servers = target.servers,
+                     .properties = target.properties,
+                     .creates_topics = missing == MissingTopics::made,
+                     .audience = Connection::Audience::people,
+                     .config_option = target.profile.empty() ? "--command-config" : "the profile"});
   // The text only says, as Apache's tools do, that no KafkaAdminClient was created. The cause says why.
   if (!session && session.error().config_error) return terse(*session.error().config_error);
   if (!session) return std::unexpected(session.error());
@@ -120,12 +117,16 @@ Outcome<void> reach_leaders(Session& session, const std::string& topic) {
   }
 }
 
-void tell_done(const Target& target, std::string_view participle, std::string_view kind, const std::string& name) {
-  if (target.output == Output::table) return say("{} {} '{}'.\n", participle, kind, shown(name));
+void tell_done(Output output, std::string_view participle, std::string_view kind, const std::string& name) {
+  if (output == Output::table) return say("{} {} '{}'.\n", participle, kind, shown(name));
   write_out(json_line(nlohmann::ordered_json{{kind, name}, {lower_case(std::string(participle)), true}}) + '\n');
 }
 
 int tell_person(const Refusal& refusal) {
+  // The code of Apache's tools wraps errors as Java does, which adds nothing.
+  if (refusal.cause &&
+      (refusal.type == "java.util.concurrent.ExecutionException" || refusal.type == "java.lang.RuntimeException"))
+    return tell_person(*refusal.cause);
   // What a reader of Java's traces would find there stands in the cause.
   const Refusal* root = &refusal;
   while (root->cause) root = root->cause.get();

@@ -5,6 +5,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "cli/commands/rows.h"
 #include "cli/framework/arguments.h"
@@ -15,7 +16,7 @@ namespace highwater::tools {
 
 // Every short verb has these.
 inline constexpr ArgumentRule server_rule{"--bootstrap-server", "-b", Takes::text, Need::none,
-                                          "A server of the cluster (localhost:9092)."};
+                                          "A server of the cluster (the profile's, or localhost:9092)."};
 inline constexpr ArgumentRule config_rule{"--command-config", "", Takes::text, Need::none,
                                           "A file of properties of the client."};
 inline constexpr ArgumentRule output_rule{"--output", "-o", Takes::text, Need::none, "table (default) or json."};
@@ -25,10 +26,15 @@ struct Target {
   Properties properties;
   std::string servers;  // as they were typed
   Output output = Output::table;
+  std::string profile = {};  // empty if none applies
 };
 // Whether brokers may make a topic that is written to and is not there.
 enum class MissingTopics : std::uint8_t { refused, made };
 Outcome<Target> open_target(const Arguments& arguments, MissingTopics missing = MissingTopics::refused);
+
+Outcome<Output> output_of(const Arguments& arguments);
+// Of KEY=VALUE.
+Outcome<std::pair<std::string, std::string>> split_setting(const std::string& setting);
 
 // Which command a verb gets when it was called with none: its list.
 std::vector<std::string> with_command(std::span<const std::string> words);
@@ -48,7 +54,11 @@ bool is_secured(Session& session);
 Outcome<void> reach_leaders(Session& session, const std::string& topic);
 
 // "Created topic 'orders'.", or {"topic":"orders","created":true}.
-void tell_done(const Target& target, std::string_view participle, std::string_view kind, const std::string& name);
+void tell_done(Output output, std::string_view participle, std::string_view kind, const std::string& name);
+inline void tell_done(const Target& target, std::string_view participle, std::string_view kind,
+                      const std::string& name) {
+  tell_done(target.output, participle, kind, name);
+}
 // One sentence on stderr; the status of a failure.
 int tell_person(const Refusal& refusal);
 // The same of a command line that is wrong; or its help, which is no failure.

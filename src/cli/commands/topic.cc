@@ -6,18 +6,22 @@
 #include <iostream>
 #include <nlohmann/json.hpp>
 
+#include "cli/commands/blocked_readers.h"
 #include "cli/commands/cli.h"
 #include "cli/commands/target.h"
 #include "cli/commands/topic_use.h"
 #include "cli/framework/console.h"
 #include "cli/framework/endings.h"
+#include "cli/framework/question.h"
 #include "cli/framework/shown.h"
 #include "cli/framework/words.h"
 #include "cli/kafka/topics/describe_topics.h"
 #include "cli/queries/offsets.h"
 #include "cli/queries/resource_configs.h"
+#include "cli/queries/setting_risks.h"
 #include "client/admin/log_dirs.h"
 #include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
 #include "common/machines/configs/config_table.h"
 #include "common/protocol/api/internal_topics.h"
 #include "common/protocol/api/service_topics.h"
@@ -58,16 +62,45 @@ constexpr std::array create_rules = {
     config_rule,
     output_rule,
 };
+constexpr std::array alter_rules = {
+    name_rule,
+    ArgumentRule{"--partitions", "-p", Takes::integer, Need::none, "The new, larger number of partitions."},
+    ArgumentRule{"--config", "-c", Takes::several, Need::none, "Settings: retention.ms=60000 cleanup.policy=compact."},
+    ArgumentRule{"--unset", "", Takes::several, Need::none, "Keys that return to the brokers' default."},
+    no_question_rule,
+    server_rule,
+    config_rule,
+    output_rule,
+};
 constexpr std::array subcommands = {
-    CommandRule{"list", "List all topics with their record counts.", list_rules},
-    CommandRule{"show", "Show a topic's partitions, leaders, offsets and configuration, and what uses it.", one_rules},
-    CommandRule{"describe", "The same as show.", one_rules},
-    CommandRule{"create", "Create a topic.", create_rules},
-    CommandRule{"delete", "Delete a topic and its records.", delete_rules},
+    CommandRule{"list",
+                "List all topics with their record counts.\n"
+                "highwater topic list",
+                list_rules},
+    CommandRule{"show",
+                "Show a topic's partitions, leaders, offsets and configuration, and what uses it.\n"
+                "highwater topic show orders",
+                one_rules},
+    CommandRule{"describe",
+                "The same as show.\n"
+                "highwater topic describe orders",
+                one_rules},
+    CommandRule{"create",
+                "Create a topic.\n"
+                "highwater topic create orders -p 3 -c retention.ms=86400000",
+                create_rules},
+    CommandRule{"alter",
+                "Change a topic's settings, or add partitions.\n"
+                "highwater topic alter orders -p 6 -c retention.ms=604800000",
+                alter_rules},
+    CommandRule{"delete",
+                "Delete a topic and its records.\n"
+                "highwater topic delete orders --if-unused",
+                delete_rules},
     CommandRule{"restore", "Copy a topic from backups or the remote store.", {}},  // cli/dispatch runs it
 };
 constexpr ProgramRule program_rule{
-    "highwater topic", "Lists, shows, creates, deletes and restores topics.", {}, subcommands};
+    "highwater topic", "Lists, shows, creates, alters, deletes and restores topics.", {}, subcommands};
 
 Outcome<std::set<std::string>> known_topics(Session& session) {
   const Outcome<Catalog> catalog = ask_catalog(session);
@@ -195,14 +228,19 @@ Outcome<void> show(const Target& target, const Arguments& arguments, const std::
   for (const ConfigEntry& config : *configs)
     if (config.source == api::ConfigSource::topic) settings[config.name] = config.value.value_or("null");
   HW_ASSIGN(const usage::UseMap uses, survey_topic(target, arguments, name));
+  PartitionNames reachable;
+  for (const auto& [partition, offset] : ends->next) reachable.insert(partition);
   if (target.output == Output::json) {
     const Json use = Json::parse(uses.to_json(name).dump(), nullptr, false);
-    write_out(json_line(Json{{"topic", name}, {"settings", settings}, {"partitions", rows}, {"use", use}}) + '\n');
+    Json json{{"topic", name}, {"settings", settings}, {"partitions", rows}, {"use", use}};
+    add_open_transactions(*target.session, reachable, json);
+    write_out(json_line(json) + '\n');
     return {};
   }
   write_out(rows_text(rows, target.output));
   for (const auto& [key, value] : settings.items()) say("{}={}\n", key, shown(value.get_ref<const std::string&>()));
   print_uses(uses, name);
+  warn_of_open_transactions(*target.session, reachable);
   return {};
 }
 
@@ -236,15 +274,90 @@ Outcome<void> create(const Target& target, const Arguments& arguments, const std
   topic.partitions = arguments.integer("--partitions").value_or(-1);
   topic.replication_factor = static_cast<std::int16_t>(arguments.integer("--replicas").value_or(-1));
   for (const std::string& setting : arguments.values("--config")) {
-    const std::size_t equals = setting.find('=');
-    if (equals == std::string::npos || equals == 0)
-      return terse(fmt::format("A setting must be KEY=VALUE, not '{}'.", setting));
-    topic.configs.emplace_back(setting.substr(0, equals), setting.substr(equals + 1));
+    HW_ASSIGN(topic.configs.emplace_back(), split_setting(setting));
   }
   Session& session = *target.session;
   const Outcome<Uuid> id = session.call("createTopics", admin::create_topic(session.admin(), topic));
   if (!id) return std::unexpected(not_made(session, topic, id.error()));
   tell_done(target, "Created", "topic", name);
+  return {};
+}
+
+Outcome<std::vector<ConfigChange>> read_changes(const Arguments& arguments) {
+  std::vector<ConfigChange> changes;
+  for (const std::string& setting : arguments.values("--config")) {
+    HW_ASSIGN(const auto pair, split_setting(setting));
+    changes.push_back({pair.first, pair.second});
+  }
+  for (const std::string& key : arguments.values("--unset")) changes.push_back({key, std::nullopt});
+  return changes;
+}
+
+// What applies without the topic's own value: the brokers' value if they state it, or else Kafka's default.
+std::string inherited_value(const ConfigEntry& entry) {
+  for (const ConfigEntry::Synonym& synonym : entry.synonyms) {
+    if (synonym.source == api::ConfigSource::topic || !synonym.value) continue;
+    const std::int32_t count = whole_number<std::int32_t>(*synonym.value).value_or(-1);
+    for (const configs::Synonym& unit : configs::broker_synonyms(entry.name))
+      if (unit.broker_key == synonym.name && count >= 0) return std::to_string(count * unit.factor);
+    return *synonym.value;
+  }
+  if (entry.source != api::ConfigSource::topic) return entry.value.value_or("");
+  const configs::ConfigKey* const key = configs::find_config(configs::Scope::topic, entry.name);
+  return key != nullptr && key->default_text != nullptr ? key->default_text : "";
+}
+
+// Sentences about the changes that expire records or lower durability.
+Outcome<std::vector<std::string>> risks_of(Session& session, const ConfigResource& topic,
+                                           const std::vector<ConfigChange>& changes) {
+  std::vector<std::string> risks;
+  if (changes.empty()) return risks;
+  HW_ASSIGN(const auto entries,
+            session.call("describeConfigs", admin::describe_config(session.admin(), topic, {.with_synonyms = true})));
+  Properties effective;
+  for (const ConfigEntry& entry : entries) effective[entry.name] = entry.value.value_or("");
+  for (const ConfigChange& change : changes) {
+    const auto entry = std::ranges::find(entries, change.key, &ConfigEntry::name);
+    const bool is_listed = entry != entries.end();
+    // Brokers accept the removal of a key that does not exist, and do not list every key that does.
+    if (!is_listed && configs::find_config(configs::Scope::topic, change.key) == nullptr) {
+      std::set<std::string> keys;
+      for (const ConfigEntry& each : entries) keys.insert(each.name);
+      return unknown_name("topic setting", change.key, keys);
+    }
+    const std::string value = change.value.value_or(is_listed ? inherited_value(*entry) : "");
+    if (const std::string risk = risk_of(change.key, value, effective); !risk.empty())
+      risks.push_back(fmt::format("With {}={}, {}.", change.key, value, risk));
+  }
+  return risks;
+}
+
+Outcome<void> alter(const Target& target, const Arguments& arguments, const std::string& name) {
+  HW_ASSIGN(const std::vector<ConfigChange> changes, read_changes(arguments));
+  if (changes.empty() && !arguments.has("--partitions"))
+    return terse("Name a change with --config, --unset or --partitions.");
+  Session& session = *target.session;
+  HW_ASSIGN(const Catalog catalog, ask_catalog(session));
+  if (!catalog.topics.contains(name)) return unlisted_topic(session, name, names_of(catalog));
+  const auto present = static_cast<std::int32_t>(catalog.topics.at(name).leaders.size());
+  const std::int32_t wanted = arguments.integer("--partitions").value_or(present);
+  if (wanted < present)
+    return terse(fmt::format("Topic '{}' has {} partitions, and none can be removed.", name, present));
+  if (api::holds_platform_state(name) && wanted > present)
+    return terse(fmt::format("'{}' is an internal topic, whose owner relies on its number of partitions.", name));
+  const ConfigResource topic{ConfigKind::topic, name};
+  HW_ASSIGN(std::vector<std::string> risks, risks_of(session, topic, changes));
+  if (wanted > present)
+    risks.emplace_back("Keys will move to other partitions, and partitions cannot be removed again.");
+  if (!risks.empty()) HW_TRY(ask_or_warn(arguments, fmt::format("{}", fmt::join(risks, " "))));
+  if (!changes.empty()) HW_TRY(change_resource(session, topic, changes));
+  if (wanted > present) {
+    const Outcome<void> added =
+        session.call("createPartitions", admin::create_partitions(session.admin(), name, wanted));
+    if (!added && !changes.empty()) complain("The settings were changed, but no partition was added.\n");
+    HW_TRY(added);
+  }
+  tell_done(target, "Altered", "topic", name);
   return {};
 }
 
@@ -289,6 +402,7 @@ Outcome<void> work(const Arguments& arguments) {
   const std::string name = arguments.text("topic").value_or("");
   if (arguments.command() == "list") return list_topics(*target, arguments);
   if (arguments.command() == "show" || arguments.command() == "describe") return show(*target, arguments, name);
+  if (arguments.command() == "alter") return alter(*target, arguments, name);
   return arguments.command() == "create" ? create(*target, arguments, name) : remove(*target, arguments, name);
 }
 

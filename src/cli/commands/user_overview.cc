@@ -21,11 +21,12 @@ using Rows = std::vector<nlohmann::ordered_json>;
 
 // For a service's endpoint, --user would name the login.
 Arguments without_user(const Arguments& arguments) {
-  static constexpr std::array rules = {usage::connect_rule, usage::sql_rule, config_rule};
+  static constexpr std::array rules = {usage::connect_rule, usage::sql_rule, server_rule, config_rule};
   static constexpr ProgramRule program{"highwater acl", "", rules, {}};
   std::vector<std::string> words;
   for (const ArgumentRule& rule : rules)
     if (const auto value = arguments.text(rule.name)) words.push_back(fmt::format("{}={}", rule.name, *value));
+  if (const auto profile = arguments.text("--profile")) words.push_back("--profile=" + *profile);
   return Arguments::read(program, words).value_or(Arguments());
 }
 

@@ -5,9 +5,11 @@
 #include <cstdio>
 #include <vector>
 
+#include "cli/service_client/confirmation.h"
 #include "cli/service_client/endpoint.h"
 #include "cli/service_client/output_format.h"
 #include "cli/service_client/table.h"
+#include "common/foundation/base/saved_text.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
 #include "common/http/url.h"
@@ -27,6 +29,13 @@ using tools::Need;
 using tools::Takes;
 
 std::string path_of(const std::string& name) { return "/connectors/" + http::escape(name); }
+
+// The sentence, or {"connector": NAME, KEY: VALUE}.
+void print_result(const Arguments& arguments, const std::string& name, const char* key, const Json& value,
+                  const std::string& sentence) {
+  fmt::print("{}\n",
+             wants_json(arguments) ? Json::object({{"connector", name}, {key, value}}).dump() : printable(sentence));
+}
 
 std::string state_of(const Json& status) {
   return status["retrying"].as_bool() == true && status["state"].text() == "RUNNING" ? "RETRYING"
@@ -92,7 +101,8 @@ Result<void> hand_over(const Endpoint& endpoint, const Arguments& arguments) {
   const auto owner = arguments.text("--to");
   HW_ASSIGN(const Json result,
             endpoint.call("PUT", path_of(name) + "/owner", owner ? Json::object({{"owner", *owner}}) : Json::object()));
-  fmt::print("Connector {} now belongs to {}.\n", printable(name), printable(result["owner"].text()));
+  print_result(arguments, name, "owner", result["owner"],
+               fmt::format("Connector {} now belongs to {}.", name, result["owner"].text()));
   return {};
 }
 
@@ -176,7 +186,8 @@ Result<void> validate(const Endpoint& endpoint, const Arguments& arguments) {
   HW_ASSIGN(const Json body, read_file(arguments));
   HW_ASSIGN(const std::string errors, check_config(endpoint, body["config"]));
   if (!errors.empty()) return failure(errors);
-  fmt::print("The configuration of {} is valid.\n", printable(body["name"].text()));
+  const std::string& name = body["name"].text();
+  print_result(arguments, name, "valid", true, fmt::format("The configuration of {} is valid.", name));
   return {};
 }
 
@@ -195,15 +206,16 @@ Result<void> create(const Endpoint& endpoint, const Arguments& arguments) {
   if (!owner.is_null() && (*done)["owner"] != owner)
     return failure("The connector was updated, but this worker cannot set its owner. Upgrade it.");
   static_cast<void>(check_config(endpoint, (*body)["config"]));  // for the warnings
-  fmt::print("{} connector {}.\n", replaces ? "Updated" : "Created", printable(name));
+  print_result(arguments, name, "action", replaces ? "update" : "create",
+               fmt::format("{} connector {}.", replaces ? "Updated" : "Created", name));
   return {};
 }
 
-Result<void> plugins(const Endpoint& endpoint) {
-  return connect::on_success(endpoint.call("GET", "/connector-plugins"), [](const Json& all) {
+Result<void> plugins(const Endpoint& endpoint, const Arguments& arguments) {
+  return connect::on_success(endpoint.call("GET", "/connector-plugins"), [&](const Json& all) {
     std::vector<Row> rows{{"TYPE", "CLASS"}};
     for (const Json& plugin : all.items()) rows.push_back({plugin["type"].text(), plugin["class"].text()});
-    print_table(rows);
+    wants_json(arguments) ? fmt::print("{}\n", all.dump_indented()) : print_table(rows);
   });
 }
 
@@ -218,8 +230,38 @@ Result<void> control(const Endpoint& endpoint, const Arguments& arguments) {
                                        {"delete", "DELETE", "", "Deleted"}};
   const Action& action = *std::ranges::find(actions, arguments.command(), &Action::command);
   const std::string name = arguments.text("name").value_or("");
-  return connect::on_success(endpoint.call(action.method, path_of(name).append(action.suffix)),
-                             [&](const Json&) { fmt::print("{} connector {}.\n", action.done, printable(name)); });
+  HW_TRY(endpoint.call(action.method, path_of(name).append(action.suffix)));
+  print_result(arguments, name, "action", std::string(action.command),
+               fmt::format("{} connector {}.", action.done, name));
+  return {};
+}
+
+Result<void> change_offsets(const Endpoint& endpoint, const Arguments& arguments, const std::string& name) {
+  Json body;
+  const auto path = arguments.text("--set");
+  if (path) {
+    HW_ASSIGN(const std::string bytes, program::read_text_file(*path == "-" ? "/dev/stdin" : *path));
+    auto parsed =
+        connect::and_then(decode_saved_text(bytes), [](const SavedText& saved) { return Json::parse(saved.text); });
+    if (!parsed) return failure(*path + ": " + parsed.error().text);
+    body = std::move(*parsed);
+  }
+  HW_TRY(confirm(arguments, fmt::format("Connector {} will {}.", name,
+                                        path ? "skip or repeat records" : "start again as a new one does")));
+  HW_ASSIGN(const Json result, endpoint.call(path ? "PATCH" : "DELETE", path_of(name) + "/offsets", body));
+  print_result(arguments, name, "message", result["message"], result["message"].text());
+  return {};
+}
+
+Result<void> offsets(const Endpoint& endpoint, const Arguments& arguments) {
+  const std::string name = arguments.text("name").value_or("");
+  if (arguments.has("--reset") || arguments.has("--set")) return change_offsets(endpoint, arguments, name);
+  HW_ASSIGN(const Json stored, endpoint.call("GET", path_of(name) + "/offsets"));
+  std::vector<Row> rows{{"PARTITION", "OFFSET"}};
+  for (const Json& entry : stored["offsets"].items())
+    rows.push_back({entry["partition"].dump(), entry["offset"].dump()});
+  wants_json(arguments) ? fmt::print("{}\n", stored.dump_indented()) : print_table(rows);
+  return {};
 }
 
 Result<void> run(const Endpoint& endpoint, const Arguments& arguments) {
@@ -231,7 +273,8 @@ Result<void> run(const Endpoint& endpoint, const Arguments& arguments) {
   if (command == "validate") return validate(endpoint, arguments);
   if (command == "hand-over") return hand_over(endpoint, arguments);
   if (command == "create") return create(endpoint, arguments);
-  return command == "plugins" ? plugins(endpoint) : control(endpoint, arguments);
+  if (command == "offsets") return offsets(endpoint, arguments);
+  return command == "plugins" ? plugins(endpoint, arguments) : control(endpoint, arguments);
 }
 
 }  // namespace
@@ -244,47 +287,100 @@ int connector_command(std::span<const std::string> words) {
     return with_endpoint_rules(own, "A Connect worker (HIGHWATER_CONNECT_URL, or localhost:8083).");
   };
   const auto plain_rules = rules_with({});
-  const auto name_rules = rules_with({name});
+  const auto name_rules = rules_with({name, output_format_rule});
+  const auto plugin_rules = rules_with({output_format_rule});
+  const auto offset_rules = rules_with({name,
+                                        {"--reset", "", Takes::nothing, Need::at_most_one_of, "Delete the offsets."},
+                                        {"--set", "", Takes::text, Need::at_most_one_of,
+                                         "Store the offsets of this file, which has the form of --json."},
+                                        {"--yes", "-y", Takes::nothing, Need::none, "Go ahead without a question."},
+                                        output_format_rule});
   const auto list_rules =
       rules_with({{"--orphaned", "", Takes::nothing, Need::none, "Only connectors whose owner has left."},
                   json,
                   output_format_rule});
-  const auto owner_rules = rules_with(
-      {name, {"--to", "", Takes::text, Need::none, "The new owner, as Group:NAME or User:NAME. By default, you."}});
+  const auto owner_rules =
+      rules_with({name,
+                  {"--to", "", Takes::text, Need::none, "The new owner, as Group:NAME or User:NAME. By default, you."},
+                  output_format_rule});
   const auto show_rules = rules_with({name, json, output_format_rule});
   constexpr tools::ArgumentRule file{"file", "", Takes::text, Need::required,
                                      "The configuration, as JSON or properties; - is the standard input."};
   constexpr tools::ArgumentRule other_name{"--name", "", Takes::text, Need::none,
                                            "The name, instead of the one in the file."};
-  const auto validate_rules = rules_with({file, other_name});
+  const auto validate_rules = rules_with({file, other_name, output_format_rule});
   const auto create_rules =
       rules_with({file,
                   other_name,
                   {"--owner", "", Takes::text, Need::none,
                    "Its owner, such as Group:NAME. By default, you, unless a group owns it."},
-                  {"--replace", "", Takes::nothing, Need::none, "Update the connector if it exists."}});
-  auto verification_rules = name_rules;
+                  {"--replace", "", Takes::nothing, Need::none, "Update the connector if it exists."},
+                  output_format_rule});
+  auto verification_rules = rules_with({name});
   const auto verify_options = verify_rules();
   verification_rules.insert(verification_rules.begin() + 1, verify_options.begin(), verify_options.end());
   const tools::CommandRule commands[] = {
-      {"list", "List the connectors with their state and lag.", list_rules},
-      {"create", "Create a connector from a file.", create_rules},
-      {"validate", "Show the errors and warnings of a file.", validate_rules},
-      {"show", "Show a connector's tasks, errors and configuration.", show_rules},
-      {"describe", "The same as show.", show_rules},
-      {"pause", "Pause a connector's tasks.", name_rules},
-      {"resume", "Resume a paused or stopped connector.", name_rules},
-      {"stop", "End a connector's tasks, so that its offsets can be changed.", name_rules},
-      {"restart", "Restart a connector and its tasks.", name_rules},
-      {"hand-over", "Give a connector another owner. Its offsets remain.", owner_rules},
-      {"delete", "Delete a connector. Its offsets remain.", name_rules},
-      {"verify", "Compare the copy that a JDBC or Iceberg sink writes with its source tables.", verification_rules},
-      {"plugins", "List the connector classes.", plain_rules}};
+      {"list",
+       "List the connectors with their state and lag.\n"
+       "highwater connector list",
+       list_rules},
+      {"create",
+       "Create a connector from a file.\n"
+       "highwater connector create sink.json",
+       create_rules},
+      {"validate",
+       "Show the errors and warnings of a file.\n"
+       "highwater connector validate sink.json",
+       validate_rules},
+      {"show",
+       "Show a connector's tasks, errors and configuration.\n"
+       "highwater connector show sink",
+       show_rules},
+      {"describe",
+       "The same as show.\n"
+       "highwater connector describe sink",
+       show_rules},
+      {"pause",
+       "Pause a connector's tasks.\n"
+       "highwater connector pause sink",
+       name_rules},
+      {"resume",
+       "Resume a paused or stopped connector.\n"
+       "highwater connector resume sink",
+       name_rules},
+      {"stop",
+       "End a connector's tasks, so that its offsets can be changed.\n"
+       "highwater connector stop sink",
+       name_rules},
+      {"offsets",
+       "Show a connector's offsets, or change those of a stopped one.\n"
+       "highwater connector offsets sink",
+       offset_rules},
+      {"restart",
+       "Restart a connector and its tasks.\n"
+       "highwater connector restart sink",
+       name_rules},
+      {"hand-over",
+       "Give a connector another owner. Its offsets remain.\n"
+       "highwater connector hand-over sink --to Group:payments",
+       owner_rules},
+      {"delete",
+       "Delete a connector. Its offsets remain.\n"
+       "highwater connector delete sink",
+       name_rules},
+      {"verify",
+       "Compare the copy that a JDBC or Iceberg sink writes with its source tables.\n"
+       "highwater connector verify sink",
+       verification_rules},
+      {"plugins",
+       "List the connector classes.\n"
+       "highwater connector plugins",
+       plugin_rules}};
   const tools::ProgramRule program{"highwater connector", "Manage the connectors of a Connect cluster.", plain_rules,
                                    commands};
   const auto arguments = Arguments::read(program, words);
   if (!arguments) return report(program, arguments.error());
-  const auto endpoint = Endpoint::open(*arguments, "HIGHWATER_CONNECT_URL", "http://localhost:8083");
+  const auto endpoint = Endpoint::open(*arguments, tools::connect_service);
   if (!endpoint) return report(endpoint.error());
   if (arguments->command() == "verify") return verify_connector(*endpoint, *arguments);
   const auto done = run(*endpoint, *arguments);

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <array>
 
+#include "cli/framework/question.h"
+#include "cli/service_client/confirmation.h"
 #include "cli/service_client/endpoint.h"
 #include "cli/service_client/output_format.h"
 #include "common/foundation/base/nearest_word.h"
@@ -59,7 +61,7 @@ class SchemaCommand {
         arguments_(arguments),
         subject_(arguments.text("subject").value_or("")),
         path_("/subjects/" + http::escape(subject_)),
-        deleted_(arguments.has("--deleted")) {}
+        deleted_(arguments.has("--deleted") || arguments.has("--permanent")) {}
 
   Result<void> run() const {
     HW_TRY(check_output_format(arguments_));
@@ -68,6 +70,7 @@ class SchemaCommand {
     if (subject_.empty()) return failure("The subject is empty.");
     if (command == "show" || command == "describe") return show();
     if (command == "register") return add();
+    if (command == "delete") return remove();
     return command == "check" ? check() : diff();
   }
 
@@ -147,6 +150,36 @@ class SchemaCommand {
     return {};
   }
 
+  Result<void> remove() const {
+    const auto number = arguments_.text("--version");
+    if (number == "") return failure("--version is empty.");
+    const bool is_permanent = arguments_.has("--permanent");
+    HW_ASSIGN(const Json found, get_version(number.value_or("latest")));
+    const std::string what = number ? fmt::format("version {} of {}", found["version"].text(), subject_) : subject_;
+    const std::string target = number ? path_ + "/versions/" + found["version"].text() : path_;
+    if (is_permanent) {
+      HW_TRY(confirm(arguments_, fmt::format("Records that were written with {} may become unreadable.", what)));
+    } else if (const auto agreed =
+                   tools::ask_or_warn(arguments_, fmt::format("Producers will no longer find {}.", what));
+               !agreed) {
+      return failure(agreed.error().text);
+    }
+    // The registry deletes permanently only what is soft-deleted.
+    constexpr int subject_soft_deleted = 40404, version_soft_deleted = 40406;
+    Result<Json> deleted = registry_.call("DELETE", target);
+    if (is_permanent &&
+        (deleted || deleted.error().code == subject_soft_deleted || deleted.error().code == version_soft_deleted))
+      deleted = registry_.call("DELETE", target + "?permanent=true");
+    if (!deleted) return std::unexpected(deleted.error());
+    Json versions = number ? Json::array() : *deleted;
+    if (number) versions.push(*deleted);
+    print_text(
+        wants_json(arguments_)
+            ? Json::object({{"subject", subject_}, {"versions", versions}, {"permanent", is_permanent}}).dump_indented()
+            : fmt::format("Deleted {}{}.", what, is_permanent ? " permanently" : "; its records stay readable"));
+    return {};
+  }
+
   Result<void> check() const {
     const auto against = arguments_.text("--version");
     const auto verdict =
@@ -223,18 +256,47 @@ int schema_command(std::span<const std::string> words) {
   const auto diff =
       with_registry_rules({subject_rule, optional("--from", "By default, the version before --to."),
                            optional("--to", "By default, the latest version."), deleted_rule, output_format_rule});
-  const std::array<tools::CommandRule, 6> commands = {{
-      {"list", "List the subjects with their latest versions.", list},
-      {"show", "Print a version of a subject.", show},
-      {"describe", "The same as show.", show},
-      {"register", "Add a schema as the subject's next version.", add},
-      {"check", "Test whether a schema is compatible; exit with status 1 if it is not.", check},
-      {"diff", "Show the differences between two versions.", diff},
+  const auto remove = with_registry_rules({subject_rule,
+                                           optional("--version", "By default, all versions."),
+                                           {"--permanent", "", Takes::nothing, Need::none,
+                                            "Also remove the schema, which consumers need to read its records."},
+                                           tools::no_question_rule,
+                                           output_format_rule});
+  const std::array<tools::CommandRule, 7> commands = {{
+      {"list",
+       "List the subjects with their latest versions.\n"
+       "highwater schema list",
+       list},
+      {"show",
+       "Print a version of a subject.\n"
+       "highwater schema show orders-value --version 1",
+       show},
+      {"describe",
+       "The same as show.\n"
+       "highwater schema describe orders-value",
+       show},
+      {"register",
+       "Add a schema as the subject's next version.\n"
+       "highwater schema register orders-value order.avsc",
+       add},
+      {"check",
+       "Test whether a schema is compatible; exit with status 1 if it is not.\n"
+       "highwater schema check orders-value order.avsc",
+       check},
+      {"diff",
+       "Show the differences between two versions.\n"
+       "highwater schema diff orders-value",
+       diff},
+      {"delete",
+       "Delete a subject or one of its versions.\n"
+       "highwater schema delete orders-value --version 1",
+       remove},
   }};
-  const tools::ProgramRule program{"highwater schema", "List, register, check and compare schemas.", {}, commands};
+  const tools::ProgramRule program{
+      "highwater schema", "List, register, check, compare and delete schemas.", {}, commands};
   const auto arguments = Arguments::read(program, words);
   if (!arguments) return report(program, arguments.error());
-  const auto registry = Endpoint::open(*arguments, "HIGHWATER_REGISTRY_URL", "http://localhost:8081");
+  const auto registry = Endpoint::open(*arguments, tools::registry_service);
   if (!registry) return report(registry.error());
   const auto done = SchemaCommand(*registry, *arguments).run();
   return done ? 0 : report(done.error());

@@ -73,7 +73,7 @@ class ShortCommands(unittest.TestCase):
                                   ("--last 0", ""), (f"--since {last['timestamp']}", "z"), ("--since 1h", "abcxyz"), ("--since 2999-01-01", "")):
             self.assertEqual(self.read("places", "-e", *options.split()), list(expected), options)
         for options, words in (("--offset 1", "needs --partition"), ("-p 3", "no partition 3"), ("-p 0 --offset 4", "ends at 3"), ("--last -1", "from 0"),
-                               ("-p 0 --offset -1", "--last"), ("--since 5", "15m"), ("--last 1 --new", "not allowed"), ("-g g --last 1", "reset-offsets")):
+                               ("-p 0 --offset -1", "--last"), ("--since 5", "15m"), ("--last 1 --new", "not allowed"), ("-g g --last 1", "group reset")):
             self.assertIn(words, self.refusal("consume", "places", *options.split()))
 
     def test_a_group_reads_to_the_end_and_skips_nothing(self) -> None:

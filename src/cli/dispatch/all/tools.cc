@@ -6,6 +6,9 @@
 
 #include "cli/balance/balance.h"
 #include "cli/commands/cli.h"
+#include "cli/commands/tool_address.h"
+#include "cli/debug/debug.h"
+#include "cli/grow/grow.h"
 #include "cli/kafka/acls/acls.h"
 #include "cli/kafka/broker_api_versions/broker_api_versions.h"
 #include "cli/kafka/client_metrics/client_metrics.h"
@@ -40,6 +43,7 @@
 #include "cli/restore/topic_restore.h"
 #include "cli/status/status.h"
 #include "cli/tiered/tiered.h"
+#include "cli/top/top.h"
 #include "cli/verify/verify.h"
 #include "common/program/launcher/service_verbs.h"
 
@@ -109,22 +113,27 @@ int run_any_topic_command(std::span<const std::string> words) {
 }
 
 constexpr std::array cli_verbs = {
-    Tool{"topic", "List, show, create, delete and restore topics", run_any_topic_command},
+    Tool{"topic", "List, show, create, alter, delete and restore topics", run_any_topic_command},
     Tool{"produce", "Write each line of standard input as a record", run_produce},
     Tool{"consume", "Print the records of a topic", run_consume},
-    Tool{"group", "List, show and delete consumer groups", run_group},
-    Tool{"acl", "Explain who may use a resource, and find ACLs that match nobody", run_acl},
+    Tool{"group", "List, show, reset and delete consumer groups", run_group},
+    Tool{"acl", "List, change, explain and check ACLs", run_acl},
+    Tool{"profile", "Save the addresses and login of a cluster for all commands", run_profile},
     Tool{"verify", "Compare the replicas of a topic", run_verify},
     Tool{"balance", "Spread replicas and leaders evenly, or empty a broker", run_balance},
+    Tool{"grow", "Add voters and replicas after two nodes have joined a single one", run_grow},
     Tool{"status", "Check the health of a cluster", run_status},
+    Tool{"top", "Show the busiest clients and slow requests", run_top},
+    Tool{"debug", "Write an archive for a bug report", run_debug},
     Tool{"tiered", "Verify the remote store of tiered topics, or restore from it", run_tiered},
 };
 
-std::optional<int> run(std::span<const Tool> among, std::string_view verb, std::span<const std::string> arguments) {
+// Null if there is no such tool.
+const Tool* prepare_tool(std::span<const Tool> among, std::string_view verb) {
   const auto found = std::ranges::find(among, verb, &Tool::verb);
-  if (found == among.end()) return std::nullopt;
+  if (found == among.end()) return nullptr;
   std::signal(SIGPIPE, SIG_IGN);  // `kafka-topics --list | head -1` is no failure
-  return found->run(arguments);
+  return &*found;
 }
 
 }  // namespace
@@ -133,15 +142,17 @@ std::span<const Tool> short_verbs() { return cli_verbs; }
 std::span<const Tool> kafka_tools() { return of_kafka; }
 
 std::optional<int> run_verb(std::string_view verb, std::span<const std::string> arguments) {
-  const std::optional<int> status = run(cli_verbs, verb, arguments);
-  return status ? status : run(of_kafka, verb, arguments);
+  if (const Tool* tool = prepare_tool(cli_verbs, verb)) return tool->run(arguments);
+  if (const Tool* tool = prepare_tool(of_kafka, verb)) return run_with_address(verb, tool->run, arguments);
+  return std::nullopt;
 }
 
 std::optional<int> run_called(std::string_view program, std::span<const std::string> arguments) {
   program.remove_prefix(program.rfind('/') + 1);
   if (program.ends_with(".sh")) program.remove_suffix(3);
   if (!program.starts_with(prefix)) return std::nullopt;
-  return run(of_kafka, program.substr(prefix.size()), arguments);
+  if (const Tool* tool = prepare_tool(of_kafka, program.substr(prefix.size()))) return tool->run(arguments);
+  return std::nullopt;
 }
 
 }  // namespace highwater::tools

@@ -172,6 +172,8 @@ Outcome<void> work(const Options& options) {
 
 }  // namespace
 
+OptionRules acls_option_rules() { return option_rules; }
+
 int run_acls(std::span<const std::string> arguments) {
   const Outcome<Options> options = Options::read(option_rules, arguments);
   if (!options) return tell_usage(option_rules, options.error().text);

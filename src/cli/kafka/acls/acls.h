@@ -4,8 +4,11 @@
 #include <span>
 #include <string>
 
+#include "cli/framework/options.h"
+
 namespace highwater::tools {
 
+OptionRules acls_option_rules();
 int run_acls(std::span<const std::string> arguments);
 
 }  // namespace highwater::tools

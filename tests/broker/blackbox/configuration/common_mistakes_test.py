@@ -60,6 +60,12 @@ class CommonMistakes(NodeTest):
         self.refused(self.told(NOWHERE, "topic"), 1, "Cannot resolve the host 'nowhere.invalid'")
         self.refused(self.told("localhost", "topic"), 1, "'localhost' is not HOST:PORT")
 
+    def test_one_working_server_in_the_list_is_enough(self) -> None:
+        node = self.dev()
+        with socket.create_server(("127.0.0.1", 0)) as frozen:
+            done = self.told(f"{NOWHERE},127.0.0.1:{frozen.getsockname()[1]},127.0.0.1:{node.port_of('PLAINTEXT')}", "status")
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+
     def test_an_advertised_address_that_does_not_resolve(self) -> None:
         port = free_ports(2)
         advertised = f"advertised.listeners=PLAINTEXT://{NOWHERE}"
@@ -88,7 +94,7 @@ class CommonMistakes(NodeTest):
     def test_a_slip_of_the_keyboard(self) -> None:
         for words, sentence in ((["topic", "create", "orders", "-p", "many"], "--partitions/-p takes a number, not 'many'"),
                                 (["topic", "create", "orders", "-r", "65537"], "65537 is too large for --replicas/-r"),
-                                (["topic", "lst"], "unknown command 'lst'; the commands are list, show, describe, create, delete, restore"),
+                                (["topic", "lst"], "unknown command 'lst'; the commands are list, show, describe, create, alter, delete, restore"),
                                 (["topic", "create"], "which topic?"),
                                 (["consume", "orders", "--ned"], "there is no option --ned; did you mean --new?"),
                                 (["consume", "orders", "--count"], "--count/-c needs a value"),

@@ -1,0 +1,30 @@
+// `highwater group reset`, on the plans of kafka-consumer-groups --reset-offsets.
+#pragma once
+
+#include <array>
+
+#include "cli/commands/target.h"
+#include "cli/framework/question.h"
+#include "cli/queries/groups.h"
+
+namespace highwater::tools {
+
+inline constexpr std::array group_reset_rules = {
+    ArgumentRule{"group", "", Takes::text, Need::required, "The group ID. With --topic, it may be a new one."},
+    ArgumentRule{"--to", "", Takes::text, Need::one_of, "earliest, latest or an offset."},
+    ArgumentRule{"--since", "", Takes::text, Need::one_of,
+                 "A time, such as 2026-01-31T09:00 (UTC without a zone), or an age, such as 15m."},
+    ArgumentRule{"--shift-by", "", Takes::long_integer, Need::one_of, "A number of offsets; a negative one goes back."},
+    ArgumentRule{"--topic", "-t", Takes::text, Need::none,
+                 "TOPIC or TOPIC:0,1. May be repeated. Default: all partitions with an offset of the group."},
+    ArgumentRule{"--dry-run", "", Takes::nothing, Need::none, "Only show the new offsets."},
+    no_question_rule,
+    server_rule,
+    config_rule,
+    output_rule,
+};
+
+// A group that does not exist yet has no state.
+Outcome<void> reset_group(const Target& target, const Arguments& arguments, const ListedGroup& group);
+
+}  // namespace highwater::tools

@@ -1,0 +1,64 @@
+"""`highwater profile`, and profiles as people save them. No command here connects."""
+
+import json
+import os
+import unittest
+from pathlib import Path
+from unittest import mock
+
+from tests.harness.cases.doc_runner import DocTest
+
+FILE = "bootstrap.servers=127.0.0.1:1\nschema.registry.url=http://127.0.0.1:2\n"
+
+
+class Profiles(DocTest):
+    def setUp(self):
+        super().setUp()
+        self.enterContext(mock.patch.dict(os.environ, XDG_CONFIG_HOME=self.folder, HIGHWATER_PROFILE=""))
+        self.profiles = Path(self.folder, "highwater/profiles")
+
+    def listed(self):
+        return {row["profile"]: row["current"] for row in json.loads(self.shell("highwater profile --json"))}
+
+    def test_a_profile_is_created_used_and_deleted(self):
+        self.assertEqual(self.listed(), {})
+        self.shell("highwater profile create staging -b 127.0.0.1:1; highwater profile create test -b 127.0.0.1:2; highwater profile use test")
+        self.assertEqual(self.listed(), {"staging": False, "test": True})
+        self.assertIn("--replace", self.shell("highwater profile create test -b 127.0.0.1:3", 1))
+        self.assertIn("=127.0.0.1:3", self.shell("highwater profile create test -b 127.0.0.1:3 --replace; highwater profile show"))
+        self.assertIn("=127.0.0.1:1", self.shell("HIGHWATER_PROFILE=staging highwater profile show"))
+        self.assertIn("Did you mean 'staging'?", self.shell("highwater profile use stagign", 1))
+        self.assertIn("It was the current profile", self.shell("highwater profile delete test"))
+        self.assertEqual(self.listed(), {"staging": False})
+
+    def test_secrets_are_private_and_references_stay(self):
+        output = self.shell("""export WORD=planted; highwater profile create a -b 127.0.0.1:1 --registry http://u:planted,x@127.0.0.1:2 \
+            --set sasl.jaas.config=planted --set pasword=planted --set ssl.truststore.location=ca.pem --set 'ssl.key.password=${env:WORD}' \
+            --set config.providers=env --set config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider
+            highwater profile show a; highwater profile show a --json""")
+        self.assertNotIn("planted", output)
+        self.assertIn(f"location={os.path.realpath(self.folder)}/ca.pem", output)
+        self.assertEqual((self.profiles / "a.properties").stat().st_mode & 0o777, 0o600)
+        self.assertIn("WORD}", (self.profiles / "a.properties").read_text())
+
+    def test_files_as_people_save_them(self):
+        self.profiles.mkdir(parents=True)
+        for text, encoding in ((FILE.replace("\n", "\r\n"), "utf-8-sig"), (FILE, "utf-16"), ("# café\n\n" + FILE.strip(), "cp1252"),
+                               (FILE.replace("=", ' = "').replace("\n", '" \n'), "ascii"), (FILE.replace("=", ": "), "ascii")):
+            (self.profiles / "saved.properties").write_bytes(text.encode(encoding))
+            (self.profiles / "current").write_bytes("saved\r\n".encode(encoding))
+            self.assertNotIn("setting", self.shell(f"highwater profile create copy --replace --from {self.profiles}/saved.properties"))
+            self.assertEqual([(row["current"], row["brokers"]) for row in json.loads(self.shell("highwater profile --json"))],
+                             [(False, ["127.0.0.1:1"]), (True, ["127.0.0.1:1"])])
+
+    def test_a_mistake_saves_nothing(self):
+        for words, error in (("../a -b 127.0.0.1:1", "Invalid profile name"), ("none -b 127.0.0.1:1", "reserved"), ("a", "needs brokers"),
+                             ("a -b localhost", "HOST:PORT"), ("a --from missing", "cannot be read"),
+                             ("a --set bootstrap.server=127.0.0.1:1", "Did you mean bootstrap.servers?"),
+                             ("a -b 127.0.0.1:1 --sql ftp://localhost", "highwater.sql.url")):
+            self.assertIn(error, self.shell(f"highwater profile create {words}", 1))
+        self.assertEqual(self.listed(), {})
+
+
+if __name__ == "__main__":
+    unittest.main()
