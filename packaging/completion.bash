@@ -15,13 +15,16 @@ _highwater_options() {
 # Names of topics, from the server of this command line; one second is all the time there is. The names come from elsewhere, so
 # only plain ones are taken.
 _highwater_topics() {
-  local program=$1 server=localhost:9092 at
+  local program=$1 option=--profile server="" at
   for ((at = 1; at < COMP_CWORD; ++at)); do
-    case ${COMP_WORDS[at]} in -b | --bootstrap-server) server=${COMP_WORDS[*]:at+1:3} ;; esac
+    case ${COMP_WORDS[at]} in
+      -b | --bootstrap-server) option=--bootstrap-server server=${COMP_WORDS[*]:at+1:3} ;;
+      --profile) option=--profile server=${COMP_WORDS[at + 1]} ;;
+    esac
   done
   server=${server// : /:}
   [[ $program == */* ]] && program=${program%/*}/highwater || program=highwater
-  timeout 1 "$program" topics --list --bootstrap-server "${server%% *}" 2> /dev/null | grep -xE '[A-Za-z0-9._-]+'
+  timeout 1 "$program" topics --list ${server:+"$option" "${server%% *}"} 2> /dev/null | grep -xE '[A-Za-z0-9._-]+'
 }
 
 _highwater() {
@@ -32,7 +35,7 @@ _highwater() {
   done
   if [[ $current == -* ]]; then
     offers=$(_highwater_options "${call[@]}")
-  elif [[ $before == --topic || " ${call[*]:1} " =~ ^\ (topic\ (show|describe|delete)|consume|produce)\ $ && $before == "${call[-1]}" ]]; then
+  elif [[ $before == --topic || " ${call[*]:1} " =~ ^\ (topic\ (show|describe|alter|delete)|consume|produce)\ $ && $before == "${call[-1]}" ]]; then
     offers=$(_highwater_topics "${call[0]}")
   elif [[ $before != -* ]]; then
     offers=$(_highwater_commands "${call[@]}")

@@ -21,12 +21,14 @@ _highwater_offers() {
 }
 
 _highwater_topics() {
-  local program=highwater server=localhost:9092 at
+  local program=highwater at
+  local -a cluster
   for ((at = 2; at < CURRENT; ++at)); do
-    [[ $words[at] == (-b|--bootstrap-server) ]] && server=$words[at+1]
+    [[ $words[at] == (-b|--bootstrap-server) ]] && cluster=(--bootstrap-server $words[at+1])
+    [[ $words[at] == --profile ]] && cluster=(--profile $words[at+1])
   done
   [[ $words[1] == */* ]] && program=${words[1]:h}/highwater
-  local -a topics=(${(f)"$(timeout 1 $program topics --list --bootstrap-server $server 2> /dev/null | grep -xE '[A-Za-z0-9._-]+')"})
+  local -a topics=(${(f)"$(timeout 1 $program topics --list $cluster 2> /dev/null | grep -xE '[A-Za-z0-9._-]+')"})
   compadd -a topics
 }
 
@@ -39,7 +41,7 @@ _highwater() {
   if [[ $words[CURRENT] == -* ]]; then
     offers=(${(f)"$(_highwater_offers options $call)"})
     _describe option offers
-  elif [[ $words[CURRENT-1] == --topic || "$call[2,-1]" == (topic (show|describe|delete)|consume|produce) && $words[CURRENT-1] == $call[-1] ]]; then
+  elif [[ $words[CURRENT-1] == --topic || "$call[2,-1]" == (topic (show|describe|alter|delete)|consume|produce) && $words[CURRENT-1] == $call[-1] ]]; then
     _highwater_topics
   elif [[ $words[CURRENT-1] != -* ]]; then
     offers=(${(f)"$(_highwater_offers commands $call)"})

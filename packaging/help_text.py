@@ -18,6 +18,7 @@ class Help:
     about: str = ""
     entries: list[Entry] = field(default_factory=list)
     commands: list[str] = field(default_factory=list)  # words that have a help of their own
+    examples: list[str] = field(default_factory=list)
 
 
 def ask(program: str, *words: str) -> Help:
@@ -61,7 +62,9 @@ def read_argparse(lines: list[str]) -> Help:
     found.synopsis.append(" ".join(usage.split()))
     found.about = " ".join(parts[1].split()) if len(parts) > 1 else ""
     for line in "\n".join(parts[2:]).split("\n"):
-        if re.match(r"  \S", line):
+        if line.startswith("Example: "):
+            found.examples.append(line.removeprefix("Example: "))
+        elif re.match(r"  \S", line):
             found.entries.append(Entry(line.strip(), ""))
         elif line.strip():
             found.entries[-1].text = join(found.entries[-1].text, line)

@@ -42,6 +42,8 @@ def entries(page: help_text.Help) -> list[str]:
         if entry.name in page.commands:
             continue
         lines += [".TP", f".B {escape(entry.name)}", sentence(entry.text)]
+    for example in page.examples:
+        lines += [".PP", f"Example: {escape(example)}"]
     return lines
 
 

@@ -16,6 +16,8 @@ def describe(program: str, words: tuple[str, ...], page: Any, inherited: list[An
     """A section for a command, and one for each of its subcommands. An option of the parent command is not repeated."""
     options = [entry for entry in page.entries if entry.name not in page.commands and "--help" not in entry.name]
     lines = [f"{'#' * (len(words) + 1)} highwater {' '.join(words)}", "", text(page.about), ""]
+    if page.examples and not page.commands:
+        lines += ["```", *page.examples, "```", ""]
     rows = []
     for option in options:
         name, _, excluded = option.name.partition(" Excludes: ")

@@ -52,7 +52,8 @@ constexpr std::array restore_rules = {
     output_rule,
 };
 constexpr ProgramRule restore_program{"highwater topic restore",
-                                      "Copies a topic from backups or the remote store into a running cluster.",
+                                      "Copies a topic from backups or the remote store into a running cluster.\n"
+                                      "highwater topic restore orders --backup backups/monday --dry-run",
                                       restore_rules,
                                       {}};
 

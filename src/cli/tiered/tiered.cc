@@ -62,9 +62,13 @@ constexpr std::array restore_rules = {
     output_rule,
 };
 constexpr std::array tiered_commands = {
-    CommandRule{"verify", "Compares the recorded segments with the store. Exits with 1 unless they are equal.",
+    CommandRule{"verify",
+                "Compares the recorded segments with the store. Exits with 1 unless they are equal.\n"
+                "highwater tiered verify -c server.properties",
                 verify_rules},
-    CommandRule{"restore", "Records lost segments again, or creates the store's topics in a new cluster.",
+    CommandRule{"restore",
+                "Records lost segments again, or creates the store's topics in a new cluster.\n"
+                "highwater tiered restore -c server.properties --dry-run",
                 restore_rules},
 };
 constexpr ProgramRule tiered_program{

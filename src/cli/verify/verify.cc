@@ -33,7 +33,8 @@ constexpr std::array option_rules = {
 };
 constexpr ProgramRule program_rule{"highwater verify",
                                    "Reads every replica of a topic and compares them, and checks its remote segments. "
-                                   "Exits with 1 unless all are equal.",
+                                   "Exits with 1 unless all are equal.\n"
+                                   "highwater verify orders",
                                    option_rules,
                                    {}};
 
