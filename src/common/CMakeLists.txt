@@ -14,6 +14,7 @@ highwater_module(common/foundation/json PARSER)
 highwater_module(common/foundation/metrics)
 highwater_module(common/foundation/regex PARSER LIBRARIES PkgConfig::PCRE2)
 highwater_module(common/foundation/wire PARSER)
+highwater_module(common/protocol/activity NO_EXCEPTIONS DEPS common/foundation/json ADMIN_FILES report_json)
 highwater_module(common/protocol/api GENERATED ${SCHEMA_API_SOURCES})
 highwater_module(common/protocol/messages COLD NO_EXCEPTIONS
   DEPS common/foundation/wire
@@ -41,6 +42,7 @@ highwater_module(common/io/tls PARSER
 highwater_module(common/io/linux/ldap DEPS common/io common/io/linux common/io/linux/identity common/io/tls)
 highwater_module(common/io/linux/store DEPS common/io common/io/linux LIBRARIES Threads::Threads)
 highwater_module(common/io/sim DEPS common/io LIBRARIES PkgConfig::XXHASH)
+highwater_module(common/io/contract FOR_TESTS DEPS common/io common/io/linux common/io/sim)
 highwater_module(common/auth/settings COLD DEPS common/io/linux/identity common/io/tls common/machines/sasl)
 highwater_module(common/link NO_EXCEPTIONS DEPS common/foundation/wire common/io common/io/tls common/protocol/api common/protocol/messages)
 highwater_module(common/auth/client COLD
