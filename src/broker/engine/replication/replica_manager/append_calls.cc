@@ -37,6 +37,7 @@ void AppendCalls::add(AppendCall& call) {
   }
   Slot& slot = slots_[index];
   slot.call = &call;
+  ++size_;
   call.number_ = (slot.taken++ << ticket_slot_bits | index) & (~std::uint64_t{0} >> ticket_part_bits);
   call.registry_ = this;
 }
@@ -59,6 +60,7 @@ void AppendCalls::remove(AppendCall& call) {
   const std::size_t index = slot_of(call.number_);
   Slot& slot = slots_[index];
   slot.call = nullptr;
+  --size_;
   slot.next_free = none;
   (last_free_ == none ? first_free_ : slots_[last_free_].next_free) = index;
   last_free_ = index;

@@ -60,6 +60,7 @@ class AppendCall final : public Deadline {
   absl::InlinedVector<Part, 1> parts;
   AppendOptions options;
   std::size_t open_parts = 0;
+  Instant started;  // set if it has to wait
 
   AppendWaiter& waiter() { return waiter_; }
   replica::TicketId ticket(std::size_t part) const { return number_ << ticket_part_bits | part; }
@@ -89,6 +90,10 @@ class AppendCalls {
   AppendCall* find(replica::TicketId ticket) const;
   void remove(AppendCall& call);
   bool has_open_part(const TopicPartition& partition) const;
+  bool empty() const { return size_ == 0; }
+  std::size_t slot_count() const { return slots_.size(); }
+  // Null if the slot is free.
+  const AppendCall* in_slot(std::size_t slot) const { return slots_[slot].call; }
 
  private:
   friend class AppendCall;
@@ -101,6 +106,7 @@ class AppendCalls {
 
   AppendListener& listener_;
   std::vector<Slot> slots_;
+  std::size_t size_ = 0;
   std::size_t first_free_ = none;  // the free list is FIFO
   std::size_t last_free_ = none;
 };

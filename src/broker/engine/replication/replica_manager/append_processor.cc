@@ -132,9 +132,26 @@ void AppendProcessor::start(AppendCall& call) {
     AppendCall::Part& part = call.parts[i];
     if (part.open) part.partition->append({std::move(part.records), call.options, call.ticket(i), part.right});
   }
-  if (call.open_parts > 1) deadlines_.set(call.options.deadline, call);
+  if (call.open_parts > 1) {
+    deadlines_.set(call.options.deadline, call);
+    call.started = reactor_.now();
+    if (!std::exchange(is_sampling_, true)) tasks_.spawn(sample_waits());
+  }
   --call.open_parts;
   finish_if_done(call);
+}
+
+io::Task<void> AppendProcessor::sample_waits() {
+  constexpr std::size_t slots_per_sample = 4096;  // rule L1
+  for (std::size_t next = 0; !calls_.empty();) {
+    co_await reactor_.sleep_until(reactor_.now() + AppendWaits::sample_interval);
+    const Instant now = reactor_.now();
+    const std::size_t end = std::min(next + slots_per_sample, calls_.slot_count());
+    for (; next < end; ++next)
+      if (const AppendCall* call = calls_.in_slot(next)) waits_.sample(*call, now);
+    if (next == calls_.slot_count()) next = 0;
+  }
+  is_sampling_ = false;
 }
 
 void AppendProcessor::close_part(AppendCall& call, std::size_t part) {

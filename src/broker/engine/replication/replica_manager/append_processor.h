@@ -8,6 +8,7 @@
 #include "broker/engine/replication/partition/hosted_partitions.h"
 #include "broker/engine/replication/partition/queries.h"
 #include "broker/engine/replication/replica_manager/append_calls.h"
+#include "broker/engine/replication/replica_manager/append_waits.h"
 #include "broker/engine/replication/replica_manager/deadlines.h"
 #include "common/io/reactor.h"
 
@@ -33,6 +34,7 @@ class AppendProcessor final : public AppendEvents, private AppendListener {
   void on_admitted(replica::TicketId ticket, AppendOutcome&& outcome) override;
 
   std::uint64_t timeouts() const { return timeouts_; }
+  const AppendWaits& waits() const { return waits_; }
 
  private:
   using AppendReply = Reply<std::vector<AppendOutcome>>;
@@ -45,6 +47,7 @@ class AppendProcessor final : public AppendEvents, private AppendListener {
   io::Task<void> append_when_created(std::vector<AppendPart> parts, AppendOptions options, AppendReply reply);
   void append_now(std::vector<AppendPart> parts, AppendOptions options, AppendReply reply);
   void start(AppendCall& call);
+  io::Task<void> sample_waits();
   void close_part(AppendCall& call, std::size_t part);
   void finish_if_done(AppendCall& call);
   void on_append_expired(AppendCall& call) override;
@@ -57,6 +60,8 @@ class AppendProcessor final : public AppendEvents, private AppendListener {
   std::vector<HeldAppend> held_;
   std::set<TopicPartition> blocked_;  // the paused partitions and those of `held_`
   AppendCalls calls_{*this};
+  bool is_sampling_ = false;
+  AppendWaits waits_;
   io::TaskGroup tasks_;
 };
 

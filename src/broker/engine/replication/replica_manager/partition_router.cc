@@ -8,6 +8,7 @@
 #include "broker/engine/replication/partition/hosted_partitions.h"
 #include "broker/engine/replication/partition/leader_lease.h"
 #include "broker/engine/replication/partition/remote_reader.h"
+#include "broker/engine/replication/replica_manager/append_waits.h"
 #include "broker/engine/replication/replica_manager/idle_reads.h"
 #include "broker/engine/replication/replica_manager/read_wait.h"
 #include "broker/engine/replication/replica_manager/replica_manager.h"
@@ -81,6 +82,16 @@ Duration PartitionRouter::remote_fetch_wait() const {
 }
 
 bool PartitionRouter::append_here(AppendCall& call) { return managers_[self_]->append_here(call); }
+
+AppendWait PartitionRouter::longest_wait(const AppendCall& call) const {
+  AppendWait longest;
+  for (const AppendCall::Part& part : call.parts) {
+    const AppendWait wait =
+        managers_[owner_of(cores_, *image_, part.id)]->append_waits().find(part.id, call.options.deadline);
+    if (wait.disk + wait.replication > longest.disk + longest.replication) longest = wait;
+  }
+  return longest;
+}
 
 io::Future<std::vector<ReadOutcome>> PartitionRouter::read_on(CoreIndex core, std::vector<ReadPart> parts,
                                                               ReadOptions options, std::uint64_t watch) {

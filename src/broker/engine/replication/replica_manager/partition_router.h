@@ -21,6 +21,7 @@
 namespace highwater::engine {
 
 class ReplicaManager;
+struct AppendWait;
 struct Faults;
 
 class PartitionRouter {
@@ -41,6 +42,8 @@ class PartitionRouter {
   // Fast path without a mailbox, future or copy. Returns false, with no effect, unless all partitions are open on this
   // core.
   bool append_here(AppendCall& call);
+  // What a completed, slow append has waited for, on the core where it waited longest.
+  AppendWait longest_wait(const AppendCall& call) const;
 
   // Fetch: waits for min_bytes, an outcome that must be sent, or the deadline. The first part with data gets at least
   // one whole batch; after that the size limits apply in part order.
