@@ -68,10 +68,24 @@ void LogWriter::append_dropped_line() {
   dropped_ = 0;
 }
 
+void LogWriter::keep_recent(const LogLine& line) {
+  constexpr std::size_t kept_bytes = 256 << 10;
+  append_log_line(recent_, options_.format, now(), line);
+  if (recent_.size() > 2 * kept_bytes) recent_.erase(0, recent_.find('\n', recent_.size() - kept_bytes) + 1);
+}
+
+std::string LogWriter::recent_lines() {
+  const std::lock_guard lock(mutex_);
+  return recent_;
+}
+
 void LogWriter::write(const LogLine& line) {
   {
     const std::lock_guard lock(mutex_);
-    if (waiting_.size() + line.text.size() > options_.buffer_limit) {
+    const bool is_detail = line.level < LogLevel::info;
+    if (!is_detail) keep_recent(line);
+    // The request log must not displace warnings.
+    if (waiting_.size() + line.text.size() > options_.buffer_limit / (is_detail ? 2 : 1)) {
       ++dropped_;
       return;
     }

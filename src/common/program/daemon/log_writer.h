@@ -32,6 +32,8 @@ class LogWriter final : public LogSink {
   void write_plain(std::string_view text);
   // Returns when everything written so far has left, or failed to.
   void flush();
+  // The last 256 to 512 KiB of lines at INFO or above, also those that stdout has not taken.
+  std::string recent_lines();
 
  private:
   struct Thread;
@@ -39,12 +41,14 @@ class LogWriter final : public LogSink {
   void run();
   LogTime now();
   void append_dropped_line();
+  void keep_recent(const LogLine& line);
 
   const LogOptions options_;
   std::mutex mutex_;
   std::condition_variable filled_;
   std::condition_variable emptied_;
   std::string waiting_;
+  std::string recent_;
   std::uint64_t dropped_ = 0;
   std::int64_t time_second_ = -1;  // for which time_ was computed
   LogTime time_;
