@@ -11,7 +11,8 @@
 namespace highwater::node {
 
 ControllerListeners::ControllerListeners(Deps deps)
-    : controller_(deps.cores, 0, deps.quorum.router(), engine::ControllerChannel::Reach::here) {
+    : controller_(deps.cores, 0, deps.quorum.router(), engine::ControllerChannel::Reach::here),
+      activity_(deps.diagnostics, 0, server::ListenerKind::controller, deps.publisher.image(), deps.log) {
   doors_.reactor = &deps.cores.reactor(0);
   doors_.settings = &deps.settings;
   doors_.config_validator = &deps.config_validator;
@@ -25,6 +26,7 @@ ControllerListeners::ControllerListeners(Deps deps)
   authorizer_ = make_authorizer(deps.settings, doors_.group_sources, deps.publisher.image(), deps.log, deps.log_levels);
   doors_.authorizer = authorizer_.get();
   doors_.quotas = &deps.quotas;
+  doors_.activity = &activity_;
   const auto endpoints = endpoints_of(deps.settings, server::ListenerKind::controller);
   const Logger log =
       deps.log.named("kafka.network.SocketServer",

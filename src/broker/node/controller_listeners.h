@@ -13,6 +13,7 @@
 #include "broker/node/connection_feed.h"
 #include "broker/node/security.h"
 #include "broker/server/network/authorizer.h"
+#include "broker/server/network/core_activity.h"
 #include "broker/server/network/server.h"
 #include "common/foundation/base/log.h"
 #include "common/machines/configs/broker_settings.h"
@@ -40,6 +41,7 @@ class ControllerListeners {
     engine::MetadataPublisher& publisher;  // of core 0
     engine::Quorum& quorum;
     LogLevels& log_levels;
+    server::Diagnostics& diagnostics;
     std::string cluster_id;
     Logger log;
     Instant (*metrics_clock)() = nullptr;
@@ -59,6 +61,7 @@ class ControllerListeners {
  private:
   engine::ControllerChannel controller_;
   std::unique_ptr<server::Authorizer> authorizer_;
+  server::CoreActivity activity_;
   server::Doors doors_;
   std::optional<server::Server> server_;  // last: its connections use all of the above
 };

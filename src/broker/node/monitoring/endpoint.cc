@@ -101,6 +101,7 @@ class HttpEndpoint final : public Endpoint {
         settings_(settings),
         security_(std::move(security)),
         server_(std::move(listening)) {
+    if (server_ == nullptr) return;
     for (std::size_t i = 0; i < options_.listeners.size(); ++i)
       urls_.push_back((options_.listeners[i].tls ? "https://" : "http://") + io::address_text(server_->addresses()[i]));
     http::Router& router = server_->router();
@@ -125,6 +126,14 @@ class HttpEndpoint final : public Endpoint {
 
   void on_stopping() override {
     if (state_.exchange(NodeState::stopping) == NodeState::running) collector_->close();
+  }
+
+  std::string metrics_text() override {
+    http::Response response = scrape(Dialect::strimzi);
+    if (response.status != 200) return "# " + response.body;
+    if (server_ == nullptr)
+      response.body.insert(0, "# Requests and traffic are measured only with highwater.http.listeners.\n");
+    return std::move(response.body);
   }
 
  private:
@@ -209,6 +218,11 @@ class HttpEndpoint final : public Endpoint {
 };
 
 }  // namespace
+
+std::unique_ptr<Endpoint> Endpoint::without_listeners(const configs::BrokerSettings& settings,
+                                                      std::shared_ptr<const NodeSecurity> security) {
+  return std::make_unique<HttpEndpoint>(EndpointSettings{}, settings, std::move(security), nullptr);
+}
 
 Result<std::unique_ptr<Endpoint>> Endpoint::start(EndpointSettings options, const configs::BrokerSettings& settings,
                                                   std::shared_ptr<const NodeSecurity> security, LogSink& log) {

@@ -14,12 +14,17 @@ class Endpoint {
   // Call before the node starts, so that probes get a response during a long recovery.
   static Result<std::unique_ptr<Endpoint>> start(EndpointSettings options, const configs::BrokerSettings& settings,
                                                  std::shared_ptr<const NodeSecurity> security, LogSink& log);
+  // For metrics_text() on a node that serves no HTTP. It has no thread.
+  static std::unique_ptr<Endpoint> without_listeners(const configs::BrokerSettings& settings,
+                                                     std::shared_ptr<const NodeSecurity> security);
   virtual ~Endpoint() = default;
 
   virtual const std::vector<std::string>& urls() const = 0;
   virtual void on_started(Components components) = 0;
   // Call before Node::stop().
   virtual void on_stopping() = 0;
+  // As GET /metrics; a failure is a comment line. It blocks, so no core may call it.
+  virtual std::string metrics_text() = 0;
 };
 
 }  // namespace highwater::node::monitoring

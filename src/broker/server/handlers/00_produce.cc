@@ -16,9 +16,11 @@
 
 #include "broker/engine/coordination/txn_writes.h"
 #include "broker/engine/replication/replica_manager/append_calls.h"
+#include "broker/engine/replication/replica_manager/append_waits.h"
 #include "broker/engine/replication/replica_manager/partition_router.h"
 #include "broker/server/handlers/handlers.h"
 #include "broker/server/handlers/leader_hint.h"
+#include "broker/server/network/core_activity.h"
 #include "broker/server/network/dispatch.h"
 #include "broker/server/network/pipeline.h"
 #include "common/protocol/api/error_code.h"
@@ -309,12 +311,21 @@ bool any_failed(const ProduceResponse& response) {
   return false;
 }
 
+// Clients retry the other errors routinely, and a write that has timed out may be in the log.
+bool is_rejection(ErrorCode error) {
+  return counts_as_failure(error) && error != ErrorCode::concurrent_transactions &&
+         error != ErrorCode::request_timed_out && error != ErrorCode::not_enough_replicas_after_append &&
+         error != ErrorCode::not_coordinator && error != ErrorCode::coordinator_not_available &&
+         error != ErrorCode::coordinator_load_in_progress;
+}
+
 class DirectProduce final : public DirectRequest, private engine::AppendWaiter {
  public:
   DirectProduce(RequestContext context, DirectSlot slot) : context_(std::move(context)), slot_(slot) {}
 
   void begin() override;
   Answer answer(wire::Writer& out) override;
+  void describe(RequestRecord& record) const override;
 
  private:
   void on_appended() override { slot_.owner.direct_done(slot_.number); }
@@ -322,6 +333,9 @@ class DirectProduce final : public DirectRequest, private engine::AppendWaiter {
   void charge();
   void note_sizes();
   void count(ServerMetrics& metrics) const;
+  void count(ClientUsage& usage) const;
+  void count_rejected(ClientUsage& usage) const;
+  std::string_view rejection_reason(const Partition& partition) const;
   bool append_here();
   io::Task<void> append_elsewhere();
   void fill(const AnswerIndex& index, const engine::AppendCall::Part& part);
@@ -346,11 +360,12 @@ void DirectProduce::begin() {
   if (pipeline::authorize(context_, rule::per_resource) != pipeline::Admission::admitted)
     return refuse(pipeline::not_ready(context_));
   if (context_.peer.quotas) charge();
+  if (context_.record != nullptr) record_names(request_, *context_.image, *context_.record);
   Planner planner(request_, context_, {response_, call_.parts, indexes_});
   planner.make();
   transaction_ = planner.transaction();
   call_.options = append_options(request_, context_);
-  if (context_.doors.metrics != nullptr) note_sizes();
+  note_sizes();
   // The bytes of the frame belong to the records from here on.
   context_.frame = {};
   context_.header.client_id.reset();
@@ -404,12 +419,13 @@ void DirectProduce::note_sizes() {
     const ByteView batch = call_.parts[i].records.view();
     if (batch.size() < records::batch_header_size) continue;
     indexes_[i].bytes = static_cast<std::uint32_t>(batch.size());
-    indexes_[i].record_count = count_records(batch);
+    indexes_[i].record_count = call_.options.mirror != nullptr
+                                   ? count_records(batch)
+                                   : static_cast<std::uint32_t>(records::BatchView(batch).record_count());
   }
 }
 
 void DirectProduce::count(ServerMetrics& metrics) const {
-  metrics.count_errors(context_.header.key, response_);
   for (std::size_t i = 0; i < call_.parts.size(); ++i) {
     const engine::AppendCall::Part& part = call_.parts[i];
     if (part.outcome.error == ErrorCode::none) {
@@ -420,6 +436,59 @@ void DirectProduce::count(ServerMetrics& metrics) const {
                   {.produces = 1, .failed_produces = counts_as_failure(part.outcome.error) ? 1U : 0U});
     }
   }
+}
+
+void DirectProduce::count(ClientUsage& usage) const {
+  const AnswerIndex* index = indexes_.data();
+  for (const engine::AppendCall::Part& part : call_.parts) {
+    if (part.outcome.error == ErrorCode::none) {
+      activity::Traffic& traffic = usage.traffic(part.id);
+      traffic.records_in += index->record_count;
+      traffic.bytes_in += index->bytes;
+    }
+    ++index;
+  }
+}
+
+void DirectProduce::count_rejected(ClientUsage& usage) const {
+  for (const auto& topic : response_.responses) {
+    const metadata::TopicImage* image = context_.image->find_topic(topic.name.view());
+    for (const Partition& partition : topic.partition_responses) {
+      const ErrorCode error = api::error_from_wire(partition.error_code);
+      if (!is_rejection(error)) continue;
+      const bool exists = image != nullptr && image->find_partition(partition.index) != nullptr;
+      ++(exists ? usage.traffic({image->id, partition.index}).rejected_writes : usage.counters.rejected_writes);
+      context_.doors.activity->rejected_writes.warn(usage, context_.doors.reactor->now(), [&] {
+        return fmt::format("a write to {}-{} was rejected with {}: {}", recorded_name(topic.name), partition.index,
+                           api::error_name(error), rejection_reason(partition));
+      });
+    }
+  }
+}
+
+// The response often has only the code, as Kafka's does.
+std::string_view DirectProduce::rejection_reason(const Partition& partition) const {
+  if (!partition.record_errors.empty() && partition.record_errors.front().batch_index_error_message)
+    return partition.record_errors.front().batch_index_error_message->view();
+  if (partition.error_message) return partition.error_message->view();
+  for (std::size_t i = 0; i < indexes_.size(); ++i) {
+    const Partition& answered = response_.responses[indexes_[i].topic].partition_responses[indexes_[i].partition];
+    if (&answered == &partition && !call_.parts[i].outcome.message.empty()) return call_.parts[i].outcome.message;
+  }
+  return api::error_text(api::error_from_wire(partition.error_code));
+}
+
+// The request's own text has gone with its frame.
+void DirectProduce::describe(RequestRecord& record) const {
+  context_.describe(record);
+  record_topics(response_.responses, *context_.image, record);
+  if (context_.doors.reactor->now() - context_.received < engine::AppendWaits::sample_interval) return;
+  const engine::AppendWait wait = context_.doors.partitions->longest_wait(call_);
+  if (const metadata::TopicImage* topic = context_.image->find_topic(wait.partition.topic_id))
+    record.partition = {topic->name, wait.partition.index};
+  record.disk = wait.disk;
+  record.replication = wait.replication;
+  record.follower = wait.follower;
 }
 
 void DirectProduce::refuse(Answer refusal) {
@@ -433,8 +502,12 @@ Answer DirectProduce::answer(wire::Writer& out) {
   context_.peer.batch_run.note(call_.parts.size() == 1 ? call_.parts.front().outcome.place : engine::AppendPlace(),
                                context_.batch != nullptr ? std::optional(context_.batch->offset) : std::nullopt);
   if (context_.doors.metrics != nullptr) count(*context_.doors.metrics);
+  if (context_.usage != nullptr) count(*context_.usage);
+  const bool has_failed = any_failed(response_);
+  if (has_failed) count_errors(response_, context_);
+  if (has_failed && context_.usage != nullptr) count_rejected(*context_.usage);
   // Without acks nobody waits for an answer; a failure is told by closing, so that the client looks for new metadata.
-  if (request_.acks == 0) return {any_failed(response_) ? AnswerKind::hang_up : AnswerKind::silent, {}, {}};
+  if (request_.acks == 0) return {has_failed ? AnswerKind::hang_up : AnswerKind::silent, {}, {}};
   write_answer(out, response_, context_);
   return {};
 }

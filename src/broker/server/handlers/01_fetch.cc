@@ -15,6 +15,7 @@
 #include "broker/server/handlers/leader_hint.h"
 #include "broker/server/handlers/negative_sizes.h"
 #include "broker/server/network/authorizer.h"
+#include "broker/server/network/client_usage.h"
 #include "broker/server/network/server_metrics.h"
 #include "common/io/reactor.h"
 #include "common/machines/configs/broker_settings.h"
@@ -487,6 +488,10 @@ io::Task<FetchResponse> fetch(const FetchRequest& request, RequestContext& conte
   if (context.doors.authorizer != nullptr) drop_revoked(work, replica, outcomes, context);
   if (role == FetchRole::consumer && !charge_records(outcomes, context)) co_return failed(ErrorCode::none, session_id);
   if (context.doors.metrics != nullptr) count_fetched(work, outcomes, role, *context.doors.metrics);
+  if (role == FetchRole::consumer && context.usage != nullptr)
+    for (std::size_t i = 0; i < outcomes.size(); ++i)
+      if (const std::size_t bytes = outcomes[i].size(); bytes > 0)
+        context.usage->traffic(work.asked[i].partition).bytes_out += bytes;
   Answering answering(request, wanted, session, context, outcomes.size() + work.failed.size());
   for (std::size_t i = 0; i < outcomes.size(); ++i) answering.add(work.asked[i], std::move(outcomes[i]));
   for (const Asked& asked : work.failed) answering.add_failed(asked);

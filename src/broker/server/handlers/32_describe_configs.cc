@@ -7,6 +7,7 @@
 #include "broker/server/handlers/broker_names.h"
 #include "broker/server/handlers/config_values.h"
 #include "broker/server/handlers/handlers.h"
+#include "broker/server/handlers/logger_changes.h"
 #include "broker/server/handlers/pace.h"
 #include "common/foundation/base/log_levels.h"
 #include "common/machines/configs/broker_settings.h"
@@ -163,7 +164,7 @@ class Describing {
 
   Result loggers(const WantedKeys& wanted) const {
     Result result;
-    for (const auto& [name, level] : context_.doors.log_levels->all()) {
+    for (const auto& [name, level] : all_loggers(context_)) {
       if (!wanted(name)) continue;
       Entry& entry = result.configs.emplace_back();
       entry.name = name;

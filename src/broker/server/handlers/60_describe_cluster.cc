@@ -9,6 +9,7 @@
 #include "broker/engine/quorum/raft/raft_service.h"
 #include "broker/server/handlers/cluster_view.h"
 #include "broker/server/handlers/describe_access.h"
+#include "broker/server/handlers/describe_diagnostics.h"
 #include "broker/server/handlers/handlers.h"
 #include "broker/server/network/config_validator.h"
 #include "common/io/reactor.h"
@@ -131,6 +132,7 @@ io::Task<DescribeClusterResponse> describe_cluster(const DescribeClusterRequest&
   }
   api::ErrorCode error = co_await describe_access(request, context, response);
   if (error == api::ErrorCode::none && request.include_faults) error = add_node_faults(context, response);
+  if (error == api::ErrorCode::none) error = co_await describe_diagnostics(request, context, response);
   if (error != api::ErrorCode::none) co_return refused(error, api::error_text(error));
   co_return response;
 }

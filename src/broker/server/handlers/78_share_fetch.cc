@@ -10,6 +10,7 @@
 #include "broker/engine/share/share_partitions.h"
 #include "broker/server/handlers/leader_hint.h"
 #include "broker/server/handlers/share_call.h"
+#include "broker/server/network/client_usage.h"
 #include "broker/server/network/server_metrics.h"
 #include "common/io/reactor.h"
 #include "common/machines/configs/broker_settings.h"
@@ -90,6 +91,7 @@ class ShareFetchAnswer {
       data.acquired_records.push_back({range.first, range.last, range.delivery_count});
     data.records = wire::Records(std::move(outcome.records));
     bytes_ += outcome.bytes;
+    if (context_.usage != nullptr) context_.usage->traffic(partition.id).bytes_out += outcome.bytes;
     if (ServerMetrics* metrics = context_.doors.metrics)
       metrics->add(partition.id.topic_id, {.bytes_out = outcome.bytes});
   }

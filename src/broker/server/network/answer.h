@@ -35,6 +35,8 @@ class DirectRequest {
   virtual void begin() = 0;
   // Once, when it is done. What is to be sent is written to `out`; the answer says the rest.
   virtual Answer answer(wire::Writer& out) = 0;
+  // After answer(), for a request that is logged or slow.
+  virtual void describe(RequestRecord& record) const = 0;
 };
 
 // Where a request stands in the line of its connection.

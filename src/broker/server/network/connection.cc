@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/engine/quorum/metadata_log/metadata_publisher.h"
+#include "broker/server/network/core_activity.h"
 #include "broker/server/network/foreign_beginning.h"
 #include "broker/server/network/limits.h"
 #include "broker/server/network/login.h"
@@ -68,6 +69,7 @@ Connection::Connection(ConnectionRoom& room, ConnectionParts parts)
       last_active_(parts.last_active),
       frame_begun_(parts.frame_begun),
       tasks_(room.reactor.ready()) {
+  if (room_.doors.activity != nullptr) request_log_ = &room_.doors.activity->node().request_log;
   account();
 }
 
@@ -91,9 +93,13 @@ ConnectionParts Connection::accepted(const ConnectionRoom& room, std::unique_ptr
 io::Task<void> Connection::run() {
   while (!closed_ && !may_leave()) {
     if (!may_read()) {
+      const Instant warn_at = memory_allows() ? Instant::never() : room_.reactor.now() + activity::slow_request_time;
+      const char* const limit = lacks_request_memory() ? "queued.max.request.bytes" : "queued.max.requests";
       auto [promise, room_made] = room_.reactor.make_future<io::Done>();
       room_made_ = std::move(promise);
       co_await std::move(room_made);
+      if (usage_ != nullptr && room_.reactor.now() >= warn_at)
+        warn_of_limit(std::string("its requests had to wait, because the node had reached ") + limit);
       // The time in which the connection was not read is not the peer's.
       if (frames_.frame_begun()) frame_begun_ = room_.reactor.now();
       continue;
@@ -119,6 +125,8 @@ std::optional<engine::CoreIndex> Connection::destination() const { return closed
 
 ConnectionParts Connection::release() {
   HW_CHECK(may_leave());
+  if (usage_ != nullptr) flush_usage();
+  usage_.reset();
   socket_->detach();
   ConnectionParts parts{std::move(socket_), std::move(peer_), std::move(frames_),
                         last_active_,       frame_begun_,     std::move(login_)};
@@ -139,6 +147,7 @@ void Connection::finish() {
 void Connection::close() {
   if (std::exchange(closed_, true)) return;
   ++room_.counters.closed;
+  if (usage_ != nullptr) flush_usage();
   socket_->close();
   account();
   if (room_made_.pending()) room_made_.complete({});
@@ -274,7 +283,7 @@ Connection::Left Connection::read_what_is_there() {
     }
     if (!frames_.frame_begun()) {
       frame_begun_ = Instant::never();
-    } else if (completed || frame_begun_ == Instant::never()) {
+    } else if (frame_begun_ == Instant::never()) {
       frame_begun_ = room_.reactor.now();
     }
     if (count < space.size()) return Left::nothing;
@@ -285,16 +294,23 @@ Connection::Left Connection::read_what_is_there() {
 
 void Connection::take_frame(Slice frame) {
   std::shared_ptr<const DetachedBatch> batch = frames_.take_batch();
+  const Instant first_byte = std::min(std::exchange(frame_begun_, Instant::never()), last_active_);
   if (input_ended_) return;
   // Raw messages alternate with responses. What follows one directly is a request: GSSAPI's last has no response.
   if (login_ != nullptr && login_->expects_raw_message() && in_flight_ == 0 && next_waiting_ == waiting_.size()) {
     waiting_bytes_ += frame.size();
-    return waiting_.push_back({Slice::copy_of(frame.view())});
+    return waiting_.push_back(
+        {.frame = Slice::copy_of(frame.view()), .received = last_active_, .first_byte = first_byte});
   }
   std::optional<RequestHeader> header = read_request_header(frame.view());
   if (!header) return refuse("a request header cannot be read");
-  Waiting request{std::move(frame),     *header,      room_.handlers.find(*header, peer_.listener->kind),
-                  frames_.in_scratch(), last_active_, std::move(batch)};
+  Waiting request{std::move(frame),
+                  *header,
+                  room_.handlers.find(*header, peer_.listener->kind),
+                  frames_.in_scratch(),
+                  last_active_,
+                  std::move(batch),
+                  first_byte};
   if (request.handler == nullptr) {
     const bool falls_back = header->api != nullptr && header->api->key == api::ApiKey::api_versions;
     if (!falls_back) {
@@ -336,7 +352,10 @@ void Connection::start_what_may_start() {
     if (in_flight_ > 0 && !overlaps) break;
     if (must_stay_muted()) break;
     if (unsent_bytes_ >= unsent_bytes_max || in_flight_bytes_ >= in_flight_bytes_max) break;
-    if (lacks_response_memory(next)) break;
+    if (lacks_response_memory(next)) {
+      if (usage_ != nullptr) warn_of_limit("its requests wait, because unsent responses have used up their memory");
+      break;
+    }
     Waiting request = std::move(waiting_[next_waiting_++]);
     waiting_bytes_ -= request.bytes();
     if (room_.doors.metrics != nullptr && is_due_for_trace(request)) {
@@ -405,11 +424,26 @@ void Connection::start(Waiting request) {
   Slot& place = slots_.emplace_back();
   place.request_bytes = request.bytes();
   place.received = request.received;
+  place.first_byte = request.first_byte;
   place.kind = request.kind();
   last_started_ = request.handler;
   only_produce_in_flight_ = request.handler != nullptr && is_produce(*request.handler);
   ++in_flight_;
   in_flight_bytes_ += place.request_bytes;
+  bool is_recorded = false;
+  if (request_log_ != nullptr) {
+    if (usage_ == nullptr || !usage_->is_for(request.header.client_id.value_or(""))) switch_client(request.header);
+    place.usage = usage_.get();
+    // Only a Produce can still be described when it has turned out to be slow.
+    is_recorded =
+        request_log_->logs_all_of(*usage_) || (!only_produce_in_flight_ && request_log_->logs_slow_requests());
+  }
+  if (is_recorded) begin_record(place);
+  dispatch(request, slot);
+  if (is_recorded) note_suspended(slot);
+}
+
+inline void Connection::dispatch(Waiting& request, std::size_t slot) {
   if (login_ != nullptr) {
     const sasl::Verdict verdict = login_->admit(request.header, room_.reactor.now());
     if (verdict != sasl::Verdict::serve) return tasks_.spawn(serve_login(verdict, std::move(request), slot));
@@ -418,10 +452,12 @@ void Connection::start(Waiting request) {
     return tasks_.spawn(serve_one(std::move(request), slot));
   }
   const Handler& handler = *request.handler;
+  Slot& place = slots_.back();
   place.direct = handler.direct(context_of(std::move(request)), {*this, slot});
   place.direct->begin();
 }
 
+// For the request that is being started.
 RequestContext Connection::context_of(Waiting request) {
   const std::size_t fetch_bytes_min = peer_.is_follower ? follower_fetch_bytes_min : consumer_fetch_bytes_min;
   return {.frame = std::move(request.frame),
@@ -431,19 +467,24 @@ RequestContext Connection::context_of(Waiting request) {
           .image = room_.doors.metadata->image(),
           .received = room_.reactor.now(),
           .batch = std::move(request.batch),
-          .fetch_bytes_max = std::max(room_.memory.fetch_bytes_max(), fetch_bytes_min)};
+          .fetch_bytes_max = std::max(room_.memory.fetch_bytes_max(), fetch_bytes_min),
+          .usage = usage_.get(),
+          .record = slots_.back().record.get()};
 }
 
 io::Task<void> Connection::serve_one(Waiting request, std::size_t slot) {
   const Handler* const handler = request.handler;
-  if (handler == nullptr) {
-    const Handler* api_versions = room_.handlers.find_key(api::ApiKey::api_versions, peer_.listener->kind);
-    answered(slot, unsupported_api_versions(request.header.correlation_id, *api_versions));
-    co_return;
-  }
   RequestContext context = context_of(std::move(request));
   if (awaits_login()) context.request_quota_applies = false;  // else all logins would share the quota of ANONYMOUS
-  Answer answer = co_await handler->serve(context);
+  Answer answer;
+  if (handler == nullptr) {
+    const Handler* api_versions = room_.handlers.find_key(api::ApiKey::api_versions, peer_.listener->kind);
+    answer = unsupported_api_versions(context.header.correlation_id, *api_versions);
+    context.first_error = api::ErrorCode::unsupported_version;
+  } else {
+    answer = co_await handler->serve(context);
+  }
+  if (usage_ != nullptr) note_served(slot, context, answer);
   answered(slot, std::move(answer));
 }
 
@@ -452,6 +493,12 @@ io::Task<void> Connection::serve_login(sasl::Verdict verdict, Waiting request, s
   Answer answer = co_await login_->serve(verdict, context, room_.refusals);
   if (answer.kind == AnswerKind::hang_up) ++room_.counters.refused;
   if (login_->has_succeeded()) frames_.set_frame_bytes_max(room_.limits.frame_bytes_max);
+  if (usage_ != nullptr) {
+    usage_->awaits_login = awaits_login();
+    if (answer.kind == AnswerKind::hang_up)
+      context.count_error(api::wire_code(api::ErrorCode::sasl_authentication_failed));
+    note_served(slot, context, answer);
+  }
   answered(slot, std::move(answer));
 }
 
@@ -463,9 +510,10 @@ Connection::Slot& Connection::fill(std::size_t slot) {
   if (trace_ && trace_->slot == slot) trace_->completed = room_.doors.metrics->clock();
   --in_flight_;
   in_flight_bytes_ -= place.request_bytes;
-  if (only_produce_in_flight_) window_.note_response(room_.reactor.now());
-  if (in_flight_ == 0) only_produce_in_flight_ = true;
   last_active_ = room_.reactor.now();
+  if (only_produce_in_flight_) window_.note_response(last_active_);
+  if (in_flight_ == 0) only_produce_in_flight_ = true;
+  place.completed = place.record != nullptr ? room_.reactor.precise_now() : last_active_;
   return place;
 }
 
@@ -506,23 +554,36 @@ void Connection::release_slots() {
   while (may_let_out()) let_out(slots_[first_slot_++]);
   queue_written();
   if (room_.doors.metrics != nullptr && first_slot_ > first) measure_released(first);
+  if (!unsent_records_.empty() || !former_usages_.empty()) finish_records();
   const std::size_t dropped = drop_front(slots_, first_slot_);
   first_slot_ -= dropped;
   slot_base_ += dropped;
   room_.reactor.request_turn_end(*this);
 }
 
+inline void Connection::count_released(Slot& slot, std::size_t response_bytes) {
+  if (slot.usage == nullptr) return;
+  slot.usage->add_request(slot.kind, slot.request_bytes, response_bytes);
+  if (slot.record != nullptr) queue_record(slot, response_bytes);
+}
+
 void Connection::let_out(Slot& slot) {
   if (slot.direct != nullptr) {
     if (!written_) written_.emplace(written_first_bytes);
+    const std::size_t before = written_->size();
     const Answer answer = slot.direct->answer(*written_);
+    const bool is_slow = last_active_ - slot.first_byte >= activity::slow_request_time;
+    if (slot.record != nullptr || (is_slow && slot.usage != nullptr)) slot.direct->describe(complete_record(slot));
+    count_released(slot, written_->size() - before);
     slot.direct.reset();
     if (answer.kind == AnswerKind::hang_up) hang_up(answer.reason);
     return;
   }
   queue_written();
   if (slot.answer.kind == AnswerKind::hang_up) hang_up(slot.answer.reason);
+  const std::size_t before = unsent_bytes_;
   for (Piece& piece : slot.answer.pieces) queue(std::move(piece));
+  count_released(slot, unsent_bytes_ - before);
 }
 
 void Connection::queue(Piece piece) {
@@ -571,6 +632,8 @@ void Connection::sent(std::size_t bytes) {
   unsent_bytes_ -= bytes;
   room_.counters.bytes_out += bytes;
   if (trace_) trace_sent(bytes);
+  sent_bytes_ += bytes;
+  if (!unsent_records_.empty()) finish_records();
   if (bytes > 0) {
     write_blocked_ = Instant::never();
     last_active_ = room_.reactor.now();

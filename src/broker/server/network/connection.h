@@ -15,17 +15,22 @@
 #include <vector>
 
 #include "broker/server/network/answer.h"
+#include "broker/server/network/client_usage.h"
 #include "broker/server/network/connection_parts.h"
 #include "broker/server/network/dispatch.h"
 #include "broker/server/network/produce_window.h"
 #include "broker/server/network/refusal_log.h"
 #include "broker/server/network/request_memory.h"
+#include "broker/server/network/request_record.h"
 #include "broker/server/network/server_metrics.h"
+#include "common/foundation/base/vector_queue.h"
 #include "common/foundation/wire/writer.h"
 #include "common/io/reactor.h"
 #include "common/machines/sasl/session.h"
 
 namespace highwater::server {
+
+class RequestLog;
 
 struct ConnectionLimits {
   std::size_t frame_bytes_max = 100 << 20;
@@ -114,6 +119,7 @@ class Connection final : private io::TurnEndHook, private DirectOwner {
     bool in_scratch = false;
     Instant received = {};
     std::shared_ptr<const DetachedBatch> batch = nullptr;
+    Instant first_byte = {};
 
     std::size_t bytes() const { return frame.size() + (batch != nullptr ? batch->bytes.size() : 0); }
     void leave_scratch();
@@ -124,8 +130,22 @@ class Connection final : private io::TurnEndHook, private DirectOwner {
     std::unique_ptr<DirectRequest> direct;
     std::size_t request_bytes = 0;
     Instant received;
+    Instant first_byte;
+    Instant completed;
+    ClientUsage* usage = nullptr;
+    std::unique_ptr<RequestRecord> record;
     RequestKind kind = unknown_kind;
     bool filled = false;
+  };
+  struct UnsentRecord {
+    std::unique_ptr<RequestRecord> record;
+    ClientUsage* usage = nullptr;
+    std::size_t slot = 0;
+    std::uint64_t end = 0;  // sent_bytes_ once its response is sent
+  };
+  struct FormerUsage {
+    std::unique_ptr<ClientUsage> usage;
+    std::size_t end_slot = 0;  // only slots below it refer to the usage
   };
 
   void at_turn_end() override;
@@ -153,6 +173,7 @@ class Connection final : private io::TurnEndHook, private DirectOwner {
   bool must_stay_muted();
   io::Task<void> unmute_later();
   void start(Waiting request);
+  void dispatch(Waiting& request, std::size_t slot);
   io::Task<void> serve_one(Waiting request, std::size_t slot);
   io::Task<void> serve_login(sasl::Verdict verdict, Waiting request, std::size_t slot);
   bool awaits_login() const;
@@ -166,6 +187,7 @@ class Connection final : private io::TurnEndHook, private DirectOwner {
   void release_slots();
   void go_on();
   void let_out(Slot& slot);
+  void count_released(Slot& slot, std::size_t response_bytes);
   void hang_up(std::string_view reason);
   void queue(Piece piece);
   void queue_written();
@@ -183,11 +205,29 @@ class Connection final : private io::TurnEndHook, private DirectOwner {
   void measure_released(std::size_t first);
   void trace_sent(std::size_t bytes);
 
+  // In connection_activity.cc.
+  void switch_client(const RequestHeader& header);
+  void begin_record(Slot& slot);
+  void note_suspended(std::size_t slot);
+  void note_served(std::size_t number, const RequestContext& context, const Answer& answer);
+  RequestRecord& complete_record(Slot& slot);
+  void queue_record(Slot& slot, std::size_t response_bytes);
+  void finish_records();
+  void flush_usage();
+  void warn_of_limit(std::string_view text);
+
   ConnectionRoom& room_;
   std::unique_ptr<io::Socket> socket_;
   Peer peer_;
   FrameBuffer frames_;
   std::shared_ptr<Login> login_;  // null unless the listener uses SASL
+
+  const RequestLog* request_log_ = nullptr;  // null: clients are not accounted
+  std::unique_ptr<ClientUsage> usage_;       // of the last request that was started
+  VectorQueue<FormerUsage> former_usages_;
+  VectorQueue<UnsentRecord> unsent_records_;
+  std::uint64_t sent_bytes_ = 0;
+  Instant blocked_until_;  // the end of the last wait that the client has asked for
 
   std::vector<Waiting> waiting_;
   std::size_t next_waiting_ = 0;

@@ -10,6 +10,7 @@
 
 #include "broker/machines/controller/refusals.h"
 #include "broker/server/network/dispatch.h"
+#include "broker/server/network/request_accounting.h"
 #include "broker/server/network/server_metrics.h"
 #include "common/io/on_worker.h"
 #include "common/io/reactor.h"
@@ -98,7 +99,8 @@ class Exchange final : public ExchangeBase {
       controller::refuse(request_, {api::ErrorCode::cluster_authorization_failed, std::nullopt}, response_);
   }
   void complete_response(RequestContext& context) override {
-    if (ServerMetrics* metrics = context.doors.metrics) metrics->count_errors(context.header.key, response_);
+    count_errors(response_, context);
+    account_request(request_, context);
     report_throttle(response_, context);
   }
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "broker/server/network/authorizer.h"
+#include "broker/server/network/core_activity.h"
+#include "broker/server/network/server_metrics.h"
 #include "common/io/reactor.h"
 
 namespace highwater::server {
@@ -21,7 +23,31 @@ std::int32_t RequestContext::authorized_operations(Resource resource, std::strin
 void RequestContext::throttle_for(Duration pause) {
   if (pause <= throttle) return;
   throttle = pause;
-  peer.muted_until = std::max(peer.muted_until, doors.reactor->now() + pause);
+  const Instant now = doors.reactor->now();
+  const Instant before = std::max(peer.muted_until, now);
+  peer.muted_until = std::max(before, now + pause);
+  if (usage == nullptr) return;
+  usage->counters.throttled_ms += static_cast<std::uint64_t>((peer.muted_until - before).ms());
+  doors.activity->reached_quotas.warn(*usage, now, [&] {
+    return fmt::format("a {} request exceeded a quota, and is throttled for {} ms", header.api->name, pause.ms());
+  });
+}
+
+void RequestContext::count_error(std::int16_t code) {
+  const api::ErrorCode error = api::error_from_wire(code);
+  if (first_error == api::ErrorCode::none) first_error = error;
+  if (doors.metrics != nullptr) ++doors.metrics->errors[{header.key, error}];
+  if (usage != nullptr) usage->add_error(error);
+}
+
+void RequestContext::describe(RequestRecord& out) const {
+  out.api_key = header.key;
+  out.api_version = header.version;
+  out.correlation_id = header.correlation_id;
+  out.error = first_error;
+  out.requested_wait = requested_wait;
+  out.throttle = throttle;
+  if (record == nullptr) out.started = out.suspended = received;
 }
 
 void RequestContext::exempt_from_request_quota() {

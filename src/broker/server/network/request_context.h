@@ -19,12 +19,16 @@
 #include "common/foundation/base/slice.h"
 #include "common/foundation/base/time.h"
 #include "common/machines/metadata/image.h"
+#include "common/protocol/api/error_code.h"
 
 namespace highwater::auth {
 struct SaslListener;
 }
 
 namespace highwater::server {
+
+class ClientUsage;
+struct RequestRecord;
 
 enum class ListenerKind : std::uint8_t { broker, controller };
 
@@ -49,6 +53,7 @@ struct Peer {
   BatchRun batch_run;
   std::int32_t fetch_session = 0;  // the last one that it used
   bool is_follower = false;        // in its last fetch
+  bool is_counted = false;         // as a new connection of its client
   TelemetryClients telemetry;      // that speak through it
   // Released when the connection closes. That tells the controller of a lost broker (BrokerConnections), and ends the
   // share sessions of a consumer.
@@ -64,6 +69,8 @@ enum class AnswerKind : std::uint8_t {
 };
 
 enum class AnswerLength : std::uint8_t { usual, long_list };
+
+inline constexpr Duration unlimited_wait{INT64_MAX / 2};
 
 struct RequestContext {
   Slice frame;
@@ -81,6 +88,10 @@ struct RequestContext {
   bool request_quota_applies = true;
   std::shared_ptr<const DetachedBatch> batch = nullptr;  // of a Produce whose records are not in the frame
   std::size_t fetch_bytes_max = SIZE_MAX;                // for which there is response memory
+  ClientUsage* usage = nullptr;                          // null: it is not accounted
+  RequestRecord* record = nullptr;                       // set if it may be logged
+  Duration requested_wait = {};                          // such as a long poll, which does not make it slow
+  api::ErrorCode first_error = api::ErrorCode::none;
 
   std::int16_t version() const { return header.version; }
   std::string_view client_id() const { return header.client_id.value_or(std::string_view()); }
@@ -97,6 +108,10 @@ struct RequestContext {
   // Reports the pause in the response and mutes the connection for it. The longest pause of a request holds.
   void throttle_for(Duration pause);
   void exempt_from_request_quota();
+
+  // For each error code in the response.
+  void count_error(std::int16_t code);
+  void describe(RequestRecord& out) const;
 
   // The counted part of the frame that `view`, which lies in it, shows.
   Slice slice_of(ByteView view) const {

@@ -152,6 +152,7 @@ io::Task<void> Server::admit(std::unique_ptr<io::Socket> socket, const ListenerS
       break;
     case quota::Verdict::too_fast:
       ++room_.counters.turned_away;
+      room_.refusals.note(address, "Rejected connection, address exceeds its connection_creation_rate", reactor_.now());
       if (held_ < held_connections_max) background_.spawn(hold(std::move(socket), admission.hold));
       break;
   }

@@ -38,6 +38,4 @@ void ServerMetrics::select(const Uuid& topic) {
   last_topic_ = &*topics_.try_emplace(topic).first;
 }
 
-void ServerMetrics::count_error(std::int16_t key, std::int16_t code) { ++errors[{key, api::error_from_wire(code)}]; }
-
 }  // namespace highwater::server

@@ -94,24 +94,6 @@ class ServerMetrics {
   }
   const std::map<Uuid, TopicTraffic>& topics() const { return topics_; }
 
-  // Counts the error codes of a response and of its topics, partitions and groups.
-  template <class Part>
-  void count_errors(std::int16_t key, const Part& part) {
-    if constexpr (requires { part.begin(); }) {
-      for (const auto& each : part) count_errors(key, each);
-    }
-    if constexpr (requires { part.error_code; }) {
-      if (part.error_code != 0) count_error(key, part.error_code);
-    }
-    if constexpr (requires { part.topics; }) count_errors(key, part.topics);
-    if constexpr (requires { part.groups; }) count_errors(key, part.groups);
-    if constexpr (requires { part.results; }) count_errors(key, part.results);
-    if constexpr (requires { part.responses; }) count_errors(key, part.responses);
-    if constexpr (requires { part.partitions; }) count_errors(key, part.partitions);
-    if constexpr (requires { part.coordinators; }) count_errors(key, part.coordinators);
-    if constexpr (requires { part.partition_responses; }) count_errors(key, part.partition_responses);
-  }
-
   Instant (*const clock)();
   TopicTraffic all_topics;
   std::uint64_t replication_bytes_out = 0;
@@ -121,7 +103,6 @@ class ServerMetrics {
 
  private:
   void select(const Uuid& topic);
-  void count_error(std::int16_t key, std::int16_t code);
 
   const metadata::ImageHandle& image_;
   std::map<Uuid, TopicTraffic> topics_;

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "broker/engine/quorum/metadata_log/metadata_publisher.h"
+#include "broker/server/network/core_activity.h"
 #include "broker/server/network/server.h"
 #include "common/io/sim/fabric.h"
 #include "common/io/sim/machine.h"
@@ -38,6 +39,7 @@ inline Task<Answer> scripted(RequestContext& context) {
   const std::string name(context.client_id());
   doors.events.push_back("start " + name);
   if (name.starts_with("at-")) context.peer.affinity.note(static_cast<engine::CoreIndex>(name[3] - '0'));
+  if (name == "hold-poll") context.requested_wait = Duration::from_seconds(2);
   if (name.starts_with("hold")) {
     auto [promise, future] = doors.reactor->make_future<io::Done>();
     doors.held.insert_or_assign(name, std::move(promise));
@@ -63,6 +65,7 @@ class ScriptedDirect final : public DirectRequest {
     answer_.pieces.clear();
     return std::move(answer_);
   }
+  void describe(RequestRecord& record) const override { context_.describe(record); }
 
  private:
   Task<void> run() {
@@ -181,6 +184,7 @@ class ServerProgram : public io::sim::Program {
         connections(cores, {quota::Protection::closable, quota::Protection::is_protected}) {
     doors.reactor = &process.reactor(0);
     doors.metadata = &publisher;
+    doors.activity = &accounting;
     ServerOptions options;
     options.listeners.push_back({{"CLIENTS", ListenerKind::broker}, {"", client_port}, &connections, 0});
     options.listeners.push_back({{"INSIDE", ListenerKind::broker}, {"", inside_port}, &connections, 1});
@@ -195,6 +199,9 @@ class ServerProgram : public io::sim::Program {
   KeptLog log;
   engine::Cores cores;
   ConnectionOwner connections;
+  LogLevels levels{LogLevel::info};
+  Diagnostics diagnostics{1, cores, log, levels};
+  CoreActivity accounting{diagnostics, 0, ListenerKind::broker, publisher.image(), Logger(silent_log_sink(), "test")};
   std::unique_ptr<Server> server;
   std::unique_ptr<TaskGroup> stopping;
 };

@@ -16,6 +16,7 @@
 #include "cli/queries/catalog.h"
 #include "cli/queries/groups.h"
 #include "common/machines/configs/java_order.h"
+#include "common/protocol/api/request_log.h"
 
 namespace highwater::tools {
 namespace {
@@ -42,6 +43,9 @@ std::vector<std::string_view> split_outside_brackets(std::string_view text, char
   return pieces;
 }
 
+// Its name ends in any client id, and the broker lists it only while it is set.
+bool is_client_logger(const ConfigChange& change) { return change.key.starts_with(api::client_logger_prefix); }
+
 Outcome<std::vector<ConfigChange>> read_changes(const Options& options) {
   std::vector<ConfigChange> changes;
   const auto file = options.text("add-config-file"), added = options.text("add-config");
@@ -67,7 +71,7 @@ Outcome<std::vector<ConfigChange>> read_changes(const Options& options) {
       changes.push_back({std::string(trimmed(pieces[0])), std::string(trimmed(value))});
     }
   for (const ConfigChange& change : changes)
-    if (change.value && !std::ranges::all_of(change.key, [](char c) {
+    if (change.value && !is_client_logger(change) && !std::ranges::all_of(change.key, [](char c) {
           return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '$' || c == '.' ||
                  c == '_' || c == '-';
         }))
@@ -82,7 +86,8 @@ Outcome<void> check_loggers(Session& session, const ConfigResource& resource,
   if (!known) return std::unexpected(in_execution(known.error()));
   std::vector<std::string> unknown;
   for (const ConfigChange& change : changes)
-    if (std::ranges::find(*known, change.key, &ConfigEntry::name) == known->end()) unknown.push_back(change.key);
+    if (!is_client_logger(change) && std::ranges::find(*known, change.key, &ConfigEntry::name) == known->end())
+      unknown.push_back(change.key);
   if (unknown.empty()) return {};
   return thrown("org.apache.kafka.common.errors.InvalidConfigurationException",
                 fmt::format("Invalid broker logger(s): {}", fmt::join(unknown, ",")));
