@@ -12,11 +12,12 @@ highwater_module(client/consumer NO_EXCEPTIONS
   DEPS client/cluster common/foundation/compress common/foundation/regex common/foundation/wire common/io common/link common/protocol/api
     common/protocol/messages common/protocol/records)
 highwater_module(client/admin COLD NO_EXCEPTIONS
-  DEPS client/cluster client/consumer common/foundation/crypto common/link common/protocol/api common/protocol/messages
-    common/protocol/records
+  DEPS client/cluster client/consumer client/producer common/foundation/crypto common/link common/protocol/api common/protocol/messages
+    common/foundation/json common/protocol/activity common/protocol/records
   HOT_FILES batch_rewriter)
 highwater_module(client/producer NO_EXCEPTIONS
-  DEPS client/cluster common/foundation/compress common/link common/protocol/api common/protocol/messages common/protocol/records)
+  DEPS client/cluster common/foundation/compress common/link common/protocol/api common/protocol/messages common/protocol/records
+  LIBRARIES PkgConfig::ZLIB)
 highwater_module(client/share NO_EXCEPTIONS
   DEPS client/cluster client/consumer common/link common/protocol/messages common/protocol/records)
 highwater_module(client
