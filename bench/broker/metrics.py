@@ -1,5 +1,6 @@
 """What metrics cost. `overhead` compares throughput and CPU per request with a baseline, in alternating windows. `scrape` times a
-scrape of many partitions beside Apache Kafka with jmx_exporter, and measures a producer's latency during scrapes."""
+scrape of many partitions beside Apache Kafka with jmx_exporter, and measures a producer's latency during scrapes.
+`accounting` compares small requests per CPU second with a --baseline that has no client accounting, such as 1.1.0."""
 
 import argparse
 import json
@@ -89,6 +90,26 @@ def overhead(options: argparse.Namespace, folder: str, stack: ExitStack) -> bool
     return passed
 
 
+def accounting(options: argparse.Namespace, folder: str, stack: ExitStack) -> bool:
+    pair = []
+    for name, programs in (("base", options.baseline), ("ours", options.bin)):
+        pair.append(brokers.Highwater(programs, f"{folder}/{name}", "page-cache", options.rawgen))
+        stack.callback(pair[-1].server.kill)
+    passed = True
+    for window in (1, 5, 64):
+        times: dict[brokers.Broker, list[float]] = {broker: [] for broker in pair}
+        for turn in range(options.rounds):
+            for broker in pair if turn % 2 else pair[::-1]:
+                run = broker.measure({"mode": "produce", "bytes": 100, "window": window}, 0.25)
+                times[broker].append(run["cpu_ns"] / run["requests"])
+        low, cost, high = statistics.quantiles([1 - old / new for old, new in zip(*times.values())])
+        before, after = map(statistics.median, times.values())
+        print(f"produce 100 B, {window} in flight: {cost:.1%} fewer requests per CPU second (quartiles {low:.1%} to {high:.1%}; gate: 2 %); "
+              f"{before:.0f} ns each without accounting, {after:.0f} ns with")
+        passed &= cost <= 0.02
+    return passed
+
+
 def scrape_seconds(broker: Monitored | Exported, partitions: int) -> float:
     with Connection(broker.port) as connection:
         for first in range(0, partitions, 100):
@@ -142,7 +163,8 @@ def scrape(options: argparse.Namespace, folder: str, stack: ExitStack) -> bool:
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("line", choices=("overhead", "scrape"))
+    lines = {"overhead": overhead, "scrape": scrape, "accounting": accounting}
+    parser.add_argument("line", choices=lines)
     parser.add_argument("--bin", required=True)
     parser.add_argument("--baseline", help="directory of a build without metrics (default: --bin with metrics off)")
     parser.add_argument("--rawgen", help="default: in --bin")
@@ -151,10 +173,12 @@ def main() -> int:
     parser.add_argument("--partitions", type=int, default=10_000)
     parser.add_argument("--rounds", type=int, default=20)
     options = parser.parse_args()
+    if options.line == "accounting" and not options.baseline:
+        parser.error("accounting needs --baseline")
     options.rawgen = options.rawgen or os.path.join(options.bin, "rawgen")
     os.sched_setaffinity(0, {int(brokers.CLIENT_CPU)})
     with tempfile.TemporaryDirectory(prefix="highwater-metrics-") as folder, ExitStack() as stack:
-        return 0 if (overhead if options.line == "overhead" else scrape)(options, folder, stack) else 1
+        return 0 if lines[options.line](options, folder, stack) else 1
 
 
 if __name__ == "__main__":
