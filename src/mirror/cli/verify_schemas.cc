@@ -86,7 +86,7 @@ Result<Registry> open_source_registry(const VerifiedMirror& verified) {
 Result<Registry> open_target_registry(const VerifiedMirror& verified) {
   constexpr std::string_view advice = "--target-registry takes its URL, as this machine reaches it";
   if (!verified.call.arguments.has("--target-registry")) return registry_of_mirror(verified.mirror, "target", advice);
-  HW_ASSIGN(Endpoint endpoint, Endpoint::open(verified.call.arguments, "", "", "--target-registry"));
+  HW_ASSIGN(Endpoint endpoint, Endpoint::open(verified.call.arguments, tools::registry_service, "--target-registry"));
   return Registry{"target", advice, std::move(endpoint)};
 }
 
