@@ -13,10 +13,13 @@ from tests.harness.paths import APACHE, JARS_SCRIPT
 from tests.harness.waiting import PATIENCE, until
 
 RESERVATIONS = []
-# A sink without keys must find neither the developer's AWS credentials nor an instance's metadata service.
-for _name in [name for name in os.environ if name.startswith("AWS_")]:
+NOWHERE = "127.0.0.1:1"
+# A process without keys must find neither the developer's credentials and endpoints nor a cloud's metadata service.
+_CLOUD_VARIABLES = ("AWS_", "AZURE_", "GOOGLE_", "GCE_", "NO_GCE_", "CLOUDSDK_", "IDENTITY_", "MSI_", "STORAGE_EMULATOR_HOST")
+for _name in [name for name in os.environ if name.startswith(_CLOUD_VARIABLES)]:
     del os.environ[_name]
-os.environ.update(AWS_EC2_METADATA_DISABLED="true", AWS_CONFIG_FILE=os.devnull, AWS_SHARED_CREDENTIALS_FILE=os.devnull)
+os.environ.update(AWS_EC2_METADATA_DISABLED="true", AWS_CONFIG_FILE=os.devnull, AWS_SHARED_CREDENTIALS_FILE=os.devnull, CLOUDSDK_CONFIG=os.devnull,
+                  GCE_METADATA_HOST=NOWHERE, AZURE_POD_IDENTITY_AUTHORITY_HOST=f"http://{NOWHERE}")
 
 
 def reserve(port):

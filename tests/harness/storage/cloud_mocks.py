@@ -8,7 +8,7 @@ import socketserver
 import threading
 from contextlib import closing
 
-NOWHERE = "127.0.0.1:1"
+from tests.harness.servers import NOWHERE
 
 
 def isolated(home, **variables):
