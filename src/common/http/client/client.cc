@@ -2,18 +2,23 @@
 
 #include <curl/curl.h>
 #include <fmt/core.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sys/socket.h>
 
 #include <algorithm>
 #include <array>
 #include <atomic>
 #include <mutex>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "common/foundation/base/system_files.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/crypto/base64.h"
 #include "common/http/client/idle_list.h"
+#include "common/http/client/transport.h"
 #include "common/http/url.h"
 #include "common/io/linux/clock.h"
 #include "common/io/linux/identity/shared_library.h"
@@ -87,10 +92,23 @@ Result<std::vector<std::string>, ClientError> header_lines(Headers headers) {
   return lines;
 }
 
+// Progress is seen as the kernel takes bytes. By default it takes megabytes ahead, and a slow link would look idle
+// while they drain. Bytes in flight are not limited.
+int limit_unsent_bytes(void* /*unused*/, curl_socket_t socket, curlsocktype /*purpose*/) {
+  constexpr int unsent_bytes_max = 256 << 10;
+  ::setsockopt(socket, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent_bytes_max, sizeof unsent_bytes_max);
+  return CURL_SOCKOPT_OK;
+}
+
 class Transfer {
  public:
-  Transfer(const Handle& handle, const ClientOptions& options, const ClientRequest& request)
-      : multi_(handle.multi.get()), easy_(handle.easy.get()), options_(options), request_(request) {}
+  Transfer(const Handle& handle, const ClientOptions& options, const ClientRequest& request,
+           const ProgressOptions& progress)
+      : multi_(handle.multi.get()),
+        easy_(handle.easy.get()),
+        options_(options),
+        request_(request),
+        progress_(progress) {}
   ~Transfer() {
     curl().curl_multi_remove_handle(multi_, easy_);
     curl().curl_easy_reset(easy_);
@@ -130,6 +148,7 @@ class Transfer {
     set(CURLOPT_PROTOCOLS_STR, "http,https");
     set(CURLOPT_NOSIGNAL, 1L);
     set(CURLOPT_TCP_KEEPALIVE, 1L);
+    if (progress_.idle_timeout > Duration{}) set(CURLOPT_SOCKOPTFUNCTION, &limit_unsent_bytes);
     set(CURLOPT_PROXY, options_.proxy.c_str());
     set(CURLOPT_NOPROXY, "");
     set(CURLOPT_SUPPRESS_CONNECT_HEADERS, 1L);
@@ -174,12 +193,27 @@ class Transfer {
         return;
       }
       status = curl().curl_multi_perform(multi_, &running);
+      if (!track_progress() && running > 0) {
+        stopped_ = Kind::timed_out;
+        return;
+      }
       if (status == CURLM_OK && running > 0)
         status = curl().curl_multi_poll(multi_, nullptr, 0, cancel_poll_ms, nullptr);
     }
     int queued = 0;
     const CURLMsg* message = curl().curl_multi_info_read(multi_, &queued);
     code_ = message != nullptr ? message->data.result : CURLE_FAILED_INIT;
+  }
+
+  // False after the idle timeout.
+  bool track_progress() {
+    const Instant now = io::read_monotonic();
+    const curl_off_t moved = info<curl_off_t>(CURLINFO_SIZE_UPLOAD_T) + info<curl_off_t>(CURLINFO_SIZE_DOWNLOAD_T);
+    if (std::exchange(moved_bytes_, moved) != moved) {
+      moved_at_ = now;
+      if (progress_.on_progress) progress_.on_progress();
+    }
+    return progress_.idle_timeout == Duration{} || now - moved_at_ < progress_.idle_timeout;
   }
 
   template <void (Transfer::*Receive)(std::string_view)>
@@ -223,6 +257,9 @@ class Transfer {
       return ClientError{kind, fmt::format("{}: {}", url.origin(), text), cause};
     };
     if (stopped_ == Kind::cancelled) return make(Kind::cancelled, "the request was cancelled");
+    if (stopped_ == Kind::timed_out)
+      return make(info<long>(CURLINFO_REQUEST_SIZE) == 0 ? Kind::unreachable : Kind::timed_out,
+                  fmt::format("timed out after {} ms without progress", progress_.idle_timeout.ms()));
     if (header_bytes_ > response_header_bytes_max)
       return make(Kind::too_large, "the response has over 256 KiB of headers");
     if (stopped_)
@@ -246,6 +283,9 @@ class Transfer {
   CURL* easy_;
   const ClientOptions& options_;
   const ClientRequest& request_;
+  const ProgressOptions& progress_;
+  curl_off_t moved_bytes_ = 0;
+  Instant moved_at_ = io::read_monotonic();
   curl_slist* header_list_ = nullptr;
   CURLcode code_ = CURLE_OK;
   std::array<char, CURL_ERROR_SIZE> error_text_{};
@@ -257,7 +297,7 @@ class Transfer {
 
 }  // namespace
 
-struct Client::State {
+struct Transport::State {
   Handle acquire() {
     const std::lock_guard lock(mutex);
     std::optional<Handle> handle = idle.take();
@@ -275,14 +315,14 @@ struct Client::State {
   IdleList<Handle> idle{idle_handles_max, handle_idle_max};
 };
 
-Client::Client(ClientOptions options) : state_(std::make_unique<State>()) { state_->options = std::move(options); }
-Client::Client(Client&&) noexcept = default;
-Client& Client::operator=(Client&&) noexcept = default;
-Client::~Client() = default;
+Transport::Transport(ClientOptions options) : state_(std::make_unique<State>()) {
+  state_->options = std::move(options);
+}
+Transport::~Transport() = default;
 
-void Client::cancel() { state_->cancelled = true; }
+void Transport::cancel() { state_->cancelled = true; }
 
-Result<Response, ClientError> Client::send(const ClientRequest& request) const {
+Result<Response, ClientError> Transport::send(const ClientRequest& request, const ProgressOptions& progress) const {
   const auto url = Url::parse(request.url);
   if (!url) return invalid(url.error().text);
   if (url->host.empty()) return invalid("the URL has no host");
@@ -299,9 +339,22 @@ Result<Response, ClientError> Client::send(const ClientRequest& request) const {
   Handle handle = state_->acquire();
   if (!handle.easy || !handle.multi)
     return std::unexpected(ClientError{Kind::unreachable, "cannot initialize libcurl"});
-  auto response = Transfer(handle, state_->options, request).run(*url, *lines, state_->cancelled);
+  auto response = Transfer(handle, state_->options, request, progress).run(*url, *lines, state_->cancelled);
   state_->release(std::move(handle));
   return response;
 }
+
+struct Client::State : Transport {
+  using Transport::Transport;
+};
+
+Client::Client(ClientOptions options) : state_(std::make_unique<State>(std::move(options))) {}
+Client::Client(Client&&) noexcept = default;
+Client& Client::operator=(Client&&) noexcept = default;
+Client::~Client() = default;
+
+void Client::cancel() { state_->cancel(); }
+
+Result<Response, ClientError> Client::send(const ClientRequest& request) const { return state_->send(request); }
 
 }  // namespace highwater::http
