@@ -133,16 +133,37 @@ Result<void> count_partitions(kafka::Admin& admin, const Plan& plan, TopicLayout
   return {};
 }
 
+// A producer may have created a deleted source with the default count. No state is lost, and a restore ends the error.
+std::unexpected<Error> recreated_source(Error::Kind kind, const std::string& finding) {
+  return failure(kind, finding +
+                           ". Restore the source topic, or create it with its earlier partitions. To keep the new "
+                           "count, the state must be built anew");
+}
+
+Result<void> ensure_changelog(kafka::Admin& admin, const Settings& settings, ClusterTopic& topic, Config defaults) {
+  Result<void> ensured = ensure_topic(admin, settings, topic, std::move(defaults));
+  if (ensured || !has_moved_keys(ensured.error())) return ensured;
+  ClusterTopic existing = topic;
+  HW_TRY(look_up(admin, "Internal", existing));
+  // Only a recreated input has fewer partitions than before.
+  if (existing.partitions <= topic.partitions) return ensured;
+  return recreated_source(Error::Kind::config,
+                          fmt::format("Internal topic '{}' has {} partitions, but its inputs now have {}", topic.name,
+                                      existing.partitions, topic.partitions));
+}
+
 Result<void> check_inputs_of_stores(const Plan& plan, const TopicLayout& before, const TopicLayout& now) {
   for (const auto& [index, part] : plan.subtopologies) {
     if (index == global_subtopology || part.stores.empty()) continue;
-    for (const std::size_t input : part.inputs)
-      if (now.topics[input].partitions != before.topics[input].partitions)
-        return moved_keys(
-            fmt::format("Topic '{}' now has {} partitions instead of {}. Keys have moved, so store '{}' "
-                        "must be built anew",
-                        now.topics[input].name, now.topics[input].partitions, before.topics[input].partitions,
-                        plan.graph.stores[part.stores.front()].name));
+    for (const std::size_t input : part.inputs) {
+      const ClusterTopic &earlier = before.topics[input], &topic = now.topics[input];
+      if (topic.partitions == earlier.partitions) continue;
+      const std::string finding = fmt::format("Topic '{}' now has {} partitions instead of {}", topic.name,
+                                              topic.partitions, earlier.partitions);
+      if (topic.id != earlier.id) return recreated_source(Error::Kind::closed, finding);
+      return moved_keys(fmt::format("{}. Keys have moved, so store '{}' must be built anew", finding,
+                                    plan.graph.stores[part.stores.front()].name));
+    }
   }
   return {};
 }
@@ -206,7 +227,7 @@ Result<TopicLayout> TopicLayout::prepare(kafka::Admin& admin, const Plan& plan, 
       topic.partitions = std::max(topic.partitions, layout.topics[input].partitions);
     Config defaults{{"cleanup.policy", store.retention ? "compact,delete" : "compact"}};
     if (store.retention) defaults["retention.ms"] = std::to_string(*store.retention + settings.additional_retention_ms);
-    HW_TRY(ensure_topic(admin, settings, topic, std::move(defaults)));
+    HW_TRY(ensure_changelog(admin, settings, topic, std::move(defaults)));
   }
   return layout;
 }

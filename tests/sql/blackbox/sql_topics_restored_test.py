@@ -84,6 +84,26 @@ class Restored(TopicsTest):
         eventually("the commit", lambda: self.has_committed(query, 4))
         self.assert_rows("SELECT n FROM newer_n;", [[4]])
 
+    def test_a_count_outlasts_a_source_that_was_recreated_with_fewer_partitions(self) -> None:
+        self.start({"ksql.query.retry.backoff.max.ms": 200})
+        self.ksql(stream("narrow", 3))
+        query = self.create(COUNT.format("narrow"))
+        self.produce("narrow", 2)
+        self.assert_rows("SELECT n FROM narrow_n;", [[2]])
+        for total, restarts in (3, False), (4, True):
+            self.back_up(f"narrow{total}")
+            self.recreate("narrow")
+            self.produce("narrow", 5)
+            self.await_error(query, "now has 1 partitions instead of 3")
+            if restarts:
+                self.stop()
+                self.restart()
+                self.await_error(query, "inputs now have 1")
+            self.topic("--delete", "narrow")
+            self.restore("narrow", f"narrow{total}")
+            self.produce("narrow", 1)
+            self.assert_rows("SELECT n FROM narrow_n;", [[total]])
+
     def position_logs(self, source: str) -> list[str]:
         return [name for name in self.topics() if f"_{source.upper()}_" in name and name.endswith(LOG)]
 
