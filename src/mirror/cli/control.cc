@@ -32,7 +32,9 @@ Result<Json> await_report(const Invocation& call, const Mirror& mirror, const Co
   return std::move(view->report);
 }
 
-Json state_keys(std::string_view state) { return Json::object({{"mirror.state", state}, {"mirror.state.topics", {}}}); }
+Json state_keys(std::string_view state) {
+  return Json::object({{"mirror.state", state}, {"mirror.state.topics", {}}, {"mirror.state.others", {}}});
+}
 
 Result<void> refuse_ended(const Invocation& call, const MirrorView& view) {
   if (!has_ended(view.report)) return {};
@@ -53,8 +55,10 @@ Result<std::string> confirm_loss(const Invocation& call, const Mirror& mirror, c
     }
   }
   if (partitions == 0) return failure(fmt::format("Mirror '{}' has no loss to accept.", call.name));
-  HW_TRY(services::confirm(call.arguments, fmt::format("The copies of {} will go on without those records.",
-                                                       counted(partitions, "partition"))));
+  HW_TRY(services::confirm(
+      call.arguments,
+      fmt::format("The copies of {} will go on without those records, and any that the source has removed since.",
+                  counted(partitions, "partition"))));
   return entries;
 }
 
@@ -91,15 +95,33 @@ class Selection {
   std::vector<std::string> names_;
 };
 
+// What the mirror returns to after a refusal, or when only some of its topics have ended.
+Json keys_after_ending(const Json& config, const MirrorView& view) {
+  const std::string& state = config["mirror.state"].text();
+  // An earlier command may have been interrupted.
+  const bool pauses_others =
+      (state == "promote" || state == "failover") && config["mirror.state.others"].text() == "pause";
+  if (view.state == "paused" || pauses_others) return state_keys("pause");
+  if (state != "pause") return state_keys("mirror");
+  Json keys = state_keys("pause");
+  keys.set("mirror.state.topics", config["mirror.state.topics"]);
+  return keys;
+}
+
 // Returns the final report. `state` is promote or failover.
-Result<Json> end_topics(const Invocation& call, Mirror& mirror, const Selection& selection, std::string_view state) {
-  HW_TRY(mirror.change(Json::object({{"mirror.state", state}, {"mirror.state.topics", selection.pattern()}})));
+Result<Json> end_topics(const Invocation& call, Mirror& mirror, const MirrorView& view, const Selection& selection,
+                        std::string_view state) {
+  const Json afterwards = keys_after_ending(mirror.config(), view);
+  Json keys = state_keys(state);
+  keys.set("mirror.state.topics", selection.pattern());
+  if (!selection.is_all() && afterwards["mirror.state"].text() == "pause") keys.set("mirror.state.others", "pause");
+  HW_TRY(mirror.change(std::move(keys)));
   HW_ASSIGN(Json report, await_report(call, mirror, [&](const Json& seen) {
               return !seen["refused"].is_null() || selection.has_ended_in(seen);
             }));
   const bool is_refused = !report["refused"].is_null();
   if (is_refused || !selection.is_all()) {
-    HW_TRY(mirror.change(state_keys(mirror.config()["mirror.state"].text() == "pause" ? "pause" : "mirror")));
+    HW_TRY(mirror.change(afterwards));
     static_cast<void>(mirror.wait(call.arguments, [](const Json& seen) { return seen["state"].text() != "checking"; }));
   }
   if (is_refused) return failure(report["refused"].text());
@@ -216,7 +238,7 @@ Result<int> switch_over(const Invocation& call, std::string_view state) {
   if (selection.has_ended_in(view.report)) return print_ends(call, selection, view.report);
   if (state == "failover") HW_TRY(services::confirm(call.arguments, failover_consequence(view)));
   HW_ASSIGN(const MirrorView latest, mirror.view());
-  HW_ASSIGN(Json report, end_topics(call, mirror, selection, state));
+  HW_ASSIGN(Json report, end_topics(call, mirror, latest, selection, state));
   if (state == "failover") add_source_ends(latest.report, report);
   return print_ends(call, selection, report);
 }

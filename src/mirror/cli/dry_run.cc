@@ -263,10 +263,17 @@ class Rehearsal {
 
 Result<int> rehearse_promotion(const Invocation& call, const Mirror& mirror, const mirroring::TopicNames& selection) {
   std::optional<std::int64_t> began_ms;  // by the worker's clock
+  const int seconds = std::min(call.arguments.integer("--timeout").value_or(request_seconds_max), request_seconds_max);
+  const auto has_compared_groups = [&](const Json& report) {
+    return report["groups_ms"].as_int().value_or(INT64_MAX) >= began_ms;
+  };
   HW_ASSIGN(auto view, mirror.wait(call.arguments, [&](const Json& report) {
     if (!began_ms) began_ms = report["now_ms"].as_int().value_or(0);
+    // The mirror's interval for groups may be long, so they get only half of the time.
+    const bool awaits_groups =
+        !has_compared_groups(report) && report["now_ms"].as_int() < *began_ms + (std::int64_t{seconds} * 500);
     return !report["message"].is_null() ||
-           (report["checked"].as_bool() != false && report["listed"].as_bool() != false &&
+           (!awaits_groups && report["checked"].as_bool() != false && report["listed"].as_bool() != false &&
             has_checked_copies(report, *began_ms, selection));
   }));
   if (!view) return failure("The mirror has not checked both clusters in time. See highwater mirror status.");
@@ -274,10 +281,12 @@ Result<int> rehearse_promotion(const Invocation& call, const Mirror& mirror, con
   HW_ASSIGN(const connect::Config settings, mirror_settings(call.worker, mirror));
   HW_ASSIGN(const tools::Connection connection, source_connection(call.arguments, mirror.config()));
   HW_ASSIGN(Site source, Site::open("source", connection));
-  const int seconds = std::min(call.arguments.integer("--timeout").value_or(request_seconds_max), request_seconds_max);
   source.admin = source.admin.with({.timeout = kafka::Milliseconds(seconds * 1000)});
   tools::complain("Watching the source for its clients.\n");
   HW_ASSIGN(Json result, Rehearsal(std::move(source), settings, view->report, selection).run());
+  if (!has_compared_groups(view->report))
+    result.find("notes")->push(
+        "groups: their latest offsets on the target were not compared; highwater mirror verify does that");
   const bool is_safe = result["safe"].as_bool() == true;
   if (services::wants_json(call.arguments)) {
     result.add("name", call.name);

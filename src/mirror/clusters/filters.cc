@@ -63,6 +63,16 @@ bool NameFilter::matches(std::string_view name) const {
   return (includes_all_ || matches_one(include_, name, false)) && !matches_one(exclude_, name, true);
 }
 
+bool NameFilter::may_match_prefix(const std::string& prefix) const {
+  const auto names_prefix = [&](const Regex& pattern) {
+    std::string text = pattern.pattern();
+    std::erase(text, '\\');
+    return text.contains(prefix);
+  };
+  return matches(prefix) || matches(prefix + "a") || matches(prefix + "0") ||
+         std::ranges::any_of(include_, names_prefix);
+}
+
 bool NameFilter::excludes(std::string_view name) const {
   return (includes_all_ || matches_one(include_, name, false)) && matches_one(exclude_, name, true);
 }

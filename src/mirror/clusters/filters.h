@@ -27,6 +27,8 @@ class NameFilter {
   static void check(Config& config);
 
   bool matches(std::string_view name) const;
+  // Whether a name with this prefix is likely to match. For remarks only, since it can err both ways.
+  bool may_match_prefix(const std::string& prefix) const;
   // Whether only the exclusions keep it from matching.
   bool excludes(std::string_view name) const;
 

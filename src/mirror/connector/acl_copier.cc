@@ -13,13 +13,14 @@ using mirroring::Items;
 using mirroring::ItemState;
 
 TaskResult<Items> sync_acls(mirroring::Clusters& clusters, const mirroring::TopicScope& scope,
-                            const mirroring::NameFilter& groups, const Items& earlier, StateStore& store) {
+                            const mirroring::NameFilter& topics, const mirroring::NameFilter& groups,
+                            const Items& earlier, StateStore& store) {
   MirrorState& state = store.state();
   Items items;
   std::set<std::string> originals;
   const auto select = [&](std::vector<Acl> acls) {
     for (const Acl& acl : acls) originals.insert(acl_key(acl));
-    items = mirroring::list_acls(acls, scope, groups, {}, earlier);
+    items = mirroring::list_acls(acls, scope, topics, groups, {}, earlier);
     std::erase_if(acls, [&](const Acl& acl) { return !mirroring::acl_applies(acl, scope.mirrored, groups); });
     return acls;
   };
@@ -47,10 +48,10 @@ TaskResult<Items> sync_acls(mirroring::Clusters& clusters, const mirroring::Topi
 }
 
 TaskResult<Items> list_uncopied_acls(kafka::Admin& source, const mirroring::TopicScope& scope,
-                                     const mirroring::NameFilter& groups) {
+                                     const mirroring::NameFilter& topics, const mirroring::NameFilter& groups) {
   const mirroring::Item left_out{ItemState::left_out, "ACLs are copied only with --acls"};
   const auto acls = source.list_acls();
-  if (acls) return mirroring::list_acls(*acls, scope, groups, left_out, {});
+  if (acls) return mirroring::list_acls(*acls, scope, topics, groups, left_out, {});
   if (mirroring::may_pass(acls.error())) return mirroring::cluster_error(mirroring::Side::source, acls.error());
   return mirroring::is_denied(acls.error()) ? Items{{mirroring::all_items, left_out}} : Items();
 }

@@ -70,6 +70,7 @@ TaskResult<> GroupCopier::add_unlisted(std::map<std::string, Group>& known) {
 }
 
 TaskResult<> GroupCopier::list_groups() {
+  listed_ms_ = io::read_wall().ms;
   const auto listed = clusters_->source.list_groups();
   if (!listed) return mirroring::cluster_error(Side::source, listed.error());
   std::map<std::string, Group> known = std::exchange(groups_, {});
@@ -112,8 +113,24 @@ void GroupCopier::read_group(Group& group, const mirroring::TopicScope& scope, c
   }
   group.offsets = std::move(*offsets);
   group.was_given = was_given(group, [&](const std::string& topic) { return scope.mirrored.contains(topic); });
+  if (group.applied == group.offsets && is_further_on_target(group, scope)) {
+    group.applied.reset();
+    group.limit.reset();
+  }
   if (!differs(group)) return group.write_failure.reset();
   move_back(group);
+}
+
+// Its application may have been tried there while the group rests on the source. After an error, the next reading
+// tells.
+bool GroupCopier::is_further_on_target(const Group& group, const mirroring::TopicScope& scope) {
+  if (group.offsets->empty()) return false;
+  const GroupOffsets own = mirroring::read_positions(clusters_->target, group.name).value_or(GroupOffsets());
+  return std::ranges::any_of(own, [&](const auto& entry) {
+    const auto original = group.offsets->find(entry.first);
+    return original == group.offsets->end() ? scope.mirrored.contains(entry.first.topic)
+                                            : entry.second.offset > original->second.offset;
+  });
 }
 
 // That only repeats work, so it needs no cut. After an error, the next reading or the cut does it.
@@ -170,6 +187,7 @@ TaskResult<std::optional<GroupCopier::Offsets>> GroupCopier::read(const mirrorin
     read_group(groups_.at(due_.front()), scope, earlier_ends);
   if (!due_.empty()) return std::nullopt;
   has_read_ = true;
+  read_ms_ = listed_ms_;
   Offsets differing;
   for (const auto& [name, group] : groups_)
     if (differs(group)) differing.emplace(name, *group.offsets);

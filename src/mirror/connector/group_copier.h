@@ -31,6 +31,8 @@ class GroupCopier {
   // begins again. `earlier_ends` are the source's.
   TaskResult<std::optional<Offsets>> read(const mirroring::TopicScope& scope, const kafka::Offsets& earlier_ends);
   bool has_read() const { return has_read_; }
+  // When the last complete reading began, by the wall clock.
+  std::optional<std::int64_t> read_ms() const { return read_ms_; }
   // The next read() begins again, and also returns the groups that have not moved on the source.
   void start_over();
 
@@ -81,6 +83,7 @@ class GroupCopier {
   TaskResult<> add_unlisted(std::map<std::string, Group>& known);
   Group& add_group(const kafka::GroupName& name, std::map<std::string, Group>& known);
   void read_group(Group& group, const mirroring::TopicScope& scope, const kafka::Offsets& earlier_ends);
+  bool is_further_on_target(const Group& group, const mirroring::TopicScope& scope);
   void move_back(Group& group);
   bool differs(const Group& group) const;
   bool was_given(const Group& group, const std::function<bool(const std::string& topic)>& counts) const;
@@ -96,6 +99,8 @@ class GroupCopier {
   std::deque<std::string> due_;  // in this pass
   Offsets offered_;
   bool has_read_ = false;
+  std::optional<std::int64_t> read_ms_;
+  std::int64_t listed_ms_ = 0;
   bool may_be_hidden_ = false;  // all groups of the source
   std::optional<TaskError> limit_failure_;
 };

@@ -57,6 +57,7 @@ Options::Options(Config& config)
   if (state == "pause") wanted = Wanted::pause;
   if (state == "promote") wanted = Wanted::promote;
   if (state == "failover") wanted = Wanted::failover;
+  if (wanted >= Wanted::promote && config.text("mirror.state.others") == "pause") wanted_of_others = Wanted::pause;
   for (const std::string& text : config.list("mirror.state.topics")) {
     auto pattern = Regex::compile(text);
     if (pattern) {
@@ -80,7 +81,7 @@ Options::Options(Config& config)
 
 Wanted Options::wanted_of(const std::string& topic) const {
   const auto matches = [&](const Regex& pattern) { return pattern.matches(topic).value_or(false); };
-  return wanted_topics.empty() || std::ranges::any_of(wanted_topics, matches) ? wanted : Wanted::mirror;
+  return wanted_topics.empty() || std::ranges::any_of(wanted_topics, matches) ? wanted : wanted_of_others;
 }
 
 std::vector<ConfigKey> mirror_keys() {
@@ -88,6 +89,8 @@ std::vector<ConfigKey> mirror_keys() {
       {"mirror.state", KeyType::string, "mirror", "What the mirror is to do.", "mirror,pause,promote,failover"},
       {"mirror.state.topics", KeyType::list, unset,
        "Regular expressions for the topics of mirror.state; by default all."},
+      {"mirror.state.others", KeyType::string, "mirror",
+       "What the other topics do while some are promoted or failed over.", "mirror,pause"},
       {"mirror.request", KeyType::string, unset, "Any text. A refused promotion is tried again when it changes."},
       {"mirror.start", KeyType::string, "earliest",
        "Where the copy begins: earliest, latest or a time in milliseconds."},

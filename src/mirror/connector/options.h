@@ -25,6 +25,7 @@ struct Options {
   mirroring::NameFilter topics;
   Wanted wanted = Wanted::mirror;
   std::vector<Regex> wanted_topics;  // empty: all
+  Wanted wanted_of_others = Wanted::mirror;
   std::string request;
   std::int64_t start = 0;  // as in ListOffsets
   std::set<std::string> accepted_losses;

@@ -179,6 +179,7 @@ Json Report::describe() const {
                             {"checked", view.is_checked},
                             {"listed", view.is_listed},
                             {"now_ms", now_ms},
+                            {"groups_ms", view.groups_ms ? Json(*view.groups_ms) : Json()},
                             {"request", view.request},
                             {"refused", text(view.refusal)},
                             {"message", text(view.message)},

@@ -25,8 +25,9 @@ struct TopicView {
 
 struct MirrorView {
   std::string_view state = "checking";
-  bool is_checked = false;  // this task has looked at the source's topics, or need not
-  bool is_listed = false;   // and at all other objects
+  bool is_checked = false;                // this task has looked at the source's topics, or need not
+  bool is_listed = false;                 // and at all other objects
+  std::optional<std::int64_t> groups_ms;  // all groups were compared since then
   std::string request, refusal, message;
   std::string source_cluster_id, target_cluster_id, target_servers, target_offsets_topic;
   std::map<std::string, TopicView> topics;

@@ -272,6 +272,7 @@ void MirrorTask::publish() {
         item != nullptr && item->state == mirroring::ItemState::conflict && state().topics.contains(name) &&
         has_ended(state().topics.at(name).phase))
       shown.error = item->reason;
+  if (groups_) view.groups_ms = groups_->read_ms();
   view.is_listed = has_looked_at_all();
   view.target_offsets_topic = context_.offsets_topic();
   const auto add = [&](std::string_view kind, bool is_on, std::initializer_list<std::string> errors) {

@@ -280,9 +280,9 @@ std::string MirrorTask::schema_trouble() const {
 TaskResult<> MirrorTask::sync_acls() {
   const mirroring::NameFilter groups(config_, "groups");
   HW_ASSIGN(acl_items_, config_.flag("sync.topic.acls.enabled")
-                            ? offset_mirror::sync_acls(clusters_, topic_scope(), groups,
+                            ? offset_mirror::sync_acls(clusters_, topic_scope(), options_.topics, groups,
                                                        items_of(inventory_.inventory(), ItemKind::acl), store_)
-                            : list_uncopied_acls(clusters_.source, topic_scope(), groups));
+                            : list_uncopied_acls(clusters_.source, topic_scope(), options_.topics, groups));
   return {};
 }
 

@@ -184,6 +184,7 @@ void Copier::halt(Partition& partition) {
   const bool is_accepted = fault.is_acceptable() &&
                            accepted_losses_.contains(acceptance_of(partition.name.topic, partition.name.index, fault));
   if (is_accepted) partition.machine.accept_fault(partition.point().end, wall_ms());
+  if (is_accepted && fault.kind == Fault::Kind::overtaken) partition.machine.extend_accepted_loss();
   if (is_accepted || fault.is_checked_again()) return check_again(partition, "");
   stop(partition);
   partition.state = State::failed;

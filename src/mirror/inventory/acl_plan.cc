@@ -54,8 +54,8 @@ bool acl_applies(const Acl& acl, const TopicNames& topics, const NameFilter& gro
   return topic != topics.end() && (is_wildcard || (is_prefix ? topic->starts_with(acl.name) : *topic == acl.name));
 }
 
-Items list_acls(const std::vector<Acl>& source, const TopicScope& scope, const NameFilter& groups, const Item& applying,
-                const Items& earlier) {
+Items list_acls(const std::vector<Acl>& source, const TopicScope& scope, const NameFilter& topics,
+                const NameFilter& groups, const Item& applying, const Items& earlier) {
   Items items;
   for (const Acl& acl : source) {
     const std::string name = acl_name(acl);
@@ -64,7 +64,12 @@ Items list_acls(const std::vector<Acl>& source, const TopicScope& scope, const N
     } else if (acl_applies(acl, scope.ended, groups)) {
       const Item* known = find_item(earlier, name);
       items[name] = known != nullptr ? *known : Item{ItemState::left_out, "Its topic is no longer mirrored"};
-    } else if (acl.resource != Acl::Resource::topic && acl.resource != Acl::Resource::group) {
+    } else if (acl.resource == Acl::Resource::topic) {
+      if (acl.pattern == Acl::Pattern::prefixed ? topics.may_match_prefix(acl.name)
+                                                : acl.name == "*" || topics.matches(acl.name))
+        items[name] = {ItemState::left_out,
+                       "The mirror has no such topic yet. If one is to be created on the target, add the ACL there"};
+    } else if (acl.resource != Acl::Resource::group) {
       items[name] = {ItemState::left_out, "Rights on the cluster, its users and its tokens are never copied"};
     }
   }

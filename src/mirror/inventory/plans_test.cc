@@ -238,7 +238,7 @@ TEST_CASE("each ACL that concerns the mirror is listed") {
   const Items items = list_acls({{.name = "or", .pattern = Acl::Pattern::prefixed, .principal = "User:a"},
                                  {.name = "other", .principal = "User:a"},
                                  {.resource = Acl::Resource::cluster, .name = "kafka-cluster", .principal = "User:a"}},
-                                {{"orders"}, {}}, {}, {}, {});
+                                {{"orders"}, {}}, {}, {}, {}, {});
   CHECK(items.size() == 2);
   CHECK(items.at("ALLOW User:a DESCRIBE on topic prefix or").state == ItemState::copied);
   CHECK(items.at("ALLOW User:a DESCRIBE on cluster kafka-cluster").state == ItemState::left_out);

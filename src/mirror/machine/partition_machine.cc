@@ -57,9 +57,15 @@ bool PartitionMachine::may_be_purge(Offset source_start) const {
 }
 
 bool PartitionMachine::on_source_start(Offset start, Offset consumed) {
+  const bool extends_loss = std::exchange(extends_loss_, false) && !state_.lost.empty();
   if (!state_.point || start <= state_.point->position) return true;
-  if (!may_be_purge(start) || consumed < start) return fail(Fault::Kind::overtaken, start);
-  state_.purged_below = start;
+  if (may_be_purge(start) && consumed >= start) {
+    state_.purged_below = start;
+  } else if (extends_loss && state_.lost.back().second == state_.point->position) {
+    state_.lost.back().second = start;
+  } else {
+    return fail(Fault::Kind::overtaken, start);
+  }
   state_.point = CopyPoint{state_.point->end, start, no_epoch};
   return true;
 }

@@ -105,6 +105,8 @@ class PartitionMachine {
   void forget_fault() { state_.fault.reset(); }
   // A user's decision. Missed tombstones are accepted for the copy's records below `copy_end`.
   void accept_fault(Offset copy_end, std::int64_t now_ms);
+  // Retention goes on while a user decides, so the next on_source_start() adds to that loss instead of failing.
+  void extend_accepted_loss() { extends_loss_ = true; }
   // The source is copied from its start, or from `position`, behind the records that the copy has.
   void start_over(std::optional<Offset> position = {});
   // The target has refused the record at `position`.
@@ -129,7 +131,8 @@ class PartitionMachine {
   bool has_records_ = false;         // in the copy, or on their way to it
   std::vector<AwaitedEnd> awaited_;  // above the position, oldest first
   std::int64_t audit_after_ms_ = 0;  // the copy must have been complete since
-  bool has_later_gap_ = false;       // since begin_audit()
+  bool extends_loss_ = false;
+  bool has_later_gap_ = false;  // since begin_audit()
 };
 
 }  // namespace highwater::mirror

@@ -20,6 +20,17 @@ TEST_CASE("a checkpoint is read back as it was written, also from 1.0.0, and an 
   CHECK(machine.state().lost == std::vector<OffsetRange>{{1, 3}, {7, 12}});
 }
 
+TEST_CASE("an accepted loss reaches to the source's start at that time, and no further") {
+  for (const Offset start : {9, 12}) {
+    PartitionMachine machine({.point = CopyPoint{5, 5}, .fault = Fault{Fault::Kind::overtaken, 9}});
+    machine.accept_fault(5, 0);
+    machine.extend_accepted_loss();
+    CHECK(machine.on_source_start(start, no_offset));
+    CHECK(!machine.on_source_start(start + 1, no_offset));
+    CHECK(machine.state().lost == std::vector<OffsetRange>{{5, start}});
+  }
+}
+
 TEST_CASE("only what the application has consumed of a repartition topic is a purge") {
   const auto passes = [](SourceFacts facts, Offset consumed) {
     PartitionMachine machine({.point = CopyPoint{5, 5}});

@@ -199,7 +199,7 @@ class Commands(MirrorTest):
         self.start("overtaken")
         self.assertIn("no loss to accept", self.mirror("resume", "overtaken", "--accept-loss", status=1))
         self.mirror("pause", "overtaken")
-        produce(self.source.bootstrap, "overtaken", ["d", "e", "f"])
+        produce(self.source.bootstrap, "overtaken", ["d", "e", "f", "g"])
         self.delete_records(self.source, "overtaken", 5)
         self.mirror("resume", "overtaken")
         self.wait_for_status("overtaken", state="failed")
@@ -208,8 +208,10 @@ class Commands(MirrorTest):
         self.assertEqual(self.findings("overtaken"), loss)
         self.assertIn("was not promoted", self.mirror("promote", "overtaken", status=1))
         self.wait_for_status("overtaken", state="failed")
+        self.delete_records(self.source, "overtaken", 6)  # retention goes on meanwhile
+        loss = ["offsets 3 to 5: removed from the source, and never copied"]
         self.mirror("resume", "overtaken", "--accept-loss", "--yes")
-        self.assertEqual(self.wait_for_status("overtaken", copied=6)["notes"], ["overtaken-0: " + loss[0]])
+        self.assertEqual(self.wait_for_status("overtaken", copied=7)["notes"], ["overtaken-0: " + loss[0]])
         self.assertEqual(self.findings("overtaken"), loss)
 
     def test_failover_reports_the_known_tail_and_verify_all_of_it(self) -> None:

@@ -285,6 +285,38 @@ class MoveTest(unittest.TestCase):
         self.mirror("promote", "again")
         self.assertEqual(self.target.offsets("again-group"), {0: 1})
 
+    def test_the_dry_run_names_a_resting_group_that_has_moved_on_the_target(self) -> None:
+        self.source.create("tried")
+        self.source.write("tried", *"abc")
+        self.source.commit("tried-group", "tried", {0: 1})
+        self.create("tried")
+        self.wait_for_item("tried", "group", "tried-group")
+        self.target.commit("tried-group", "tried", {0: 3})
+        self.assertIn("offset 3 of tried-0 on the target, beyond its offset 1", self.mirror("promote", "tried", "--dry-run", status=1))
+        self.target.commit("tried-group", "tried", {0: 1})
+        self.wait_for_item("tried", "group", "tried-group")
+
+    def test_an_acl_for_topics_that_do_not_exist_yet_is_named(self) -> None:
+        self.source.create("pay")
+        acls = [Right(Op.ALL, Kind.TOPIC, name).acl("*", pattern=access_control.PREFIXED) for name in ("pay-app", "unrelated")]
+        self.source.succeed(CREATE_ACLS, 3, {"Creations": acls})
+        self.create("pay", "--acls")
+        promoted = self.mirror("promote", "pay")
+        self.assertRegex(promoted, "topic prefix pay-app.*no such topic yet")
+        self.assertNotIn("unrelated", promoted)
+
+    def test_the_other_topics_of_a_paused_mirror_stay_paused_in_a_promotion(self) -> None:
+        self.source.create("half-a", "half-b")
+        self.create("half")
+        self.mirror("pause", "half")
+        for topic in "half-a", "half-b":
+            self.source.write(topic, "late")
+        self.mirror("promote", "half", "--topic", "half-a")
+        self.assertEqual([self.target.range("half-a"), self.target.range("half-b")], [(0, 1), (0, 0)])
+        self.assertEqual(json.loads(self.mirror("status", "half", "-o", "json"))["state"], "paused")
+        self.mirror("resume", "half")
+        until(PATIENCE, "the other topic's record", lambda: self.target.range("half-b") == (0, 1))
+
     def test_a_consumer_on_the_source_is_refused_or_named(self) -> None:
         self.source.create("busy")
         self.source.write("busy", *"abc")
