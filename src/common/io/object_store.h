@@ -1,6 +1,6 @@
 // An object store as one core sees it. Implemented by object_store/threaded_store.h and io/sim/object_store.h.
-// Every future is completed within the store's time-out, and none occupies a thread that files or sockets need. A write
-// or a removal that failed or timed out may take effect all the same, also later.
+// A request fails after the store's time-out without progress, and none occupies a thread that files or sockets need. A
+// write or a removal that failed or timed out may take effect all the same, also later.
 #pragma once
 
 #include <cstddef>

@@ -12,6 +12,37 @@
 namespace highwater::object_store {
 namespace {
 
+struct AwsPartition {
+  std::string_view region_prefix;
+  std::string_view domain;
+  std::string_view dual_stack_domain;
+};
+
+// From botocore's partitions.json. The last one takes all other regions, with GovCloud's.
+constexpr AwsPartition aws_partitions[] = {
+    {"cn-", "amazonaws.com.cn", "api.amazonwebservices.com.cn"},
+    {"eusc-", "amazonaws.eu", "api.amazonwebservices.eu"},
+    {"us-iso-", "c2s.ic.gov", "api.aws.ic.gov"},
+    {"us-isob-", "sc2s.sgov.gov", "api.aws.scloud"},
+    {"eu-isoe-", "cloud.adc-e.uk", "api.cloud-aws.adc-e.uk"},
+    {"us-isof-", "csp.hci.ic.gov", "api.aws.hci.ic.gov"},
+    {"", "amazonaws.com", "api.aws"},
+};
+
+// ExpiredToken is left to the callers, which know whether their credentials can change.
+constexpr std::string_view transient_codes[] = {
+    // botocore's retries/standard.py
+    "RequestTimeout", "RequestTimeoutException", "PriorRequestNotComplete", "Throttling", "ThrottlingException",
+    "ThrottledException", "RequestThrottledException", "TooManyRequestsException",
+    "ProvisionedThroughputExceededException", "TransactionInProgressException", "RequestLimitExceeded",
+    "BandwidthLimitExceeded", "LimitExceededException", "RequestThrottled", "SlowDown", "EC2ThrottledException",
+    // Its _retry.json, for S3 and STS
+    "BadDigest", "IDPCommunicationError", "ExpiredTokenException",
+    // The web identity provider of AWS's library for Go
+    "InvalidIdentityToken",
+    // S3's conflicts, and the errors that follow a status 200
+    "ConditionalRequestConflict", "OperationAborted", "InternalError", "ServiceUnavailable"};
+
 std::string hex(const std::string& bytes) { return absl::BytesToHexString(bytes); }
 
 std::string sha256_hex(std::string_view bytes) { return hex(crypto::hash_of(crypto::Hash::sha_256, bytes)); }
@@ -77,9 +108,9 @@ Parameters presign(Parameters query, std::string_view host, const Credentials& c
 
 std::string aws_endpoint(std::string_view service, std::string_view region, EndpointVariant variant) {
   const bool is_s3 = service == "s3";
-  const bool is_china = region.starts_with("cn-");
-  std::string_view domain = is_china ? "amazonaws.com.cn" : "amazonaws.com";
-  if (variant.is_dual_stack && !is_s3) domain = is_china ? "api.amazonwebservices.com.cn" : "api.aws";
+  const AwsPartition& partition =
+      *std::ranges::find_if(aws_partitions, [&](const auto& one) { return region.starts_with(one.region_prefix); });
+  const std::string_view domain = variant.is_dual_stack && !is_s3 ? partition.dual_stack_domain : partition.domain;
   // GovCloud's usual address of STS is the one for FIPS.
   const bool is_always_fips = !is_s3 && !variant.is_dual_stack && region.starts_with("us-gov-");
   return fmt::format("https://{}{}{}.{}.{}", service, variant.is_fips && !is_always_fips ? "-fips" : "",
@@ -100,9 +131,6 @@ std::string error_code(const http::Response& response) {
 }
 
 Error aws_error(std::string_view server, const http::Response& response) {
-  constexpr std::string_view transient_codes[] = {
-      "RequestTimeout", "ConditionalRequestConflict", "OperationAborted", "InternalError", "SlowDown",
-      "Throttling",     "IDPCommunicationError",      "BadDigest"};
   const std::string code = error_code(response);
   // Only code and message: other elements repeat the request, with its session token.
   Error error = error_of(server, response, code, xml_text(response.body, "Message"));

@@ -16,6 +16,7 @@ struct Credentials {
   std::string secret;
   std::string session_token;
   std::optional<std::int64_t> expires_ms;
+  bool is_from_file = false;  // the expiry only limits the use while the file is unreadable
 };
 
 struct SigningScope {
@@ -36,7 +37,7 @@ struct EndpointVariant {
   bool is_fips = false;
   bool is_dual_stack = false;
 };
-// https://SERVICE.REGION.amazonaws.com, or its form for China or the variant. The service is "s3" or "sts".
+// https://SERVICE.REGION.amazonaws.com, or its form for another partition or the variant. The service is "s3" or "sts".
 std::string aws_endpoint(std::string_view service, std::string_view region, EndpointVariant variant);
 
 std::string completion_xml(std::span<const std::string> etags);

@@ -17,5 +17,23 @@ TEST_CASE("keys keep only their slashes, and XML text is decoded once") {
   CHECK(xml_texts("<Key>a&amp;lt;</Key><KeyCount>2</KeyCount><Key>b", "Key") == std::vector<std::string>{"a&lt;", "b"});
 }
 
+TEST_CASE("each partition has its own domains") {
+  CHECK(aws_endpoint("s3", "eusc-de-east-1", {}) == "https://s3.eusc-de-east-1.amazonaws.eu");
+  CHECK(aws_endpoint("sts", "eusc-de-east-1", {.is_dual_stack = true}) ==
+        "https://sts.eusc-de-east-1.api.amazonwebservices.eu");
+  CHECK(aws_endpoint("s3", "us-iso-east-1", {}) == "https://s3.us-iso-east-1.c2s.ic.gov");
+  CHECK(aws_endpoint("sts", "us-isob-east-1", {}) == "https://sts.us-isob-east-1.sc2s.sgov.gov");
+}
+
+TEST_CASE("throttling and an identity provider's failures are repeated, although their status is 400") {
+  const auto is_repeated = [](const std::string& code) {
+    return aws_error("S3", {400, "", "<Error><Code>" + code + "</Code></Error>"}).is_retriable();
+  };
+  for (const char* code :
+       {"ThrottlingException", "RequestLimitExceeded", "InvalidIdentityToken", "ExpiredTokenException"})
+    CHECK_MESSAGE(is_repeated(code), code);
+  CHECK(!is_repeated("InvalidArgument"));
+}
+
 }  // namespace
 }  // namespace highwater::object_store

@@ -89,7 +89,7 @@ class Container final : public HttpStore {
       : HttpStore(options.connection, options.part_bytes, context.now_ms),
         account_(std::move(account)),
         url_(std::move(url)),
-        token_([context] { return find_azure_token(context); }, context.now_ms) {}
+        token_(find_azure_token, context) {}
 
   StoreResult<bool> create(const std::string& key, std::string_view bytes) override {
     Request request = upload_of(key, bytes);
@@ -135,6 +135,13 @@ class Container final : public HttpStore {
     HW_ASSIGN(const http::Response response,
               send({.method = "PUT", .key = key, .query = {{"comp", "blocklist"}}, .body = xml}, {.is_part = true}));
     if (code_of(response) == "InvalidBlockList") return false;
+    // An immutable container refuses the repetition.
+    if (error_in(response).is_locked()) {
+      HW_ASSIGN(const http::Response blocks,
+                send({.method = "GET", .key = key, .query = {{"comp", "blocklist"}, {"blocklisttype", "committed"}}}));
+      if (!blocks.ok()) return refusal(blocks, key, writer_role);
+      if (xml_text(blocks.body, "Name") == block_id(upload, 1)) return true;
+    }
     HW_TRY(check_created(key, response));
     return true;
   }

@@ -27,12 +27,29 @@ StoreResult<Token> of_application(const CredentialContext& context, Parameters f
   return request_token(context, fmt::format("{}/{}/oauth2/v2.0/token", authority, http::escape(tenant)), form, secret);
 }
 
+// Azure Machine Learning's, or without a secret Cloud Shell's.
+StoreResult<Token> of_msi_endpoint(const CredentialContext& context, const std::string& url) {
+  const std::string secret = context.variable("MSI_SECRET");
+  Parameters query = {{"resource", storage_resource}};
+  const std::string form = encode_parameters(query);
+  http::ClientRequest request{
+      "POST", url, {{"Metadata", "true"}, {"Content-Type", "application/x-www-form-urlencoded"}}, form};
+  if (!secret.empty()) {
+    query["api-version"] = "2017-09-01";
+    if (const std::string client = context.variable("AZURE_CLIENT_ID"); !client.empty()) query["clientid"] = client;
+    request = {"GET", url + "?" + encode_parameters(query), {{"secret", secret}}};
+  }
+  const std::int64_t now_ms = context.now_ms();
+  return token_in(context.send_locally(std::move(request)), "the managed identity's service", secret, now_ms);
+}
+
 StoreResult<Token> of_managed_identity(const CredentialContext& context) {
   Parameters query = {{"resource", storage_resource}, {"api-version", "2018-02-01"}};
   if (const std::string client = context.variable("AZURE_CLIENT_ID"); !client.empty()) query["client_id"] = client;
   const std::string secret = context.variable("IDENTITY_HEADER");
   http::ClientRequest request{.url = context.variable("IDENTITY_ENDPOINT")};
   if (request.url.empty()) {
+    if (const std::string url = context.variable("MSI_ENDPOINT"); !url.empty()) return of_msi_endpoint(context, url);
     const std::string host = without_final_slashes(context.variable("AZURE_POD_IDENTITY_AUTHORITY_HOST"));
     request.url = (host.empty() ? "http://169.254.169.254" : host) + "/metadata/identity/oauth2/token";
     request.headers.push_back({"Metadata", "true"});
@@ -60,6 +77,13 @@ StoreResult<AzureAccount> parse_connection_string(std::string_view text) {
     const std::size_t equals = field.find('=');
     if (equals == std::string_view::npos) return failed("a connection string is NAME=VALUE;NAME=VALUE");
     fields[http::to_lower(field.substr(0, equals))] = field.substr(equals + 1);
+  }
+  // The emulator's published account.
+  if (http::equals_ignoring_case(fields["usedevelopmentstorage"], "true")) {
+    return AzureAccount{
+        .name = "devstoreaccount1",
+        .key = "Eby8vdM02xNOcqFlqUwJPLlmEtlCDXJ1OUzFT50uSRZ6IFsuFq2UVErCz4I6tq/K1SZFPTOtr/KBHBeksoGMGw==",
+        .url = "http://127.0.0.1:10000/devstoreaccount1"};
   }
   AzureAccount account{fields["accountname"], fields["accountkey"], fields["sharedaccesssignature"],
                        fields["blobendpoint"]};

@@ -9,6 +9,8 @@
 #include <string_view>
 #include <utility>
 
+#include "common/foundation/base/system_files.h"
+#include "common/foundation/base/try.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/io/linux/identity/local_sources.h"
 
@@ -57,6 +59,16 @@ Result<std::string> checked_proxy(const std::string& text, std::string_view sour
   return fmt::format("{}://{}{}", scheme, user, rest.substr(rest.rfind('@') + 1));
 }
 
+Result<http::ClientTls> with_ca_bundle(const ConnectionOptions& options) {
+  http::ClientTls tls = options.tls;
+  const std::string path = options.ca_bundle.empty() ? system_variable("REQUESTS_CA_BUNDLE") : options.ca_bundle;
+  if (path.empty() || !tls.trusted_pem.empty() || path == system_ca_file()) return tls;
+  HW_ASSIGN(tls.trusted_pem, io::read_credential_file(path));
+  if (!tls.trusted_pem.contains("-----BEGIN ")) return failure(path + " is not in PEM format");
+  tls.trusted_pem += "\n" + io::read_credential_file(system_ca_file()).value_or("");
+  return tls;
+}
+
 }  // namespace
 
 std::string system_variable(const char* name) { return io::environment_variable(name).value_or(""); }
@@ -76,20 +88,26 @@ Result<std::string> proxy_for(const http::Url& url, const ConnectionOptions& opt
 Connection::Connection(ConnectionOptions options, std::size_t response_bytes)
     : options_(std::move(options)), response_bytes_(response_bytes) {}
 
-Result<http::Response, http::ClientError> Connection::send(http::ClientRequest request) {
+Result<http::Response, http::ClientError> Connection::send(http::ClientRequest request,
+                                                           const http::ProgressOptions& progress) {
   const auto url = http::Url::parse(request.url);
   const auto proxy = url ? proxy_for(*url, options_, system_variable) : std::unexpected(url.error());
   if (!proxy) return std::unexpected(http::ClientError{http::ClientError::Kind::invalid, proxy.error().text});
   MutexLock lock(mutex_);
   auto found = clients_.find(*proxy);
   if (found == clients_.end()) {
-    http::Client created({.tls = options_.tls, .proxy = *proxy, .response_bytes = response_bytes_});
-    found = clients_.emplace(*proxy, std::move(created)).first;
+    // An unusable bundle matters only if the system's authorities do not suffice.
+    http::ClientOptions options{
+        .tls = with_ca_bundle(options_).value_or(options_.tls), .proxy = *proxy, .response_bytes = response_bytes_};
+    found = clients_.try_emplace(*proxy, std::move(options)).first;
   }
-  const http::Client& client = found->second;
+  const http::Transport& client = found->second;
   lock.unlock();
-  request.is_cancelled = options_.is_cancelled;
-  auto response = client.send(request);
+  if (!request.is_cancelled) request.is_cancelled = options_.is_cancelled;
+  auto response = client.send(request, progress);
+  if (!response && response.error().cause == http::ClientError::Cause::certificate)
+    if (const auto tls = with_ca_bundle(options_); !tls)
+      response.error().text += fmt::format(" (the CA bundle of the environment: {})", tls.error().text);
   if (!response && !proxy->empty()) response.error().text += " (through the proxy)";
   return response;
 }

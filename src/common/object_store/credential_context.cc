@@ -96,11 +96,13 @@ CredentialContext system_context(const ConnectionOptions& options) {
           .send = [remote](http::ClientRequest request) { return remote->send(std::move(request)); },
           .send_locally =
               [local, is_cancelled](http::ClientRequest request) {
-                request.is_cancelled = is_cancelled;
+                if (!request.is_cancelled) request.is_cancelled = is_cancelled;
                 return local->send(request);
               },
           .now_ms = system_ms,
-          .run = [is_cancelled](const std::string& command) { return run_command(command, is_cancelled); }};
+          .run = [is_cancelled](
+                     const std::string& command,
+                     const std::function<bool()>& own) { return run_command(command, own ? own : is_cancelled); }};
 }
 
 StoreResult<std::string> read_token_file(const std::string& path) {

@@ -17,8 +17,9 @@ struct CredentialContext {
   Sender send;          // to token services
   Sender send_locally;  // to the metadata of the container or instance, which no proxy may see
   std::function<std::int64_t()> now_ms;
-  // The output of a shell command that has succeeded. The failure quotes neither.
-  std::function<Result<std::string>(const std::string& command)> run;
+  // The output of a shell command that has succeeded. The failure quotes neither. As with a request, `is_cancelled`
+  // replaces that of the context unless it is null.
+  std::function<Result<std::string>(const std::string& command, const std::function<bool()>& is_cancelled)> run;
 };
 
 // The process's environment, clock and network. A command may take a minute and print 64 KiB.

@@ -3,11 +3,13 @@
 #include <absl/time/time.h>
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <system_error>
 
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
+#include "common/foundation/base/whole_number.h"
 #include "common/foundation/json/json.h"
 #include "common/http/url.h"
 #include "common/io/linux/identity/local_sources.h"
@@ -83,9 +85,17 @@ class Search {
   // The variable, or else the profile's key.
   std::string setting(const char* name, const char* key) {
     if (std::string named = variable(name); !named.empty()) return named;
+    return profile_setting(key);
+  }
+  std::string profile_setting(const char* key) {
     // The search for credentials reports a damaged file, if they depend on it.
     if (profiles_.empty()) static_cast<void>(read_profile_files());
-    return profiles_[variable_or("AWS_PROFILE", "default")][key];
+    return profiles_[named_profile().empty() ? "default" : named_profile()][key];
+  }
+  std::string profile_endpoint(std::string_view service) {
+    const std::string section = "services " + profile_setting("services");
+    const std::string& url = profiles_[section][fmt::format("{}.endpoint_url", service)];
+    return url.empty() ? profile_setting("endpoint_url") : url;
   }
   bool is_enabled(const char* name, const char* key) { return http::equals_ignoring_case(setting(name, key), "true"); }
 
@@ -95,12 +105,14 @@ class Search {
     const std::string value = variable(name);
     return value.empty() ? otherwise : value;
   }
+  std::string named_profile() const { return variable_or("AWS_PROFILE", variable("AWS_DEFAULT_PROFILE")); }
   bool is_true(const char* name) const { return http::equals_ignoring_case(variable(name), "true"); }
 
   Found from_environment() const {
-    // The second names are those of version 1 of AWS's library for Java.
+    // The second names are those of version 1 of AWS's library for Java, and of boto.
     Credentials keys{variable_or("AWS_ACCESS_KEY_ID", variable("AWS_ACCESS_KEY")),
-                     variable_or("AWS_SECRET_ACCESS_KEY", variable("AWS_SECRET_KEY")), variable("AWS_SESSION_TOKEN")};
+                     variable_or("AWS_SECRET_ACCESS_KEY", variable("AWS_SECRET_KEY")),
+                     variable_or("AWS_SESSION_TOKEN", variable("AWS_SECURITY_TOKEN"))};
     if (keys.key_id.empty() && keys.secret.empty()) return std::nullopt;
     if (keys.key_id.empty() || keys.secret.empty())
       return failed("set both AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or neither");
@@ -129,7 +141,10 @@ class Search {
                              path, *caller, {options_.region, "sts", context_.now_ms()});
     }
     const std::string server = fmt::format("STS, asked for the role {},", printable(role.arn));
-    HW_ASSIGN(const std::string xml, body_of(server, context_.send(std::move(request))));
+    StoreResult<std::string> answer = body_of(server, context_.send(std::move(request)));
+    if (!answer && answer.error().code == "ExpiredToken" && options_.keys.key_id.empty())
+      answer.error().kind = Error::Kind::transient;
+    HW_ASSIGN(const std::string xml, std::move(answer));
     return temporary("STS",
                      {xml_text(xml, "AccessKeyId"), xml_text(xml, "SecretAccessKey"), xml_text(xml, "SessionToken")},
                      xml_text(xml, "Expiration"));
@@ -154,7 +169,7 @@ class Search {
 
   Found from_profiles() {
     HW_TRY(read_profile_files());
-    const std::string name = variable("AWS_PROFILE");
+    const std::string name = named_profile();
     return name.empty() ? from_profile("default", 0) : from_required_profile(name, 0);
   }
 
@@ -168,7 +183,7 @@ class Search {
     if (depth > source_profiles_max) return failed("the AWS profiles name each other in source_profile");
     Profile& profile = profiles_[name];
     const Credentials keys{profile["aws_access_key_id"], profile["aws_secret_access_key"],
-                           profile["aws_session_token"]};
+                           profile[profile["aws_session_token"].empty() ? "aws_security_token" : "aws_session_token"]};
     const bool has_keys = !keys.key_id.empty() && !keys.secret.empty();
     const Role role{profile["role_arn"], profile["role_session_name"], profile["external_id"]};
     if (has_keys && (role.arn.empty() || depth > 0)) return keys;
@@ -188,7 +203,7 @@ class Search {
   // Messages quote neither the command nor its output: both may hold secrets.
   Found from_process(const std::string& name, const std::string& command) const {
     const std::string source = fmt::format("credential_process in the AWS profile {}", printable(name));
-    const Result<std::string> output = context_.run(command);
+    const Result<std::string> output = context_.run(command, nullptr);
     if (!output) return bad_credentials(fmt::format("{} gave no credentials: {}", source, output.error().text));
     const Json json = Json::parse(*output).value_or(Json());
     if (json["Version"].text() != "1")
@@ -232,29 +247,50 @@ class Search {
                    url->host == "169.254.170.23" || url->host == "fd00:ec2::23");
   }
 
+  std::string instance_origin() {
+    const std::string url = setting("AWS_EC2_METADATA_SERVICE_ENDPOINT", "ec2_metadata_service_endpoint");
+    if (!url.empty()) return without_final_slashes(url);
+    const std::string mode = setting("AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE", "ec2_metadata_service_endpoint_mode");
+    const bool is_ipv6 =
+        mode.empty() ? is_enabled("AWS_IMDS_USE_IPV6", "imds_use_ipv6") : http::equals_ignoring_case(mode, "IPv6");
+    return is_ipv6 ? "http://[fd00:ec2::254]" : "http://169.254.169.254";
+  }
+
+  Result<http::Response, http::ClientError> ask_instance(http::ClientRequest request) {
+    constexpr int attempts_max = 10;
+    const int attempts =
+        whole_number<int>(setting("AWS_METADATA_SERVICE_NUM_ATTEMPTS", "metadata_service_num_attempts")).value_or(1);
+    if (const auto seconds = whole_number<int>(setting("AWS_METADATA_SERVICE_TIMEOUT", "metadata_service_timeout"));
+        seconds > 0)
+      request.timeout = Duration::from_seconds(*seconds);
+    for (int attempt = 1;; ++attempt) {
+      auto response = context_.send_locally(request);
+      const bool may_pass = response ? aws_error("", *response).is_retriable() : response.error().is_retriable();
+      if (!may_pass || attempt >= std::min(attempts, attempts_max)) return response;
+    }
+  }
+
   Found from_instance() {
     constexpr std::string_view server = "the instance's metadata service";
     if (is_true("AWS_EC2_METADATA_DISABLED")) return std::nullopt;
-    const bool is_ipv6 = http::equals_ignoring_case(variable("AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE"), "IPv6");
-    const std::string origin = without_final_slashes(variable_or(
-        "AWS_EC2_METADATA_SERVICE_ENDPOINT", is_ipv6 ? "http://[fd00:ec2::254]" : "http://169.254.169.254"));
-    auto session = context_.send_locally({.method = "PUT",
-                                          .url = origin + "/latest/api/token",
-                                          .headers = {{"X-aws-ec2-metadata-token-ttl-seconds", "300"}}});
+    const std::string origin = instance_origin();
+    auto session = ask_instance({.method = "PUT",
+                                 .url = origin + "/latest/api/token",
+                                 .headers = {{"X-aws-ec2-metadata-token-ttl-seconds", "300"}}});
     if (!session && session.error().kind == http::ClientError::Kind::unreachable) return std::nullopt;
     // In a container, the token may not arrive within its hop limit.
     const bool has_no_tokens = session ? session->status == 403 || session->status == 404 || session->status == 405
                                        : session.error().kind == http::ClientError::Kind::timed_out;
     http::ClientRequest request{.url = origin + "/latest/meta-data/iam/security-credentials/"};
-    if (!has_no_tokens || is_true("AWS_EC2_METADATA_V1_DISABLED")) {
+    if (!has_no_tokens || is_enabled("AWS_EC2_METADATA_V1_DISABLED", "ec2_metadata_v1_disabled")) {
       HW_ASSIGN(const std::string token, body_of(server, std::move(session)));
       request.headers.push_back({"X-aws-ec2-metadata-token", token});
     }
-    auto roles = context_.send_locally(request);
+    auto roles = ask_instance(request);
     if (roles && roles->status == 404) return std::nullopt;
     HW_ASSIGN(const std::string names, body_of(server, std::move(roles)));
     request.url += names.substr(0, names.find_first_of("\r\n"));
-    HW_ASSIGN(const std::string body, body_of(server, context_.send_locally(std::move(request))));
+    HW_ASSIGN(const std::string body, body_of(server, ask_instance(std::move(request))));
     return from_json(server, body);
   }
 
@@ -280,8 +316,9 @@ std::string configured_endpoint(std::string_view service, const CredentialContex
   const CredentialOptions options;
   Search search(options, context);
   if (search.is_enabled("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS", "ignore_configured_endpoint_urls")) return "";
-  const std::string url = context.variable(service == "s3" ? "AWS_ENDPOINT_URL_S3" : "AWS_ENDPOINT_URL_STS");
-  return url.empty() ? search.setting("AWS_ENDPOINT_URL", "endpoint_url") : url;
+  for (const char* name : {service == "s3" ? "AWS_ENDPOINT_URL_S3" : "AWS_ENDPOINT_URL_STS", "AWS_ENDPOINT_URL"})
+    if (std::string url = context.variable(name); !url.empty()) return url;
+  return search.profile_endpoint(service);
 }
 
 std::string default_endpoint(std::string_view service, std::string_view region, const CredentialContext& context) {
@@ -293,11 +330,17 @@ std::string default_endpoint(std::string_view service, std::string_view region, 
                        .is_dual_stack = search.is_enabled("AWS_USE_DUALSTACK_ENDPOINT", "use_dualstack_endpoint")});
 }
 
+ConnectionOptions with_aws_ca_bundle(ConnectionOptions options) {
+  options.ca_bundle = Search({}, {.variable = system_variable}).setting("AWS_CA_BUNDLE", "ca_bundle");
+  return options;
+}
+
 StoreResult<Credentials> find_credentials(const CredentialOptions& options, const CredentialContext& context) {
   if (options.read_keys) {
     HW_ASSIGN(Credentials keys, options.read_keys());
     // So near their expiry, the cache renews them as often as it can.
     keys.expires_ms = context.now_ms() + renewal_period_ms;
+    keys.is_from_file = true;
     return keys;
   }
   Search search(options, context);

@@ -43,10 +43,13 @@ std::string configured_endpoint(std::string_view service, const CredentialContex
 // That one, or else the region's; for FIPS or IPv6 if the variables or the profile ask for it.
 std::string default_endpoint(std::string_view service, std::string_view region, const CredentialContext& context);
 
+// With AWS_CA_BUNDLE, or the profile's ca_bundle.
+ConnectionOptions with_aws_ca_bundle(ConnectionOptions options);
+
 class CredentialCache : public RenewingCache<Credentials> {
  public:
   CredentialCache(const CredentialOptions& options, const CredentialContext& context)
-      : RenewingCache([options, context] { return find_credentials(options, context); }, context.now_ms) {}
+      : RenewingCache([options](const CredentialContext& own) { return find_credentials(options, own); }, context) {}
 };
 
 }  // namespace highwater::object_store

@@ -4,7 +4,9 @@
 #include <doctest/doctest.h>
 #include <fmt/core.h>
 
+#include <atomic>
 #include <filesystem>
+#include <thread>
 
 #include "common/object_store/test_host.h"
 
@@ -158,7 +160,7 @@ TEST_CASE_FIXTURE(Host, "a command that fails is named without its text or outpu
     CHECK_MESSAGE((text.contains("credential_process") && text.contains(words) && !text.contains("hunter2")), text);
   }
   const CredentialContext stopping = system_context({.is_cancelled = [] { return true; }});
-  CHECK(!stopping.run("tail -f /dev/null"));
+  CHECK(!stopping.run("tail -f /dev/null", nullptr));
 }
 
 TEST_CASE_FIXTURE(Host, "the region is that of the variables, or else of the profile") {
@@ -192,16 +194,68 @@ TEST_CASE_FIXTURE(Host, "the endpoints follow the variables, or else the profile
   CHECK(both("r") == "https://s3.r.amazonaws.com https://sts.r.amazonaws.com");
 }
 
-TEST_CASE_FIXTURE(Host, "credentials are renewed early, and outlast an outage of STS until they expire") {
+TEST_CASE_FIXTURE(Host, "a profile names the endpoint of one service, and how to ask the metadata service") {
+  save(".aws/config",
+       "[profile app]\nservices = own\nendpoint_url = http://127.0.0.1:3\nmetadata_service_num_attempts = 3\n"
+       "[services own]\ns3 =\n  endpoint_url = http://127.0.0.1:4\nsqs =\n  endpoint_url = http://127.0.0.1:5\n");
+  variables["AWS_DEFAULT_PROFILE"] = "app";
+  variables.erase("AWS_ENDPOINT_URL_STS");
+  CHECK(configured_endpoint("s3", context()) == "http://127.0.0.1:4");
+  CHECK(configured_endpoint("sts", context()) == "http://127.0.0.1:3");
+  options.source = CredentialSource::instance;
+  CHECK((found().starts_with("no credentials") && sent.size() == 3));
+}
+
+TEST_CASE_FIXTURE(Host, "credentials outlast an outage of STS until they expire") {
   CredentialCache cache({.keys = {"given", "s"}, .role = Role{"arn"}, .region = "r"}, context());
   CHECK(cache.get().value().key_id == "role");
-  now = 54 * minute;
-  CHECK((cache.get() && sent.size() == 1));
   responses["http://127.0.0.1:1/"].status = 503;
-  now = 56 * minute;
+  now = (60 * minute) - 1000;
   CHECK((cache.get() && cache.get() && sent.size() == 2));
   now = 60 * minute;
   CHECK(cache.get().error().is_retriable());
+}
+
+TEST_CASE_FIXTURE(Host, "the first request after a rotation gets the file's new keys") {
+  std::string key = "old";
+  CredentialCache cache({.read_keys = [&] { return Credentials{key, "s"}; }}, context());
+  CHECK(cache.get().value().key_id == "old");
+  key = "new";
+  now = minute;
+  CHECK(cache.get().value().key_id == "new");
+}
+
+TEST_CASE("a renewal begins a quarter of an hour ahead, and delays no caller") {
+  struct Issuer {
+    std::atomic<std::int64_t> now = 0;
+    std::atomic<int> requests = 0;
+    std::atomic<bool> answers = true, was_cancelled = false;
+  };
+  const auto issuer = std::make_shared<Issuer>();
+  const auto send = [issuer](const http::ClientRequest& request) {
+    const int number = ++issuer->requests;
+    while (!issuer->answers && !request.is_cancelled()) std::this_thread::yield();
+    issuer->was_cancelled = !issuer->answers;
+    return http::Response{.body = std::to_string(number)};
+  };
+  const auto find = [](const CredentialContext& context) {
+    return Credentials{.key_id = context.send({}).value().body, .expires_ms = context.now_ms() + (60 * minute)};
+  };
+  std::optional<RenewingCache<Credentials>> cache;
+  cache.emplace(find, CredentialContext{.send = send, .now_ms = [issuer] { return issuer->now.load(); }});
+  CHECK(cache->get().value().key_id == "1");
+  issuer->answers = false;
+  issuer->now = 45 * minute;
+  for (int i = 0; i < 3; ++i) CHECK(cache->get().value().key_id == "1");
+  SUBCASE("its result replaces the value") {
+    issuer->answers = true;
+    while (cache->get().value().key_id != "2") std::this_thread::yield();
+  }
+  SUBCASE("it ends with the cache") {
+    cache.reset();
+    while (!issuer->was_cancelled) std::this_thread::yield();
+  }
+  CHECK(issuer->requests.load() == 2);
 }
 
 }  // namespace

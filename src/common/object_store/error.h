@@ -29,6 +29,7 @@ struct Error {
     certificate,
     no_credentials,   // no source has any
     bad_credentials,  // their source is malformed or failed
+    no_progress,      // for the whole time-out
   };
   Kind kind = Kind::failed;
   std::string text;  // has no secret

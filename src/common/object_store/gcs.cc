@@ -51,8 +51,9 @@ class GcsBucket final : public HttpStore {
         url_(std::move(url)),
         objects_("/storage/v1/b/" + http::escape(options.bucket) + "/o"),
         is_anonymous_(options.credentials.is_anonymous),
-        token_([credentials = options.credentials, context] { return find_google_token(credentials, context); },
-               context.now_ms) {}
+        on_parts_kept_(options.on_parts_kept),
+        token_([credentials = options.credentials](const auto& own) { return find_google_token(credentials, own); },
+               context) {}
 
   StoreResult<bool> create(const std::string& key, std::string_view bytes) override {
     return insert(key, bytes, {{"ifGenerationMatch", "0"}}, {});
@@ -78,20 +79,33 @@ class GcsBucket final : public HttpStore {
 
   StoreResult<std::optional<std::string>> put_part(const std::string& /*key*/, const std::string& upload,
                                                    std::size_t number, std::string_view bytes) override {
-    HW_TRY(insert(parts_of(upload) + std::to_string(number), bytes, {}, {.is_part = true}));
+    const std::string name = parts_of(upload) + std::to_string(number);
+    if (const auto inserted = insert(name, bytes, {}, {.is_part = true}); !inserted) {
+      // An earlier attempt may have stored it, in a bucket that forbids replacing it.
+      if (inserted.error().kind != Error::Kind::denied) return std::unexpected(inserted.error());
+      HW_ASSIGN(const http::Response stored, send({.method = "GET", .path = path_of(name)}));
+      if (!stored.ok() && error_in(stored).is_retriable()) return refusal(stored, name, "storage.objects.get");
+      if (!check_stored(name, stored, bytes.size(), encode_crc(crypto::crc32c(as_bytes(bytes)))))
+        return std::unexpected(inserted.error());
+    }
     return std::to_string(bytes.size());
   }
 
   StoreResult<bool> complete_upload(const std::string& key, const std::string& upload,
                                     std::span<const std::string> receipts) override {
     HW_ASSIGN(Parts parts, list_parts(upload, std::nullopt));
-    HW_ASSIGN(const bool is_composed, compose(key, upload, receipts, parts));
-    if (!is_composed) {
+    StoreResult<bool> composed = compose(key, upload, receipts, parts);
+    if (!composed && composed.error().kind != Error::Kind::denied) return composed;
+    // After an earlier completion, the parts are gone, or the bucket may forbid replacing the object.
+    if (!composed.value_or(false)) {
       HW_ASSIGN(const http::Response response, send({.method = "GET", .path = path_of(key)}));
       if (!response.ok()) HW_TRY(check_absent(key, response));
-      if (json_of(response)["metadata"][upload_field].text() != upload) return false;
+      if (json_of(response)["metadata"][upload_field].text() != upload) return composed;
     }
-    HW_TRY(remove_parts(parts, std::nullopt));
+    if (const auto removed = remove_parts(parts, std::nullopt); !removed) {
+      if (removed.error().kind != Error::Kind::denied) return std::unexpected(removed.error());
+      if (on_parts_kept_) on_parts_kept_(removed.error());
+    }
     return true;
   }
 
@@ -231,6 +245,9 @@ class GcsBucket final : public HttpStore {
       const Json destination =
           Json::object({{"contentType", binary_type}, {"metadata", Json::object({{upload_field, upload}})}});
       const std::string body = Json::object({{"sourceObjects", sources}, {"destination", destination}}).dump();
+      sources = Json::array();
+      sources.push(Json::object({{"name", target}}));
+      if (parts.contains(target)) continue;  // from an earlier attempt
       HW_ASSIGN(const http::Response response, send({.method = "POST",
                                                      .path = path_of(target) + "/compose",
                                                      .headers = {{"content-type", "application/json"}},
@@ -240,8 +257,6 @@ class GcsBucket final : public HttpStore {
       if (!response.ok()) return refusal(response, key, "storage.objects.create, .get and .delete");
       HW_TRY(check_stored(target, response, size, ""));
       if (!is_last) parts.insert(target);
-      sources = Json::array();
-      sources.push(Json::object({{"name", target}}));
     }
     return !receipts.empty();
   }
@@ -316,6 +331,12 @@ class GcsBucket final : public HttpStore {
     Error error =
         error_of("GCS", response, json["error"]["errors"].at(0)["reason"].text(), json["error"]["message"].text());
     if (response.status == 401 || response.status == 403) error.kind = Error::Kind::denied;
+    // Foreign text: a lock may have the same reason as a missing permission.
+    if (const std::string& message = json["error"]["message"].text();
+        error.code == "forbidden" && message.contains(" cannot be deleted")) {
+      if (message.contains(" hold ")) error.code = "objectUnderActiveHold";
+      if (message.contains(" retention ")) error.code = "retentionPolicyNotMet";
+    }
     if (error.code.ends_with("ateLimitExceeded")) error.kind = Error::Kind::transient;
     return error;
   }
@@ -338,13 +359,27 @@ class GcsBucket final : public HttpStore {
   std::string url_;
   std::string objects_;  // the path of the bucket's objects
   bool is_anonymous_;
+  std::function<void(const Error&)> on_parts_kept_;
   RenewingCache<Token> token_;
 };
 
 }  // namespace
 
-StoreResult<std::unique_ptr<Store>> open_gcs(const GcsOptions& options) {
-  const auto url = http::Url::parse(options.url.empty() ? "https://storage.googleapis.com" : options.url);
+GcsOptions with_google_endpoint(GcsOptions options, const Variables& variable) {
+  if (!options.url.empty()) return options;
+  if (const std::string emulator = variable("STORAGE_EMULATOR_HOST"); !emulator.empty()) {
+    options.url = (emulator.contains("://") ? "" : "http://") + emulator;
+    options.credentials.is_anonymous |= options.credentials.json.empty() && options.credentials.file.empty();
+    return options;
+  }
+  const std::string universe = variable("GOOGLE_CLOUD_UNIVERSE_DOMAIN");
+  options.url = "https://storage." + (universe.empty() ? "googleapis.com" : universe);
+  return options;
+}
+
+StoreResult<std::unique_ptr<Store>> open_gcs(GcsOptions options) {
+  options = with_google_endpoint(std::move(options), system_variable);
+  const auto url = http::Url::parse(options.url);
   if (!url) return failed("the address of GCS: " + url.error().text, bad_address);
   if (!options.credentials.is_anonymous) HW_TRY(check_private(url->origin(), "the address of GCS"));
   HW_TRY(check_google_credentials(options.credentials));

@@ -70,14 +70,19 @@ StoreResult<Token> of_service_account(const Json& json, const CredentialContext&
   const std::int64_t seconds = context.now_ms() / 1000;
   Json header = Json::object({{"alg", "RS256"}, {"typ", "JWT"}});
   if (json.contains("private_key_id")) header.add("kid", json["private_key_id"]);
-  const Json claims = Json::object({{"iss", json["client_email"]},
-                                    {"scope", storage_scope},
-                                    {"aud", "https://oauth2.googleapis.com/token"},
-                                    {"iat", seconds},
-                                    {"exp", seconds + 3600}});
+  // Other universes take the signed claims themselves as the token (AIP-4111).
+  const bool is_self_signed = text_or(json, "universe_domain", "googleapis.com") != "googleapis.com";
+  Json claims = Json::object(
+      {{"iss", json["client_email"]}, {"scope", storage_scope}, {"iat", seconds}, {"exp", seconds + 3600}});
+  if (is_self_signed) {
+    claims.add("sub", json["client_email"]);
+  } else {
+    claims.add("aud", "https://oauth2.googleapis.com/token");
+  }
   const std::string text = crypto::encode_base64url(header.dump()) + "." + crypto::encode_base64url(claims.dump());
   HW_ASSIGN(const std::string signature, sign_rs256(json["private_key"].text(), text));
   const std::string assertion = text + "." + crypto::encode_base64url(signature);
+  if (is_self_signed) return Token{assertion, (seconds + 3600) * 1000};
   return request_token(context, token_url(json),
                        {{"grant_type", "urn:ietf:params:oauth:grant-type:jwt-bearer"}, {"assertion", assertion}},
                        assertion);
@@ -128,7 +133,8 @@ StoreResult<Token> of_metadata_server(const CredentialContext& context) {
   if (http::equals_ignoring_case(context.variable("NO_GCE_CHECK"), "true"))
     return no_credentials(
         "no credentials for Google in the configuration, GOOGLE_APPLICATION_CREDENTIALS or gcloud's file");
-  const std::string host = context.variable("GCE_METADATA_HOST");
+  std::string host = context.variable("GCE_METADATA_HOST");
+  if (host.empty()) host = context.variable("GCE_METADATA_ROOT");
   const std::int64_t now_ms = context.now_ms();
   const auto response = context.send_locally({.url = "http://" + (host.empty() ? "metadata.google.internal" : host) +
                                                      "/computeMetadata/v1/instance/service-accounts/default/token",
@@ -163,7 +169,7 @@ StoreResult<Token> find_google_token(const GoogleCredentialOptions& options, con
   if (type == "service_account") return of_service_account(json, context);
   if (type == "external_account") return of_external_account(json, context);
   // So near its expiry, the cache reads the file as often as it can.
-  if (type.empty()) return Token{json["access_token"].text(), context.now_ms() + renewal_period_ms};
+  if (type.empty()) return Token{json["access_token"].text(), context.now_ms() + renewal_period_ms, true};
   return request_token(context, token_url(json),
                        {{"grant_type", "refresh_token"},
                         {"client_id", json["client_id"].text()},

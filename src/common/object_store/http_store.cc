@@ -8,6 +8,7 @@
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/foundation/crypto/secrets.h"
+#include "common/io/linux/clock.h"
 
 namespace highwater::object_store {
 
@@ -172,35 +173,51 @@ StoreResult<http::Response> HttpStore::send(const Request& request, const Sendin
   const std::int64_t total_ms = sending.timeout.value_or(options.timeout).ms();
   const std::int64_t share_ms = request.body.empty() ? total_ms / options.attempts : total_ms;
   const std::int64_t attempt_ms = options.attempt_timeout ? options.attempt_timeout->ms() : share_ms;
-  const std::int64_t deadline_ms = now_ms() + total_ms;
-  const auto left_ms = [&] { return std::min(total_ms, deadline_ms - now_ms()); };
-  const auto limit = [&] { return Duration::from_ms(std::max<std::int64_t>(1, std::min(attempt_ms, left_ms()))); };
+  Instant since = io::read_monotonic();
+  const auto on_progress = [&] {
+    if (!sending.timeout) since = io::read_monotonic();
+    if (options.on_progress) options.on_progress();
+  };
+  const auto left_ms = [&] { return total_ms - (io::read_monotonic() - since).ms(); };
+  const auto send_attempt = [&] {
+    const std::int64_t limit_ms = sending.timeout ? std::min(attempt_ms, left_ms()) : std::min(attempt_ms, total_ms);
+    return send_once(request, sending, {Duration::from_ms(std::max<std::int64_t>(1, limit_ms)), on_progress});
+  };
   for (int attempt = 1;; ++attempt) {
-    auto response = send_once(request, limit(), sending.sink);
-    if (response && response->status == 401 && discard_token()) response = send_once(request, limit(), sending.sink);
+    auto response = send_attempt();
+    if (response && response->status == 401 && discard_token()) response = send_attempt();
     if (response && response->ok() && response->body.contains(sending.expected)) return response;
-    if (attempt >= attempts) return response;
+    if (attempt >= attempts || is_cancelled()) return response;
     const Error error = response ? error_in(*response) : response.error();
     const Duration pause = std::max(retry_pause(attempt), error.retry_after);
     if (!error.is_retriable() || left_ms() <= pause.ms() || (options.pause && options.pause(pause))) return response;
   }
 }
 
-StoreResult<http::Response> HttpStore::send_once(const Request& request, Duration timeout, RangeSink* sink) {
+bool HttpStore::is_cancelled() const {
+  const ConnectionOptions& options = connection_.options();
+  return (options.is_cancelled && options.is_cancelled()) || (options.is_abandoned && options.is_abandoned());
+}
+
+StoreResult<http::Response> HttpStore::send_once(const Request& request, const Sending& sending,
+                                                 const http::ProgressOptions& progress) {
   HW_ASSIGN(http::ClientRequest sent, authorize(request));
   sent.method = request.method;
   sent.body = request.body;
-  sent.timeout = timeout;
-  if (sink != nullptr) {
+  sent.timeout = sending.timeout ? progress.idle_timeout : Duration{};
+  sent.is_cancelled = [this] { return is_cancelled(); };
+  if (RangeSink* sink = sending.sink) {
     sent.on_headers = [sink](const http::Response& response) { sink->begin(response); };
     sent.on_data = [sink](std::string_view data) {
       sink->add(data);
       return true;
     };
   }
-  auto response = connection_.send(std::move(sent));
-  if (!response) return std::unexpected(error_of(response.error()));
-  return std::move(*response);
+  auto response = connection_.send(std::move(sent), progress);
+  if (response) return std::move(*response);
+  Error error = error_of(response.error());
+  if (response.error().kind == http::ClientError::Kind::timed_out) error.cause = Error::Cause::no_progress;
+  return std::unexpected(std::move(error));
 }
 
 std::unexpected<Error> HttpStore::refusal(const http::Response& response, std::string_view key,

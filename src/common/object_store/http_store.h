@@ -24,9 +24,9 @@ class RangeSink;
 inline constexpr const char* upload_field = "highwater-upload";
 
 struct Sending {
-  std::optional<Duration> timeout;
-  bool is_part = false;       // see ConnectionOptions::part_attempts
-  std::string_view expected;  // a body without this text is an error, whatever the status says
+  std::optional<Duration> timeout;  // of all attempts, whatever their progress
+  bool is_part = false;             // see ConnectionOptions::part_attempts
+  std::string_view expected;        // a body without this text is an error, whatever the status says
   RangeSink* sink = nullptr;
 };
 
@@ -100,7 +100,9 @@ class HttpStore : public Store {
   // Keys up to `after` may be included.
   virtual StoreResult<Page> list_page(const std::string& prefix, const std::string& after, const Cursor& cursor) = 0;
 
-  StoreResult<http::Response> send_once(const Request& request, Duration timeout, RangeSink* sink);
+  StoreResult<http::Response> send_once(const Request& request, const Sending& sending,
+                                        const http::ProgressOptions& progress);
+  bool is_cancelled() const;
 
   Connection connection_;
   std::size_t part_bytes_;

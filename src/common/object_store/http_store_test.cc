@@ -5,6 +5,7 @@
 #include <deque>
 #include <mutex>
 
+#include "common/foundation/crypto/base64.h"
 #include "common/http/server/server.h"
 #include "common/object_store/azure.h"
 #include "common/object_store/gcs.h"
@@ -166,6 +167,30 @@ TEST_CASE_FIXTURE(Scripted, "a listing shows the objects whose storage class can
       "<Blob><Name>b</Name><Content-Length>1</Content-Length><AccessTier>Archive</AccessTier></Blob>"
       "</EnumerationResults>");
   for (const auto& store : {s3(), azure()}) CHECK(store->list("", "").value().archived == std::set<std::string>{"b"});
+}
+
+TEST_CASE_FIXTURE(Scripted, "Google's message tells a lock from a missing permission") {
+  const auto is_locked = [this](std::string_view message) {
+    respond(403, fmt::format(R"({{"error": {{"message": "{}", "errors": [{{"reason": "forbidden"}}]}}}})", message));
+    return gcs()->remove("a").error().is_locked();
+  };
+  CHECK(is_locked("Object 'bucket/a' is under active Temporary hold and cannot be deleted, overwritten or archived"));
+  CHECK(is_locked("Object 'bucket/a' is subject to bucket's retention policy and cannot be deleted or overwritten"));
+  CHECK(!is_locked("retention@example.test does not have storage.objects.delete access"));
+}
+
+TEST_CASE_FIXTURE(Scripted, "in a locked bucket, only the upload that made the object can be completed again") {
+  for (const std::string maker : {"own", "other"}) {
+    respond(200, R"({"kind": "storage#objects", "items": [{"name": ".uploads/own/1", "size": "1"}]})");
+    respond(403, "");
+    respond(200, fmt::format(R"({{"metadata": {{"highwater-upload": "{}"}}}})", maker));
+    if (maker == "own") respond(403, "");
+    CHECK(gcs()->complete_upload("a", "own", Keys{"1"}).value_or(false) == (maker == "own"));
+
+    respond(409, "", {{"x-ms-error-code", "BlobImmutableDueToPolicy"}});
+    respond(200, fmt::format("<Block><Name>{}</Name></Block>", crypto::encode_base64(maker + "-000001")));
+    CHECK(azure()->complete_upload("a", "own", Keys{"1"}).value_or(false) == (maker == "own"));
+  }
 }
 
 }  // namespace

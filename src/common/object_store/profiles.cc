@@ -23,6 +23,7 @@ std::string without_comment(const std::string& line) {
 // Empty for a section of another kind, such as [sso-session NAME].
 std::string profile_name(const std::string& section, ProfileFile file) {
   if (file == ProfileFile::credentials || section == "default") return section;
+  if (section.starts_with("services ")) return "services " + stripped(section.substr(9));
   return section.starts_with("profile ") || section.starts_with("profile\t") ? stripped(section.substr(8)) : "";
 }
 
@@ -32,22 +33,25 @@ Result<void> parse_profiles(std::string_view bytes, ProfileFile file, Profiles& 
   HW_ASSIGN(const SavedText saved, decode_saved_text(bytes));
   const std::vector<std::string> lines = absl::StrSplit(saved.text, '\n');
   std::string name;
-  bool is_in_block = false;  // after a key without a value, indented lines are its settings
+  std::string block;  // after a key without a value, indented lines are its settings
   for (std::size_t index = 0; index < lines.size(); ++index) {
     const std::string line = stripped(without_comment(lines[index]));
     if (line.empty() || line.starts_with('#') || line.starts_with(';')) continue;
-    if (is_in_block && absl::ascii_isblank(static_cast<unsigned char>(lines[index].front()))) continue;
-    is_in_block = false;
+    const std::size_t equals = line.find('=');
+    const std::string key = absl::AsciiStrToLower(stripped(line.substr(0, equals)));
+    const std::string value = equals == std::string::npos ? "" : stripped(line.substr(equals + 1));
+    if (!block.empty() && absl::ascii_isblank(static_cast<unsigned char>(lines[index].front()))) {
+      if (!name.empty()) profiles[name][block + "." + key] = value;
+      continue;
+    }
+    block.clear();
     if (line.starts_with('[') && line.contains(']')) {
       name = profile_name(stripped(line.substr(1, line.find(']') - 1)), file);
       continue;
     }
-    const std::size_t equals = line.find('=');
     if (equals == std::string::npos) return failure(fmt::format("line {} is neither [NAME] nor KEY=VALUE", index + 1));
-    const std::string value = stripped(line.substr(equals + 1));
-    is_in_block = value.empty();
-    if (!name.empty() && !value.empty())
-      profiles[name][absl::AsciiStrToLower(stripped(line.substr(0, equals)))] = value;
+    if (value.empty()) block = key;
+    if (!name.empty() && !value.empty()) profiles[name][key] = value;
   }
   return {};
 }

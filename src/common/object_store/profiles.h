@@ -16,6 +16,7 @@ using Profiles = std::map<std::string, Profile>;
 // In `config`, the sections of profiles other than the default one are written [profile NAME].
 enum class ProfileFile : std::uint8_t { config, credentials };
 
+// A nested setting has the key BLOCK.KEY. The section [services NAME] is kept as the profile "services NAME".
 // Adds the file's settings, which replace those that `profiles` has. The failure quotes nothing from the file.
 Result<void> parse_profiles(std::string_view bytes, ProfileFile file, Profiles& profiles);
 

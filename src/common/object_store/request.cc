@@ -101,7 +101,8 @@ Error error_of(std::string_view server, const http::Response& response, const st
   std::string text = fmt::format("{} returned {}", server, status);
   if (!code.empty()) text += fmt::format(" {}: {}", code, message);
   Error error{.text = printable(text.substr(0, text_bytes_max)), .code = code};
-  if (status == 408 || status == 429 || (status >= 500 && status != 501)) error.kind = Error::Kind::transient;
+  if (status == 408 || status == 429 || (status >= 500 && status != 501 && status != 505))
+    error.kind = Error::Kind::transient;
   const std::int64_t seconds = whole_number<std::int64_t>(response.header("Retry-After").value_or("")).value_or(0);
   error.retry_after = Duration::from_seconds(std::clamp<std::int64_t>(seconds, 0, retry_seconds_max));
   return error;

@@ -226,6 +226,7 @@ class Bucket final : public HttpStore {
 }  // namespace
 
 StoreResult<std::unique_ptr<Store>> open_s3(S3Options options) {
+  options.connection = with_aws_ca_bundle(std::move(options.connection));
   const CredentialContext context = system_context(options.connection);
   if (options.region.empty()) {
     options.region = default_region(context);

@@ -7,7 +7,9 @@
 
 #include "common/foundation/base/check.h"
 #include "common/foundation/base/try.h"
+#include "common/io/linux/clock.h"
 #include "common/io/linux/store/store_threads.h"
+#include "common/io/linux/wait.h"
 
 namespace highwater::object_store {
 namespace {
@@ -21,8 +23,14 @@ static_assert(io::ObjectStore::get_bytes_max == Store::get_bytes_max);
 // What the threads use. Thread-safe.
 class Backend {
  public:
-  Backend(ThreadedOptions options, std::stop_token cancellation)
-      : options_(std::move(options)), cancellation_(std::move(cancellation)) {}
+  Backend(ThreadedOptions options, const StoreThreads& threads) : options_(std::move(options)) {
+    ConnectionOptions& connection = options_.connection;
+    const std::stop_token stop = threads.cancellation();
+    connection.is_cancelled = [stop] { return stop.stop_requested(); };
+    connection.pause = [stop](Duration time) { return !io::wait_until(io::read_monotonic() + time, stop); };
+    connection.on_progress = [activity = threads.activity()] { activity->note_progress(); };
+    connection.is_abandoned = [activity = threads.activity()] { return activity->is_abandoned(); };
+  }
 
   // Runs `request` on the store, and words its error.
   template <class T, class Request>
@@ -31,6 +39,7 @@ class Backend {
     if (!opened) return std::unexpected(describe(key, opened.error()));
     StoreResult<T> result = request(**opened);
     if (!result) return std::unexpected(describe(key, result.error()));
+    options_.connection.on_progress();  // for the queue, since a directory reports none itself
     if constexpr (std::is_void_v<T>) {
       return {};
     } else {
@@ -43,13 +52,13 @@ class Backend {
     if (!is_masked) return options_.location + std::string(key);
     return options_.location + "<prefix>/" + std::string(key.substr(options_.masked_prefix.size()));
   }
-  bool is_cancelled() const { return cancellation_.stop_requested(); }
+  bool is_cancelled() const { return options_.connection.is_cancelled(); }
 
  private:
   StoreResult<Store*> store() {
     const std::scoped_lock lock(mutex_);
     if (store_ == nullptr) {
-      HW_ASSIGN(store_, options_.open(cancellation_));
+      HW_ASSIGN(store_, options_.open(options_.connection));
     }
     return store_.get();
   }
@@ -66,8 +75,7 @@ class Backend {
             error.kind == Error::Kind::denied ? Cause::denied : Cause::other};
   }
 
-  const ThreadedOptions options_;
-  const std::stop_token cancellation_;
+  ThreadedOptions options_;
   std::mutex mutex_;
   std::unique_ptr<Store> store_;
 };
@@ -101,7 +109,10 @@ class ThreadedWriter final : public io::ObjectWriter {
   ThreadedWriter(const std::shared_ptr<StoreThreads>& threads, std::shared_ptr<Upload> upload)
       : threads_(threads), upload_(std::move(upload)) {}
   ~ThreadedWriter() override {
-    if (const auto threads = threads_.lock()) threads->clean_up(StoreLane::write, [upload = std::move(upload_)] {});
+    const auto threads = threads_.lock();
+    if (threads == nullptr) return;
+    threads->abandon(request_, "the upload was cancelled");
+    threads->clean_up(StoreLane::write, [upload = std::move(upload_)] {});
   }
   ThreadedWriter(const ThreadedWriter&) = delete;
   ThreadedWriter& operator=(const ThreadedWriter&) = delete;
@@ -129,20 +140,24 @@ class ThreadedWriter final : public io::ObjectWriter {
   io::Future<io::ObjectResult<>> call(std::move_only_function<io::ObjectResult<>()> work) {
     const std::shared_ptr<StoreThreads> threads = threads_.lock();
     HW_CHECK(threads != nullptr);
-    return threads->call<void>(StoreLane::write, upload_->backend->name_of(upload_->key) + ": ", std::move(work));
+    auto result =
+        threads->call<void>(StoreLane::write, upload_->backend->name_of(upload_->key) + ": ", std::move(work));
+    request_ = threads->last_id();
+    return result;
   }
 
   std::weak_ptr<StoreThreads> threads_;  // the frame that owns a writer may be destroyed after the store
   std::shared_ptr<Upload> upload_;
+  std::uint64_t request_ = 0;  // the latest
 };
 
 class ThreadedStore final : public io::ObjectStore {
  public:
   ThreadedStore(io::Reactor& reactor, ThreadedOptions options)
       : threads_(std::make_shared<StoreThreads>(
-            reactor, options.timeout,
+            reactor, options.timeout, options.advise ? options.advise({.cause = Error::Cause::no_progress}) : "",
             std::array{options.read_threads, options.write_threads, options.compute_threads})),
-        backend_(std::make_shared<Backend>(std::move(options), threads_->cancellation())) {}
+        backend_(std::make_shared<Backend>(std::move(options), *threads_)) {}
 
   io::Future<io::ObjectResult<Slice>> get(std::string key, std::uint64_t position, std::size_t size) override {
     HW_CHECK(size > 0 && size <= get_bytes_max);

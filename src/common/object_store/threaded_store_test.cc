@@ -2,12 +2,15 @@
 
 #include <doctest/doctest.h>
 
+#include <atomic>
 #include <filesystem>
 #include <latch>
 #include <memory>
 #include <string>
+#include <thread>
 #include <vector>
 
+#include "common/io/linux/store/store_activity.h"
 #include "common/io/linux/test_support.h"
 #include "common/io/linux/test_threads.h"
 #include "common/object_store/directory.h"
@@ -115,7 +118,7 @@ TEST_CASE_FIXTURE(Threaded, "requests to a hanging store time out, and it holds 
   auto running = store->get("a", 0, 1);
   auto queued = store->get("b", 0, 1);
   hang->entered.wait();
-  CHECK(wait(std::move(running)).error().text == "dir/a: timed out after 20 ms");
+  CHECK(wait(std::move(running)).error().text == "dir/a: timed out after 20 ms without progress");
   CHECK(wait(std::move(queued)).error().kind == Kind::unavailable);
 
   open({.open = hanging, .read_threads = 1});
@@ -124,6 +127,34 @@ TEST_CASE_FIXTURE(Threaded, "requests to a hanging store time out, and it holds 
   store.reset();
   reactor.reset();
   hang->released.count_down();
+}
+
+TEST_CASE_FIXTURE(Threaded, "the running request of a destroyed writer is asked to end") {
+  const auto has_entered = std::make_shared<std::atomic<bool>>();
+  const auto endless = [has_entered, root = folder.path()](const ConnectionOptions& connection) {
+    *has_entered = true;
+    while (!connection.is_abandoned()) std::this_thread::yield();
+    return open_directory(root);
+  };
+  open({.open = endless, .write_threads = 1});
+  auto writer = store->create("a");
+  auto appended = writer->append({});
+  while (!*has_entered) std::this_thread::yield();
+  writer.reset();
+  CHECK(!wait(std::move(appended)));
+  CHECK(wait(store->list("", "")));
+}
+
+TEST_CASE("a queued request advances with its lane, and a running one only by itself") {
+  using enum io::StoreLane;
+  io::StoreActivity activity;
+  activity.begin(write, 1);
+  std::thread([&] {
+    activity.begin(write, 2);
+    activity.note_progress();
+  }).join();
+  CHECK((activity.last_progress(write, 2) > Instant() && activity.last_progress(write, 3) > Instant()));
+  CHECK((activity.last_progress(write, 1) == Instant() && activity.last_progress(read, 4) == Instant()));
 }
 
 }  // namespace

@@ -41,8 +41,12 @@ StoreResult<Token> token_in(const Result<http::Response, http::ClientError>& res
   std::string message = (error.is_object() ? error["message"] : json["error_description"]).text();
   if (!secret.empty())
     message = absl::StrReplaceAll(message, {{std::string(secret), "[hidden]"}, {http::escape(secret), "[hidden]"}});
-  return without_credentials(error_of(server, *response, (error.is_object() ? error["status"] : error).text(),
-                                      message.substr(0, message.find_first_of("\r\n"))));
+  Error refusal = error_of(server, *response, (error.is_object() ? error["status"] : error).text(),
+                           message.substr(0, message.find_first_of("\r\n")));
+  // Foreign text: google-auth repeats these whatever the status, and also looks for them in the description.
+  for (const char* code : {"internal_failure", "server_error", "temporarily_unavailable"})
+    if (refusal.code == code || message == code) refusal.kind = Error::Kind::transient;
+  return without_credentials(std::move(refusal));
 }
 
 StoreResult<Token> request_token(const CredentialContext& context, const std::string& url, const Parameters& form,

@@ -14,6 +14,7 @@ namespace highwater::object_store {
 struct Token {
   std::string text;
   std::optional<std::int64_t> expires_ms;
+  bool is_from_file = false;  // the expiry only limits the use while the file is unreadable
 };
 
 // `secret` is what the request had. An error does not show it, even if the server repeats it.

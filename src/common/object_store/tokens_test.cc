@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include "common/object_store/azure_credentials.h"
+#include "common/object_store/gcs.h"
 #include "common/object_store/google_credentials.h"
 #include "common/object_store/test_host.h"
 
@@ -162,6 +163,37 @@ TEST_CASE("an Azure account is read from a connection string, and checked withou
                            "AccountName=name;SharedAccessSignature=hunter2", "AccountName=a/b;AccountKey=hunter2x"})
     CHECK_MESSAGE(!read(text).error().text.contains("hunter2"), text);
   CHECK(checked_account({.name = "name", .url = "http://store.test"}).error().text.contains("https"));
+}
+
+TEST_CASE("the development storage is the emulator's account") {
+  const AzureAccount account = checked_account(parse_connection_string("UseDevelopmentStorage=true").value()).value();
+  CHECK((account.url == "http://127.0.0.1:10000/devstoreaccount1" && !account.key.empty()));
+}
+
+TEST_CASE_FIXTURE(Azure, "MSI_ENDPOINT is Cloud Shell's, or with a secret that of Machine Learning") {
+  variables["MSI_ENDPOINT"] = "http://127.0.0.1:3/msi";
+  responses["http://127.0.0.1:3/msi"] = token_named("msi");
+  CHECK((found() == "msi" && sent.back().starts_with("POST http://127.0.0.1:3/msi resource=https")));
+  variables["MSI_SECRET"] = "s";
+  CHECK((found() == "msi" && sent.back().contains("?api-version=2017-09-01&") && sent.back().ends_with("secret: s")));
+}
+
+TEST_CASE("a token service's temporary errors are repeated whatever their status") {
+  for (const char* body :
+       {R"({"error":"temporarily_unavailable"})", R"({"error":"x","error_description":"internal_failure"})"})
+    CHECK(token_in(http::Response{400, "", body}, "the service", "", 0).error().is_retriable());
+}
+
+TEST_CASE_FIXTURE(Google, "Google's variables name the endpoint unless the options do") {
+  const auto resolved = [this](const GcsOptions& given = {}) {
+    return with_google_endpoint(given, context().variable);
+  };
+  CHECK(resolved().url == "https://storage.googleapis.com");
+  variables["GOOGLE_CLOUD_UNIVERSE_DOMAIN"] = "cloud.test";
+  CHECK((resolved().url == "https://storage.cloud.test" && !resolved().credentials.is_anonymous));
+  variables["STORAGE_EMULATOR_HOST"] = "127.0.0.1:3";
+  CHECK((resolved().url == "http://127.0.0.1:3" && resolved().credentials.is_anonymous));
+  CHECK(!resolved({.url = "https://own.test"}).credentials.is_anonymous);
 }
 
 }  // namespace

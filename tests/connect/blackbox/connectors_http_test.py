@@ -5,12 +5,13 @@ import re
 import unittest
 
 from tests.harness.connect.connect_api import offsets, path_of, wait_for_states
-from tests.harness.connect.connector_fixture import Lab, worker_settings
+from tests.harness.connect.connector_fixture import PLAIN, Lab, worker_settings
 from tests.harness.connect.connector_mocks import (
     Bucket,
     FileSystem,
     Index,
     Mock,
+    RetainedGoogleBucket,
     data_files,
     elasticsearch,
     hdfs,
@@ -186,6 +187,30 @@ class Sinks(unittest.TestCase):
                                                "s3.credentials.provider.sts.role.arn": "arn"}, numbered(2))
         self.lab.wait("the file", lambda: list(data_files(bucket).values()) == [[0, 1]])
         self.assertEqual([request.headers["x-amz-security-token"] for request in server.seen("partNumber")], ["1", "2"])
+
+    def test_s3_repeats_the_errors_that_the_libraries_of_aws_repeat(self):
+        bucket = Bucket()
+        sts = self.mock((200, "<AccessKeyId>role</AccessKeyId><SecretAccessKey>s</SecretAccessKey>"), ("POST", s3_error(400, "InvalidIdentityToken")))
+        server = self.mock(bucket, ("partNumber", s3_error(400, "ThrottlingException")))
+        self.feed("repeated", s3(server.url) | {"s3.credentials.provider.class": "AwsAssumeRoleCredentialsProvider", "highwater.sts.url": sts.url,
+                                                "s3.credentials.provider.sts.role.arn": "arn"}, numbered(2))
+        self.lab.wait("the file", lambda: list(data_files(bucket).values()) == [[0, 1]])
+
+    def test_gcs_fills_a_bucket_with_a_retention_policy_despite_lost_responses_and_a_restart(self):
+        def files():
+            return sorted(rows for name, rows in data_files(bucket).items() if not name.startswith(".uploads"))
+
+        bucket = RetainedGoogleBucket()
+        server = self.mock(bucket, ("POST /upload.*o.uploadType", losing_response(bucket)), ("compose", losing_response(bucket)))
+        config = PLAIN | {"connector.class": "io.confluent.connect.gcs.GcsSinkConnector", "store.url": server.url, "gcs.bucket.name": "bucket", "flush.size": 2,
+                          "gcs.credentials.json": json.dumps({"access_token": "hunter2"}), "format.class": "io.confluent.connect.gcs.format.json.JsonFormat"}
+        self.feed("retained", config, numbered(4))
+        self.lab.wait("the files", lambda: files() == [[0, 1], [2, 3]])
+        self.lab.remove("retained")
+        self.feed("retained", config, numbered(6)[4:])
+        self.lab.wait("the next file", lambda: files() == [[0, 1], [2, 3], [4, 5]])
+        self.lab.wait("the warning", lambda: "stay in .uploads" in self.lab.worker.output)
+        self.assertEqual(server.faults, [])
 
     def test_s3_without_credentials_sends_nothing_and_its_errors_hide_the_request(self):
         server = self.mock(s3_error(403, "SignatureDoesNotMatch"))

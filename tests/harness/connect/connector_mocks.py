@@ -125,6 +125,37 @@ class Bucket:
         return (200, self.files[key], self.metadata.get(key, {})) if key in self.files else s3_error(404, "NoSuchKey")
 
 
+class RetainedGoogleBucket:
+    """A bucket of GCS with a retention policy: no object can be replaced or deleted."""
+
+    def __init__(self):
+        self.files, self.metadata = {}, {}
+
+    @staticmethod
+    def error(status, reason, message=""):
+        return status, {"error": {"message": message, "errors": [{"reason": reason}]}}
+
+    def __call__(self, request):
+        key = request.path.partition("/o/")[2].removesuffix("/compose")
+        if "prefix" in request.query:
+            return 200, {"kind": "storage#objects", "items": [self.metadata[name] for name in sorted(self.files) if name.startswith(request.query["prefix"])]}
+        if request.method == "GET":
+            found = self.files if "alt" in request.query else self.metadata
+            return (200, found[key]) if key in found else self.error(404, "notFound", "No such object")
+        if "uploadType" in request.query:
+            head, body = (part.partition(b"\r\n\r\n")[2][:-2] for part in request.body.split(request.body.split()[0])[1:3])
+            key = (metadata := json.loads(head))["name"]
+        elif request.method == "POST":
+            plan = json.loads(request.body)
+            metadata, body = plan["destination"], b"".join(self.files[source["name"]] for source in plan["sourceObjects"])
+        if key in self.files and "ifGenerationMatch" in request.query:
+            return self.error(412, "conditionNotMet")
+        if key in self.files:
+            return self.error(403, "forbidden", f"Object '{key}' is subject to bucket's retention policy and cannot be deleted or overwritten")
+        self.metadata[key], self.files[key] = metadata | {"name": key, "size": str(len(body))}, body
+        return 200, self.metadata[key]
+
+
 def hdfs_error(status, name):
     return status, {"RemoteException": {"exception": name, "message": "injected"}}
 

@@ -5,17 +5,14 @@
 #include <algorithm>
 #include <filesystem>
 #include <memory>
-#include <stop_token>
 #include <system_error>
 #include <utility>
 
 #include "broker/engine/remote/storage/key_pairs.h"
 #include "common/foundation/base/properties.h"
 #include "common/foundation/base/try.h"
-#include "common/io/linux/clock.h"
 #include "common/io/linux/identity/local_sources.h"
 #include "common/io/linux/resource_limits.h"
-#include "common/io/linux/wait.h"
 #include "common/machines/configs/tiering_settings.h"
 #include "common/machines/configs/values.h"
 #include "common/object_store/azure.h"
@@ -179,6 +176,9 @@ std::string google_or_azure_setting(const ObjectStoreSettings& store, const obje
 // Empty if no setting is likely to be at fault.
 std::string setting_at_fault(const ObjectStoreSettings& store, const object_store::Error& error) {
   using Kind = object_store::Error::Kind;
+  if (error.cause == Cause::no_progress)
+    return fmt::format("{} and {}storage.s3.api.call.timeout{}", setting_at_fault(store, {}), store.prefix,
+                       store.attempt_timeout ? " or .attempt.timeout" : "");
   if (store.backend == Backend::directory) return store.location_key;
   if (error.cause == Cause::certificate) return store.prefix + "storage.ssl.truststore.location";
   if (store.backend != Backend::s3) return google_or_azure_setting(store, error);
@@ -209,20 +209,15 @@ Result<object_store::ThreadedOptions> store_options(const configs::TieringSettin
     // A core opens its store at its first request. By then the path may be an empty mount point, which opening would
     // turn into a new store.
     options.open = [root = store.root, first = std::shared_ptr(std::move(*opened))](
-                       const std::stop_token&) -> StoreResult<std::unique_ptr<object_store::Store>> {
+                       const ConnectionOptions&) -> StoreResult<std::unique_ptr<object_store::Store>> {
       HW_TRY(first->get("absent", object_store::Range{0, 1}));
       return object_store::open_directory(root);
     };
     options.location = store.root + (store.root.ends_with('/') ? "" : "/");
   } else {
-    HW_ASSIGN(const ConnectionOptions connection, connection_options(store));
-    HW_TRY(check_bucket(store, connection));
-    options.open = [store, connection](const std::stop_token& stop) {
-      ConnectionOptions cancellable = connection;
-      cancellable.is_cancelled = [stop] { return stop.stop_requested(); };
-      cancellable.pause = [stop](Duration time) { return !io::wait_until(io::read_monotonic() + time, stop); };
-      return open_bucket(store, cancellable);
-    };
+    HW_ASSIGN(options.connection, connection_options(store));
+    HW_TRY(check_bucket(store, options.connection));
+    options.open = [store](const ConnectionOptions& connection) { return open_bucket(store, connection); };
     options.location = location_of(store);
   }
   options.advise = [store](const object_store::Error& error) {

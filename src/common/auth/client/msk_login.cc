@@ -1,6 +1,8 @@
 // The client side of Amazon MSK's login with an IAM identity: the mechanism AWS_MSK_IAM, or OAUTHBEARER with a signed
 // URL as its token.
 #include <atomic>
+#include <optional>
+#include <utility>
 
 #include "common/auth/client/logins.h"
 #include "common/auth/client/msk_messages.h"
@@ -25,10 +27,10 @@ class MskLogin final : public link::SaslLogin {
   MskLogin(MskOptions options, bool is_bearer)
       : options_(std::move(options)),
         is_bearer_(is_bearer),
-        context_(object_store::system_context({.uses_proxy_variables = true,
-                                               .timeout = Duration::from_seconds(10),
-                                               .is_cancelled = [this] { return worker_.stopping().load(); }})),
-        cache_([this] { return options_.find_credentials(region_, context_); }, context_.now_ms) {}
+        context_(object_store::system_context(object_store::with_aws_ca_bundle(
+            {.uses_proxy_variables = true, .timeout = Duration::from_seconds(10), .is_cancelled = [this] {
+               return worker_.stopping().load();
+             }}))) {}
 
   std::string_view mechanism() const override {
     return is_bearer_ ? sasl::mechanism_name(sasl::Mechanism::oauthbearer) : msk_mechanism;
@@ -45,14 +47,19 @@ class MskLogin final : public link::SaslLogin {
 
  private:
   Found find_signer(const std::string& host) {
-    region_ = region_of_host(host);
+    const std::string earlier = std::exchange(region_, region_of_host(host));
     if (region_.empty()) region_ = options_.region;
     if (region_.empty()) region_ = object_store::configured_region(context_);
     if (!is_aws_region(region_))
       return object_store::failed(printable(host) +
                                   " names no AWS region; set the JAAS option awsRegion, or AWS_REGION");
-    if (is_refused_.exchange(false)) cache_.invalidate();
-    HW_ASSIGN(object_store::Credentials credentials, cache_.get());
+    if (region_ != earlier) {
+      cache_.emplace([options = options_,
+                      region = region_](const auto& context) { return options.find_credentials(region, context); },
+                     context_);
+    }
+    if (is_refused_.exchange(false)) cache_->invalidate();
+    HW_ASSIGN(object_store::Credentials credentials, cache_->get());
     return Signer{std::move(credentials), region_};
   }
 
@@ -62,8 +69,8 @@ class MskLogin final : public link::SaslLogin {
   std::atomic<bool> is_refused_ = false;
   // Only for the worker.
   std::string region_;
-  object_store::RenewingCache<object_store::Credentials> cache_;
-  io::BlockingWorker worker_{"hw-aws-login"};  // last: its jobs use the other members
+  std::optional<object_store::RenewingCache<object_store::Credentials>> cache_;  // of that region
+  io::BlockingWorker worker_{"hw-aws-login"};                                    // last: its jobs use the other members
 };
 
 class MskExchange final : public link::SaslExchange {

@@ -85,7 +85,7 @@ object_store::StoreResult<object_store::Credentials> MskOptions::find_credential
   bool names_profile = !profile.empty();
   own.variable = [&](const char* name) -> std::string {
     if (uses_fips && std::string_view(name) == "AWS_USE_FIPS_ENDPOINT") return "true";
-    if (names_profile && std::string_view(name) == "AWS_PROFILE") return profile == "default" ? "" : profile;
+    if (names_profile && std::string_view(name).ends_with("_PROFILE")) return profile == "default" ? "" : profile;
     return context.variable(name);
   };
   if (names_profile) {

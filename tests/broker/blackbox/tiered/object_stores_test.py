@@ -5,11 +5,13 @@ import hashlib
 import json
 import ssl
 import subprocess
+import threading
 import unittest
 from pathlib import Path
 
 from tests.harness.cases.node_case import NodeTest, run
 from tests.harness.connect.connector_mocks import Bucket, Mock, s3_error
+from tests.harness.faults.slow_link import SlowLink
 from tests.harness.node import Node
 from tests.harness.paths import BINARY
 from tests.harness.security.certificates import Authority
@@ -70,6 +72,28 @@ class Stores(NodeTest):
         bucket = self.bucket(("POST .*uploadId", s3_error(200, "InternalError")))
         self.tier(bucket.url, KEYS | PARTS, 8, 900_000)
         self.assertEqual([len(bucket.seen(pattern)) for pattern in ("partNumber", "POST .*uploadId")], [2, 2])
+
+    def test_uploads_that_take_longer_than_the_timeout_are_sent_once(self):
+        """The two segments share the link for 7 s."""
+        link, value = self.enterContext(SlowLink(self.bucket().server_port, 20e6)), bytes(900_000)
+        self.configure(f"s3://bucket?endpoint=http://127.0.0.1:{link.port}", KEYS | {"s3.api.call.timeout": 5000})
+        self.node.format()
+        self.node.start()
+        logs = [Partition(self.node.port, "t", index) for index in range(2)]
+        logs[0].create(TIERED_TOPIC | {"internal.segment.bytes": 10 * (len(value) + 100)}, [[1]] * len(logs))
+        with self.node.process.connect() as client:
+            for log in logs * 11:
+                self.assertEqual(produce_when_led(client, "t", log.index, [value])[0], 0)
+        for log in logs:
+            log.wait_tiered(0)
+        self.assertLess(link.sent, 1.2 * len(logs) * 10 * len(value))
+
+    def test_a_silent_store_times_out_and_the_error_names_the_setting(self):
+        released = threading.Event()
+        silent = self.enterContext(Mock(lambda _: released.wait() and None, []))
+        self.addCleanup(released.set)
+        self.configure(f"s3://bucket?endpoint={silent.url}", KEYS | {"s3.api.call.timeout": 200})
+        self.assert_nothing_is_tiered("without progress", "rsm.config.storage.s3.api.call.timeout")
 
     def test_the_deletion_of_a_finished_segment_lists_no_uploads(self):
         bucket = self.bucket()
@@ -143,11 +167,23 @@ class Stores(NodeTest):
         endpoint = "http://127.0.0.2:1"  # the variables do not apply to 127.0.0.1
         self.tier(endpoint, KEYS, HTTP_PROXY=self.proxy_for(endpoint).url)
 
-    def test_a_private_authority_behind_a_socks_proxy(self):
+    def private_bucket(self):
         authority, bucket = Authority(f"{self.folder}/authority"), self.bucket()
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.load_cert_chain(authority.issue("/CN=localhost"))
         bucket.socket = context.wrap_socket(bucket.socket, server_side=True)
+        return authority, bucket
+
+    def test_a_private_authority_from_the_environment(self):
+        authority, bucket = self.private_bucket()
+        self.tier(f"https://127.0.0.1:{bucket.server_port}", KEYS, AWS_CA_BUNDLE=authority.certificate)
+
+    def test_a_missing_bundle_is_named(self):
+        self.configure(f"s3://bucket?endpoint=https://127.0.0.1:{self.private_bucket()[1].server_port}", KEYS, AWS_CA_BUNDLE=f"{self.folder}/missing")
+        self.assert_nothing_is_tiered("certificate", f"cannot read {self.folder}/missing")
+
+    def test_a_private_authority_behind_a_socks_proxy(self):
+        authority, bucket = self.private_bucket()
         socks = self.enterContext(Socks(bucket.server_port))
         self.tier(f"https://{NOWHERE}", KEYS | authority.pem_settings() | {"proxy.host": "127.0.0.1", "proxy.port": socks.port, "proxy.username": "a@b",
                                                                           "proxy.password": "hunter2:/"})

@@ -22,6 +22,7 @@ struct StoreThreads::Shared : std::enable_shared_from_this<Shared> {
     std::move_only_function<void()> work;
   };
   struct Queue {
+    StoreLane lane;
     const char* thread_name;
     std::size_t threads_max = 1;
     std::size_t threads = 0;
@@ -73,8 +74,10 @@ struct StoreThreads::Shared : std::enable_shared_from_this<Shared> {
       is_needed = true;
       Job job = std::move(queue.jobs.front());
       queue.jobs.pop_front();
+      activity->begin(queue.lane, job.id);
       lock.unlock();
       if (!stop.stop_requested()) job.work();
+      activity->end();  // first, so that an abandoned upload can still be aborted
       job.work = nullptr;
       if (job.id != 0) report(job.id);
       lock.lock();
@@ -101,22 +104,26 @@ struct StoreThreads::Shared : std::enable_shared_from_this<Shared> {
     });
   }
 
+  const std::shared_ptr<StoreActivity> activity = std::make_shared<StoreActivity>();
+
   std::mutex owner_mutex;
   StoreThreads* owner = nullptr;  // written on the reactor, under `owner_mutex`
 
   std::mutex mutex;  // guards the rest
   std::stop_source stop;
-  std::array<Queue, 3> queues{{{"store-read"}, {"store-write"}, {"store-compute"}}};
+  std::array<Queue, 3> queues{
+      {{StoreLane::read, "store-read"}, {StoreLane::write, "store-write"}, {StoreLane::compute, "store-compute"}}};
   std::vector<pthread_t> threads;  // those that serve, and `retired`
   std::optional<pthread_t> retired;
   std::size_t running = 0;
   std::condition_variable thread_ended;
 };
 
-StoreThreads::StoreThreads(Reactor& reactor, Duration timeout, std::array<std::size_t, 3> threads)
+StoreThreads::StoreThreads(Reactor& reactor, Duration timeout, const std::string& advice,
+                           std::array<std::size_t, 3> threads)
     : reactor_(reactor),
       timeout_(timeout),
-      timeout_text_(fmt::format("timed out after {} ms", timeout.ms())),
+      timeout_text_(fmt::format("timed out after {} ms without progress{}", timeout.ms(), advice)),
       shared_(std::make_shared<Shared>()),
       expiry_(reactor.ready()) {
   shared_->owner = this;
@@ -150,32 +157,50 @@ void StoreThreads::clean_up(StoreLane lane, std::move_only_function<void()> work
 
 std::stop_token StoreThreads::cancellation() const { return shared_->stop.get_token(); }
 
+std::shared_ptr<StoreActivity> StoreThreads::activity() const { return shared_->activity; }
+
 void StoreThreads::submit(StoreLane lane, std::move_only_function<void()> work, Completion complete) {
-  if (requests_.size() >= requests_max) return complete("too many requests are waiting for the store");
   const std::uint64_t id = ++last_id_;
+  if (requests_.size() >= requests_max) return complete("too many requests are waiting for the store");
   if (!shared_->push(shared_->queue(lane), {id, std::move(work)}))
     return complete("cannot create a thread; raise the process limit (ulimit -u, or pids of the container)");
-  requests_.emplace(id, Request{lane, reactor_.now() + timeout_, std::move(complete)});
+  const Instant deadline = reactor_.now() + timeout_;
+  deadlines_.emplace(deadline, id);
+  requests_.emplace(id, Request{lane, deadline, std::move(complete)});
   if (expiry_.size() == 0) expiry_.spawn(expire());
 }
 
 void StoreThreads::finish(std::uint64_t id) {
-  if (auto request = requests_.extract(id)) request.mapped().complete(nullptr);
+  auto request = requests_.extract(id);
+  if (!request) return;
+  deadlines_.erase({request.mapped().deadline, id});
+  request.mapped().complete(nullptr);
 }
 
+void StoreThreads::abandon(std::uint64_t id, const char* reason) {
+  auto request = requests_.extract(id);
+  if (!request) return;
+  deadlines_.erase({request.mapped().deadline, id});
+  {
+    const std::scoped_lock lock(shared_->mutex);
+    std::erase_if(shared_->queue(request.mapped().lane).jobs, [&](const Shared::Job& job) { return job.id == id; });
+  }
+  shared_->activity->abandon(id);
+  request.mapped().complete(reason);
+}
+
+// A new request's deadline is after all others, so it need not end the sleep.
 Task<void> StoreThreads::expire() {
-  while (!requests_.empty()) {
-    if (const Instant deadline = requests_.begin()->second.deadline; deadline > reactor_.now()) {
+  while (!deadlines_.empty()) {
+    if (const Instant deadline = deadlines_.begin()->first; deadline > reactor_.now()) {
       co_await reactor_.sleep_until(deadline);
       continue;
     }
-    auto request = requests_.extract(requests_.begin());
-    {
-      const std::scoped_lock lock(shared_->mutex);
-      std::erase_if(shared_->queue(request.mapped().lane).jobs,
-                    [&](const Shared::Job& job) { return job.id == request.key(); });
-    }
-    request.mapped().complete(timeout_text_.c_str());
+    const std::uint64_t id = deadlines_.extract(deadlines_.begin()).value().second;
+    Request& request = requests_.at(id);
+    request.deadline = shared_->activity->last_progress(request.lane, id) + timeout_;
+    deadlines_.emplace(request.deadline, id);
+    if (request.deadline <= reactor_.now()) abandon(id, timeout_text_.c_str());
   }
 }
 

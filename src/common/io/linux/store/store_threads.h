@@ -7,24 +7,24 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <stop_token>
 #include <string>
 #include <utility>
 
+#include "common/io/linux/store/store_activity.h"
 #include "common/io/object_store.h"
 #include "common/io/reactor.h"
 #include "common/io/task.h"
 
 namespace highwater::io {
 
-enum class StoreLane : std::uint8_t { read, write, compute };
-
 class StoreThreads {
  public:
   static constexpr std::size_t requests_max = 10'000;
 
-  // `threads` by StoreLane.
-  StoreThreads(Reactor& reactor, Duration timeout, std::array<std::size_t, 3> threads);
+  // A request fails after `timeout` without progress, with `advice` after the message. `threads` by StoreLane.
+  StoreThreads(Reactor& reactor, Duration timeout, const std::string& advice, std::array<std::size_t, 3> threads);
   ~StoreThreads();
   StoreThreads(const StoreThreads&) = delete;
   StoreThreads& operator=(const StoreThreads&) = delete;
@@ -43,10 +43,17 @@ class StoreThreads {
     return std::move(future);
   }
 
+  // Of the latest call().
+  std::uint64_t last_id() const { return last_id_; }
+  // Fails that request if it is not complete, and asks its work to end.
+  void abandon(std::uint64_t id, const char* reason);
+
   // Runs and destroys `work` on a thread that the lane has already, however late.
   void clean_up(StoreLane lane, std::move_only_function<void()> work);
   // Cancelled when this is destroyed.
   std::stop_token cancellation() const;
+  // Where the work reports its progress.
+  std::shared_ptr<StoreActivity> activity() const;
 
  private:
   struct Shared;
@@ -66,7 +73,8 @@ class StoreThreads {
   const Duration timeout_;
   const std::string timeout_text_;
   std::shared_ptr<Shared> shared_;
-  std::map<std::uint64_t, Request> requests_;  // by id, which is the order of their deadlines
+  std::map<std::uint64_t, Request> requests_;              // by id
+  std::set<std::pair<Instant, std::uint64_t>> deadlines_;  // one for each request
   std::uint64_t last_id_ = 0;
   TaskGroup expiry_;
 };

@@ -68,7 +68,7 @@ class Bucket final : public storage::Store {
     HW_TRY(check_allowed(path));
     return repeat([&]() -> StoreResult<> {
       auto removed = objects_->remove(path);
-      if (removed || removed.error().kind != Error::Kind::denied) return removed;
+      if (removed || (removed.error().kind != Error::Kind::denied && !removed.error().is_locked())) return removed;
       can_remove_ = false;
       context_.log().warn("Old commits stay in the bucket: {}", removed.error().text);
       return {};

@@ -95,6 +95,11 @@ StoreResult<std::unique_ptr<object_store::Store>> open_gcs_bucket(const Config& 
     return withheld(json_key);
   }
   HW_ASSIGN(options.connection, connection_of(config, "gcs.", context));
+  options.on_parts_kept = [&context, has_warned = false](const object_store::Error& error) mutable {
+    if (!std::exchange(has_warned, true))
+      context.log().warn("The parts of finished files stay in .uploads; let a lifecycle rule delete them: {}",
+                         error.text);
+  };
   return object_store::open_gcs(options);
 }
 

@@ -28,7 +28,8 @@ bool wants_signatures(const Properties& settings) {
 
 TaskResult<RequestSigner> RequestSigner::create(const Properties& settings, SinkContext& context) {
   const auto text = [&](std::string_view key) { return std::string(trimmed_value(settings, key)); };
-  const auto system = object_store::system_context({.is_cancelled = [&context] { return context.is_cancelled(); }});
+  const auto system = object_store::system_context(
+      object_store::with_aws_ca_bundle({.is_cancelled = [&context] { return context.is_cancelled(); }}));
   RequestSigner signer;
   signer.service_ = text("rest.signing-name").empty() ? "execute-api" : text("rest.signing-name");
   signer.region_ = text(text("rest.signing-region").empty() ? "client.region" : "rest.signing-region");
