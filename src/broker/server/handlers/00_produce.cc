@@ -195,7 +195,9 @@ class Planner {
 
   void add_part(const TopicPartition& id, const ProduceRequest::PartitionProduceData& data, AnswerIndex index) {
     if (repeats_) repeats_->planned.emplace(id, plan_.parts.size());
-    plan_.parts.push_back({.id = id, .records = records_of(data)});
+    engine::AppendCall::Part& part = plan_.parts.emplace_back();
+    part.id = id;
+    part.records = records_of(data);
     plan_.indexes.push_back(index);
   }
 
@@ -321,7 +323,7 @@ bool is_rejection(ErrorCode error) {
 
 class DirectProduce final : public DirectRequest, private engine::AppendWaiter {
  public:
-  DirectProduce(RequestContext context, DirectSlot slot) : context_(std::move(context)), slot_(slot) {}
+  DirectProduce(RequestContext&& context, DirectSlot slot) : context_(std::move(context)), slot_(slot) {}
 
   void begin() override;
   Answer answer(wire::Writer& out) override;
