@@ -18,4 +18,6 @@ function(highwater_shared_library name exports)
   endif()
   # The objects are those of the programs, and so compiled without -fPIC: they need their own symbols bound locally.
   target_link_options(${target} PRIVATE -Wl,-Bsymbolic -Wl,--version-script=${exports} -Wl,--no-undefined -Wl,--gc-sections)
+  # A name lookup cannot be cancelled, so its thread may outlive the last client and a dlclose().
+  target_link_options(${target} PRIVATE -Wl,-z,nodelete)
 endfunction()

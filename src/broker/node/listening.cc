@@ -23,8 +23,13 @@ server::ListenerKind kind_of(const configs::BrokerSettings& settings, const conf
 }  // namespace
 
 std::vector<configs::Endpoint> endpoints_of(const configs::BrokerSettings& settings, server::ListenerKind kind) {
-  std::vector<configs::Endpoint> endpoints = settings.listeners;
-  std::erase_if(endpoints, [&](const configs::Endpoint& endpoint) { return kind_of(settings, endpoint) != kind; });
+  std::vector<configs::Endpoint> endpoints;
+  // 0.0.0.0 is bound last, so that it leaves IPv6 to a listener that shares its port (KIP-797).
+  for (const bool is_wildcard : {false, true}) {
+    for (const configs::Endpoint& endpoint : settings.listeners)
+      if (kind_of(settings, endpoint) == kind && (endpoint.host == "0.0.0.0") == is_wildcard)
+        endpoints.push_back(endpoint);
+  }
   return endpoints;
 }
 

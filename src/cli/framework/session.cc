@@ -2,13 +2,15 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "cli/framework/console.h"
 #include "cli/framework/properties_file.h"
 #include "cli/framework/settings.h"
 #include "cli/framework/words.h"
 #include "client/admin/admin_settings.h"
 #include "common/io/address_text.h"
-#include "common/io/linux/addresses.h"
+#include "common/io/linux/resolver.h"
 #include "common/protocol/api/api_table.h"
 
 namespace highwater::tools {
@@ -25,25 +27,32 @@ std::unexpected<Refusal> not_created(std::string_view cause) {
   return refusal;
 }
 
-// The addresses behind the names, so that a wrong name is told at once.
-Outcome<std::vector<io::Address>> find_servers(std::string_view key, const Connection& connection) {
+void warn_of_name(const std::string& text) { write_log(Weight::warning, text, "org.apache.kafka.clients.ClientUtils"); }
+
+// The servers without those whose name is wrong. They stay names, which certificates and Kerberos refer to.
+Outcome<std::vector<io::Address>> find_servers(std::string_view key, const Connection& connection,
+                                               io::Resolver& resolver) {
   const bool for_people = connection.audience == Connection::Audience::people;
   std::vector<io::Address> addresses;
+  std::vector<std::string> hosts;
   for (const std::string_view piece : split(connection.servers, ',')) {
     const std::string_view text = trimmed(piece);
     if (text.empty()) continue;
     const std::optional<io::Address> address = client::parse_server(text);
     if (!address && for_people) return terse(fmt::format("'{}' is not HOST:PORT, as in localhost:9092", text));
     if (!address) return not_created(fmt::format("Invalid url in {}: {}", key, text));
-    const std::vector<io::SocketAddress> found = io::resolve(*address, io::NameLookup::full);
-    if (found.empty() && for_people) return terse(fmt::format("Cannot resolve the host '{}'", address->host));
-    if (found.empty())
-      write_log(
-          Weight::warning,
-          fmt::format("Couldn't resolve server {} from {} as DNS resolution failed for {}", text, key, address->host),
-          "org.apache.kafka.clients.ClientUtils");
-    if (!found.empty()) addresses.push_back(*address);  // by name, which certificates and Kerberos refer to
+    addresses.push_back(*address);
+    hosts.push_back(address->host);
   }
+  const std::vector<std::string> wrong = resolver.unresolvable(hosts);
+  if (for_people && !wrong.empty() && wrong.size() == hosts.size())
+    return terse(fmt::format("Cannot resolve the host '{}'", wrong.front()));
+  std::erase_if(addresses, [&](const io::Address& address) {
+    if (std::ranges::find(wrong, address.host) == wrong.end()) return false;
+    warn_of_name(fmt::format("Couldn't resolve server {} from {} as DNS resolution failed for {}",
+                             io::address_text(address), key, address.host));
+    return true;
+  });
   if (addresses.empty()) return not_created(fmt::format("No resolvable bootstrap urls given in {}", key));
   return addresses;
 }
@@ -106,14 +115,16 @@ Outcome<std::unique_ptr<Session>> Session::open(const Connection& connection) {
   Connection resolved = connection;
   resolved.properties = *settings;
   warn_about_settings(resolved);
+  const auto resolver = std::make_shared<io::Resolver>(io::Resolver::Options{.warn = warn_of_name});
   Outcome<std::vector<io::Address>> servers =
-      find_servers(controllers ? "bootstrap.controllers" : "bootstrap.servers", connection);
+      find_servers(controllers ? "bootstrap.controllers" : "bootstrap.servers", connection, *resolver);
   if (!servers) return std::unexpected(servers.error());
 
   std::unique_ptr<Session> session(new Session);
   auto reactor = io::make_linux_reactor({.file_engine = io::FileEngineKind::thread});
   if (!reactor) return thrown("org.apache.kafka.common.KafkaException", reactor.error().text);
   session->reactor_ = std::move(*reactor);
+  io::set_resolver(*session->reactor_, resolver);
   options.bootstrap = std::move(*servers);
   session->options_ = call_options;
   session->to_ = connection.to;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/foundation/base/backoff.h"
+#include "common/io/staggered_attempts.h"
 #include "common/link/call.h"
 #include "common/protocol/messages/describe_cluster_request.h"
 #include "common/protocol/messages/describe_cluster_response.h"
@@ -18,6 +19,8 @@ namespace {
 
 constexpr std::size_t partitions_max = 100'000;
 constexpr std::int8_t controller_endpoints = 2;
+// Long enough for TLS and a login on most links, so that an ordinary start opens one connection.
+constexpr Duration next_server_delay = Duration::from_ms(500);
 
 TopicFacts facts_of(const messages::MetadataResponse::MetadataResponseTopic& topic) {
   TopicFacts facts{.error = api::error_from_wire(topic.error_code),
@@ -150,15 +153,21 @@ io::Task<Cluster::Dialled> Cluster::any_channel() {
   if (auto open = peers_.any_open(); open != nullptr) co_return Dialled(std::move(open));
   std::vector<io::Address> candidates;
   for (const auto& [node, address] : shared_->brokers) candidates.push_back(address);
-  if (candidates.empty() || options_.rebootstrap_after)
-    for (const io::Address& address : options_.bootstrap) candidates.push_back(address);
-  ClientError last = ClientError::of(link::LinkError::unreachable);
-  for (std::size_t i = 0; i < candidates.size(); ++i) {
-    Dialled dialled = co_await dial(peers_, candidates[next_candidate_++ % candidates.size()]);
-    if (dialled.has_value() || dialled.error().link == link::LinkError::authentication) co_return dialled;
-    last = dialled.error();
+  if (candidates.empty() || options_.rebootstrap_after) {
+    for (const io::Address& address : options_.bootstrap)
+      if (std::ranges::find(candidates, address) == candidates.end()) candidates.push_back(address);
   }
-  co_return std::unexpected(last);
+  if (candidates.empty()) co_return std::unexpected(ClientError::of(link::LinkError::unreachable));
+  io::StaggeredAttempts<Dialled> attempts{.count = candidates.size(), .delay = next_server_delay};
+  attempts.start = [this, &candidates, first = next_candidate_](std::size_t index) {
+    ++next_candidate_;
+    return dial(peers_, candidates[(first + index) % candidates.size()]);
+  };
+  attempts.is_final = [](const Dialled& dialled) {
+    return dialled.has_value() || dialled.error().link == link::LinkError::authentication;
+  };
+  Dialled dialled = co_await io::run_staggered(*reactor_, std::move(attempts));
+  co_return dialled;
 }
 
 io::Task<ClientResult<void>> Cluster::refresh_controllers() {

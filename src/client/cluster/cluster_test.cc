@@ -21,6 +21,18 @@ TEST_CASE("ApiVersions is repeated in the version that an old broker offers") {
   }
 }
 
+TEST_CASE("a frozen bootstrap server delays the first request by less than a second") {
+  ScriptedCluster test({});
+  // It accepts connections, as the kernel of a frozen node does, and never answers.
+  const auto frozen = test.cluster().reactor().network().listen({"", 9092}, {16});
+  REQUIRE(frozen.has_value());
+  Cluster cluster(test.cluster().reactor(), {.bootstrap = {{"client", 9092}, {"bootstrap", 9092}, {"broker", 9092}}});
+  const Instant begun = test.now();
+  CHECK(test.wait(cluster.refresh({"t"})).has_value());
+  CHECK((test.now() - begun).ms() < 1000);
+  CHECK(test.connections == 1);
+}
+
 TEST_CASE("a coordinator is found without the batched form of the request") {
   ScriptedCluster test({});
   test.on<messages::FindCoordinatorRequest>(

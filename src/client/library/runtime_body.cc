@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstdio>
 #include <utility>
 
 #include "client/library/errors.h"
@@ -33,13 +34,18 @@ Result<void> check_options(const RuntimeOptions& options) {
   return {};
 }
 
+std::shared_ptr<io::Resolver> make_resolver() {
+  const auto warn = [](const std::string& text) { std::fprintf(stderr, "highwater client: %s\n", text.c_str()); };
+  return std::make_shared<io::Resolver>(io::Resolver::Options{.warn = warn});
+}
+
 }  // namespace
 
 Result<std::unique_ptr<io::ReactorThread>> start_event_loop(std::shared_ptr<io::Resolver> resolver) {
   // Nothing here reads or writes files.
   auto reactor = io::make_linux_reactor({.file_engine = io::FileEngineKind::thread});
   if (!reactor) return error_of(Error::Kind::config, reactor.error().text);
-  if (resolver != nullptr) io::set_resolver(**reactor, std::move(resolver));
+  io::set_resolver(**reactor, resolver != nullptr ? std::move(resolver) : make_resolver());
   auto thread = io::ReactorThread::start(std::move(*reactor), "hw-client");
   if (thread == nullptr) return no_thread_left();
   return thread;
@@ -63,7 +69,7 @@ Result<std::shared_ptr<RuntimeBody>> RuntimeBody::start(const RuntimeOptions& op
   const std::size_t loops = options.event_loops != 0 ? options.event_loops : std::min(cores, default_event_loops_max);
   const std::size_t active = options.active_threads != 0 ? options.active_threads : std::max<std::size_t>(cores, 2);
   std::shared_ptr<RuntimeBody> body(new RuntimeBody(loops), destroy);
-  const auto resolver = std::make_shared<io::Resolver>();
+  const auto resolver = make_resolver();
   for (SharedLoop& loop : body->loops_) {
     HW_ASSIGN(loop.thread, start_event_loop(resolver));
   }

@@ -11,6 +11,10 @@
 namespace highwater::io {
 
 std::vector<SocketAddress> resolve(const Address& address, NameLookup lookup) {
+  return ask_for_addresses(address, lookup).value_or(std::vector<SocketAddress>());
+}
+
+NameAnswer ask_for_addresses(const Address& address, NameLookup lookup) {
   addrinfo hints{};
   hints.ai_family = AF_UNSPEC;
   hints.ai_socktype = SOCK_STREAM;
@@ -19,11 +23,13 @@ std::vector<SocketAddress> resolve(const Address& address, NameLookup lookup) {
   const std::string port = std::to_string(address.port);
   addrinfo* found = nullptr;
   const char* host = address.host.empty() ? "::" : address.host.c_str();
-  const auto ask = [&](const char* name) { return getaddrinfo(name, port.c_str(), &hints, &found) == 0; };
+  int status = getaddrinfo(host, port.c_str(), &hints, &found);
   // `localhost` is this machine even without an /etc/hosts, which a freshly unpacked Debian does not have (RFC 6761,
   // 6.3).
   const bool is_localhost = lookup == NameLookup::full && address.host == "localhost";
-  if (!ask(host) && !(is_localhost && ask("127.0.0.1"))) return {};
+  if (status != 0 && is_localhost) status = getaddrinfo("127.0.0.1", port.c_str(), &hints, &found);
+  if (status == EAI_NONAME || status == EAI_NODATA) return std::vector<SocketAddress>();
+  if (status != 0) return std::nullopt;
 
   std::vector<SocketAddress> addresses;
   for (const addrinfo* at = found; at != nullptr && addresses.size() < 16; at = at->ai_next) {
@@ -44,9 +50,10 @@ std::vector<SocketAddress> resolve(const Address& address, NameLookup lookup) {
   return addresses;
 }
 
-std::vector<SocketAddress> listening_addresses(const Address& address) {
+std::vector<SocketAddress> listening_addresses(const Address& address, std::vector<SocketAddress> found) {
   std::vector<SocketAddress> first, others;
-  for (const SocketAddress& one : resolve(address, NameLookup::full)) {
+  for (SocketAddress& one : found) {
+    set_port(one, address.port);
     std::vector<SocketAddress>& place = one.family() == AF_INET && !address.host.empty() ? first : others;
     const auto same = [&one](const SocketAddress& other) {
       return one.length == other.length && std::memcmp(&one.storage, &other.storage, one.length) == 0;

@@ -16,12 +16,13 @@ namespace {
 
 void set_option(int fd, int level, int name, int value) { setsockopt(fd, level, name, &value, sizeof value); }
 
-IoResult<Descriptor> bind_to(const SocketAddress& address, bool shared) {
+IoResult<Descriptor> bind_to(const SocketAddress& address, bool shared, DualStack dual_stack) {
   Descriptor fd(::socket(address.family(), SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
   if (!fd.valid()) return std::unexpected(io_error_of(errno));
   set_option(fd.get(), SOL_SOCKET, SO_REUSEADDR, 1);
   if (shared) set_option(fd.get(), SOL_SOCKET, SO_REUSEPORT, 1);
-  if (address.family() == AF_INET6) set_option(fd.get(), IPPROTO_IPV6, IPV6_V6ONLY, 0);
+  if (address.family() == AF_INET6)
+    set_option(fd.get(), IPPROTO_IPV6, IPV6_V6ONLY, dual_stack == DualStack::no ? 1 : 0);
   if (::bind(fd.get(), address.get(), address.length) != 0) return std::unexpected(io_error_of(errno));
   return fd;
 }
@@ -29,14 +30,14 @@ IoResult<Descriptor> bind_to(const SocketAddress& address, bool shared) {
 }  // namespace
 
 IoResult<Descriptor> open_listening_socket(const SocketAddress& address, const ListenOptions& options,
-                                           PortSharing sharing) {
+                                           PortSharing sharing, DualStack dual_stack) {
   if (sharing == PortSharing::first) {
     // SO_REUSEPORT would let a second server of the same user take half of our connections: ask without it first.
-    IoResult<Descriptor> alone = bind_to(address, false);
+    IoResult<Descriptor> alone = bind_to(address, false, dual_stack);
     if (!alone) return alone;
     if (::listen(alone->get(), 1) != 0) return std::unexpected(io_error_of(errno));
   }
-  IoResult<Descriptor> fd = bind_to(address, sharing != PortSharing::alone);
+  IoResult<Descriptor> fd = bind_to(address, sharing != PortSharing::alone, dual_stack);
   if (!fd) return fd;
   // Before listen(2): the window that a handshake announces depends on it.
   if (options.send_buffer_bytes >= 0) set_option(fd->get(), SOL_SOCKET, SO_SNDBUF, options.send_buffer_bytes);

@@ -14,8 +14,11 @@
 
 namespace highwater::io {
 
+// Whether an IPv6 socket also takes IPv4 connections.
+enum class DualStack : std::uint8_t { no, yes };
+
 IoResult<Descriptor> open_listening_socket(const SocketAddress& address, const ListenOptions& options,
-                                           PortSharing sharing);
+                                           PortSharing sharing, DualStack dual_stack);
 
 class LinuxListener final : public Listener, private EventTarget {
  public:

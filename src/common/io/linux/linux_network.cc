@@ -11,6 +11,7 @@
 #include "common/io/linux/kernel_errors.h"
 #include "common/io/linux/linux_listener.h"
 #include "common/io/linux/linux_socket.h"
+#include "common/io/staggered_attempts.h"
 
 namespace highwater::io {
 
@@ -56,26 +57,9 @@ Task<void> answer(Future<std::vector<SocketAddress>> found, Lookup& lookup) {
   if (lookup.over.pending()) lookup.over.complete(std::move(addresses));
 }
 
-Task<void> give_up(Future<Done> deadline, Lookup& lookup) {
+Task<void> answer_at(Future<Done> deadline, std::vector<SocketAddress> known, Lookup& lookup) {
   co_await std::move(deadline);
-  if (lookup.over.pending()) lookup.over.complete({});
-}
-
-// Concurrent attempts to connect to the addresses of one name.
-struct Race {
-  LinuxNetwork::Connected result = std::unexpected(IoError::unreachable);
-  Promise<Done> changed;
-};
-
-Task<void> enter_race(Task<LinuxNetwork::Connected> attempt, Race& race) {
-  LinuxNetwork::Connected result = co_await std::move(attempt);
-  if (!race.result) race.result = std::move(result);
-  if (race.changed.pending()) race.changed.complete({});
-}
-
-Task<void> end_head_start(Future<Done> delay, Race& race) {
-  co_await std::move(delay);
-  if (race.changed.pending()) race.changed.complete({});
+  if (lookup.over.pending()) lookup.over.complete(std::move(known));
 }
 
 }  // namespace
@@ -88,9 +72,9 @@ LinuxNetwork::LinuxNetwork(Reactor& reactor, Poller& poller, Inbox& inbox, PortS
 IoResult<std::unique_ptr<Listener>> LinuxNetwork::listen(Address address, ListenOptions options) {
   IoError error = IoError::unreachable;
   std::vector<Descriptor> sockets;
-  for (SocketAddress& candidate : listening_addresses(address)) {
+  for (SocketAddress& candidate : listening_addresses(address, resolver_->wait_for(address.host))) {
     if (!sockets.empty()) set_port(candidate, local_address(sockets.front().get()).port);
-    IoResult<Descriptor> fd = open_listening_socket(candidate, options, sharing_);
+    IoResult<Descriptor> fd = open_listening_socket(candidate, options, sharing_, DualStack::yes);
     if (fd) {
       sockets.push_back(std::move(*fd));
       if (address.host.empty()) break;  // one socket for every interface
@@ -100,6 +84,12 @@ IoResult<std::unique_ptr<Listener>> LinuxNetwork::listen(Address address, Listen
     }
   }
   if (sockets.empty()) return std::unexpected(error);
+  if (address.host == "0.0.0.0") {
+    // Optional: the machine may lack IPv6, or another listener may have that side of the port.
+    for (const SocketAddress& any :
+         resolve({"::", local_address(sockets.front().get()).port}, NameLookup::numeric_only))
+      if (auto fd = open_listening_socket(any, options, sharing_, DualStack::no)) sockets.push_back(std::move(*fd));
+  }
   return LinuxListener::adopt(std::move(sockets), *poller_, reactor_->ready());
 }
 
@@ -127,51 +117,46 @@ Task<void> LinuxNetwork::dial(Address address, Duration timeout, Promise<Connect
 }
 
 Task<LinuxNetwork::Connected> LinuxNetwork::connect_any(Candidates candidates, Instant deadline) {
-  Race race;
-  TaskGroup attempts(reactor_->ready());
-  for (std::size_t next = 0; !race.result && (next < candidates.size() || attempts.size() > 0);) {
-    auto [promise, changed] = reactor_->make_future<Done>();
-    race.changed = std::move(promise);
-    if (next < candidates.size()) attempts.spawn(enter_race(dial_one(candidates[next++], deadline), race));
-    TaskGroup timer(reactor_->ready());
-    if (next < candidates.size()) {
-      // A short timeout is shared, so that the last address is tried too.
-      const auto sharers = static_cast<std::int64_t>(candidates.size() - next + 1);
-      const Duration share{(deadline - reactor_->now()).nanoseconds / sharers};
-      timer.spawn(end_head_start(reactor_->sleep_until(reactor_->now() + std::min(share, next_address_delay)), race));
-    }
-    co_await std::move(changed);
-  }
-  co_return std::move(race.result);
+  const std::size_t count = candidates.size();
+  // A short timeout is shared, so that the last address is tried too.
+  const Duration share{(deadline - reactor_->now()).nanoseconds / static_cast<std::int64_t>(count)};
+  auto start = [this, all = std::move(candidates), deadline](std::size_t index) {
+    return dial_one(all[index], deadline);
+  };
+  const auto is_connected = [](const Connected& result) { return result.has_value(); };
+  return run_staggered<Connected>(*reactor_,
+                                  {count, std::min(share, next_address_delay), std::move(start), is_connected});
 }
 
 // Many clients dial the same broker at once, and one lookup serves them all.
-Future<LinuxNetwork::Candidates> LinuxNetwork::join_lookup(const Address& address) {
-  const std::pair key(address.host, address.port);
-  const bool is_new = !lookups_.contains(key);
-  if (is_new && lookups_.size() >= lookup_limit) return Future<Candidates>::ready({});
+Future<LinuxNetwork::Candidates> LinuxNetwork::join_lookup(const std::string& host) {
+  const bool is_new = !lookups_.contains(host);
+  if (is_new && lookups_.size() >= lookup_limit) return Future<Candidates>::ready(resolver_->known(host).addresses);
   auto [promise, future] = reactor_->make_future<Candidates>();
-  std::erase_if(lookups_[key], [](const Promise<Candidates>& waiter) { return !waiter.wanted(); });
-  lookups_[key].push_back(std::move(promise));
+  std::erase_if(lookups_[host], [](const Promise<Candidates>& waiter) { return !waiter.wanted(); });
+  lookups_[host].push_back(std::move(promise));
   if (is_new) {
-    resolver_->look_up(address, *inbox_, [this, key](const Candidates& found) {
-      const auto lookup = lookups_.extract(key);
+    resolver_->look_up(host, *inbox_, [this, host](const Candidates& found) {
+      const auto lookup = lookups_.extract(host);
       for (Promise<Candidates>& waiter : lookup.mapped()) waiter.complete(found);
     });
   }
   return std::move(future);
 }
 
-// Empty when nothing was found in time: the lookup itself cannot be called back, its late answer is dropped.
+// Empty when nothing was found in time. The lookup goes on, and the resolver keeps its answer.
 Task<LinuxNetwork::Candidates> LinuxNetwork::look_up(Address address, Instant deadline) {
+  Resolver::Known known = resolver_->known(address.host);
+  if (!known.addresses.empty())
+    deadline = reactor_->now() + std::min(known.wait, Duration{(deadline - reactor_->now()).nanoseconds / 4});
   auto [promise, future] = reactor_->make_future<Candidates>();
   Lookup lookup{std::move(promise)};
   TaskGroup racers(reactor_->ready());
-  Future<Candidates> found = join_lookup(address);
-  racers.spawn(answer(std::move(found), lookup));
-  Future<Done> over = reactor_->sleep_until(deadline);
-  racers.spawn(give_up(std::move(over), lookup));
-  co_return co_await std::move(future);
+  racers.spawn(answer(join_lookup(address.host), lookup));
+  racers.spawn(answer_at(reactor_->sleep_until(deadline), std::move(known.addresses), lookup));
+  Candidates found = co_await std::move(future);
+  for (SocketAddress& each : found) set_port(each, address.port);
+  co_return found;
 }
 
 Task<LinuxNetwork::Connected> LinuxNetwork::dial_one(SocketAddress address, Instant deadline) {

@@ -1,5 +1,4 @@
-// Listening and dialling. Names are resolved on their own thread: a slow name server must delay neither the loop nor
-// the file thread.
+// Listening and dialling. Every connection renews its name, but waits only briefly if it has an address to use.
 #pragma once
 
 #include <map>
@@ -25,7 +24,7 @@ class LinuxNetwork final : public Network {
   LinuxNetwork(const LinuxNetwork&) = delete;
   LinuxNetwork& operator=(const LinuxNetwork&) = delete;
 
-  // A host that is a name is looked up on the spot: listeners are opened before anything is served.
+  // Blocks for a name that the resolver does not know yet. 0.0.0.0 also takes IPv6 connections, as in Java.
   IoResult<std::unique_ptr<Listener>> listen(Address address, ListenOptions options) override;
   Future<IoResult<std::unique_ptr<Socket>>> connect(Address address, Duration timeout) override;
   IoStatus adopt(Socket& detached) override;
@@ -40,7 +39,7 @@ class LinuxNetwork final : public Network {
 
  private:
   Task<void> dial(Address address, Duration timeout, Promise<Connected> promise);
-  Future<Candidates> join_lookup(const Address& address);
+  Future<Candidates> join_lookup(const std::string& host);
   Task<Candidates> look_up(Address address, Instant deadline);
   Task<Connected> dial_one(SocketAddress address, Instant deadline);
 
@@ -50,8 +49,8 @@ class LinuxNetwork final : public Network {
   PortSharing sharing_;
   DialOptions dial_options_;
   DialBackoff backoff_;
-  std::shared_ptr<Resolver> resolver_ = std::make_shared<Resolver>();
-  std::map<std::pair<std::string, std::uint16_t>, std::vector<Promise<Candidates>>> lookups_;  // those in progress
+  std::shared_ptr<Resolver> resolver_ = std::make_shared<Resolver>(Resolver::Options{});
+  std::map<std::string, std::vector<Promise<Candidates>>> lookups_;  // those in progress
   TaskGroup dialling_;
 };
 

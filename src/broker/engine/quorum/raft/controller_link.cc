@@ -131,8 +131,8 @@ void ControllerLink::note_unreachable(const io::Address& leader) {
   } else if (!logged_unreachable_ && reactor_.now() - unreachable_since_ >= unreachable_warning_delay) {
     logged_unreachable_ = true;
     log_.warn(
-        "The active controller cannot be reached at {}:{}, where it says it is; trying on. Correct its listeners or "
-        "advertised.listeners",
+        "The active controller cannot be reached at {}:{}, where it says it is; trying on. Check that it runs, that "
+        "this host resolves that name, and its listeners and advertised.listeners",
         leader.host, leader.port);
   }
 }
