@@ -1,12 +1,14 @@
 """`make test`: builds what the tests need in the release tree, and runs each as soon as its programs exist."""
 
 import argparse
+import fcntl
 import os
 import subprocess
 import sys
 import textwrap
 import time
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from difflib import get_close_matches
 from pathlib import Path
 
@@ -48,6 +50,18 @@ def component_programs(component: str) -> Path:
             (folder / program.name).unlink(missing_ok=True)
             os.link(program, folder / program.name, follow_symlinks=False)
     return folder
+
+
+@contextmanager
+def only_run_in_tree() -> Iterator[None]:
+    """Two runs would overwrite each other's logs."""
+    with open(BUILD / "tests.lock", "w", encoding="utf-8") as lock:
+        try:
+            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            print("waiting for another `make test` in this tree", flush=True)
+            fcntl.flock(lock, fcntl.LOCK_EX)
+        yield
 
 
 def run_plan(plan: Sequence[Stage], jobs: Sequence[Job], half_load: bool) -> Report:
@@ -104,10 +118,11 @@ def main() -> int:
     if program:
         for job in jobs:
             job.command[0] = str(program)
-    report = run_plan(plan, jobs, half_load=options.record_costs)
-    if options.record_costs:
-        write_costs(tests, read_costs() | {result.job.name: Cost(result.seconds, result.cpu_seconds) for result in report.results if result.passed})
-    return report.print_summary(time.monotonic() - started)
+    with only_run_in_tree():
+        report = run_plan(plan, jobs, half_load=options.record_costs)
+        if options.record_costs:
+            write_costs(tests, read_costs() | {result.job.name: Cost(result.seconds, result.cpu_seconds) for result in report.results if result.passed})
+        return report.print_summary(time.monotonic() - started)
 
 
 if __name__ == "__main__":
