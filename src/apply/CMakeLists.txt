@@ -4,9 +4,9 @@ highwater_compile_together(apply apply*)
 
 highwater_module(apply/file ADMIN PARSER DEPS common/foundation/crypto common/foundation/json common/protocol/api LIBRARIES PkgConfig::YAML)
 highwater_module(apply/cluster ADMIN
-  DEPS apply/file cli/framework cli/service_client cli/usage cli/usage/admin cli/usage/map client/internal common/foundation/regex common/http
-    common/machines/metadata common/protocol/api connect/api registry/compatibility)
-highwater_module(apply ADMIN DEPS apply/cluster apply/file cli/service_client common/http)
+  DEPS apply/file cli/framework cli/queries cli/service_client cli/usage cli/usage/admin cli/usage/map client/internal common/foundation/regex common/http
+    common/machines/balance common/machines/metadata common/protocol/api connect/api registry/compatibility)
+highwater_module(apply ADMIN DEPS apply/cluster apply/file cli/framework cli/service_client common/http)
 
 highwater_subcommand(command apply apply)
 highwater_subcommand(command export apply)

@@ -7,6 +7,7 @@
 
 #include "apply/cluster/plan.h"
 #include "common/foundation/base/try.h"
+#include "common/machines/balance/replica_additions.h"
 
 namespace highwater::declared {
 namespace {
@@ -14,44 +15,21 @@ namespace {
 constexpr kafka::Milliseconds poll_interval{200};
 constexpr int polls_per_report = 50;
 
-class Placement {
- public:
-  Placement(const kafka::Metadata& metadata, const std::vector<kafka::Broker>& candidates) : candidates_(candidates) {
-    for (const kafka::Broker& broker : metadata.brokers) racks_[broker.id] = broker.rack;
-    for (const auto& [name, topic] : metadata.topics)
-      for (const kafka::PartitionFacts& partition : topic->partitions)
-        for (const std::int32_t broker : partition.replicas) ++loads_[broker];
-  }
-
-  // Prefers another rack, then the broker with the fewest replicas. Returns false if there are too few brokers.
-  bool extend(std::vector<std::int32_t>& replicas, std::size_t count) {
-    while (replicas.size() < count) {
-      const auto cost = [&](const kafka::Broker& broker) {
-        const auto in_rack =
-            std::ranges::count_if(replicas, [&](std::int32_t id) { return racks_[id] == broker.rack; });
-        return std::tuple(std::ranges::count(replicas, broker.id), in_rack, loads_[broker.id]);
-      };
-      const auto best = std::ranges::min_element(candidates_, {}, cost);
-      if (best == candidates_.end() || std::ranges::count(replicas, best->id) != 0) return false;
-      replicas.push_back(best->id);
-      ++loads_[best->id];
-    }
-    return true;
-  }
-
- private:
-  const std::vector<kafka::Broker>& candidates_;
-  std::map<std::int32_t, std::string> racks_;
-  std::map<std::int32_t, std::int64_t> loads_;
-};
+balance::ReplicaAdditions additions_to(const kafka::Metadata& metadata) {
+  balance::ReplicaAdditions additions;
+  for (const kafka::Broker& broker : metadata.brokers) additions.set_rack(broker.id, broker.rack);
+  for (const auto& [name, topic] : metadata.topics)
+    for (const kafka::PartitionFacts& partition : topic->partitions) additions.count_existing(partition.replicas);
+  return additions;
+}
 
 // A cordoned broker is being emptied.
-Result<std::vector<kafka::Broker>> usable_brokers(kafka::Admin& admin, const kafka::Metadata& metadata) {
-  std::vector<kafka::Broker> brokers;
+Result<balance::Replicas> usable_brokers(kafka::Admin& admin, const kafka::Metadata& metadata) {
+  balance::Replicas brokers;
   for (const kafka::Broker& broker : metadata.brokers) {
     HW_ASSIGN(auto settings, checked(admin.describe_settings(kafka::Owner::broker, std::to_string(broker.id),
                                                              {{"cordoned.log.dirs"}})));
-    if (settings["cordoned.log.dirs"].value != "*") brokers.push_back(broker);
+    if (settings["cordoned.log.dirs"].value != "*") brokers.push_back(broker.id);
   }
   return brokers;
 }
@@ -92,8 +70,8 @@ Result<void> plan_replicas(Planner& planner, const kafka::Metadata& metadata) {
   // A reassignment lists its new replicas before they have any record. Listing them needs a right on the cluster.
   const auto listed = admin.list_reassignments();
   const auto running = listed.value_or(std::map<kafka::Partition, kafka::Reassignment>());
-  std::vector<kafka::Broker> candidates;
-  Placement placement(metadata, candidates);
+  balance::Replicas candidates;
+  balance::ReplicaAdditions additions = additions_to(metadata);
   kafka::ReplicaTargets targets;
   kafka::Partitions awaited;
   std::vector<std::string> details;
@@ -122,7 +100,7 @@ Result<void> plan_replicas(Planner& planner, const kafka::Metadata& metadata) {
       if (candidates.empty()) {
         HW_ASSIGN(candidates, usable_brokers(admin, metadata));
       }
-      if (!placement.extend(replicas, goal.replicas))
+      if (!additions.extend(replicas, goal.replicas, candidates))
         problem = fmt::format("topic {} needs {} replicas, but only {} brokers can take one", name, goal.replicas,
                               candidates.size());
       targets[{name, partition.index}] = std::move(replicas);

@@ -35,12 +35,16 @@ constexpr std::array balance_rules = {
                  "How long to wait for a destination that is down (600)."},
     ArgumentRule{"--sample-seconds", "", Takes::integer, Need::none,
                  "How long to measure the traffic (2); 0 ignores traffic."}};
-constexpr ProgramRule balance_program{
-    "highwater balance", "Spreads replicas and leaders evenly over racks and brokers.", balance_rules, {}};
+constexpr ProgramRule balance_program{"highwater balance",
+                                      "Spreads replicas and leaders evenly over racks and brokers.\n"
+                                      "highwater balance --execute",
+                                      balance_rules,
+                                      {}};
 
 constexpr Duration poll_interval = Duration::from_ms(250);
 constexpr Duration report_interval = Duration::from_seconds(2);
 constexpr Duration stall_time = Duration::from_seconds(60);
+constexpr std::int32_t default_sample_seconds = 2;
 constexpr std::size_t listed_moves_max = 20;
 
 struct BalanceOptions {
@@ -58,7 +62,7 @@ Outcome<BalanceOptions> read_options(const Arguments& arguments) {
   BalanceOptions options{{},
                          arguments.long_integer("--throttle").value_or(balance::default_throttle),
                          arguments.integer("--max-disk-percent").value_or(balance::default_disk_percent_max),
-                         arguments.integer("--sample-seconds").value_or(2),
+                         arguments.integer("--sample-seconds").value_or(default_sample_seconds),
                          balance::default_dead_after,
                          arguments.has("--execute"),
                          arguments.has("--cancel"),
@@ -297,7 +301,23 @@ Outcome<void> balance_cluster(const Target& target, const BalanceOptions& option
   return {};
 }
 
+BalanceOptions with_throttle(std::optional<std::int64_t> throttle) {
+  return {.drained = {},
+          .throttle = throttle.value_or(balance::default_throttle),
+          .sample_seconds = default_sample_seconds,
+          .dead_after = balance::default_dead_after,
+          .has_throttle = throttle.has_value()};
+}
+
 }  // namespace
+
+Outcome<void> await_earlier_moves(Session& session, std::optional<std::int64_t> throttle) {
+  return wait_for_running_moves(session, with_throttle(throttle));
+}
+
+Outcome<void> execute_moves(Session& session, const balance::Plan& plan, std::optional<std::int64_t> throttle) {
+  return execute(session, plan, with_throttle(throttle));
+}
 
 int run_balance(std::span<const std::string> words) {
   const auto arguments = Arguments::read(balance_program, words);

@@ -7,6 +7,7 @@
 
 #include "cli/framework/text_file.h"
 #include "cli/framework/words.h"
+#include "common/foundation/base/try.h"
 #include "common/foundation/base/whole_number.h"
 
 namespace highwater::tools {
@@ -41,7 +42,7 @@ void add_listeners(std::string_view list, std::map<std::string, NewController::L
     std::string_view host = text.substr(name_end + 3, colon - name_end - 3);
     if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
     const std::string name(text.substr(0, name_end));
-    listeners[lower_case(name)] = {name, host.empty() ? "localhost" : std::string(host), *port};
+    listeners[lower_case(name)] = {name, std::string(host), *port};
   }
 }
 
@@ -50,6 +51,24 @@ void add_listeners(std::string_view list, std::map<std::string, NewController::L
 std::string NewController::Listener::text() const {
   return host.find(':') == std::string::npos ? fmt::format("{}://{}:{}", name, host, port)
                                              : fmt::format("{}://[{}]:{}", name, host, port);
+}
+
+Outcome<std::vector<NewController::Listener>> read_controller_listeners(const Properties& properties,
+                                                                        const std::string& own_host) {
+  std::map<std::string, NewController::Listener> listeners;
+  add_listeners(text_of(properties, "listeners"), listeners);
+  add_listeners(text_of(properties, "advertised.listeners"), listeners);
+  const std::string names = text_of(properties, "controller.listener.names");
+  if (names.empty()) return terse(fmt::format("controller.listener.names was not found. {}", doubt));
+  std::vector<NewController::Listener> chosen;
+  for (const std::string_view name : split(names, ',')) {
+    const auto found = listeners.find(lower_case(std::string(trimmed(name))));
+    if (found == listeners.end())
+      return terse(fmt::format("Cannot find information about controller listener name: {}", trimmed(name)));
+    chosen.push_back(found->second);
+    if (chosen.back().host.empty() || chosen.back().host == "0.0.0.0") chosen.back().host = own_host;
+  }
+  return chosen;
 }
 
 Outcome<NewController> read_new_controller(const Properties& properties) {
@@ -63,17 +82,7 @@ Outcome<NewController> read_new_controller(const Properties& properties) {
   if (!directory) return std::unexpected(directory.error());
   controller.id = *id;
   controller.directory = *directory;
-  std::map<std::string, NewController::Listener> listeners;
-  add_listeners(text_of(properties, "listeners"), listeners);
-  add_listeners(text_of(properties, "advertised.listeners"), listeners);
-  const std::string names = text_of(properties, "controller.listener.names");
-  if (names.empty()) return terse(fmt::format("controller.listener.names was not found. {}", doubt));
-  for (const std::string_view name : split(names, ',')) {
-    const auto found = listeners.find(lower_case(std::string(trimmed(name))));
-    if (found == listeners.end())
-      return terse(fmt::format("Cannot find information about controller listener name: {}", trimmed(name)));
-    controller.listeners.push_back(found->second);
-  }
+  HW_ASSIGN(controller.listeners, read_controller_listeners(properties, "localhost"));
   return controller;
 }
 

@@ -24,6 +24,9 @@ struct NewController {
   std::vector<Listener> listeners;
 };
 
+// `own_host` is for a listener without a host.
+Outcome<std::vector<NewController::Listener>> read_controller_listeners(const Properties& properties,
+                                                                        const std::string& own_host);
 Outcome<NewController> read_new_controller(const Properties& properties);
 
 }  // namespace highwater::tools

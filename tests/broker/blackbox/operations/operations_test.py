@@ -1,4 +1,4 @@
-"""Every command block of docs/operations.md, as written except for the ports."""
+"""Every command block of docs/operations.md, as written except for the ports. grow_test.py runs those for growing."""
 
 import re
 import unittest
@@ -15,7 +15,7 @@ class Operations(DocTest):
     def test_the_commands_of_the_page_work(self):
         port = free_ports(7)
         page = re.sub(r"\b909\d\b", lambda found: str(port + int(found[0]) - 9092), PAGE.read_text(encoding="utf-8"))
-        (dev, set_up, servers, add_voters, round_trip, health, set_up_broker, broker, reconfigure, remove_voter,
+        (dev, set_up, servers, add_voters, round_trip, health, _, _, set_up_broker, broker, reconfigure, remove_voter,
          sizes, lower_retention, delete_records, delete_topic) = re.findall(r"(?s)```sh\n(.*?)```", page)
 
         status, quorum, _ = health.splitlines()
@@ -49,6 +49,8 @@ class Operations(DocTest):
         self.shell(remove_voter)
         until(PATIENCE, "a report of the removed voter", lambda: "Controllers that do not vote" in self.shell(f"{status} || true"))
         self.assertEqual(roles_in(self.shell(quorum)), ["Follower", "Leader", "Observer", "Observer"])
+
+        self.assertIn("Added controller 3", self.shell(re.search(r"`(highwater metadata-quorum .* add-controller)`", page)[1]))
 
         self.assertIn('"partition":"orders-0"', self.shell(sizes))
         self.assertIn("Completed updating", self.shell(lower_retention))
