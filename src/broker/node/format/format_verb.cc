@@ -5,15 +5,19 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <filesystem>
 #include <map>
 #include <set>
+#include <system_error>
 
 #include "broker/engine/quorum/metadata_log/format.h"
 #include "broker/engine/quorum/metadata_log/meta_properties.h"
 #include "broker/node/config/load.h"
+#include "broker/node/format/running_quorum.h"
 #include "broker/node/format/scram_arguments.h"
 #include "broker/node/format/voter_arguments.h"
 #include "common/foundation/base/check.h"
+#include "common/foundation/base/utf8.h"
 #include "common/foundation/base/uuid.h"
 #include "common/io/linux/linux_reactor.h"
 #include "common/machines/configs/values.h"
@@ -191,6 +195,40 @@ Result<engine::FormatOptions> format_options(const FormatArguments& arguments,
   return options;
 }
 
+// Automation that repeats its first commands on a new disk would create a second, empty cluster with the same ID.
+Result<void> join_if_cluster_runs(io::LinuxReactor& reactor, const configs::BrokerSettings& settings,
+                                  engine::FormatOptions& options) {
+  const raft::Voters& listed = options.initial_voters;
+  const bool is_only_voter = options.standalone_voter || (listed.size() == 1 && listed[0].key.id == settings.node_id);
+  std::error_code ignored;  // formatting reports it
+  if (!is_only_voter || std::filesystem::exists(settings.metadata_log_dir + "/meta.properties", ignored)) return {};
+  const std::vector<RunningController> controllers = find_running_controllers(reactor, settings);
+  for (const RunningController& other : controllers) {
+    if (other.cluster_id != options.cluster_id || other.leader == no_node || other.leader == settings.node_id) continue;
+    fmt::print(stderr,
+               "Warning: this cluster is running, and node {} leads it. Formatting as with --no-initial-controllers, "
+               "so node {} "
+               "joins it without a vote. After its start, highwater status says how to make it a voter.\n",
+               other.leader, settings.node_id);
+    options.standalone_voter.reset();
+    options.initial_voters.clear();
+    return {};
+  }
+  for (const RunningController& other : controllers) {
+    if (other.cluster_id == options.cluster_id)
+      return failure(
+          fmt::format("The controller at {} has the metadata of this cluster, so this node must not create it again. "
+                      "If other voters can "
+                      "elect a leader, format with --no-initial-controllers. If this was the only voter, see "
+                      "recovery.md in the manual.",
+                      other.address));
+    fmt::print(stderr, "Warning: this node creates a new cluster, but the controller at {} {}\n", other.address,
+               printable(other.problem.empty() ? "belongs to cluster " + other.cluster_id
+                                               : "could not be asked whether one exists: " + other.problem));
+  }
+  return {};
+}
+
 }  // namespace
 
 ExitStatus run_format(const FormatArguments& arguments) {
@@ -203,6 +241,8 @@ ExitStatus run_format(const FormatArguments& arguments) {
 
   auto reactor = io::make_linux_reactor({});
   if (!reactor) return refuse(ExitStatus::error, reactor.error().text);
+  if (const auto checked = join_if_cluster_runs(**reactor, settings, *options); !checked)
+    return refuse(ExitStatus::error, checked.error().text);
   std::optional<Result<std::vector<std::string>>> outcome;
   io::TaskGroup tasks((*reactor)->ready());
   tasks.spawn(format(**reactor, std::move(*options), outcome));
