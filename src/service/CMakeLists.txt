@@ -7,6 +7,6 @@ highwater_module(service/host COLD
   LIBRARIES crypt PkgConfig::CRYPTO)
 highwater_module(service/main ADMIN
   DEPS common/auth/providers common/http common/io/linux common/io/tls common/program common/program/daemon common/program/launcher
-    service/host)
+    common/foundation/json service/host)
 highwater_module(service/registry_access DEPS serde/registry service/host)
 highwater_module(service/topic_log DEPS client/library common/io/linux common/machines/supervisor common/protocol/api)

@@ -68,12 +68,15 @@ void add_log_options(CLI::App& app, program::LogOptions& log, const std::string&
 void add_dev(CLI::App& app, DevOptions& options, Verb& verb) {
   CLI::App* dev = app.add_subcommand("dev", "Run a broker and all services, without any configuration");
   dev->add_option("--data", options.data, "Data directory (default: ./highwater-data)")->option_text("DIR");
-  dev->add_option("--port", options.port, "Client port (default: 9092); 0 picks a free port")
+  dev->add_option("--port", options.port, "Client port (default: 9092); 0 picks free ports")
       ->check(CLI::Range(0, 65'535))
       ->option_text("N");
   dev->add_option("--nodes", options.nodes, "Number of nodes (default: 1), each with its own port and directory")
       ->check(CLI::Range(1, 9))
       ->option_text("N");
+  dev->add_option("--addresses-file", options.addresses_file,
+                  "Write all addresses to this file as JSON, once everything serves")
+      ->option_text("FILE");
   dev->add_option("--listen", options.listen,
                   "Address to listen on (default: localhost); 0.0.0.0 listens on all interfaces and advertises "
                   "localhost")

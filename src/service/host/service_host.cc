@@ -62,6 +62,8 @@ class RunningService final : public ServiceHost, private Context {
     return {};
   }
 
+  bool is_ready() override { return readiness().status == 200; }
+
   void maintain() override {
     if (tls_) tls_->reload_if_changed(log_);
     login_->maintain();

@@ -29,6 +29,8 @@ class ServiceHost {
 
   // Reloads certificates and the password file, and expires logins. Call it about once a second.
   virtual void maintain() = 0;
+  // As /readyz, so it waits for the cluster.
+  virtual bool is_ready() = 0;
 };
 
 }  // namespace highwater::services

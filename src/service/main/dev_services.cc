@@ -1,11 +1,13 @@
 #include "service/main/dev_services.h"
 
 #include <fmt/core.h>
+#include <unistd.h>
 
 #include <algorithm>
 
 #include "common/auth/providers/references.h"
 #include "common/foundation/base/text.h"
+#include "common/foundation/json/json.h"
 #include "common/http/url.h"
 #include "common/io/tls/settings.h"
 #include "common/program/launcher/port_reservation.h"
@@ -116,12 +118,18 @@ int run_dev_services(std::span<const Verb> verbs, const CommandLine& line) {
     print_error("dev", loaded.error().text);
     return 1;
   }
+  // For `highwater dev --addresses-file`, which needs every service.
+  const io::Descriptor report(static_cast<int>(Settings(line.overrides).integer("report.descriptor", -1)));
+  Json urls = Json::object();
+  bool all_run = true;
   std::string table;
   for (const DevService& service : plan.services()) {
     const ServiceSpec& spec = service.spec;
     const auto properties = auth::resolve_service_file(plan.properties_of(service));
     if (!properties) print_error(spec.verb, properties.error().text);
     const bool is_running = properties && process.start(spec, {*properties, std::string(spec.verb)}) == 0;
+    urls.add(spec.verb, plan.url_of(spec.verb));
+    all_run = all_run && is_running;
     table += fmt::format(
         "  {:<16} {}\n", spec.title,
         is_running ? plan.url_of(spec.verb) + (service.own_url.empty() ? service.port.note() : "") : "did not start");
@@ -130,6 +138,10 @@ int run_dev_services(std::span<const Verb> verbs, const CommandLine& line) {
     table +=
         fmt::format("\nLog in as admin, with the password in {}/admin.password.\n", line.overrides.at("security.dir"));
   process.print(fmt::format("\nServices:\n\n{}\n", table));
+  if (report.valid()) {
+    const std::string text = urls.dump();
+    if (!all_run || !process.wait_until_ready() || write(report.get(), text.data(), text.size()) < 0) return 1;
+  }
   return process.run();
 }
 

@@ -24,6 +24,10 @@ void print_error(std::string_view verb, std::string_view message) {
 ServiceProcess::ServiceProcess(const program::LogOptions& log)
     : supervisor_(prepare_process()), log_(log), signals_(*this) {}
 
+ServiceProcess::~ServiceProcess() {
+  while (!services_.empty()) services_.pop_back();
+}
+
 int ServiceProcess::start(const ServiceSpec& spec, Launch launch) {
   Hosted& hosted = services_.emplace_back();
   launch.log = &log_;
@@ -43,6 +47,17 @@ int ServiceProcess::start(const ServiceSpec& spec, Launch launch) {
   return host.error().is_bad_configuration ? bad_configuration_status : 1;
 }
 
+bool ServiceProcess::wait_until_ready() {
+  for (const Hosted& hosted : services_) {
+    while (!hosted.host->is_ready()) {
+      std::unique_lock lock(mutex_);
+      if (stop_signal_ != 0 || hosted.has_failed) return false;
+      changed_.wait_for(lock, std::chrono::milliseconds(20));
+    }
+  }
+  return true;
+}
+
 int ServiceProcess::run() {
   supervisor_.tell_ready();
   std::size_t failures = 0;
@@ -52,7 +67,6 @@ int ServiceProcess::run() {
     failures += services_.remove_if([](const Hosted& hosted) { return hosted.has_failed.load(); });
   }
   supervisor_.tell_stopping();
-  while (!services_.empty()) services_.pop_back();
   return failures == 0 ? 0 : 1;
 }
 

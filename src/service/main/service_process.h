@@ -16,10 +16,14 @@ inline constexpr int bad_configuration_status = 78;
 class ServiceProcess final : private program::SignalListener {
  public:
   explicit ServiceProcess(const program::LogOptions& log);
+  // Stops the services in reverse order.
+  ~ServiceProcess();
 
   // Prints the errors, and returns 0 or the exit status for them.
   int start(const ServiceSpec& spec, Launch launch);
-  // Returns the exit status after a signal, or when all services have failed. They stop in reverse order.
+  // Until each has passed the check of /readyz. False if a signal or a failure comes first.
+  bool wait_until_ready();
+  // Returns the exit status after a signal, or when all services have failed.
   int run();
   void print(std::string_view text) { log_.write_plain(text); }
 

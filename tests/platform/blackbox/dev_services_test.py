@@ -1,5 +1,6 @@
 """`highwater dev` starts and stops the services, and `highwater VERB` executes highwater-services."""
 
+import json
 import os
 import re
 import shutil
@@ -57,6 +58,26 @@ class DevServices(DocTest):
             self.shell(re.search(r"```sh\n([^`]*)", page)[1].replace("http://localhost:8081", url))
         self.assertEqual(run("topics", "--list", "--bootstrap-server", f"localhost:{node.wait_ready().port}").stdout.split(), [])
         self.assert_stops_in_order(node, len(urls))
+
+    def test_everything_serves_when_the_addresses_appear_also_after_growing(self):
+        path, security = Path(self.folder, "addresses.json"), Path(self.data + "-security")
+        for count in (1, 3):
+            node = self.begin("dev", "--secure", "--data", self.data, "--port", "0", "--nodes", str(count), "--addresses-file", str(path), services=True)
+            until(PATIENCE, "the addresses", path.exists)
+            found = json.loads(path.read_text())
+            login = ("admin", (security / "admin.password").read_text().strip())
+            services = {name: Http(url, security / "ca.pem", login) for name, url in found["services"].items()}
+            self.assertEqual({name: service.get("/readyz").status for name, service in services.items()},
+                             dict.fromkeys(("registry", "rest", "connect", "sql-server", "console"), 200))
+            self.assertEqual(services["registry"].post("/subjects/s/versions", {"schema": '"int"'}).json()["id"], 1)
+            topics = run("topics", "--describe", "--bootstrap-server", found["bootstrap_servers"], "--command-config", found["command_config"]).stdout
+            self.assertRegex(topics, rf"Topic: _schemas\s.*ReplicationFactor: {count}")
+            self.assert_stops_in_order(node, len(services))
+
+    def test_a_script_does_not_wait_for_the_address_of_a_service_that_cannot_start(self):
+        done = run("dev", "--data", self.data, "--port", "0", "--addresses-file", f"{self.folder}/a.json", "--service-override", "rest:listeners=wrong")
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("a.json was not written", done.stderr)
 
     def test_a_service_is_named_by_its_overridden_listener(self):
         url = f"http://127.0.0.1:{free_ports(1)}"

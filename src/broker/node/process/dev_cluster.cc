@@ -14,16 +14,12 @@
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
-#include <filesystem>
-#include <fstream>
-#include <iterator>
 #include <optional>
 #include <string>
 #include <vector>
 
-#include "broker/engine/quorum/metadata_log/meta_properties.h"
 #include "broker/node/config/load.h"
-#include "broker/node/format/format_verb.h"
+#include "broker/node/process/dev_layout.h"
 #include "broker/node/process/dev_services.h"
 
 namespace highwater::node {
@@ -43,23 +39,13 @@ struct Member {
   bool told_to_stop = false;
   std::optional<Clock::time_point> starts_at;
   std::string metrics_url;
+  pid_t last_process = 0;  // for the address file, where 0 would make a script kill its own process group
 
-  const std::string& directory() const { return preset.at("log.dirs"); }
+  std::string address() const {
+    const std::string& listener = preset.at("advertised.listeners");
+    return listener.substr(listener.find("//") + 2);
+  }
 };
-
-engine::MetaProperties properties_of(const std::string& directory) {
-  std::ifstream file(directory + "/meta.properties");
-  const std::string text{std::istreambuf_iterator<char>(file), std::istreambuf_iterator<char>()};
-  return engine::parse_meta_properties(text).value_or(engine::MetaProperties{});
-}
-
-// Always the same: a node whose directory was removed comes back as the voter that it was.
-Uuid directory_id(const std::string& cluster_id, int number) {
-  std::uint64_t seed = static_cast<std::uint64_t>(number);
-  for (const char letter : cluster_id) seed = seed * 131 + static_cast<unsigned char>(letter);
-  Random random(seed);
-  return engine::new_directory_id(random);
-}
 
 sigset_t signals_of_parent() {
   sigset_t set;
@@ -70,17 +56,18 @@ sigset_t signals_of_parent() {
 
 class DevCluster {
  public:
-  DevCluster(const DevOptions& options, const DevSecurity* security, const configs::ConfigMap& shared)
-      : options_(options), security_(security), services_(options, security) {
+  DevCluster(const DevOptions& options, DevLayout& layout, const DevSecurity* security,
+             const configs::ConfigMap& shared, AddressFile& addresses)
+      : options_(options),
+        layout_(layout),
+        security_(security),
+        addresses_(addresses),
+        services_(options, security, addresses) {
     for (int number = 1; number <= options.nodes; ++number)
-      members_.push_back({number, dev_member(options.data, options.port, options.listen, {number, options.nodes}), 0,
-                          -1, false, false, Clock::now()});
+      members_.push_back({number, layout.preset(number), 0, -1, false, false, Clock::now()});
     for (Member& member : members_) member.preset.insert(shared.begin(), shared.end());
     if (security != nullptr)
       for (Member& member : members_) security->apply(member.preset);
-    for (const Member& member : members_)
-      if (cluster_id_.empty()) cluster_id_ = properties_of(member.directory()).cluster_id.value_or("");
-    if (cluster_id_.empty()) cluster_id_ = random_uuid();
   }
 
   ExitStatus run() {
@@ -92,30 +79,55 @@ class DevCluster {
       wait_for_news();
       hear_signals();
       bury();
+      if (!told_ && !stopping_ && std::ranges::all_of(members_, &Member::served) && grow()) tell_first_steps();
+      std::fflush(stdout);
       services_.supervise();
+      if (told_ && !stopping_ && addresses_.is_pending() && !services_.is_running()) fail(addresses_.failure_text());
       stop_in_order();
     }
     return status_;
   }
 
  private:
-  // Who elects the first controller of a new cluster: nobody else who has no log yet may do so.
-  raft::Voters first_voters() const {
-    const bool has_elected = std::ranges::any_of(members_, [](const Member& member) {
-      return std::filesystem::exists(member.directory() + "/__cluster_metadata-0/quorum-state");
-    });
-    const auto first = properties_of(members_.front().directory()).directory_id;
-    if (has_elected || first.value_or(directory_id(cluster_id_, 1)) != directory_id(cluster_id_, 1)) return {};
-    raft::Voters voters;
-    for (DevMember each{1, options_.nodes}; each.is_controller(); ++each.number) {
-      // Two would both be needed: that is worse than one.
-      if (options_.nodes < 3 && each.number > 1) break;
-      raft::Voter& voter = voters.emplace_back();
-      voter.key = {each.number, directory_id(cluster_id_, each.number)};
-      voter.endpoints = {
-          {"CONTROLLER", "localhost", static_cast<std::uint16_t>(options_.port + each.controller_port())}};
+  std::string bootstrap_servers() const {
+    std::string servers;
+    for (const Member& member : members_) servers += (servers.empty() ? "" : ",") + member.address();
+    return servers;
+  }
+
+  // The result has the min.insync.replicas of a cluster that was created with these options.
+  std::vector<std::string> growth_command() const {
+    std::string in_sync = "1";
+    for (const std::string& text : options_.overrides)
+      if (text.starts_with("min.insync.replicas=")) in_sync = text.substr(text.find('=') + 1);
+    std::vector<std::string> command = {"/proc/self/exe",    "grow",          "--execute", "-b",
+                                        bootstrap_servers(), "--min-in-sync", in_sync};
+    if (security_ != nullptr) command.push_back("--command-config=" + security_->directory() + "/client.properties");
+    return command;
+  }
+
+  // Call until it returns true. After a failure, the cluster serves as it is.
+  bool grow() {
+    if (!layout_.needs_growth()) return true;
+    Result<void> stored;
+    if (growth_ == 0) {
+      fmt::print("\n{} was created for fewer nodes. Adding voters and replicas:\n", options_.data);
+      stored = layout_.begin_growth();
+      if (stored) growth_ = start_child(growth_command());
     }
-    return voters;
+    int how = -1;
+    if (growth_ > 0 && waitpid(growth_, &how, WNOHANG) == 0) return false;
+    growth_ = 0;
+    if (how == 0) stored = layout_.end_growth();
+    if (!stored) fmt::print(stderr, "highwater: {}\n", stored.error().text);
+    return true;
+  }
+
+  void publish_addresses() {
+    std::vector<AddressFile::NodeEntry> nodes;
+    for (const Member& member : members_)
+      nodes.push_back({member.number, member.last_process, member.address(), member.metrics_url});
+    addresses_.set_nodes(std::move(nodes));
   }
 
   std::ptrdiff_t running() const {
@@ -133,7 +145,7 @@ class DevCluster {
     if (pipe2(ends, O_CLOEXEC) != 0)
       return fail(fmt::format("node {} cannot be started: out of file descriptors", member.number));
     std::fflush(nullptr);
-    const FirstStart first{cluster_id_, first_voters(), directory_id(cluster_id_, member.number)};
+    const FirstStart first = layout_.first_start(member.number);
     const pid_t parent = getpid();
     const pid_t child = fork();
     if (child < 0) return fail(fmt::format("node {} cannot be started: cannot create a process", member.number));
@@ -152,7 +164,7 @@ class DevCluster {
       std::_Exit(static_cast<int>(status));
     }
     close(ends[1]);
-    member.process = child;
+    member.process = member.last_process = child;
     member.news = ends[0];
   }
 
@@ -170,10 +182,10 @@ class DevCluster {
       if (!serves) continue;
       member.served = true;
       member.metrics_url = &news[1];
-      if (told_) fmt::print("\nNode {} is back as process {}.\n\n", member.number, member.process);
+      if (!told_) continue;
+      publish_addresses();
+      fmt::print("\nNode {} is back as process {}.\n\n", member.number, member.process);
     }
-    if (!told_ && std::ranges::all_of(members_, &Member::served)) tell_first_steps();
-    std::fflush(stdout);
   }
 
   void hear_signals() {
@@ -213,6 +225,7 @@ class DevCluster {
   // Controllers let the brokers go.
   void stop_in_order() {
     if (!stopping_ || !services_.stop()) return;
+    if (growth_ > 0 && kill(growth_, SIGKILL) == 0) waitpid(std::exchange(growth_, 0), nullptr, 0);
     const auto decides = [&](const Member& member) { return DevMember{member.number, options_.nodes}.is_controller(); };
     const bool only_controllers =
         std::ranges::none_of(members_, [&](const Member& member) { return !decides(member) && member.process != 0; });
@@ -234,28 +247,32 @@ class DevCluster {
 
   void tell_first_steps() {
     told_ = true;
-    std::string servers;
+    if (layout_.needs_growth() && addresses_.is_wanted()) return fail(addresses_.failure_text());
+    const std::string servers = bootstrap_servers();
     std::string metrics_urls;
-    for (const Member& member : members_) {
-      metrics_urls += member.metrics_url + ",";
-      const std::string& listener = member.preset.at("advertised.listeners");
-      servers += (servers.empty() ? "" : ",") + listener.substr(listener.find("//") + 2);
-    }
+    for (const Member& member : members_) metrics_urls += member.metrics_url + ",";
     fmt::print("\nHighwater is ready: {} nodes, one cluster. Clients connect to {}.\n\n", members_.size(), servers);
     for (const Member& member : members_)
       fmt::print("  node {}  process {:<8} data in {}\n", member.number, member.process, member.preset.at("log.dirs"));
     for (const Member& member : members_)
       if (!member.metrics_url.empty())
         fmt::print("  metrics of node {}: {}/metrics\n", member.number, member.metrics_url);
+    if (layout_.needs_growth())
+      fmt::print(
+          "\nWarning: highwater grow has failed, so the cluster may stop when node 1 does. The next start tries "
+          "again.\n");
     fmt::print("\nA node that you kill comes back after {} s. Stop all of them with ^C.\n\n", restart_pause.count());
     if (security_ != nullptr) fmt::print("{}", security_->instructions(servers));
-    if (!stopping_) services_.start(servers, metrics_urls);
+    publish_addresses();
+    services_.start(servers, metrics_urls);
   }
 
   const DevOptions& options_;
+  DevLayout& layout_;
   const DevSecurity* security_;
+  AddressFile& addresses_;
   DevServices services_;
-  std::string cluster_id_;
+  pid_t growth_ = 0;
   std::vector<Member> members_;
   sigset_t former_signals_{};
   int signals_ = -1;
@@ -266,27 +283,14 @@ class DevCluster {
 
 }  // namespace
 
-int nodes_of_stored_quorum(const DevOptions& options) {
-  const engine::MetaProperties first = properties_of(options.data);
-  // A node that began alone has a random directory id, and stays the only voter.
-  if (!first.cluster_id || first.directory_id != directory_id(*first.cluster_id, 1)) return 0;
-  int nodes = 1;
-  constexpr int nodes_max = 9;
-  for (int number = 2; number <= nodes_max; ++number) {
-    const configs::ConfigMap preset = dev_member(options.data, options.port, options.listen, {number, nodes_max});
-    if (properties_of(preset.at("log.dirs")).cluster_id == first.cluster_id) nodes = number;
-  }
-  return nodes;
-}
-
-ExitStatus run_dev_cluster(const DevOptions& options, const DevSecurity* security, const configs::ConfigMap& shared) {
-  const int last = UINT16_MAX - DevMember{1, options.nodes}.ports() + 1;
-  if (options.port == 0 || options.port > last) {
-    fmt::print(stderr, "highwater: --nodes {} uses consecutive ports: --port must be from 1 to {}\n", options.nodes,
-               last);
+ExitStatus run_dev_cluster(const DevOptions& options, const DevSecurity* security, const configs::ConfigMap& shared,
+                           AddressFile& addresses) {
+  auto layout = DevLayout::create(options);
+  if (!layout) {
+    fmt::print(stderr, "highwater: {}\n", layout.error().text);
     return ExitStatus::error;
   }
-  return DevCluster(options, security, shared).run();
+  return DevCluster(options, *layout, security, shared, addresses).run();
 }
 
 }  // namespace highwater::node

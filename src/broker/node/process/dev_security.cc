@@ -5,14 +5,11 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cerrno>
-#include <cstdio>
-#include <cstdlib>
-#include <cstring>
 #include <ctime>
 #include <set>
 
 #include "broker/node/config/absolute_path.h"
+#include "broker/node/process/dev_files.h"
 #include "common/foundation/base/properties.h"
 #include "common/foundation/crypto/secrets.h"
 #include "common/io/linux/paths.h"
@@ -49,14 +46,7 @@ Result<DevSecurity> DevSecurity::create(const DevOptions& options) {
 
 // Atomic, and readable only by the owner from the first byte.
 Result<void> DevSecurity::write(const std::string& name, const std::string& content) const {
-  std::string temporary = path(name) + ".tmpXXXXXX";
-  const io::Descriptor file(::mkostemp(temporary.data(), O_CLOEXEC));
-  if (file.valid() && ::write(file.get(), content.data(), content.size()) == std::ssize(content) &&
-      ::fsync(file.get()) == 0 && std::rename(temporary.c_str(), path(name).c_str()) == 0)
-    return {};
-  const std::string cause = std::strerror(errno);
-  if (file.valid()) ::unlink(temporary.c_str());
-  return failure(fmt::format("cannot write {}: {}", path(name), cause));
+  return replace_text_file(path(name), content);
 }
 
 Result<void> DevSecurity::write_certificates(const DevOptions& options) const {

@@ -20,6 +20,7 @@ struct DevOptions {
   bool secure = false;  // see dev_security.h
   bool tiered = false;  // see remote_store.h
   bool no_services = false;
+  std::string addresses_file;  // see dev_files.h
   std::vector<std::string> service_overrides;
   std::vector<std::string> overrides;
   program::LogOptions log;

@@ -1,12 +1,16 @@
 """`highwater dev --nodes 3`: any of the nodes may die, and a single node grows into such a cluster."""
 
+import json
 import os
 import re
 import shutil
 import signal
 import unittest
+from pathlib import Path
+from types import SimpleNamespace
 
 from tests.harness.cases.node_case import NodeTest, run
+from tests.harness.clusters import placements_on
 from tests.harness.node import NodeProcess
 from tests.harness.servers import free_ports
 from tests.harness.waiting import PATIENCE, until
@@ -84,6 +88,42 @@ class DevCluster(NodeTest):
             with Connection(port) as client:
                 until(PATIENCE, f"node {number} seeing all nodes and the topic", lambda client=client: self.sees(client, "alone"))
         self.assertEqual(cluster.stop(), 0)
+
+    def with_free_ports(self, name: str, *options: str) -> tuple[NodeProcess, list[SimpleNamespace]]:
+        path = Path(self.folder, "addresses.json")
+        path.unlink(missing_ok=True)
+        cluster = self.begin("dev", "--data", f"{self.folder}/{name}", "--port", "0", "--addresses-file", str(path), *options)
+        until(PATIENCE, "the addresses", lambda: path.exists() or cluster.process.poll() is not None)
+        self.assertTrue(path.exists(), cluster.output)
+        return cluster, [SimpleNamespace(**node, port=int(node["address"].split(":")[1])) for node in json.loads(path.read_text())["nodes"]]
+
+    def test_a_single_node_that_has_grown_fails_over(self) -> None:
+        alone, (node,) = self.with_free_ports("data")
+        with Connection(node.port) as client:
+            self.assertEqual(client.create_topic("alone", 1), 0)
+        self.assertEqual(alone.stop(), 0)
+        cluster, nodes = self.with_free_ports("data/", "--nodes", "3")
+        os.kill(nodes[0].pid, signal.SIGSTOP)  # after a kill, it would come back
+        try:
+            until(PATIENCE, "another leader", lambda: placements_on(nodes[1], "alone")[0].leader in (2, 3))
+        finally:
+            os.kill(nodes[0].pid, signal.SIGKILL)
+        cluster.wait_for("Node 1 is back")
+        path = Path(self.folder, "addresses.json")
+        self.assertEqual(json.loads(path.read_text())["nodes"][0]["pid"], self.processes(cluster)[1])
+        self.assertEqual((cluster.stop(), path.exists()), (0, False))
+
+        cluster, again = self.with_free_ports("data")
+        self.assertEqual([node.port for node in again], [node.port for node in nodes])
+        self.assertNotIn("Adding voters", cluster.output)
+        beside, others = self.with_free_ports("other", "--nodes", "3")
+        self.assertEqual(placements_on(others[0], "alone"), [])
+        self.assertEqual((beside.stop(), cluster.stop()), (0, 0))
+        self.refused(run("dev", "--data", self.data, "--nodes", "3", "--port", str(free_ports(6))), 1, f"--port {nodes[0].port}")
+
+    def test_an_address_file_that_cannot_be_written_stops_the_start(self) -> None:
+        for path in (self.folder, f"{self.folder}/absent/addresses.json"):
+            self.refused(run("dev", "--data", self.data, "--port", "0", "--addresses-file", path), 1, "--addresses-file", path)
 
 
 if __name__ == "__main__":
