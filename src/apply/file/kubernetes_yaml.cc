@@ -62,4 +62,11 @@ void convert_as_kubernetes(Node& node) {
   if (auto digits = whole_digits(node.text)) node.text = std::move(*digits);
 }
 
+Node with_helm_numbers(Node node) {
+  for (Node& child : node.children) child = with_helm_numbers(std::move(child));
+  if (!node.is_quoted && node.text.size() > 4 && node.text.find("e+") == node.text.size() - 4)
+    node.text = whole_digits(node.text).value_or(node.text);
+  return node;
+}
+
 }  // namespace highwater::declared

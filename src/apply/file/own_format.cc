@@ -3,6 +3,7 @@
 #include <filesystem>
 
 #include "apply/file/acl_words.h"
+#include "apply/file/kubernetes_yaml.h"
 #include "apply/file/state_reader.h"
 
 namespace highwater::declared {
@@ -19,13 +20,13 @@ std::optional<std::int16_t> read_replicas(NodeReader& reader, const Node& node) 
 Topic read_topic(NodeReader& reader, const Node& node) {
   reader.expect_keys(node, {"partitions", "replicas", "config"});
   return {node.place, reader.integer(node["partitions"], 1, INT32_MAX), read_replicas(reader, node["replicas"]),
-          reader.values(node["config"])};
+          reader.values(with_helm_numbers(node["config"]))};
 }
 
 Group read_group(NodeReader& reader, const Node& node) {
   reader.expect_keys(node, {"config"});
   if (node.key.empty()) reader.error(node, "a group needs a name");
-  return {node.place, reader.values(node["config"])};
+  return {node.place, reader.values(with_helm_numbers(node["config"]))};
 }
 
 User read_user(NodeReader& reader, const Node& node) {
@@ -196,7 +197,7 @@ Subject read_subject(NodeReader& reader, const Node& node, const std::string& fo
 
 Connector read_connector(NodeReader& reader, const Node& node) {
   reader.expect_keys(node, {"state", "owner", "config"});
-  Connector connector{.place = node.place, .config = reader.values(reader.required(node, "config"))};
+  Connector connector{.place = node.place, .config = reader.values(with_helm_numbers(reader.required(node, "config")))};
   if (node["config"].kind == Node::Kind::map) reader.required(node["config"], "connector.class");
   if (node.has("state")) connector.state = reader.choice(node["state"], {"running", "paused", "stopped"});
   connector.owner = read_owner(reader, node["owner"]);
@@ -222,7 +223,7 @@ void read_own_document(NodeReader& reader, const Node& document, const std::stri
     if (!state.sections.insert(section.key).second && is_single)
       reader.error(section, "another document also has " + section.key);
   }
-  for (auto& [key, value] : reader.values(document["settings"]))
+  for (auto& [key, value] : reader.values(with_helm_numbers(document["settings"])))
     declare(reader, document["settings"][key], state.settings, key, value);
   for (const Node& node : reader.members(document["topics"]))
     declare(reader, node, state.topics, node.key, read_topic(reader, node));

@@ -208,6 +208,20 @@ TEST_CASE("a resource has the values that Kubernetes reads") {
   CHECK(read("topics: {a: {config: {k: 1e3}}}").state.topics.at("a").config.at("k").text == "1e3");
 }
 
+TEST_CASE("a setting without quotes may be a number as Helm prints it") {
+  const State state = read(
+                          "connectors: {c: {config: {connector.class: x, a: 1e+06, b: '1e+06', c: 1.0}}}\n"
+                          "topics: {t: {config: {a: 6.048e+08}}}\nsettings: {a: 1.048576e+06}")
+                          .state;
+  const Values& config = state.connectors.at("c").config;
+  CHECK(config.at("a").text == "1000000");
+  CHECK(config.at("b").text == "1e+06");
+  CHECK(config.at("c").text == "1.0");
+  CHECK(state.topics.at("t").config.at("a").text == "604800000");
+  CHECK(state.settings.at("a").text == "1048576");
+  CHECK(read(to_yaml(state)).state.connectors.at("c").config.at("b").text == "1e+06");
+}
+
 TEST_CASE("a skipped kind is not checked, and hides no resource before it") {
   const std::string other = "kind: ConfigMap\ndata: {a: 1, a: !Ref \u201Cx, [b]: c}\n";
   CHECK(first_error(other) == "");

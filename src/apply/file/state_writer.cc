@@ -97,7 +97,7 @@ Json values_json(const Values& values) {
   Json json = Json::object();
   for (const auto& [key, value] : values) {
     // These need no quotes, because reading gives the same text.
-    const bool is_short = value.text.size() < 16;
+    const bool is_short = value.text.size() < 16 && !value.text.contains('+');
     const Json typed = is_short ? Json::parse(value.text).value_or(Json()) : Json();
     json.add(key, (typed.is_bool() || typed.as_int()) && typed.dump() == value.text ? typed : Json(value.text));
   }
