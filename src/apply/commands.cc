@@ -10,6 +10,7 @@
 #include "apply/cluster/plan.h"
 #include "apply/file/state_reader.h"
 #include "apply/file/state_writer.h"
+#include "cli/framework/question.h"
 #include "cli/service_client/confirmation.h"
 #include "cli/service_client/output_format.h"
 #include "common/foundation/base/try.h"
@@ -32,7 +33,8 @@ constexpr std::string_view prunable[] = {"topics", "settings", "groups",     "us
                                          "quotas", "schemas",  "connectors", "sql"};
 
 std::vector<ArgumentRule> with_target_rules(std::vector<ArgumentRule> rules) {
-  rules.push_back({"--bootstrap-server", "-b", Takes::text, Need::none, "A server of the cluster (localhost:9092)."});
+  rules.push_back({"--bootstrap-server", "-b", Takes::text, Need::none,
+                   "A server of the cluster (the profile's, or localhost:9092)."});
   rules.push_back({"--registry", "", Takes::text, Need::none, "The registry's URL (HIGHWATER_REGISTRY_URL)."});
   rules.push_back({"--connect", "", Takes::text, Need::none,
                    "A Connect worker's URL (HIGHWATER_CONNECT_URL). After commas: other clusters that use topics."});
@@ -155,6 +157,17 @@ void note_missing_scope(declared::Planner& planner) {
     planner.findings.note("", "the files have no scope, so --prune covers the whole cluster; --scope limits it");
 }
 
+Result<void> confirm_losses(const tools::Arguments& arguments, const declared::Planner& planner) {
+  const std::string risk = planner.endangered.empty() ? ""
+                                                      : fmt::format("The new settings of {} can lose records.",
+                                                                    fmt::join(planner.endangered, ", "));
+  if (!planner.removals.empty())
+    return confirm(arguments, risk + (risk.empty() ? "" : " ") + "This deletes what is marked with '-'.");
+  if (risk.empty()) return {};
+  if (const auto agreed = tools::ask_or_warn(arguments, risk); !agreed) return failure(agreed.error().text);
+  return {};
+}
+
 Result<void> apply_file(const tools::Arguments& arguments) {
   HW_ASSIGN(const declared::PlanOptions options, read_options(arguments));
   HW_ASSIGN(const declared::Scope limit, read_scope(arguments));
@@ -175,7 +188,7 @@ Result<void> apply_file(const tools::Arguments& arguments) {
                changes.empty() ? text_without_changes(planner) : "Nothing was changed, because of --dry-run.");
     return {};
   }
-  if (!planner.removals.empty()) HW_TRY(confirm(arguments, "This deletes what is marked with '-'."));
+  HW_TRY(confirm_losses(arguments, planner));
   HW_TRY(execute(targets.admin, changes));
   HW_TRY(await_effect(planner));
   fmt::print(summary, "Made {} change{}.\n", changes.size(), changes.size() == 1 ? "" : "s");
@@ -183,9 +196,8 @@ Result<void> apply_file(const tools::Arguments& arguments) {
 }
 
 // A service that the user did not name need not run.
-bool is_available(const tools::Arguments& arguments, const std::optional<declared::Service>& service,
-                  std::string_view what, std::string_view option) {
-  if (service && (arguments.has(option) || arguments.has("--bootstrap-server") || service->is_listening())) return true;
+bool is_available(const std::optional<declared::Service>& service, std::string_view what, std::string_view option) {
+  if (service && service->is_expected()) return true;
   fmt::print(stderr, "Note: {} are left out; {} URL adds them\n", what, option);
   return false;
 }
@@ -197,9 +209,9 @@ Result<void> export_state(const tools::Arguments& arguments) {
   for (const auto step : {declared::export_defaults, declared::export_topics, declared::export_groups,
                           declared::export_users, declared::export_acls, declared::export_quotas})
     HW_TRY(step(exporter));
-  if (is_available(arguments, targets.registry, "schemas", "--registry")) HW_TRY(export_schemas(exporter));
-  if (is_available(arguments, targets.connect, "connectors", "--connect")) HW_TRY(export_connectors(exporter));
-  if (is_available(arguments, targets.sql, "SQL statements", "--sql")) HW_TRY(export_sql(exporter));
+  if (is_available(targets.registry, "schemas", "--registry")) HW_TRY(export_schemas(exporter));
+  if (is_available(targets.connect, "connectors", "--connect")) HW_TRY(export_connectors(exporter));
+  if (is_available(targets.sql, "SQL statements", "--sql")) HW_TRY(export_sql(exporter));
   HW_TRY(check_findings(exporter.findings));
   const std::string text = to_yaml(exporter.state);
   if (std::fwrite(text.data(), 1, text.size(), stdout) != text.size() || std::fflush(stdout) != 0)
@@ -225,13 +237,15 @@ int apply_command(std::span<const std::string> words) {
        {"--prune", "", Takes::text, Need::none,
         "Delete what the files lack within their scope, of these kinds: topics, settings, groups, users, acls, quotas, "
         "schemas, connectors, sql."},
-       {"--yes", "-y", Takes::nothing, Need::none, "Delete and revoke without a question."},
+       {"--yes", "-y", Takes::nothing, Need::none,
+        "Delete, revoke, and lower retention or durability without a question."},
        {"--secrets", "", Takes::text, Need::none, "A directory with a file for each ${secret:NAME}."},
        {"--reset-secrets", "", Takes::nothing, Need::none, "Also set the passwords that cannot be compared."},
        {"--throttle", "", Takes::long_integer, Need::none, "Bytes per second and broker for new replicas (50 MiB)."},
        output_format_rule});
   return run({"highwater apply",
-              "Makes a cluster's topics, settings, users, ACLs, quotas, schemas, connectors and SQL match files.",
+              "Makes a cluster's topics, settings, users, ACLs, quotas, schemas, connectors and SQL match "
+              "files.\nhighwater apply cluster.yaml --dry-run",
               rules,
               {}},
              words, apply_file);
@@ -240,7 +254,8 @@ int apply_command(std::span<const std::string> words) {
 int export_command(std::span<const std::string> words) {
   const std::vector<ArgumentRule> rules = with_target_rules({});
   return run({"highwater export",
-              "Prints a cluster's objects as a file for highwater apply, without their secrets.",
+              "Prints a cluster's objects as a file for highwater apply, without their secrets.\nhighwater export "
+              "--scope 'pay.*'",
               rules,
               {}},
              words, export_state);

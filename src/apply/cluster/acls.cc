@@ -93,7 +93,7 @@ void plan_revocations(Planner& planner, const Acls& current) {
         if (is_exact) outside[acl.principal].push_back(text_of(acl));
       } else if (is_exact || planner.prunes("acls")) {
         planner.removals.push_back({Change::Kind::remove, "ACL " + text_of(acl), {}, {}, {}, acl});
-      } else if (named.contains(acl.principal)) {
+      } else if (named.contains(acl.principal) || (wanted.scope.is_given() && wanted.has_own_acls)) {
         undeclared[acl.principal].push_back(text_of(acl));
       }
     }
@@ -107,14 +107,30 @@ void plan_revocations(Planner& planner, const Acls& current) {
   note_kept(planner, outside, "outside the scope");
 }
 
+// The files may just have lost their last ACL. They need no right to list ACLs, so a failure is no error.
+void note_remaining_acls(Planner& planner) {
+  const State& wanted = planner.wanted;
+  if (!wanted.scope.is_given()) return;
+  std::map<std::string, std::vector<std::string>> kept;
+  for (const Acl& acl : planner.targets.admin.list_acls().value_or(std::vector<Acl>())) {
+    const bool is_for_others =
+        acl.permission == Acl::Permission::allow && !wanted.scope.covers_principal(acl.principal);
+    if (wanted.scope.covers(acl) && (wanted.has_own_acls || (is_for_others && !wanted.sections.contains("acls"))))
+      kept[acl.principal].push_back(text_of(acl));
+  }
+  note_kept(planner, kept, "that only --prune acls removes");
+}
+
 }  // namespace
 
 Result<void> plan_acls(Planner& planner) {
   const Acls& wanted = planner.wanted.acls;
   if (!planner.wanted.sections.contains("acls") ||
       (wanted.empty() && !planner.prunes("acls") && planner.wanted.users.empty() &&
-       planner.wanted.kafka_principals.empty()))
+       planner.wanted.kafka_principals.empty())) {
+    note_remaining_acls(planner);
     return {};
+  }
   kafka::Admin& admin = planner.targets.admin;
   const auto listed = admin.list_acls();
   if (lacks_authorizer(listed)) {

@@ -69,6 +69,7 @@ struct Planner {
   std::vector<Change> removals = {};                  // run after them, in reverse order
   std::map<Place, std::string> missing_secrets = {};  // with how to supply each
   std::vector<Problem> problems = {};
+  std::set<std::string> endangered = {};  // objects whose change expires records or lowers durability
   Effects effects = {};
   std::optional<usage::UseMap> surveyed = {};
 

@@ -2,8 +2,11 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cctype>
 
+#include "cli/queries/setting_risks.h"
+#include "common/foundation/base/try.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/protocol/api/lineage.h"
 #include "common/protocol/api/mirror.h"
@@ -15,6 +18,29 @@ namespace {
 kafka::Settings own_settings(kafka::Settings settings) {
   std::erase_if(settings, [](const auto& entry) { return is_set_by_command(entry.first); });
   return settings;
+}
+
+// For the cluster, those of any broker.
+Result<kafka::Settings> effective_settings(kafka::Admin& admin, const SettingsOwner& owner) {
+  if (owner.kind != kafka::Owner::broker) return checked(admin.describe_settings(owner.kind, owner.name));
+  HW_ASSIGN(const kafka::ClusterFacts cluster, checked(admin.describe_cluster()));
+  if (cluster.brokers.empty()) return failure("The cluster has no live broker.");
+  return checked(admin.describe_settings(owner.kind, std::to_string(cluster.brokers[0].id)));
+}
+
+void warn_of_risks(Planner& planner, const SettingsOwner& owner, const kafka::SettingChanges& changes,
+                   std::vector<std::string>& details) {
+  if (std::ranges::none_of(changes, [](const auto& change) { return tools::can_be_risky(change.first); })) return;
+  const auto warn = [&](const std::string& text) {
+    details.push_back("warning: " + text);
+    planner.endangered.insert(owner.object);
+  };
+  const auto effective = effective_settings(planner.targets.admin, owner);
+  if (!effective) return warn("the present values are unknown: " + effective.error().text);
+  Properties present;
+  for (const auto& [key, setting] : *effective) present[key] = setting.value.value_or("");
+  for (const auto& [key, value] : changes)
+    if (const std::string risk = tools::risk_of(key, *value, present); !risk.empty()) warn(risk);
 }
 
 }  // namespace
@@ -74,6 +100,7 @@ void plan_settings(Planner& planner, const SettingsOwner& owner, const Values& w
       details.push_back(fmt::format("{}: {}{}", key, shows_old ? *old->second.value + " -> " : "", value.text));
     }
   }
+  warn_of_risks(planner, owner, changes, details);
   std::vector<std::string> others;
   // With eligible leader replicas, a cluster always has a default min.insync.replicas.
   for (const auto& [key, setting] : own_settings(current))

@@ -184,6 +184,9 @@ Result<void> export_defaults(Exporter& exporter) {
   exporter.state.settings = exported(*defaults);
   if (exporter.state.settings.size() < defaults->size())
     exporter.leave_out("replication throttles", "they belong to a reassignment", {"those of the cluster"});
+  // The controller stores this default by itself, and in a larger cluster it would replace a higher value.
+  std::erase_if(exporter.state.settings,
+                [](const auto& entry) { return entry.first == "min.insync.replicas" && entry.second.text == "1"; });
   HW_ASSIGN(const kafka::ClusterFacts cluster, checked(admin.describe_cluster()));
   std::vector<std::string> own;
   for (const kafka::Broker& broker : cluster.brokers) {

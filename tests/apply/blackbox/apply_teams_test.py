@@ -66,6 +66,16 @@ class Teams(unittest.TestCase):
         warned = site.apply("acls: [{principal: 'Group:Contractors', deny: Read, topic: a}, {principal: 'User:a', deny: Read, topic: 'pay.*'}]", "--dry-run")
         self.assertRegex(warned, r"(?s)ACL of Group:Contractors: it matches nobody.*no topic can have the name 'pay.\*'")
 
+    def test_a_grant_to_another_team_is_named_after_its_line_is_removed(self) -> None:
+        site = self.site()
+        own, other = (f"{{principal: 'User:{team}.api', allow: Read, topic: pay.orders}}" for team in ("pay", "ship"))
+        site.apply(f"scope: [pay.*]\nacls: [{own}, {other}]")
+        for rest in (f"acls: [{own}]", "acls: []", "topics: {}"):
+            self.assertIn("User:ship.api keeps ACLs that only --prune acls removes", site.apply("scope: [pay.*]\n" + rest, "--yes"))
+        self.assertEqual(site.apply("scope: [ship.*]\nacls: []"), "No changes.\n")
+        printed = site.apply(f"scope: [pay.*]\nacls: [{own}]", "--prune", "acls", "--yes")
+        self.assertEqual(signs(printed), ["- ACL allow User:ship.api Read on topic pay.orders"])
+
     def test_a_team_lifts_no_other_denial_and_does_not_lock_itself_out(self) -> None:
         site = self.site()
         site.apply("""users: {a.ci: {password: secret}}
@@ -114,8 +124,8 @@ acls:
         printed = site.apply("topics: {}\nschemas: {}", "--prune", "topics,schemas", "--yes")
         self.assertEqual(signs(printed), ["- subject idle-value", "- topic idle and its records"])
         for kept in ("topic history stays, because connector capture", "topic lines stays, because connector files writes",
-                     "topic read stays, because consumer group readers", "subject lines-value stays", "subject lines-shop.Line stays"):
-            self.assertIn(kept, printed)
+                     "topic read stays, because .*consumer group readers", "subject lines-value stays", "subject lines-shop.Line stays"):
+            self.assertRegex(printed, kept)
         self.assertNotIn("topic delete", printed)
 
     def test_kubernetes_files_from_several_paths_and_a_failed_connector(self) -> None:
