@@ -11,8 +11,8 @@
 namespace highwater::client::health {
 namespace {
 
-// Flink keeps a transaction open for a whole checkpoint interval.
-constexpr std::int64_t transaction_problem_ms = 300'000;
+// Flink keeps a transaction open for a whole checkpoint interval, often ten minutes.
+constexpr std::int64_t transaction_problem_ms = 900'000;
 constexpr std::int64_t sync_advice_us = 100'000;
 constexpr std::int64_t sync_problem_us = 500'000;
 

@@ -90,7 +90,7 @@ TEST_CASE("delays are advice first, and then a problem") {
   seen.transactions->push_back({.id = "pay", .age_ms = 60'000, .partitions = {{{"t", 0}, 7, 107}}});
   CHECK(codes_of(seen) == "healthy +open_transaction +slow_disks");
   seen.directories[2]->front().recent_sync_us = 500'000;
-  seen.transactions->front().age_ms = 300'000;
+  seen.transactions->front().age_ms = 900'000;
   CHECK(codes_of(seen) == "degraded open_transaction slow_disks");
 }
 
