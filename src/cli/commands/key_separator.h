@@ -6,7 +6,7 @@
 
 namespace highwater::tools {
 
-// Replaces \t, \n, \r, \xNN and \\, which a shell leaves as they are. Any other backslash stands for itself.
+// Replaces \t, \n, \r, \xN and \xNN, as kcat does. Any other backslash stands for itself.
 std::string unescape_separator(std::string_view text);
 
 }  // namespace highwater::tools
