@@ -239,6 +239,7 @@ Result<int> start(const Invocation& call, Properties config) {
     if (call.arguments.command() == "create") config["mirror.continue.at"] = recorded_ends(earlier).dump();
     config.erase("mirror.state");
     config.erase("mirror.state.topics");
+    config.erase("mirror.state.others");
   }
   const std::string owner = call.arguments.text("--owner").value_or("");
   HW_TRY(existing ? mirror.replace(config, owner) : mirror.create(config, owner));
@@ -301,7 +302,8 @@ Result<int> create_mirror(const Invocation& call) {
   // A new password or pattern must not resume a mirror, or withdraw what was decided about it.
   if (call.arguments.has("--replace"))
     if (const Result<Mirror> existing = Mirror::open(call.worker, call.name))
-      for (const char* key : {"mirror.state", "mirror.state.topics", "mirror.accept.loss", "mirror.continue.at"})
+      for (const char* key :
+           {"mirror.state", "mirror.state.topics", "mirror.state.others", "mirror.accept.loss", "mirror.continue.at"})
         if (existing->config().contains(key)) config[key] = existing->config()[key].text();
   HW_TRY(add_options(call.worker, call.arguments, {}, config));
   HW_TRY(add_default_registry(call.worker, call.arguments, config));
