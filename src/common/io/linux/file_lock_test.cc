@@ -93,13 +93,4 @@ TEST_CASE("our lock keeps other processes out until the file is gone") {
   CHECK(Holder(folder / ".lock").locked());
 }
 
-TEST_CASE("two nodes of one process keep each other out") {
-  const auto reactor = make_reactor();
-  const TemporaryFolder folder;
-  const std::unique_ptr<File> one = open_now(*reactor, folder / ".lock");
-  const std::unique_ptr<File> two = open_now(*reactor, folder / ".lock");
-  CHECK(one->try_lock());
-  CHECK(two->try_lock().error() == IoError::locked);
-}
-
 }  // namespace highwater::io

@@ -36,8 +36,8 @@ class SimPageWatch final : public PageWatch {
 
 class SimFile final : public File {
  public:
-  SimFile(SimReactor& reactor, Disk& disk, InodePtr inode)
-      : reactor_(&reactor), process_id_(reactor.process().id()), disk_(&disk), inode_(std::move(inode)) {}
+  SimFile(SimReactor& reactor, Disk& disk, InodePtr inode, OpenMode mode)
+      : reactor_(&reactor), process_id_(reactor.process().id()), disk_(&disk), inode_(std::move(inode)), mode_(mode) {}
   ~SimFile() override {
     if (locked_ && inode_->locked_by == process_id_) inode_->locked_by = 0;
   }
@@ -64,6 +64,7 @@ class SimFile final : public File {
 
   std::optional<FilePart> cached_part(std::uint64_t offset, std::size_t length) override {
     if (is_cold(offset, length)) return std::nullopt;
+    if (offset + length >= inode_->file.size() + direct_unit) return std::nullopt;  // a page beyond the end
     return FilePart{std::make_shared<SentInode>(inode_), offset, length};
   }
 
@@ -95,6 +96,7 @@ class SimFile final : public File {
   // Calls `then` with the result.
   template <class Then>
   void start_write(std::uint64_t offset, std::vector<Slice> slices, Then then) {
+    if (mode_ == OpenMode::read) return then(std::unexpected(IoError::media));
     if (is_direct_) check_direct(offset, slices);
     inode_->modified = reactor_->wall_now();
     struct Write {
@@ -163,6 +165,7 @@ class SimFile final : public File {
   }
 
   Future<IoStatus> truncate(std::uint64_t size) override {
+    if (mode_ == OpenMode::read) return Future<IoStatus>::ready(std::unexpected(IoError::media));
     inode_->modified = reactor_->wall_now();
     auto [promise, future] = reactor_->make_future<IoStatus>();
     reactor_->deliver_at(after(Duration::from_us(2), disk_->conditions().name_max),
@@ -216,6 +219,7 @@ class SimFile final : public File {
   std::uint64_t process_id_;
   Disk* disk_;
   InodePtr inode_;
+  OpenMode mode_;
   bool locked_ = false;
   bool is_direct_ = false;
 };
@@ -270,7 +274,7 @@ Future<IoResult<std::unique_ptr<File>>> SimFileSystem::open(std::string path, Op
   return single<Opened>([this, path = std::move(path), mode]() -> Opened {
     auto inode = disk_->open(path, mode);
     if (!inode.has_value()) return std::unexpected(inode.error());
-    return std::make_unique<SimFile>(*reactor_, *disk_, std::move(*inode));
+    return std::make_unique<SimFile>(*reactor_, *disk_, std::move(*inode), mode);
   });
 }
 
