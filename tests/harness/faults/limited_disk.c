@@ -7,6 +7,9 @@
 // bytes written.
 //   limit OPERATIONS_PER_SECOND BYTES_PER_SECOND SYNC_NS   0: no limit
 //   cut SEED   loses the unsynced blocks, or a random half of them if SEED is not 0, and fails all requests
+//   cut SEED REQUESTS MAGIC   the same when that many further requests have arrived. Unless MAGIC is 0, only writes
+//                             that begin with these four bytes count.
+//   hang       answers no request until `resume`
 //   restore    serves requests again
 //   uncached SETTING   from now on a write is durable when it is answered, and every request takes SYNC_NS. SETTING is
 //                      the loop device's queue/write_cache, which the parent has set to "write through".
@@ -53,7 +56,8 @@ static uint64_t device_bytes;
 static uint8_t* block_flags;
 static uint32_t* unsynced;
 static size_t unsynced_count;
-static bool has_power = true, has_cache = true, has_two_places;
+static bool has_power = true, has_cache = true, has_two_places, is_hung;
+static unsigned cut_seed, requests_until_cut, cut_magic;
 static char cache_setting[128];
 static long operations_per_second, bytes_per_second, sync_ns;
 static int64_t operations_used_until, bytes_used_until;
@@ -117,6 +121,8 @@ static void settle(const struct request* request, bool are_at_risk) {
 }
 
 static void cut_power(unsigned seed) {
+  requests_until_cut = 0;
+  if (!has_power) return;
   const bool loses_all = seed == 0;
   for (size_t i = queue_begin; !has_cache && i < queue_end; ++i)
     if (queue[i % queue_max].opcode == FUSE_WRITE) settle(&queue[i % queue_max], true);
@@ -129,6 +135,8 @@ static void cut_power(unsigned seed) {
 static void enqueue(struct request request) {
   const bool is_valid = (request.offset | request.size) % block_bytes == 0 && request.size <= operation_bytes_max &&
                         request.offset + request.size <= device_bytes;
+  const bool counts = cut_magic == 0 || (request.opcode == FUSE_WRITE && memcmp(data, &cut_magic, 4) == 0);
+  if (counts && requests_until_cut > 0 && --requests_until_cut == 0) cut_power(cut_seed);
   if (!has_power || !is_valid) return reply(request.unique, EIO, NULL, 0);
   const int64_t now = now_ns();
   operations_used_until = later(operations_used_until, now - burst_ns);
@@ -212,8 +220,9 @@ static bool receive(void) {
 static bool obey(void) {
   char line[128] = {0};
   if (read(STDIN_FILENO, line, sizeof line - 1) <= 0) return false;
-  unsigned seed = 0;
-  if (sscanf(line, "cut %u", &seed) == 1) cut_power(seed);
+  if (sscanf(line, "cut %u %u %u", &cut_seed, &requests_until_cut, &cut_magic) == 1) cut_power(cut_seed);
+  if (strcmp(line, "hang\n") == 0) is_hung = true;
+  if (strcmp(line, "resume\n") == 0) is_hung = false;
   if (strcmp(line, "restore\n") == 0) has_power = true;
   if (sscanf(line, "uncached %127s", cache_setting) == 1) {
     keep_unsynced();
@@ -241,12 +250,12 @@ int main(int count, char** arguments) {
   sched_setscheduler(0, SCHED_FIFO, &(struct sched_param){.sched_priority = 1});
   prctl(PR_SET_IO_FLUSHER, 1, 0, 0, 0);
   for (;;) {
-    while (queue_begin < queue_end && queue[queue_begin % queue_max].due_ns <= now_ns())
+    while (!is_hung && queue_begin < queue_end && queue[queue_begin % queue_max].due_ns <= now_ns())
       complete(&queue[queue_begin++ % queue_max]);
     const int64_t wait_ns = later(0, queue[queue_begin % queue_max].due_ns - now_ns());
     const struct timespec wait = {wait_ns / ns_per_second, wait_ns % ns_per_second};
     struct pollfd inputs[] = {{STDIN_FILENO, POLLIN, 0}, {fuse, queue_end - queue_begin < queue_max ? POLLIN : 0, 0}};
-    ppoll(inputs, 2, queue_begin < queue_end ? &wait : NULL, NULL);
+    ppoll(inputs, 2, !is_hung && queue_begin < queue_end ? &wait : NULL, NULL);
     if (inputs[1].revents != 0 && !receive()) return reset_cache_setting();
     if (inputs[0].revents != 0 && !obey()) break;
   }

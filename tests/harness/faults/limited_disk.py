@@ -1,4 +1,4 @@
-"""A cloud disk: ext4 on a block device that is limited to 3,000 operations and 125 MB/s, and takes 1 ms for a sync. It needs root, FUSE and
+"""A cloud disk: ext4 or XFS on a block device that is limited to 3,000 operations and 125 MB/s, and takes 1 ms for a sync. It needs root, FUSE and
 a loop device. As a program, it measures such a disk and fails unless the limits hold and a power cut loses only unsynced writes.
 
 Reads, writes and syncs share the limits and are served in order, whoever issues them. An operation is a sync, or a transfer of at most
@@ -9,8 +9,10 @@ network disks, it gets no syncs: every request takes 1 ms, requests overlap, and
 
 import argparse
 import errno
+import functools
 import mmap
 import os
+import shutil
 import statistics
 import subprocess
 import sys
@@ -29,6 +31,7 @@ from tests.harness.waiting import PATIENCE, until
 SOURCE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "limited_disk.c")
 BLOCK_BYTES, OPERATION_BYTES_MAX, MIB = 4096, 256 << 10, 1 << 20
 MADV_POPULATE_WRITE = 23
+JOURNAL_MAGIC = {"ext4": bytes.fromhex("c03b3998"), "xfs": bytes.fromhex("feedbabe")}
 
 
 @dataclass(frozen=True)
@@ -76,6 +79,20 @@ def run(*command: str, descriptors: tuple[int, ...] = ()) -> str:
     return ended.stdout.strip()
 
 
+def has_xfs() -> bool:
+    if shutil.which("mkfs.xfs") is None:
+        return False
+    is_module = any(Path("/lib/modules", os.uname().release, "kernel/fs/xfs").glob("xfs.ko*"))
+    return is_module or "xfs" in Path("/proc/filesystems").read_text(encoding="ascii").split()
+
+
+@functools.cache
+def device_program() -> bytes:
+    with tempfile.TemporaryDirectory() as folder:
+        run("clang-19", "-O1", "-Wall", "-Werror", "-o", f"{folder}/program", SOURCE)
+        return Path(folder, "program").read_bytes()
+
+
 class LimitedDisk:
     """A context manager that mounts an empty disk at `path`. Its content is in a sparse, unnamed file beside it. If this process is
     killed, the device removes itself.
@@ -83,9 +100,11 @@ class LimitedDisk:
     With `is_in_memory`, the content takes `size` bytes of memory instead, and there is no `cut`. That is for several disks at their
     limits, which the machine's own disk may not carry."""
 
-    def __init__(self, path: str, size: int = 8 << 30, limits: Limits = CLOUD_DISK, has_cache: bool = True, is_in_memory: bool = False) -> None:
+    def __init__(self, path: str, size: int = 8 << 30, limits: Limits = CLOUD_DISK, has_cache: bool = True, is_in_memory: bool = False,
+                 file_system: str = "ext4") -> None:
         self.path, self.size, self.limits, self.has_cache = os.path.abspath(path), size, limits, has_cache
-        self.is_in_memory = is_in_memory
+        self.is_in_memory, self.file_system = is_in_memory, file_system
+        self.freezer: subprocess.Popen[bytes] | None = None
 
     def __enter__(self) -> Self:
         os.makedirs(self.path, exist_ok=True)
@@ -95,7 +114,8 @@ class LimitedDisk:
                 stack.enter_context(self.writing_through())
             self.mount()
             stack.callback(self.unmount)
-            os.rmdir(os.path.join(self.path, "lost+found"))  # Kafka refuses it in a log directory
+            if self.file_system == "ext4":
+                os.rmdir(os.path.join(self.path, "lost+found"))  # Kafka refuses it in a log directory
             run("sync", "--file-system", self.path)
             self.command("limit", *astuple(self.limits))
             self.stack = stack.pop_all()
@@ -106,14 +126,18 @@ class LimitedDisk:
 
     def attach(self, stack: ExitStack, folder: str) -> None:
         program, image, served = (os.path.join(folder, name) for name in ("limited_disk", "image", "served"))
-        run("clang-19", "-O1", "-Wall", "-Werror", "-o", program, SOURCE)
+        Path(program).write_bytes(device_program())
+        os.chmod(program, 0o700)
         if self.is_in_memory:
             self.memory = os.memfd_create("limited-disk")
             stack.callback(os.close, self.memory)
             image = f"/proc/{os.getpid()}/fd/{self.memory}"
         with open(image, "wb") as file, open(served, "wb"):
             file.truncate(self.size if self.is_in_memory else 2 * self.size)
-        run("mkfs.ext4", "-q", "-m", "0", "-b", str(BLOCK_BYTES), "-E", "nodiscard,lazy_journal_init=1", image, str(self.size // BLOCK_BYTES))
+        if self.file_system == "xfs":
+            run("mkfs.xfs", "-q", "-K", "-s", f"size={BLOCK_BYTES}", "-d", f"size={self.size}", image)
+        else:
+            run("mkfs.ext4", "-q", "-m", "0", "-b", str(BLOCK_BYTES), "-E", "nodiscard,lazy_journal_init=1", image, str(self.size // BLOCK_BYTES))
         with ExitStack() as setup:
             fuse = os.open("/dev/fuse", os.O_RDWR | os.O_NONBLOCK)
             setup.callback(os.close, fuse)
@@ -143,12 +167,14 @@ class LimitedDisk:
             self.command("cached")
 
     def mount(self) -> None:
-        run("mount", "-t", "ext4", "-o", "noinit_itable", self.device, self.path)
+        run("mount", "-t", self.file_system, "-o", "noinit_itable" if self.file_system == "ext4" else "defaults", self.device, self.path)
         self.is_mounted = True
 
     def unmount(self) -> None:
         if self.is_mounted:
             self.command("limit", *astuple(UNLIMITED))
+            self.resume()
+            self.thaw()
             unmount(self.path)
             self.is_mounted = False
 
@@ -191,6 +217,31 @@ class LimitedDisk:
         """Loses every write that is not durable, or with a seed a random half of those blocks. All I/O fails from now on."""
         assert not self.is_in_memory, "a disk in memory keeps no earlier content"
         self.command("cut", seed)
+
+    def cut_at(self, request: int, seed: int = 0, in_commit: bool = False) -> None:
+        """Like `cut`, when this request arrives. The next one is 1. With `in_commit`, only writes to the file system's journal count."""
+        assert request > 0 and not self.is_in_memory
+        self.command("cut", seed, request, int.from_bytes(JOURNAL_MAGIC[self.file_system], sys.byteorder) if in_commit else 0)
+
+    def hang(self) -> None:
+        """The device stops answering. A process that waits for it cannot be killed before `resume`."""
+        self.command("hang")
+
+    def resume(self) -> None:
+        self.command("resume")
+
+    def freeze(self) -> None:
+        """As for a snapshot: even writes to the page cache block until `thaw`, or until this process is killed."""
+        assert self.freezer is None and os.stat(self.path).st_dev == os.stat(self.device).st_rdev
+        script = "trap '' INT TERM PIPE; fsfreeze --freeze . || exit; echo; read -r _; fsfreeze --unfreeze ."
+        self.freezer = subprocess.Popen(["sh", "-c", script], cwd=self.path, stdin=subprocess.PIPE, stdout=subprocess.PIPE, start_new_session=True)
+        if self.freezer.stdout is None or not self.freezer.stdout.readline():
+            raise RuntimeError(f"cannot freeze {self.path}")
+
+    def thaw(self) -> None:
+        if self.freezer is not None:
+            self.freezer.communicate()
+            self.freezer = None
 
     def restore(self) -> None:
         """After a cut, once no process uses the disk."""
