@@ -11,8 +11,9 @@ ctest = source build_support/gate/phases.sh; run_ctest $1 tests $2 -j $(JOBS); s
 export CCACHE_BASEDIR := $(CURDIR)
 export CCACHE_NOHASHDIR := 1
 export CTEST_OUTPUT_ON_FAILURE := 1
+export HIGHWATER_PROFILE := none
 
-.PHONY: help setup-build setup setup-lint setup-sanitizers build run demo test test-full test-delays test-parsers test-links lint lint-workflows dev asan tsan tidy python sim fuzz differential golden reference bench bench-table hostile damage-matrix maintenance soak interop interop-smoke install uninstall deb dist image image-test package-build kubernetes-test portability-test package-test clean
+.PHONY: help setup-build setup setup-lint setup-sanitizers build run demo test test-full test-delays test-hosts test-parsers test-links lint lint-workflows dev asan tsan tidy python sim fuzz differential golden reference bench bench-table hostile damage-matrix maintenance soak interop interop-smoke install uninstall deb dist image image-test package-build kubernetes-test portability-test package-test clean
 
 help:
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' Makefile
@@ -45,13 +46,18 @@ test: setup ## unit tests, the simulator's gate and the black boxes; ONLY=connec
 
 test-full: ## every test and check, for hours; resumes after a stop; FRESH=1 discards earlier results
 	@exec python3 -B -m build_support.gate.test_full $(if $(FRESH),--fresh) test test-delays lint lint-workflows test-links asan tsan \
-	  sim damage-matrix $(addprefix interop-,$(shell tests/interop.sh parts)) image-test kubernetes-test package-test \
+	  sim damage-matrix test-hosts $(addprefix interop-,$(shell tests/interop.sh parts)) image-test kubernetes-test package-test \
 	  $(addprefix portability-,archive package debian13 arm64) TIDY=--all SEEDS=200 SEED= ONLY=
 
 test-delays: setup ## the black boxes, while every process pauses at random
 	@build_support/build.sh release all flood
 	@export HIGHWATER_DELAYS=1; source build_support/gate/phases.sh; run_ctest release delays -L blackbox -j $$((2 * $(JOBS) + 2)); \
 	  status=$$?; report_skips build/release/delays.xml && exit $$status
+
+test-hosts: setup ## ext4 and XFS on devices that fail, hang and fill; name servers; an older kernel. ONLY=PART runs one part (needs root)
+	@build_support/setup.sh build_support/host_packages.txt
+	@build_support/build.sh release highwater common_test
+	@tests/broker/hosts/run.sh $(ONLY)
 
 test-links: setup ## compile every file alone, and link every module with only its declared dependencies
 	@build_support/build.sh dev all all_programs
