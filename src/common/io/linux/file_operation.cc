@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <climits>
+#include <utility>
 
 #include "common/io/linux/kernel_errors.h"
 
@@ -60,10 +61,7 @@ bool FileOperation::advance(std::int64_t result) {
     outcome_ = std::unexpected(kind_ == Kind::read ? io_error_of(error) : write_error_of(error));
     return true;
   }
-  if (is_sync) {
-    if (needs_probe_) kind_ = Kind::probe;
-    return !needs_probe_;
-  }
+  if (is_sync) return !begin_probe();
   auto moved = static_cast<std::size_t>(result);
   if (moved == 0 && next_ < vectors_.size()) {
     // A read at the end of the file; a write that moves nothing and names no reason is doubt.
@@ -77,6 +75,12 @@ bool FileOperation::advance(std::int64_t result) {
   vectors_[next_].iov_base = static_cast<std::uint8_t*>(vectors_[next_].iov_base) + moved;
   vectors_[next_].iov_len -= moved;
   return false;
+}
+
+bool FileOperation::begin_probe() {
+  if (!std::exchange(needs_probe_, false) || !outcome_.has_value()) return false;
+  kind_ = Kind::probe;
+  return true;
 }
 
 void FileOperation::run() {
@@ -154,6 +158,13 @@ WriteOperation::WriteOperation(std::shared_ptr<OpenFile> file, std::uint64_t off
       vectors_.push_back({const_cast<std::uint8_t*>(slice.data()) + begin, length});
     }
   }
+}
+
+// An overwrite depends on no commit of the file system.
+void WriteOperation::make_durable(Kind kind) {
+  kind_ = kind;
+  needs_probe_ = volume() != nullptr && volume()->traits().needs_probe &&
+                 std::cmp_less(::lseek(fd(), 0, SEEK_END), offset_ + length_);
 }
 
 SyncOperation::SyncOperation(std::shared_ptr<OpenFile> file, SyncKind kind, Promise<IoStatus> promise)

@@ -60,6 +60,8 @@ class FileOperation : public Job {
 
   // Takes the result of one system call, a count or a negative errno; true when nothing is left to do.
   bool advance(std::int64_t result);
+  // Once its bytes are synced. True if a probe is left to do.
+  bool begin_probe();
   // All of it with blocking calls.
   void run() final;
 
@@ -104,7 +106,7 @@ class WriteOperation final : public FileOperation {
                  std::size_t call_bytes_max = write_call_bytes_max);
 
   // `kind` is one of the durable writes.
-  void make_durable(Kind kind) { kind_ = kind; }
+  void make_durable(Kind kind);
   std::size_t length() const { return length_; }
   IoStatus outcome() const { return outcome_; }
   // Before it starts, so that watches of the file outlast it.

@@ -132,7 +132,7 @@ void Ring::ended(std::unique_ptr<FileOperation> operation, std::int32_t result) 
   // The write includes its sync.
   if (result == -EIO && operation->is_durable_write() && operation->volume() != nullptr)
     operation->volume()->on_sync_error(EIO);
-  if (operation->advance(result)) return operation->finish();
+  if (operation->advance(result) && !operation->begin_probe()) return operation->finish();
   waiting_.push_front(std::move(operation));
 }
 
