@@ -5,7 +5,7 @@ highwater_module(streams/operators DEPS streams/state)
 highwater_module(streams/runtime
   DEPS client/internal common/auth/providers common/machines/supervisor common/protocol/api common/protocol/records streams/operators
     streams/state
-  LIBRARIES PkgConfig::ROCKSDB PkgConfig::ZLIB
+  LIBRARIES PkgConfig::ROCKSDB
   TEST_DEPS common/io/linux)
 highwater_module(streams/driver DEPS streams/operators TEST_DEPS streams/state)
 

@@ -6,8 +6,8 @@
 #include <string>
 #include <string_view>
 
+#include "client/internal/partitioner.h"
 #include "sql/engine/environment.h"
-#include "streams/runtime/partitioner_guess.h"
 
 namespace highwater::sql {
 
@@ -15,7 +15,7 @@ class Clients;
 
 // Places keys as the producers of a topic do, so that the records of a key keep their order.
 struct KeyPlacer {
-  streams::PartitionerGuess partitioner = {};
+  client::PartitionerGuess partitioner = {};
   std::int32_t partitions = 1;
 
   // Nothing leaves the choice to Java's partitioner.

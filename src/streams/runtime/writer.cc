@@ -81,7 +81,7 @@ Writer::KnownLimits& Writer::limits_of(std::size_t topic) {
 }
 
 void Writer::check_partition(std::size_t topic, std::string_view key, std::int32_t partition, std::int32_t count) {
-  PartitionerGuess& guess = partitioners_[topic];
+  client::PartitionerGuess& guess = partitioners_[topic];
   const bool accepts_others = instance_.plan.graph.topics[topic].accepts_other_partitioners;
   const auto is_expected = [&] { return accepts_others ? guess.may_be_one() : guess.may_be_java(); };
   if (!is_expected()) return;

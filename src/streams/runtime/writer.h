@@ -12,8 +12,8 @@
 #include <string_view>
 #include <utility>
 
+#include "client/internal/partitioner.h"
 #include "streams/runtime/instance.h"
-#include "streams/runtime/partitioner_guess.h"
 #include "streams/runtime/position_log.h"
 #include "streams/runtime/topic_limits.h"
 
@@ -72,7 +72,7 @@ class Writer {
   std::map<std::size_t, std::int32_t> partition_counts_;  // of topics with windowed keys
   std::map<Store*, std::int64_t> logged_;                 // changes in the current commit
   std::map<std::size_t, KnownLimits> limits_;
-  std::map<std::size_t, PartitionerGuess> partitioners_;
+  std::map<std::size_t, client::PartitionerGuess> partitioners_;
   std::map<std::string, std::string> logged_positions_;  // by the log's id and the key
   bool has_logged_positions_ = false;                    // a commit with some has succeeded
   records::Codec codec_;

@@ -6,7 +6,7 @@
 #include <optional>
 #include <string_view>
 
-namespace highwater::streams {
+namespace highwater::client {
 
 class PartitionerGuess {
  public:
@@ -24,4 +24,4 @@ class PartitionerGuess {
   bool may_be_sarama_ = true;
 };
 
-}  // namespace highwater::streams
+}  // namespace highwater::client

@@ -1,8 +1,8 @@
-#include "streams/runtime/partitioner_guess.h"
+#include "client/producer/partitioner_guess.h"
 
 #include <doctest/doctest.h>
 
-namespace highwater::streams {
+namespace highwater::client {
 
 TEST_CASE("a key that two clients have placed differently contradicts every partitioner") {
   constexpr std::int32_t count = 1'000;
@@ -16,4 +16,4 @@ TEST_CASE("a key that two clients have placed differently contradicts every part
   }
 }
 
-}  // namespace highwater::streams
+}  // namespace highwater::client

@@ -1,12 +1,12 @@
-#include "streams/runtime/partitioner_guess.h"
+#include "client/producer/partitioner_guess.h"
 
 #include <zlib.h>
 
 #include <cstdlib>
 
-#include "client/internal/partitioner.h"
+#include "client/producer/partitioner.h"
 
-namespace highwater::streams {
+namespace highwater::client {
 namespace {
 
 // librdkafka's `consistent`.
@@ -24,7 +24,7 @@ std::int64_t fnv_hash(std::string_view key) {
 }  // namespace
 
 void PartitionerGuess::note(std::string_view key, std::int32_t partition, std::int32_t count) {
-  may_be_java_ = may_be_java_ && client::partition_of_key(as_bytes(key), count) == partition;
+  may_be_java_ = may_be_java_ && partition_of_key(as_bytes(key), count) == partition;
   may_be_librdkafka_ = may_be_librdkafka_ && crc_hash(key) % count == partition;
   may_be_sarama_ = may_be_sarama_ && fnv_hash(key) % count == partition;
 }
@@ -34,4 +34,4 @@ std::optional<std::int32_t> PartitionerGuess::foreign_partition(std::string_view
   return static_cast<std::int32_t>((may_be_librdkafka_ ? crc_hash(key) : fnv_hash(key)) % count);
 }
 
-}  // namespace highwater::streams
+}  // namespace highwater::client
