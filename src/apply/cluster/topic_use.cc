@@ -94,6 +94,7 @@ Result<std::string> remaining_use(Planner& planner, const std::string& topic) {
     if (will_use(topic)) return fmt::format("the files' {} uses it", object);
   HW_ASSIGN(const usage::UseMap* map, planner.uses());
   const usage::Verdict verdict = map->verdict_on(topic, [&](const usage::Dependent& dependent) {
+    if (dependent.kind == usage::Kind::producer) return true;  // the plan only warns of it
     const Effects& effects = planner.effects;
     // The map does not tell which of several Connect clusters or SQL services has it.
     const auto is_namesake = [&](const usage::Dependent& other) {
@@ -153,6 +154,10 @@ Result<void> prune_topics(Planner& planner) {
     if (reason.empty()) {
       planner.removals.push_back(
           {Change::Kind::remove, fmt::format("topic {} and its records", name), {}, {}, {}, {}, kafka::NewTopic{name}});
+      HW_ASSIGN(const usage::UseMap* map, planner.uses());
+      for (const usage::Use& use : map->uses_of(name))
+        if (use.dependent->kind == usage::Kind::producer)
+          planner.removals.back().details.push_back("warning: " + text_of(use));
     } else {
       planner.findings.note("", fmt::format("topic {} stays, because {}", name, reason));
     }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "cli/usage/group_survey.h"
+#include "cli/usage/producer_survey.h"
 #include "client/admin/acls.h"
 #include "client/admin/call.h"
 #include "client/admin/configs.h"
@@ -11,6 +12,7 @@
 #include "client/admin/topics.h"
 #include "common/protocol/api/internal_topics.h"
 #include "common/protocol/api/mirror.h"
+#include "common/protocol/api/service_topics.h"
 #include "common/protocol/messages/describe_cluster_request.h"
 #include "common/protocol/messages/describe_cluster_response.h"
 
@@ -77,6 +79,15 @@ bool lacks_coordinator(const admin::Metadata& metadata) {
          std::ranges::count(found->second->partitions, no_node, &admin::PartitionDescription::leader) > 0;
 }
 
+admin::Partitions partitions_in(const admin::Metadata& metadata, const std::set<std::string>& names) {
+  admin::Partitions partitions;
+  for (const auto& [name, topic] : metadata.topics) {
+    if (!topic || !names.contains(name) || api::holds_platform_state(name)) continue;
+    for (const admin::PartitionDescription& partition : topic->partitions) partitions.insert({name, partition.index});
+  }
+  return partitions;
+}
+
 io::Task<admin::Result<ClusterEvidence>> ask_brokers(admin::Client client, Depth depth, std::string only_topic) {
   const auto metadata = co_await admin::fetch_metadata(client, std::nullopt);
   if (!metadata) co_return std::unexpected(metadata.error());
@@ -89,7 +100,11 @@ io::Task<admin::Result<ClusterEvidence>> ask_brokers(admin::Client client, Depth
     admin::TimedCalls calls(client.cluster->reactor());
     calls.add(ask_groups(client, depth, access->may_describe ? Visible::all : Visible::some), groups);
     if (depth == Depth::topics) {
-      calls.add(ask_mirrored(client, only_topic.empty() ? cluster.topics : std::set{only_topic}), cluster.mirrored);
+      const std::set<std::string> topics = only_topic.empty() ? cluster.topics : std::set{only_topic};
+      calls.add(ask_mirrored(client, topics), cluster.mirrored);
+      cluster.writes.unknown = topics;
+      calls.add(ask_recent_writes(client, partitions_in(*metadata, topics)), cluster.writes);
+      if (access->may_describe) calls.add(ask_producers(client), cluster.producers);
       if (access->may_describe) calls.add(ask_delete_rights(client, only_topic), cluster.delete_rights);
     }
     co_await calls.wait(survey_time_max);

@@ -101,9 +101,11 @@ std::string deletion_warning(const Session& session, const std::string& topic) {
   if (!backend.settings.connect_url.empty()) known.addresses.push_back({usage::Service::connect, ask_connect});
   const auto map = usage::survey(session.clients->admin(), known, topic);
   if (!map) return "";
-  // The engine has checked the queries, and the one that wrote the topic ends with the statement.
-  const usage::Verdict verdict = map->verdict_on(
-      topic, [&](const usage::Dependent& dependent) { return dependent.name.starts_with(backend.settings.prefix()); });
+  // The engine has checked the queries, and the one that wrote the topic ends with the statement. A recent
+  // write is usually that query's, or an INSERT.
+  const usage::Verdict verdict = map->verdict_on(topic, [&](const usage::Dependent& dependent) {
+    return dependent.kind == usage::Kind::producer || dependent.name.starts_with(backend.settings.prefix());
+  });
   if (verdict.state != usage::Verdict::State::in_use) return "";
   return fmt::format("Topic '{}' was in use: {}.", topic, verdict.reason);
 }

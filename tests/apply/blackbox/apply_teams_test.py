@@ -121,7 +121,9 @@ acls:
                                         "--prune", "topics", "--yes", input="topics: {}")
         self.assertEqual(unnamed.stdout, "No changes.\n", unnamed.stderr)
         self.assertRegex(unnamed.stderr, "topic idle stays, because its use is unknown: .*--connect")
+        site.platform.tool("produce", "idle", input="one\n")
         printed = site.apply("topics: {}\nschemas: {}", "--prune", "topics,schemas", "--yes")
+        self.assertRegex(printed, r"- topic idle and its records\n +warning: producer \S+ writes it")
         self.assertEqual(signs(printed), ["- subject idle-value", "- topic idle and its records"])
         for kept in ("topic history stays, because connector capture", "topic lines stays, because connector files writes",
                      "topic read stays, because .*consumer group readers", "subject lines-value stays", "subject lines-shop.Line stays"):

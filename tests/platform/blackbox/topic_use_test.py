@@ -54,7 +54,12 @@ class Teams(unittest.TestCase):
         self.assertEqual(use_of(platform, "a.free", **as_ann)["verdict"], "unused")
         shared = run(platform, "topic", "describe", "shared", **as_ann)
         self.assertEqual((shared.returncode, "DESCRIBE_CONFIGS" in shared.stderr, "uses it" in shared.stdout), (0, True, True), shared)
-        self.assertEqual(users_of(platform, "a.read", **as_ann), ["consumer group ? reads"])
+        self.assertIn("consumer group ? reads", users_of(platform, "a.read", **as_ann))
+        platform.tool("produce", "a.written", input="x\n")
+        self.assertEqual(users_of(platform, "a.written", **as_ann), ["producer ? writes"])
+        kept = run(platform, "topic", "delete", "a.written", "--if-unused")
+        self.assertEqual(kept.returncode, 1)
+        self.assertRegex(kept.stderr, r"producer \S+ writes it \(in the last minute, as User:admin at ")
         platform.tool("configs", "--alter", "--group", "later", "--add-config", "errors.deadletterqueue.topic.name=a.dead")
         until(PATIENCE, "the group's setting", lambda: users_of(platform, "a.dead") == ["share group later writes"])
         self.assertEqual(users_of(platform, "a.dead", **as_ann), ["share group ? writes"])
@@ -133,7 +138,7 @@ class WithoutLogin(unittest.TestCase):
         created = platform.command("mirror", "create", "dr", "--source", far_file, "--topics", "original", "--url", worker.url)
         self.assertEqual(created.returncode, 0, created.stderr)
         until(PATIENCE, "the copy", lambda: users_of(platform, "original") == ["mirror dr writes"])
-        until(PATIENCE, "the original", lambda: users_of(far, "original", *named[:2]) == ["mirror dr reads"])
+        until(PATIENCE, "the original", lambda: "mirror dr reads" in users_of(far, "original", *named[:2]))
         self.assertEqual(users_of(platform, "original", *named), ["mirror dr writes"])
         until(PATIENCE, "the record", lambda: platform.tool("consume", "original", "-e"))
         far.tool("topic", "delete", "original")
@@ -163,7 +168,7 @@ class WithoutLogin(unittest.TestCase):
 class Page(PageTest):
     def test_the_commands_of_the_manual(self):
         output = self.run_with_services(commands_of("topic-use.md"))
-        self.assertIn("consumer group billing  reads  empty  -\nkept\n", output)
+        self.assertRegex(output, r"producer \S+ +writes .*\nconsumer group billing +reads +empty +-\nkept\n")
         self.assertIn("Deleted topic 'orders'.\n", output)
 
 

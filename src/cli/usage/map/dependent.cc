@@ -9,9 +9,9 @@
 namespace highwater::usage {
 namespace {
 
-constexpr std::array<std::string_view, 10> kind_names = {"service",       "connector", "mirror",         "query",
+constexpr std::array<std::string_view, 11> kind_names = {"service",       "connector", "mirror",         "query",
                                                          "stream",        "table",     "consumer group", "share group",
-                                                         "streams group", "schema"};
+                                                         "streams group", "schema",    "producer"};
 constexpr std::array<std::string_view, 3> role_names = {"writes", "reads", "needs"};
 constexpr std::array<std::string_view, 3> service_names = {"connect", "sql", "registry"};
 
@@ -55,6 +55,7 @@ std::string_view title_of(Service service) {
 
 std::string label_of(const Dependent& dependent) {
   if (dependent.is_hidden) return fmt::format("a {} that you may not see", name_of(dependent.kind));
+  if (dependent.kind == Kind::producer && dependent.name.empty()) return "a producer";
   if (dependent.kind == Kind::service) return dependent.name;
   return fmt::format("{} {}", name_of(dependent.kind), dependent.name);
 }

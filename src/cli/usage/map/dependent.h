@@ -24,7 +24,8 @@ enum class Kind : std::uint8_t {
   consumer_group,
   share_group,
   streams_group,
-  schema,  // a subject
+  schema,    // a subject
+  producer,  // any client that has written in the last minute; its name may be unknown
 };
 // Such as "connector" or "share group".
 std::string_view name_of(Kind kind);

@@ -27,6 +27,18 @@ struct DeleteRight {
   std::string principal;
 };
 
+struct WriteEvidence {
+  std::set<std::string> topics;   // with a record of the last minute
+  std::set<std::string> unknown;  // a leader did not tell
+};
+
+struct ProducerEvidence {
+  std::string topic;
+  std::string client_id;
+  std::string user;
+  std::string address;
+};
+
 struct ClusterEvidence {
   std::string id;
   std::set<std::string> topics;  // that the caller may describe
@@ -36,6 +48,8 @@ struct ClusterEvidence {
   std::map<Service, int> hidden_state_topics;
   std::map<std::string, std::string> mirrored;  // the mirror that each read-only topic names
   std::vector<DeleteRight> delete_rights;       // empty unless the caller may list ACLs
+  WriteEvidence writes;
+  std::vector<ProducerEvidence> producers;  // empty unless the caller may describe the cluster
 };
 
 // Of one address of a service.

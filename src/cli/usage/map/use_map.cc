@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "cli/usage/map/traces.h"
+#include "common/foundation/base/utf8.h"
 #include "common/protocol/api/restore_lock.h"
 #include "common/protocol/api/topic_use.h"
 
@@ -95,6 +96,7 @@ UseMap::UseMap(Evidence evidence) : delete_rights_(std::move(evidence.cluster.de
   add_reports(evidence);
   add_groups(evidence.cluster);
   add_named_topics(evidence.cluster);
+  add_producers(evidence.cluster);
 }
 
 void UseMap::add(Dependent dependent) {
@@ -208,6 +210,32 @@ void UseMap::add_named_topics(const ClusterEvidence& cluster) {
     named[{writer.kind, writer.name}].insert({topic, Role::writes});
   }
   for (auto& [who, topics] : named) add({.kind = who.first, .name = who.second, .topics = std::move(topics)});
+}
+
+// The brokers cannot tell a service's producer from an application's. So a known writer accounts for all writes to its
+// topic, and a plan that removes it may remove the topic too.
+void UseMap::add_producers(const ClusterEvidence& cluster) {
+  const auto may_write = [](const Use& use) {
+    const Kind kind = use.dependent->kind;
+    return use.role != Role::reads && kind != Kind::schema && kind != Kind::stream && kind != Kind::table;
+  };
+  std::map<std::string, std::set<TopicRole>> producers;
+  const auto add_write = [&](const std::string& name, const std::string& topic, const std::string& origin) {
+    if (std::ranges::none_of(uses_of(topic), may_write))
+      producers[printable(name)].insert({topic, Role::writes, "in the last minute" + printable(origin)});
+  };
+  std::set<std::string> unnamed = cluster.writes.topics;
+  for (const auto& [topic, client_id, user, address] : cluster.producers) {
+    add_write(client_id, topic, address.empty() ? "" : fmt::format(", as {} at {}", user, address));
+    unnamed.erase(topic);
+  }
+  for (const std::string& topic : unnamed) add_write("", topic, "");
+  for (auto& [name, topics] : producers) add({.kind = Kind::producer, .name = name, .topics = std::move(topics)});
+  if (!cluster.writes.unknown.empty())
+    gaps_.push_back({.source = "producers",
+                     .text = "a partition's leader did not tell of recent writes. See highwater status",
+                     .prevents_deletion = false,  // nobody can write without a leader
+                     .topics = cluster.writes.unknown});
 }
 
 std::vector<Use> UseMap::uses_of(std::string_view topic) const {

@@ -26,7 +26,7 @@ std::string text_of(const Use& use);
 
 // A part of the map that is missing.
 struct Gap {
-  std::string source;  // "groups", "connect", "sql" or "registry"
+  std::string source;  // "groups", "producers", "connect", "sql" or "registry"
   std::string text;    // why, and what to do; without a final period
   // False for the registry: a schema loses nothing when its topic is deleted.
   bool prevents_deletion = true;
@@ -79,6 +79,7 @@ class UseMap {
   void add_reports(Evidence& evidence);
   void add_groups(ClusterEvidence& cluster);
   void add_named_topics(const ClusterEvidence& cluster);
+  void add_producers(const ClusterEvidence& cluster);
   void add(Dependent dependent);
   bool is_used_by(std::string_view topic, Kind kind) const;
 

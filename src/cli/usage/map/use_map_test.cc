@@ -38,6 +38,20 @@ TEST_CASE("without a trace of a service, no URL is needed") {
   CHECK(map.verdict_on("_schemas").reason == "Schema Registry needs it (state)");
 }
 
+TEST_CASE("a recent write keeps a topic, unless its known writer is removed too") {
+  Evidence evidence = cluster_with({"named", "unnamed", "sourced", "offline", "idle"});
+  evidence.cluster.writes = {.topics = {"named", "unnamed", "sourced"}, .unknown = {"offline"}};
+  evidence.cluster.producers = {{"named", "shop\x1b", "User:ann", "192.0.2.1"}};
+  evidence.answers = {answer_of(workers({{.name = "source", .topics = {{"sourced", Role::writes}}}}))};
+  const UseMap map(evidence);
+  CHECK(map.verdict_on("named").reason ==
+        R"(producer shop\x1b writes it (in the last minute, as User:ann at 192.0.2.1))");
+  CHECK(map.verdict_on("unnamed").reason == "a producer writes it (in the last minute)");
+  CHECK(map.verdict_on("sourced", [](const Dependent& dependent) { return dependent.name == "source"; }).is_unused());
+  CHECK((map.verdict_on("offline").is_unused() && map.gaps().at(0).concerns("offline")));
+  CHECK(map.verdict_on("idle").is_unused());
+}
+
 TEST_CASE("each trace of a service makes the use unknown until that service answers") {
   for (int trace = 0; trace < 4; ++trace) {
     Evidence evidence = cluster_with({"a"});
