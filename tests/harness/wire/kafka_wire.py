@@ -93,6 +93,8 @@ class Answer:
 
 
 class Connection:
+    client = "tests"
+
     def __init__(self, port, host="127.0.0.1", timeout=PATIENCE):
         self.socket = socket.create_connection((host, port), timeout=timeout)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
@@ -107,7 +109,7 @@ class Connection:
     def frame(self, key, version, body):
         """The bytes of the next request."""
         self.correlation += 1
-        header = struct.pack(">hhi", key, version, self.correlation) + string("tests")
+        header = struct.pack(">hhi", key, version, self.correlation) + string(self.client)
         return struct.pack(">i", len(header) + len(body)) + header + body
 
     def send(self, key, version, body):
