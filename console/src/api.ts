@@ -122,6 +122,7 @@ export function useResource<T>(path: string | null, refreshMs = 0, { keep = fals
     if (path === null) return;
     const abort = new AbortController();
     let timer = 0;
+    let previousMs = 0;
     const load = async () => {
       const start = performance.now();
       try {
@@ -134,7 +135,10 @@ export function useResource<T>(path: string | null, refreshMs = 0, { keep = fals
         if (!abort.signal.aborted)
           setState((last) => ({ path, error, data: isPassing && last.path === path ? last.data : undefined }));
       }
-      schedule(Math.max(refreshMs, Math.min(4 * (performance.now() - start), 15_000)));
+      const elapsedMs = performance.now() - start;
+      // A single slow response may mean that a broker has just failed, so the next one must not be late.
+      schedule(Math.max(refreshMs, Math.min(4 * elapsedMs, 4 * previousMs, 15_000)));
+      previousMs = elapsedMs;
     };
     const schedule = (delay: number) => {
       if (refreshMs && !abort.signal.aborted)

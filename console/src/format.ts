@@ -33,6 +33,13 @@ export function timestamp(ms: number): string {
 /** The value of an <input type="datetime-local">. */
 export const localTime = (ms: number) => timestamp(ms).slice(0, 19).replace(" ", "T");
 
+/** Spells out the characters that are invisible or change the direction of text. */
+export const printable = (text: string) =>
+  text.replace(/[\p{Cc}\p{Bidi_Control}]/gu, (character) => {
+    const code = character.charCodeAt(0);
+    return (code < 256 ? "\\x" : "\\u") + code.toString(16).padStart(code < 256 ? 2 : 4, "0");
+  });
+
 export const includes = (text: string, search: string) => text.toLowerCase().includes(search.trim().toLowerCase());
 
 /** Indents JSON without parsing its numbers, which would round 64-bit integers. Null if the text is no object or array. */

@@ -7,6 +7,7 @@ import { Access } from "./views/access";
 import { Acls } from "./views/acls";
 import { Balance } from "./views/balance";
 import { Broker } from "./views/broker";
+import { Clients } from "./views/clients";
 import { Connector } from "./views/connectors/connector";
 import { Connectors } from "./views/connectors/connectors";
 import { Group } from "./views/group";
@@ -38,6 +39,7 @@ export interface Route {
 export const routes: Route[] = [
   { path: "/", view: Overview, nav: ["Cluster", "Overview", "pulse"] },
   { path: "/brokers/:id", view: Broker },
+  { path: "/clients", view: Clients, nav: ["Cluster", "Clients", "ranking"] },
   { path: "/partitions", view: Partitions, nav: ["Cluster", "Partition map", "grid"] },
   { path: "/balance", view: Balance, nav: ["Cluster", "Balance", "scales"] },
   { path: "/reassignments", view: Reassignments, nav: ["Cluster", "Reassignments", "move"] },

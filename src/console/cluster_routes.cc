@@ -2,6 +2,8 @@
 #include <fmt/core.h>
 #include <highwater/maintenance.h>
 
+#include "cli/activity/summary.h"
+#include "client/internal/console.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/protocol/api/service_topics.h"
 #include "console/api.h"
@@ -134,10 +136,20 @@ Reply change_config(kafka::Owner owner, Call& call) {
   return changed(call.admin("Changing the configuration").change_settings(owner, name, changes));
 }
 
+Reply get_clients(Call& call) {
+  const kafka::Admin admin = call.admin();
+  const kafka::AdminBody& body = kafka::AdminBody::of(admin);
+  auto summary = body.wait(activity::ask_summary(body.handle()));
+  if (const std::string_view reason = summary ? "" : activity::refusal_text(summary.error()); !reason.empty())
+    return refuse(summary.error().is_unsupported() ? 501 : 403, std::string(reason));
+  return checked(body.convert("Listing the clients", std::move(summary)));
+}
+
 }  // namespace
 
 void add_cluster_routes(Api& api) {
   api.add("GET", "/health", get_health);
+  api.add("GET", "/clients", get_clients);
   api.add("GET", "/quorum", get_quorum);
   api.add("GET", "/brokers/{name}/directories", get_directories);
   api.add("GET", "/brokers/{name}/config", std::bind_front(get_config, kafka::Owner::broker));

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/internal/console.h"
 #include "common/protocol/api/service_topics.h"
 #include "console/api.h"
 #include "console/placement.h"
@@ -13,23 +14,25 @@
 namespace highwater::console {
 namespace {
 
+namespace admin = client::admin;
+
 constexpr std::int64_t map_rows_max = 500;
 constexpr std::size_t planned_partitions_max = 10'000;
 
-using MapRow = std::pair<kafka::Partition, const kafka::PartitionFacts*>;
+using MapRow = std::pair<admin::Partition, const admin::PartitionDescription*>;
 using MapRows = std::vector<MapRow>;
 
 // Includes the brokers that are down: fenced ones, and those known only from replica lists.
-Json map_brokers(const Call& call, const kafka::Metadata& metadata) {
+Json map_brokers(const kafka::AdminBody& body, const admin::Metadata& metadata) {
   struct Column {
     std::string rack;
     bool is_up = false;
     std::size_t leaders = 0, replicas = 0;
   };
   std::map<NodeId, Column> columns;
-  if (const auto cluster = call.admin().describe_cluster(kafka::Admin::Fenced::include))
-    for (const auto& node : cluster->brokers) columns[node.id].rack = node.rack;
-  for (const auto& node : metadata.brokers) columns[node.id] = {node.rack, true};
+  if (const auto cluster = body.wait(admin::view_cluster(body.handle())))
+    for (const auto& node : cluster->nodes) columns[node.id].rack = node.rack.value_or("");
+  for (const auto& node : metadata.brokers) columns[node.id] = {node.rack.value_or(""), true};
   for (const auto& [name, topic] : metadata.topics) {
     for (const auto& partition : topic->partitions) {
       if (partition.leader != no_node) ++columns[partition.leader].leaders;
@@ -46,19 +49,14 @@ Json map_brokers(const Call& call, const kafka::Metadata& metadata) {
   return brokers;
 }
 
-Json map_rows(const Call& call, const MapRows& rows, const std::vector<kafka::Broker>& live) {
-  kafka::Partitions partitions;
-  std::map<NodeId, kafka::Partitions> replicas;
-  for (const auto& [partition, description] : rows) {
-    partitions.insert(partition);
+Json map_rows(const kafka::AdminBody& body, const MapRows& rows) {
+  std::map<NodeId, admin::Partitions> replicas;
+  for (const auto& [partition, description] : rows)
     for (const NodeId broker : description->replicas) replicas[broker].insert(partition);
-  }
-  std::erase_if(replicas,
-                [&](const auto& entry) { return std::ranges::count(live, entry.first, &kafka::Broker::id) == 0; });
-  const auto starts = call.offsets(partitions, kafka::earliest);
-  const auto high_watermarks = call.offsets(partitions, kafka::latest);
-  // Last, so that a replica in sync never appears to be behind the high watermark.
-  const auto ends = call.admin().list_log_ends(replicas);
+  const auto [starts, high_watermarks, ends] = body.wait(admin::view_offsets(body.handle(), std::move(replicas)));
+  const auto known = [](const auto& offsets, const admin::Partition& partition) {
+    return offsets.contains(partition) ? Json(offsets.at(partition)) : Json();
+  };
   Json list = Json::array();
   for (const auto& [partition, description] : rows) {
     Json log_ends = Json::object();
@@ -68,9 +66,9 @@ Json map_rows(const Call& call, const MapRows& rows, const std::vector<kafka::Br
                             {"partition", partition.index},
                             {"leader", description->leader == no_node ? Json() : Json(description->leader)},
                             {"replicas", json_array(description->replicas)},
-                            {"isr", json_array(description->in_sync)},
-                            {"log_start", offset_json(starts, partition)},
-                            {"high_watermark", offset_json(high_watermarks, partition)},
+                            {"isr", json_array(description->isr)},
+                            {"log_start", known(starts, partition)},
+                            {"high_watermark", known(high_watermarks, partition)},
                             {"log_ends", log_ends}}));
   }
   return list;
@@ -85,9 +83,9 @@ Outcome<kafka::Metadata> metadata_of(const Call& call, const std::set<std::strin
 }
 
 // Sorts the worst first: no leader, then the fewest replicas in sync. Within each rank, the users' topics lead.
-std::tuple<std::size_t, bool, const kafka::Partition&> soundness(const MapRow& row) {
-  return {row.second->leader == no_node ? 0 : 1 + row.second->in_sync.size(),
-          api::holds_platform_state(row.first.topic), row.first};
+std::tuple<std::size_t, bool, const admin::Partition&> soundness(const MapRow& row) {
+  return {row.second->leader == no_node ? 0 : 1 + row.second->isr.size(), api::holds_platform_state(row.first.topic),
+          row.first};
 }
 
 Reply get_partition_map(Call& call) {
@@ -98,25 +96,28 @@ Reply get_partition_map(Call& call) {
   const bool only_problems = call.request.query_flag("problems");
   const bool with_internal = call.request.query_flag("internal") || only_problems || !only.empty();
   if (call.input.failed()) return call.input.error();
-  const auto metadata = only.empty() ? call.all_topics() : metadata_of(call, {only});
-  if (!metadata) return std::unexpected(metadata.error());
+  const kafka::Admin connection = call.admin();
+  const kafka::AdminBody& body = kafka::AdminBody::of(connection);
+  const auto names = only.empty() ? std::nullopt : std::optional(admin::TopicNames{only});
+  auto metadata = body.run("Describing topics", admin::view_metadata(body.handle(), names));
+  if (!metadata) return refuse(metadata.error());
+  if (names) HW_TRY(checked(body.convert(fmt::format("Topic '{}'", only), metadata->topics.at(only))));
+  std::erase_if(metadata->topics, [](const auto& entry) { return !entry.second; });
 
   MapRows rows;
   for (const auto& [name, topic] : metadata->topics) {
     const bool is_internal = name.starts_with('_') || api::holds_platform_state(name);
     if ((is_internal && !with_internal) || !http::to_lower(name).contains(search)) continue;
     for (const auto& partition : topic->partitions) {
-      if (only_problems && partition.leader != no_node && partition.in_sync.size() == partition.replicas.size())
-        continue;
-      rows.emplace_back(kafka::Partition{name, partition.index}, &partition);
+      if (only_problems && partition.leader != no_node && partition.isr.size() == partition.replicas.size()) continue;
+      rows.emplace_back(admin::Partition{name, partition.index}, &partition);
     }
   }
   if (only_problems) std::ranges::sort(rows, {}, soundness);
   const std::int64_t total = std::ssize(rows);
   const MapRows page(rows.begin() + std::min(first, total), rows.begin() + std::min(first + limit, total));
-  return Json::object({{"brokers", map_brokers(call, *metadata)},
-                       {"total", total},
-                       {"partitions", map_rows(call, page, metadata->brokers)}});
+  return Json::object(
+      {{"brokers", map_brokers(body, *metadata)}, {"total", total}, {"partitions", map_rows(body, page)}});
 }
 
 Reply get_reassignments(Call& call) {

@@ -123,10 +123,17 @@ Reply write_draft(Registries& registries, Call& call, const kafka::TopicFacts& t
   for (const auto& [name, bytes] : draft.headers)
     if (!contradicts_prefix(body, name)) headers.push_back({name, bytes});
 
+  client::admin::KeyPlacement placement;
+  if (draft.key.bytes && !draft.partition) {
+    placement = key_placement_of(call, topic.name);
+    draft.partition = placement.partition_of(*draft.key.bytes);
+  }
   HW_ASSIGN(kafka::Producer producer, checked(open_producer(call)));
   const auto delivered = producer.deliver({topic.name, draft.key.bytes, draft.value.bytes, headers, draft.partition});
   if (!delivered) return refuse(delivered.error());
-  return Json::object({{"partition", delivered->partition}, {"offset", delivered->offset}});
+  Json reply = Json::object({{"partition", delivered->partition}, {"offset", delivered->offset}});
+  if (!placement.warning().empty()) reply.add("warning", placement.warning());
+  return reply;
 }
 
 }  // namespace

@@ -36,6 +36,7 @@ struct PageRequest {
                               {"total", offset_count(ranges)},
                               {"filter", browse.filter.report()},
                               {"unavailable", json_array(browse.unavailable)},
+                              {"open_transaction", browse.ends_at_open_transaction},
                               {"cursor", page.remaining.empty() ? Json() : cursor_json(page.remaining)},
                               {"bounds", cursor_json(browse.ranges)},
                               {"topic_id", browse.reader.topic_id()}});
@@ -169,7 +170,7 @@ Outcome<void> read_all_matches(Browse& browse, const std::function<void(const ka
   return {};
 }
 
-// All matches up to the current high watermarks, in offset order within each partition. The file has no place for the
+// All matches up to the current ends, in offset order within each partition. The file has no place for the
 // records on which the condition fails. So a first pass counts them for a header, unless the client has set a limit.
 Outcome<void> export_records(Sessions& sessions, Registries& registries, Call& call, http::Exchange& exchange) {
   const std::string_view format = call.input.query_choice("format", {"jsonl", "csv"});
@@ -185,7 +186,9 @@ Outcome<void> export_records(Sessions& sessions, Registries& registries, Call& c
   const auto ignore = [](const kafka::Received&) {};
   if (counts_first) HW_TRY(read_all_matches(*browse, ignore, has_left));
   if (is_check) {
-    exchange.respond(as_data(http::Response::json(200, Json::object({{"filter", browse->filter.report()}}))));
+    const Json omitted =
+        Json::object({{"filter", browse->filter.report()}, {"open_transaction", browse->ends_at_open_transaction}});
+    exchange.respond(as_data(http::Response::json(200, omitted)));
     return {};
   }
   const bool is_csv = format == "csv";
@@ -197,6 +200,7 @@ Outcome<void> export_records(Sessions& sessions, Registries& registries, Call& c
       {{"Content-Disposition", fmt::format("attachment; filename=\"{}.{}\"", call.request.parameter("name"), format)}}};
   const std::size_t counted = browse->filter.unevaluated();
   if (counts_first) head.headers.push_back({"Highwater-Unevaluated-Records", std::to_string(counted)});
+  if (browse->ends_at_open_transaction) head.headers.push_back({"Highwater-Open-Transaction", "true"});
   exchange.begin(as_data(std::move(head)));
   const std::size_t tolerated = unevaluated_max ? static_cast<std::size_t>(*unevaluated_max) : counted;
   const auto omits_too_many = [&] { return browse->filter.unevaluated() - counted > tolerated; };

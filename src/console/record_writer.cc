@@ -33,6 +33,14 @@ kafka::Result<kafka::Producer> open_producer(const Call& call) {
   return kafka::Producer::open(config, call.runtime);
 }
 
+client::admin::KeyPlacement key_placement_of(const Call& call, const std::string& topic) {
+  // A call that reads records has released its own client.
+  const auto admin = kafka::Admin::open(call.config, call.runtime);
+  if (!admin) return client::admin::KeyPlacement();
+  const kafka::AdminBody& body = kafka::AdminBody::of(*admin);
+  return body.wait(client::admin::sample_key_placement(body.handle(), topic));
+}
+
 WriteOptions WriteOptions::read(Input& input) {
   return {.keeps_partitions = input.query_choice("partitions", {"keep", "key"}) == "keep",
           .keeps_timestamps = input.query_choice("timestamps", {"keep", "now"}) == "keep"};
@@ -74,6 +82,10 @@ bool RecordWriter::write(kafka::Record record, Source source) {
   if (const std::lock_guard lock(account_->mutex); account_->first_failed) return false;
   record.topic = topic_;
   if (!options_.keeps_partitions) record.partition.reset();
+  if (record.key && !record.partition) {
+    if (!placement_) placement_ = key_placement_of(*call_, topic_);
+    record.partition = placement_->partition_of(*record.key);
+  }
   if (!options_.keeps_timestamps || record.timestamp < 0) record.timestamp.reset();
   unflushed_bytes_ += record_overhead_bytes + record.key.value_or("").size() + record.value.value_or("").size();
   const std::int64_t sequence = sent_++;

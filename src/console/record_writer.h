@@ -10,12 +10,14 @@
 #include <optional>
 #include <string>
 
+#include "client/internal/console.h"
 #include "console/api.h"
 
 namespace highwater::console {
 
 // As the caller. It creates no topic.
 kafka::Result<kafka::Producer> open_producer(const Call& call);
+client::admin::KeyPlacement key_placement_of(const Call& call, const std::string& topic);
 
 // What the written records keep, from the query.
 struct WriteOptions {
@@ -67,6 +69,7 @@ class RecordWriter {
   std::string topic_;
   std::string topic_id_;
   WriteOptions options_;
+  std::optional<client::admin::KeyPlacement> placement_;  // once a record has needed it
   std::int64_t sent_ = 0;
   std::size_t unflushed_bytes_ = 0;
   std::unique_ptr<Account> account_ = std::make_unique<Account>();

@@ -139,8 +139,9 @@ Outcome<void> refuse_loss(const std::string& topic) {
 
 Reply remove_topic(const std::vector<Upstream>& upstreams, Call& call) {
   HW_TRY(refuse_loss(call.request.parameter("name")));
-  HW_TRY(require_unused(upstreams, call, call.request.parameter("name")));
-  return changed(call.admin().delete_topic(call.request.parameter("name")));
+  HW_ASSIGN(Json reply, require_unused(upstreams, call, call.request.parameter("name")));
+  HW_TRY(changed(call.admin().delete_topic(call.request.parameter("name"))));
+  return reply;
 }
 
 Reply add_partitions(Call& call) {
@@ -154,13 +155,13 @@ Reply add_partitions(Call& call) {
 
 Reply remove_records(const std::vector<Upstream>& upstreams, Call& call) {
   HW_TRY(refuse_loss(call.request.parameter("name")));
-  HW_TRY(require_unused(upstreams, call, call.request.parameter("name")));
+  HW_ASSIGN(Json reply, require_unused(upstreams, call, call.request.parameter("name")));
   const auto topic = call.topic(call.request.parameter("name"));
   if (!topic) return std::unexpected(topic.error());
   kafka::Offsets below;
   for (const auto& partition : partitions_of(*topic)) below[partition] = kafka::latest;
   HW_TRY(checked(call.admin("Deleting the records of").delete_records(below)));
-  return Json::object();
+  return reply;
 }
 
 }  // namespace

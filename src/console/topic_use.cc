@@ -53,14 +53,17 @@ Reply get_topic_uses(const std::vector<Upstream>& upstreams, Call& call) {
   return reply;
 }
 
-Outcome<void> require_unused(const std::vector<Upstream>& upstreams, const Call& call, const std::string& topic) {
-  if (!call.request.query_flag("if_unused")) return {};
+Reply require_unused(const std::vector<Upstream>& upstreams, const Call& call, const std::string& topic) {
+  if (!call.request.query_flag("if_unused")) return Json::object();
   HW_TRY(call.topic(topic));
   const auto allowed = call.caller.user->may({api::AclOperation::remove, api::AclResource::topic, topic});
   if (allowed && !*allowed) return refuse(403, fmt::format("Not authorized: this needs DELETE on topic '{}'.", topic));
   HW_ASSIGN(const usage::UseMap map, survey_topic(upstreams, call, topic));
-  const usage::Verdict verdict = map.verdict_on(topic);
-  if (verdict.is_unused()) return {};
+  const usage::Verdict with_producers = map.verdict_on(topic);
+  if (with_producers.is_unused()) return Json::object();
+  const usage::Verdict verdict =
+      map.verdict_on(topic, [](const usage::Dependent& dependent) { return dependent.kind == usage::Kind::producer; });
+  if (verdict.is_unused()) return Json::object({{"warning", with_producers.reason}});
   return refuse(409, fmt::format("Topic '{}' {} in use: {}.", topic,
                                  verdict.state == usage::Verdict::State::in_use ? "is" : "may be", verdict.reason));
 }

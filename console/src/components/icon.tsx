@@ -1,6 +1,7 @@
 // Line icons on a 16 × 16 grid.
 const PATHS = {
   pulse: "M1.5 8h3l2-5 3 10 2-5h3",
+  ranking: "M2 3.5h12M2 8h8M2 12.5h4",
   grid: "M2 2h5v5H2zM9 2h5v5H9zM2 9h5v5H2zM9 9h5v5H9z",
   move: "M2 5h11M10.5 2.5 13 5l-2.5 2.5M14 11H3M5.5 8.5 3 11l2.5 2.5",
   scales: "M8 2v12M5 14h6M3.5 4h9M3.5 4l-2 5.5h4zM12.5 4l-2 5.5h4z",

@@ -1,7 +1,7 @@
 // The form for a new record, and for one that is produced again.
 import { useState } from "react";
 import { api, asError, query, url, useResource, useSession } from "../api";
-import { FormDialog, Modal, toast } from "../components/dialog";
+import { FormDialog, KEEP_OPEN, Modal, toast } from "../components/dialog";
 import { Input, Option, optionalNumber, parsePairs, Select, TextArea } from "../components/form";
 import { Loaded, Notice } from "../components/page";
 import { indentJson } from "../format";
@@ -121,12 +121,13 @@ export function Produce({ topic, original, onClose }: ProduceProps) {
   const headerLines = original?.headers.map(headerLine) ?? [];
   const [headers, setHeaders] = useState(headerLines.join("\n"));
   const [chosenPartition, setPartition] = useState<string>();
+  const [warning, setWarning] = useState("");
   // Another key may belong to another partition.
   const partition = chosenPartition ?? (original && !key.isEdited ? String(original.partition) : "");
 
   const produce = async () => {
     const target = original ? url`/record?partition=${original.partition}&offset=${original.offset}` : "/records";
-    const written = await api<{ partition: number; offset: number }>("POST", path + target, {
+    const written = await api<{ partition: number; offset: number; warning?: string }>("POST", path + target, {
       topic_id: original?.topic_id,
       key: key.isEdited ? key.body : undefined,
       value: value.isEdited ? value.body : undefined,
@@ -135,6 +136,10 @@ export function Produce({ topic, original, onClose }: ProduceProps) {
     });
     toast(`Written to partition ${written.partition} at offset ${written.offset}`);
     dispatchEvent(new Event("records-changed"));
+    // A tombstone in the wrong partition deletes nothing.
+    if (!written.warning || value.body !== null) return;
+    setWarning(`Written to partition ${written.partition}. ${written.warning}`);
+    return KEEP_OPEN;
   };
   return (
     <FormDialog
@@ -145,6 +150,7 @@ export function Produce({ topic, original, onClose }: ProduceProps) {
       onClose={onClose}
       disabled={key.isPending || value.isPending}
     >
+      {warning && <Notice tone="warn">{warning}</Notice>}
       {key.text && <SchemaWarning part={key} />}
       <SchemaWarning part={value} />
       <div className="row lead">

@@ -59,6 +59,7 @@ interface SearchPage {
   records: KafkaRecord[];
   scanned: number;
   unavailable: number[];
+  open_transaction: boolean;
   cursor: Cursor | null;
   bounds: Cursor;
   topic_id: string;
@@ -78,6 +79,7 @@ interface State {
   scanned: number;
   skipped: number;
   unavailable: number[];
+  endsAtOpenTransaction?: boolean;
   /** The offsets to search, including those of earlier pages. */
   total?: number;
   report?: FilterReport;
@@ -118,6 +120,7 @@ async function loadPage(path: string, base: State, stop: AbortSignal, update: Up
           total: base.scanned + page.total,
           report: addReports(base.report, page.filter),
           unavailable: page.unavailable,
+          endsAtOpenTransaction: page.open_transaction,
           next: { cursor: page.cursor, topic_id: page.topic_id },
           tail: base.tail ?? { cursor: page.bounds, topic_id: page.topic_id },
           hasMore: page.cursor !== null,

@@ -24,22 +24,27 @@ const FILE_FORMATS: Option[] = [
   ["csv", "CSV"],
 ];
 
+interface Omissions {
+  filter: FilterReport;
+  open_transaction: boolean;
+}
+
 export function Export({ path, search, onClose }: Props) {
   const [format, setFormat] = useState("jsonl");
-  const [warning, setWarning] = useState<FilterReport>();
+  const [warning, setWarning] = useState<Omissions>();
   const abort = useRef<AbortController>();
   useEffect(() => () => abort.current?.abort(), []);
   const download = async () => {
     const target = `${path}/export?format=${format}&${search}`;
     // A browser does not show why a download was refused, or which records it omits.
     abort.current = new AbortController();
-    const check = () => api<{ filter: FilterReport }>("GET", `${target}&check=true`, undefined, abort.current);
-    const filter = warning ?? (await check()).filter;
-    if (!warning && filter.unevaluated > 0) {
-      setWarning(filter);
+    const check = () => api<Omissions>("GET", `${target}&check=true`, undefined, abort.current);
+    const omitted = warning ?? (await check());
+    if (!warning && (omitted.filter.unevaluated > 0 || omitted.open_transaction)) {
+      setWarning(omitted);
       return KEEP_OPEN;
     }
-    const link = inCluster(`${target}&unevaluated=${filter.unevaluated}`);
+    const link = inCluster(`${target}&unevaluated=${omitted.filter.unevaluated}`);
     Object.assign(document.createElement("a"), { href: link, download: "" }).click();
   };
   const action = warning ? "Download anyway" : "Download";
@@ -50,7 +55,13 @@ export function Export({ path, search, onClose }: Props) {
         The file has every record that matches the current range, partition and filters, not only those on the page.
         Importing it restores the same bytes.
       </p>
-      <FilterNotices report={warning} />
+      {new URLSearchParams(search).get("committed") === "false" && (
+        <Notice tone="warn">It includes aborted and open transactions. An import would commit their records.</Notice>
+      )}
+      {warning?.open_transaction && (
+        <Notice tone="warn">The file will end before a transaction that is still open.</Notice>
+      )}
+      <FilterNotices report={warning?.filter} />
     </FormDialog>
   );
 }

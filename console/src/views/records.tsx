@@ -50,7 +50,7 @@ function leftOut(partitions: number[]): string {
 function emptyTitle(source: Source, isLive: boolean, hasSelection: boolean): string {
   if (isLive) return "Waiting for records";
   if (source.hasMore) return "No match so far";
-  if (source.unavailable.length > 0) return "No records to show";
+  if (source.unavailable.length > 0 || source.endsAtOpenTransaction) return "No records to show";
   return hasSelection ? "No record matches" : "This topic is empty";
 }
 
@@ -66,7 +66,8 @@ function Progress({ source: { scanned, total, stop } }: { source: Source }) {
 
 export function Records({ topic }: { topic: TopicSummary }) {
   const values = useQuery();
-  const wanted = query(Object.fromEntries(SEARCH_PARAMS.map((name) => [name, values.get(name)])));
+  const chosen = Object.fromEntries(SEARCH_PARAMS.map((name) => [name, values.get(name)]));
+  const wanted = query({ ...chosen, committed: chosen.committed === "false" ? "false" : "true" });
   const listing = [wanted, query({ columns: values.get("columns") })].filter(Boolean).join("&");
   const search = useDebounced(listing);
   const columns = parseColumns(new URLSearchParams(search).get("columns"));
@@ -93,6 +94,9 @@ export function Records({ topic }: { topic: TopicSummary }) {
     <>
       {source.error && <Notice>{source.error.message}</Notice>}
       {source.unavailable.length > 0 && <Notice tone="warn">{leftOut(source.unavailable)}</Notice>}
+      {source.endsAtOpenTransaction && !isLive && (
+        <Notice tone="plain">An open transaction hides newer records. “Uncommitted too” shows them.</Notice>
+      )}
       <FilterNotices report={source.report} />
       <Card>
         <div className="toolbar record-filters">
@@ -227,7 +231,11 @@ function Position({ topic }: { topic: TopicSummary }) {
       <Select label="Partition" value={partition} onChange={setPartition} options={partitionOptions(topic, "All")} />
       <Select label="Key as" value={keyFormat} onChange={setKeyFormat} options={FORMATS} />
       <Select label="Value as" value={valueFormat} onChange={setValueFormat} options={FORMATS} />
-      <Checkbox label="Committed only" value={!!committed} onChange={(isSet) => setCommitted(isSet ? "true" : "")} />
+      <Checkbox
+        label="Uncommitted too"
+        value={committed === "false"}
+        onChange={(isSet) => setCommitted(isSet ? "false" : "")}
+      />
     </>
   );
 }

@@ -4,7 +4,7 @@ import { api, url, useResource, useSession } from "../api";
 import { Confirm } from "../components/dialog";
 import { ownerName } from "../components/owner";
 import { Notice } from "../components/page";
-import { count } from "../format";
+import { count, printable } from "../format";
 import { href, Link } from "../router";
 
 export interface Use {
@@ -34,6 +34,7 @@ export const keyOfUse = ({ kind, name, role, purpose }: Use, index: number) =>
 
 function pathOf(kind: string, name: string, services: Record<string, boolean>): string | false | undefined {
   return {
+    producer: href`/clients?search=${name}`,
     connector: services.connect && href`/connectors/${name}`,
     mirror: services.connect && href`/mirrors/${name}`,
     query: services.sql && href`/sql/queries/${name}`,
@@ -49,8 +50,9 @@ function pathOf(kind: string, name: string, services: Record<string, boolean>): 
 export function UseName({ use: { kind, name, hidden } }: { use: Use }) {
   const { services } = useSession();
   if (hidden) return <i className="muted">that you may not see</i>;
+  if (kind === "producer" && !name) return <i className="muted">of unknown name</i>;
   const path = pathOf(kind, name ?? "", services);
-  return path ? <Link to={path}>{name || "(empty id)"}</Link> : <b>{name}</b>;
+  return path ? <Link to={path}>{printable(name || "(empty id)")}</Link> : <b>{name}</b>;
 }
 
 export function Unknowns({ map }: { map: UseMap }) {
@@ -69,7 +71,7 @@ const LISTED_USES = 12;
 
 function UseList({ map }: { map: UseMap }) {
   if (!map.uses.length)
-    return map.unknown.length ? null : <p className="muted">No group, connector, query or schema uses it.</p>;
+    return map.unknown.length ? null : <p className="muted">No producer, group, connector, query or schema uses it.</p>;
   // Groups can be many, and must not push a schema or a stream off the list.
   const uses = [...map.uses].sort((a, b) => Number(a.kind.endsWith("group")) - Number(b.kind.endsWith("group")));
   const more = map.uses.length - LISTED_USES;

@@ -97,7 +97,7 @@ export function UseGraph({ topic, map }: { topic: string; map: UseMap }) {
       <Unknowns map={map} />
       <Card title="What uses this topic">
         <div className="use-graph" role="group" aria-label="Uses">
-          <Side map={map} role="writes" title="Written by" none="No connector, query or mirror" />
+          <Side map={map} role="writes" title="Written by" none="No producer, connector, query or mirror" />
           <div className="centre">
             <div className="node topic">
               <b>{topic}</b>
@@ -110,7 +110,9 @@ export function UseGraph({ topic, map }: { topic: string; map: UseMap }) {
           <Side map={map} role="needs" title="Needed by" />
         </div>
         <footer className="pager">
-          <span>Producers, and consumers without a group, are not listed. They show only in the traffic.</span>
+          <span>
+            Producers are listed for a minute after their last write. Consumers without a group are not listed.
+          </span>
         </footer>
       </Card>
     </>

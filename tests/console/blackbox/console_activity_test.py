@@ -95,6 +95,11 @@ class Activity(unittest.TestCase):
         ok(self.console.delete("/api/topics/orders/records"))
         self.assertEqual(ok(self.console.get("/api/topics/orders"))["records"], 0)
 
+    def test_a_recent_write_is_a_use_of_which_a_deletion_only_warns(self) -> None:
+        create_topic(self.console, "written", 1)
+        self.assertEqual(ok(self.console.get("/api/topics/written/uses"))["verdict"], "in use")
+        self.assertIn("producer highwater-console writes it", ok(self.console.delete("/api/topics/written?if_unused=true"))["warning"])
+
     def test_a_silent_service_makes_a_topic_unknown_and_not_unused(self) -> None:
         create_topic(self.console, "spare")
         uses = ok(self.plain.get("/api/topics/spare/uses"))

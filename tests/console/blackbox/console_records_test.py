@@ -6,6 +6,7 @@ import re
 import struct
 import subprocess
 import unittest
+import zlib
 from typing import Any
 from urllib.parse import urlencode
 
@@ -191,7 +192,7 @@ class Records(unittest.TestCase):
             self.assertRegex(failure["message"], f"^Wrote {failure['written']} records. The record .. {place} failed")
             self.assertTrue(1500 <= failure["written"] < 3000, failure)
 
-    def test_a_copy_leaves_out_aborted_and_open_transactions(self) -> None:
+    def test_a_copy_and_an_export_leave_out_aborted_and_open_transactions(self) -> None:
         self.create("ledger")
         self.create("ledger-copy")
         producer = txn_client.Producer(group_client.Speaker(self.platform.node.port), "ledger", joins=True)
@@ -202,7 +203,21 @@ class Records(unittest.TestCase):
         self.assertEqual(producer.put("ledger", 0, [b"open"]), 0)
         self.assertTrue(self.post("/ledger/copy", {"target": "ledger-copy"})["open_transaction"])
         self.assertEqual(self.values("ledger-copy"), ["kept"])
+        self.assertEqual(self.values("ledger", committed="true"), ["kept"])
+        self.assertTrue(json.loads(self.export("ledger", committed="true", check="true"))["open_transaction"])
+        self.assertEqual(self.values("ledger"), ["kept", "aborted", "open"])
+        self.assertEqual(self.console.get("/api/topics/ledger/record?partition=0&offset=2").json()["value"]["text"], "aborted")
         self.assertIn("transactionalId", self.records("__transaction_state")[0]["key"]["text"])
+
+    def test_a_key_goes_where_the_topics_producers_put_it(self) -> None:
+        self.create("users", 6)
+        homes = {f"u{number}": zlib.crc32(b"u%d" % number) % 6 for number in range(60)}  # librdkafka's partitioner
+        self.post("/users/import", "\n".join(json.dumps({"key": key, "value": "x", "partition": home}) for key, home in homes.items()).encode())
+        self.assertNotIn("warning", self.post("/users/records", {"key": "u1", "value": None}))
+        self.post("/users/import", "\n".join(json.dumps({"key": key, "value": None}) for key in homes).encode())
+        self.assertEqual({(record["key"]["text"], record["partition"]) for record in self.records("users")}, set(homes.items()))
+        self.post("/users/records", {"key": "u1", "value": "stray", "partition": (homes["u1"] + 1) % 6})
+        self.assertIn("name their partition", self.post("/users/records", {"key": "u1", "value": None})["warning"])
 
     def test_an_import_uses_the_topics_schemas_and_writes_nothing_from_a_bad_file(self) -> None:
         self.create("parcels")

@@ -9,6 +9,7 @@ import json
 import random
 import re
 import subprocess
+import signal
 import tempfile
 import threading
 import unittest
@@ -116,7 +117,7 @@ class OpenCluster(ConsoleTest):
         self.eventually(f"{path}/config", lambda entries: [e["name"] for e in entries if e["source"] == "topic"] == ["segment.ms"])
         self.assertIn("segment.ms", self.call("PATCH", f"{path}/config", {"config": {"segment.ms": "soon"}}, 400)["message"])
         self.write("life", 1, [b"a", b"b"])
-        row = self.get("/partitions?topic=life")["partitions"][1]
+        row = until(PATIENCE, "the offsets", lambda: (found := self.get("/partitions?topic=life")["partitions"][1])["log_ends"] and found)
         self.assertEqual((row["high_watermark"], row["log_ends"], row["isr"]), (2, {str(row["leader"]): 2}, [row["leader"]]))
         size = next(size for size in self.get("/topic-sizes") if size["name"] == "life")
         self.assertEqual(size["records"], 2)
@@ -314,7 +315,7 @@ class ReplicatedCluster(ConsoleTest):
         self.assertEqual(sorted(move["replicas"] for move in plan["partitions"]), [[1, 2], [2, 1]])
         self.call("POST", "/reassignments", plan)
         self.eventually("/partitions", lambda page: [sorted(row["isr"]) for row in page["partitions"]] == [[1, 2], [1, 2]])
-        self.assertEqual([row["log_ends"] for row in self.get("/partitions")["partitions"]], [{"1": 1, "2": 1}, {"1": 0, "2": 0}])
+        self.eventually("/partitions", lambda page: [row["log_ends"] for row in page["partitions"]] == [{"1": 1, "2": 1}, {"1": 0, "2": 0}])
         self.assertEqual(self.call("POST", "/elections")["failed"], 0)
         self.eventually("/partitions", lambda page: [broker["leaders"] for broker in page["brokers"]] == [1, 1])
 
@@ -339,6 +340,24 @@ class ReplicatedCluster(ConsoleTest):
         self.eventually("/balance", lambda progress: (progress["state"], progress["moves_done"]) == ("done", 4))
         self.eventually("/partitions", lambda page: [broker["replicas"] for broker in page["brokers"]] == [4, 0])
         until(PATIENCE, "the end of the throttle", lambda: not throttle())
+
+
+class SilentBroker(unittest.TestCase):
+    def test_the_partition_map_does_not_wait_for_a_frozen_broker(self):
+        never_replaced = {"broker.session.timeout.ms": 600_000, "highwater.node.silence.min.ms": 0}
+        cluster = self.enterContext(Cluster(self.enterContext(tempfile.TemporaryDirectory()), BINARY, None, {1: "highwater", 2: "highwater"}, never_replaced))
+        cluster.create_topic("spread", [[1], [2]])
+        platform = self.enterContext(Platform(BINARY, bootstrap=cluster.nodes[1].bootstrap))
+        console = platform.start("console", {"request.timeout.ms": 600_000, "default.api.timeout.ms": 600_000})
+
+        def wait_for_ends(ends):
+            until(PATIENCE, f"the ends {ends}", lambda: [row["high_watermark"] for row in console.get("/api/partitions").json()["partitions"]] == ends)
+
+        for frozen, ends in (1, [None, 0]), (2, [0, None]):
+            wait_for_ends([0, 0])
+            cluster.nodes[frozen].process.send(signal.SIGSTOP)
+            wait_for_ends(ends)
+            cluster.nodes[frozen].process.send(signal.SIGCONT)
 
 
 class BrokenCluster(ConsoleTest):
@@ -394,7 +413,7 @@ class SecuredCluster(ConsoleTest):
             self.assertEqual((response.status, "secret" in response.text), (200, False), target)
         reads = [path, f"{path}/config", f"{path}/records", f"{path}/record?partition=0&offset=0", f"{path}/export", "/partitions?topic=secret",
                  "/group?id=secret", "/acls", "/acls/warnings", "/acls/explanation?resource=TOPIC&name=secret",
-                 "/users", "/quotas", "/traffic", "/quorum", "/reassignments", "/balance", f"/brokers/{broker}/config",
+                 "/clients", "/users", "/quotas", "/traffic", "/quorum", "/reassignments", "/balance", f"/brokers/{broker}/config",
                  f"/brokers/{broker}/directories"]
         for method, target, body in [("GET", target, None) for target in reads] + [
                 ("POST", "/topics", {"name": "mine"}), ("DELETE", path, None), ("DELETE", f"{path}/records", None), ("POST", f"{path}/tail", {}),

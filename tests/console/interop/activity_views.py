@@ -13,6 +13,8 @@ from tests.harness.schema_registry import ok, record, register
 from tests.harness.servers import free_port
 from tests.harness.services import Platform
 from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire import group_client, txn_client
+from tests.harness.wire.kafka_wire import Connection, record_batch
 
 MARKUP = "<img src=x onerror=alert(1)> 🌊"
 
@@ -23,7 +25,8 @@ class ActivityViews(BrowserTest):
         super().setUpClass()
         metrics = f"http://127.0.0.1:{free_port()}"
         platform = cls.enterClassContext(Platform(BINARY, {"highwater.http.listeners": metrics, "offsets.topic.num.partitions": 1,
-                                                           "group.initial.rebalance.delay.ms": 0}))
+                                                           "group.initial.rebalance.delay.ms": 0, "transaction.state.log.num.partitions": 1}))
+        cls.broker_port = platform.node.port
         cls.folder = Path(platform.folder)
         cls.registry = platform.start("registry")
         cls.worker = platform.start("connect", cluster_settings("connect") | {"highwater.file.allowed.paths": cls.folder})
@@ -42,6 +45,39 @@ class ActivityViews(BrowserTest):
     def stored(self, topic, offset):
         found = ok(self.console.get(f"/api/topics/{topic}/record?partition=0&offset={offset}&key_format=hex&value_format=hex"))
         return found["key"], found["value"], found["headers"]
+
+    def test_a_client_id_stays_text(self):
+        self.topic_with("visits")
+        with Connection(self.broker_port) as connection:
+            connection.client = MARKUP + "\x1b[31m\u202e"
+            connection.produce("visits", 0, [b"value"])
+            connection.produce_batch("visits", 0, record_batch([b"value"]).replace(b"value", b"other"))
+        self.page.goto("/clients")
+        expect(self.row(MARKUP + r"\x1b[31m\u202e").first).to_contain_text("visits")
+        self.sees("Rejected writes:")
+        self.shot("clients")
+        self.follow("visits")
+        expect(self.main.get_by_role("region", name="Written by")).to_contain_text(MARKUP)
+        self.shot("producer")
+
+    def test_the_list_and_the_export_have_only_committed_records(self):
+        self.topic_with("ledger")
+        producer = txn_client.Producer(group_client.Speaker(self.broker_port), "ledger", joins=True)
+        self.addCleanup(producer.speaker.close)
+        producer.begin(600_000)
+        for value, commits in (b"kept", True), (b"aborted", False):
+            self.assertEqual((producer.put("ledger", 0, [value]), producer.end(commits)), (0, 0))
+        self.assertEqual(producer.put("ledger", 0, [b"open"]), 0)
+        self.page.goto("/topics/ledger")
+        self.sees("An open transaction hides newer records")
+        expect(self.rows).to_have_count(1)
+        self.click("Export")
+        self.click("Download")
+        with self.page.expect_download() as download:
+            self.click("Download anyway")
+        self.assertEqual(json.loads(Path(download.value.path()).read_bytes())["value"]["text"], "kept")
+        self.fill({"Uncommitted too": True}, self.main)
+        expect(self.rows).to_have_count(3)
 
     def test_a_topic_shows_what_feeds_and_reads_it(self):
         self.topic_with("orders", {"value": '{"n": 1}'}, {"value": '{"n": 20}'})

@@ -19,6 +19,7 @@ STREAMS_GROUP = "order-totals-by-customer-and-region"
 PAGES = {
     "/": [("/", "task 0 of archive")],
     "/brokers/:id": [("/brokers/{broker}", "online")],
+    "/clients": [("/clients", "Busiest partitions")],
     "/partitions": [("/partitions", LONG)],
     "/balance": [("/balance", "Nothing to move")],
     "/reassignments": [("/reassignments", "No reassignment")],
