@@ -115,6 +115,16 @@ class Brokers(KeysTest):
             self.assertEqual(broker.stop(), 0)
             self.assertNotIn("No controller answers", broker.output)
 
+    def test_a_stopping_broker_redirects_clients_for_a_heartbeat_interval(self):
+        cluster = Cluster(self.folder, BINARY, None, {1: "highwater", 2: "highwater"}, {"default.replication.factor": "2"})
+        cluster.nodes[2].add_settings({"broker.heartbeat.interval.ms": "50"})  # the controller does not wait long for it
+        with cluster, Connection(cluster.nodes[1].port) as client:
+            until(PATIENCE, "both brokers being known", lambda: len(client.metadata([])[0]) == 2)
+            self.assertEqual(client.create_topic("topic", 2), NONE)
+            begun = time.monotonic()
+            self.assertEqual(cluster.nodes[1].process.stop(), 0)
+            self.assertGreaterEqual(time.monotonic() - begun, 1.9)
+
     def broker_with_two_directories(self, timeout_ms):
         settings = {"log.dir.failure.timeout.ms": timeout_ms, "log.roll.ms": "1", "controlled.shutdown.enable": "false"}
         cluster = Cluster(self.folder, BINARY, None, {1: "highwater"}, settings)

@@ -32,6 +32,7 @@ using api::ErrorCode;
 constexpr Retry::Delays short_delays{Duration::from_ms(10), Duration::from_ms(160)};
 // Used if the controller was already unresponsive when the shutdown began.
 constexpr Duration final_heartbeat_timeout = Duration::from_seconds(1);
+constexpr Duration redirection_time_max = Duration::from_seconds(2);
 
 bool is_transient(ErrorCode error) {
   return error == ErrorCode::duplicate_broker_registration || error == ErrorCode::not_controller ||
@@ -64,6 +65,8 @@ struct BrokerLifecycle::State {
   io::Task<void> heartbeats();
   io::Task<void> watch_fencing();
   bool is_fenced_in_metadata() const;
+  bool has_active_peer() const;
+  io::Task<void> let_clients_move(Instant deadline);
   void report_directories();
   io::Task<void> expect_offline_reported(std::size_t count);
 
@@ -284,16 +287,33 @@ io::Task<Result<void>> BrokerLifecycle::unfence() {
   co_return Result<void>{};
 }
 
+bool BrokerLifecycle::State::has_active_peer() const {
+  for (const auto& [id, broker] : images.image()->brokers())
+    if (id != identity.id && broker.active()) return true;
+  return false;
+}
+
+// The next heartbeat may remove this broker from the metadata. Apache's comes an interval after its leaderships have
+// moved, so busy clients hear NOT_COORDINATOR first. librdkafka 2.10 and later can hang if they do not.
+io::Task<void> BrokerLifecycle::State::let_clients_move(Instant deadline) {
+  const Instant end = std::min(deadline, last_heartbeat + std::min(times.heartbeat_interval, redirection_time_max));
+  for (Retry retry(short_delays); !released && reactor.now() < end && has_active_peer();)
+    co_await reactor.sleep_until(std::min(end, reactor.now() + retry.next_delay()));
+}
+
 io::Task<BrokerEpoch> BrokerLifecycle::stop() {
   State& state = *state_;
   if (state.epoch < 0) co_return state.epoch;
   state.target = State::Target::leave;
   const Instant deadline = state.reactor.now() + state.times.shutdown_timeout;
   Retry retry(short_delays);
+  bool has_handed_over = false;
   while (!state.released && state.reactor.now() < deadline) {
     co_await state.send_heartbeat();
     if (state.last_error != ErrorCode::none && !is_transient(state.last_error)) break;
     if (state.last_error == ErrorCode::not_controller && state.quorum_status.failed()) break;
+    if (state.last_error == ErrorCode::none && !std::exchange(has_handed_over, true))
+      co_await state.let_clients_move(deadline);
     if (state.released) break;
     if (state.is_silent()) {
       state.log.warn("No controller answers; leaving without its consent");
