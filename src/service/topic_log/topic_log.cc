@@ -39,6 +39,7 @@ struct TopicLog::State {
 };
 
 kafka::Result<std::unique_ptr<TopicLog>> TopicLog::open(TopicLogOptions options, Logger log) {
+  options.client.emplace("client.id", "highwater-service-state");
   if (!options.runtime) {
     HW_ASSIGN(options.runtime, kafka::Runtime::open({.event_loops = 1}));
   }
