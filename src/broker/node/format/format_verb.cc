@@ -202,9 +202,9 @@ Result<void> join_if_cluster_runs(io::LinuxReactor& reactor, const configs::Brok
   const bool is_only_voter = options.standalone_voter || (listed.size() == 1 && listed[0].key.id == settings.node_id);
   std::error_code ignored;  // formatting reports it
   if (!is_only_voter || std::filesystem::exists(settings.metadata_log_dir + "/meta.properties", ignored)) return {};
-  const std::vector<RunningController> controllers = find_running_controllers(reactor, settings);
+  const std::vector<RunningController> controllers = find_running_controllers(reactor, settings, options.cluster_id);
   for (const RunningController& other : controllers) {
-    if (other.cluster_id != options.cluster_id || other.leader == no_node || other.leader == settings.node_id) continue;
+    if (other.leader == no_node || other.leader == settings.node_id) continue;
     fmt::print(stderr,
                "Warning: this cluster is running, and node {} leads it. Formatting as with --no-initial-controllers, "
                "so node {} "
@@ -215,7 +215,7 @@ Result<void> join_if_cluster_runs(io::LinuxReactor& reactor, const configs::Brok
     return {};
   }
   for (const RunningController& other : controllers) {
-    if (other.cluster_id == options.cluster_id)
+    if (other.problem.empty())
       return failure(
           fmt::format("The controller at {} has the metadata of this cluster, so this node must not create it again. "
                       "If other voters can "
@@ -223,8 +223,7 @@ Result<void> join_if_cluster_runs(io::LinuxReactor& reactor, const configs::Brok
                       "recovery.md in the manual.",
                       other.address));
     fmt::print(stderr, "Warning: this node creates a new cluster, but the controller at {} {}\n", other.address,
-               printable(other.problem.empty() ? "belongs to cluster " + other.cluster_id
-                                               : "could not be asked whether one exists: " + other.problem));
+               printable(other.problem));
   }
   return {};
 }

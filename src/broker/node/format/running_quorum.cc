@@ -7,30 +7,56 @@
 #include "common/io/linux/linux_reactor.h"
 #include "common/link/call.h"
 #include "common/protocol/api/error_code.h"
-#include "common/protocol/messages/describe_cluster_request.h"
-#include "common/protocol/messages/describe_cluster_response.h"
+#include "common/protocol/api/internal_topics.h"
+#include "common/protocol/messages/fetch_request.h"
+#include "common/protocol/messages/fetch_response.h"
 
 namespace highwater::node {
 namespace {
 
 constexpr Duration search_time_max = Duration::from_seconds(3);
-constexpr std::int8_t controller_endpoint_type = 2;
 
-io::Task<void> ask_controller(std::shared_ptr<link::Channel> channel, std::vector<RunningController>& found,
-                              std::size_t& pending) {
+RunningController undecided(const std::string& address, std::string_view cause) {
+  return {.address = address, .problem = "could not be asked whether one exists: " + std::string(cause)};
+}
+
+// A controller refuses a fetch in epoch 0 with its own epoch and leader, even before it has applied any metadata
+// (KIP-595).
+messages::FetchRequest epoch_probe(const std::string& cluster_id) {
+  messages::FetchRequest request;
+  request.cluster_id = wire::Text(cluster_id);
+  auto& topic = request.topics.emplace_back();
+  topic.topic = api::cluster_metadata_topic;
+  topic.topic_id = metadata_topic_id;
+  auto& partition = topic.partitions.emplace_back();
+  partition.current_leader_epoch = 0;
+  partition.last_fetched_epoch = 0;
+  return request;
+}
+
+void add_answer(const std::string& address, const messages::FetchResponse& response,
+                std::vector<RunningController>& found) {
+  const api::ErrorCode error = api::error_from_wire(response.error_code);
+  if (error == api::ErrorCode::inconsistent_cluster_id)
+    return found.push_back({.address = address, .problem = "belongs to another cluster"});
+  if (error != api::ErrorCode::none) return found.push_back(undecided(address, api::error_name(error)));
+  for (const auto& topic : response.responses)
+    for (const auto& partition : topic.partitions)
+      if (partition.current_leader.leader_epoch > 0)
+        return found.push_back({address, partition.current_leader.leader_id});
+}
+
+io::Task<void> ask_controller(std::shared_ptr<link::Channel> channel, messages::FetchRequest request,
+                              std::vector<RunningController>& found, std::size_t& pending) {
   const std::string address = io::address_text(channel->address());
   const auto opened = co_await channel->open();
   if (opened) {
-    messages::DescribeClusterRequest request;
-    request.endpoint_type = controller_endpoint_type;
     const link::CallOptions options;
-    const auto response = co_await link::call<messages::DescribeClusterResponse>(channel, request, options);
-    if (response && !response->value.brokers.empty())
-      found.push_back({address, response->value.cluster_id.str(), response->value.controller_id});
-    if (response && response->value.error_code == api::wire_code(api::ErrorCode::cluster_authorization_failed))
-      found.push_back({.address = address, .problem = "this node lacks the right to alter the cluster"});
+    const auto response = co_await link::call<messages::FetchResponse>(channel, std::move(request), options);
+    if (response) add_answer(address, response->value, found);
+    if (!response) found.push_back(undecided(address, "the request failed"));
   } else if (opened.error() == link::LinkError::authentication) {
-    found.push_back({.address = address, .problem = "authentication failed: " + channel->failure_text()});
+    found.push_back(undecided(address, channel->failure_text()));
   }
   --pending;
 }
@@ -38,7 +64,8 @@ io::Task<void> ask_controller(std::shared_ptr<link::Channel> channel, std::vecto
 }  // namespace
 
 std::vector<RunningController> find_running_controllers(io::LinuxReactor& reactor,
-                                                        const configs::BrokerSettings& settings) {
+                                                        const configs::BrokerSettings& settings,
+                                                        const std::string& cluster_id) {
   const auto own = std::ranges::find_if(settings.advertised_listeners, [&](const configs::Endpoint& endpoint) {
     return settings.is_controller_listener(endpoint.name);
   });
@@ -53,14 +80,15 @@ std::vector<RunningController> find_running_controllers(io::LinuxReactor& reacto
   link::ChannelOptions options;
   if (own->protocol != configs::SecurityProtocol::plaintext) {
     security = NodeSecurity::load(settings, Logger(silent_log_sink(), "kafka.server.StorageTool"));
-    if (!security) return {{.address = io::address_text(others.front()), .problem = security.error().text}};
+    if (!security) return {undecided(io::address_text(others.front()), security.error().text)};
     options.security = (*security)->controller();
   }
   std::vector<RunningController> found;
   std::size_t pending = others.size();
   io::TaskGroup tasks(reactor.ready());
   for (const io::Address& address : others)
-    tasks.spawn(ask_controller(std::make_shared<link::Channel>(reactor, address, options), found, pending));
+    tasks.spawn(ask_controller(std::make_shared<link::Channel>(reactor, address, options), epoch_probe(cluster_id),
+                               found, pending));
   reactor.run_until([&pending] { return pending == 0; }, search_time_max);
   return found;
 }

@@ -15,13 +15,13 @@ namespace highwater::node {
 
 struct RunningController {
   std::string address;
-  std::string cluster_id = {};
   NodeId leader = no_node;
-  std::string problem = {};  // if not empty, why it could not be asked
+  std::string problem = {};  // empty if it is of this cluster; otherwise such as "belongs to another cluster"
 };
 
-// Blocks for at most three seconds. Controllers that do not respond, or that have no metadata yet, are left out.
+// Blocks for at most three seconds. Controllers that do not respond, or that have seen no election yet, are left out.
 std::vector<RunningController> find_running_controllers(io::LinuxReactor& reactor,
-                                                        const configs::BrokerSettings& settings);
+                                                        const configs::BrokerSettings& settings,
+                                                        const std::string& cluster_id);
 
 }  // namespace highwater::node

@@ -29,10 +29,16 @@ class StandaloneFormat(NodeTest):
         cluster.create_topic("orders", [[2, 3]])
         first.kill()
         cluster.leader()
-        self.assertIn(f"belongs to cluster {cluster.cluster_id}", self.format_new_disk(first, random_id()).stderr)
+        self.assertIn("belongs to another cluster", self.format_new_disk(first, random_id()).stderr)
         self.assertIn("joins it without a vote", self.format_new_disk(first, cluster.cluster_id).stderr)
         first.start().wait_ready()
         self.assertEqual(placements_on(first, "orders")[0].replicas, [2, 3])
+
+        cluster.close()
+        second = cluster.nodes[2]
+        wait_for_port(second.controller_port, second.launch().process, PATIENCE)
+        # Without a majority it applies no metadata, but it may still name its last leader.
+        self.assertRegex(self.format_new_disk(first, cluster.cluster_id).stderr, "must not create it again|joins it without a vote")
 
     def test_the_only_voter_may_start_last_but_does_not_create_its_cluster_twice(self):
         cluster = self.cluster(guests=(2, 3))
