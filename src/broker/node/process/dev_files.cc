@@ -38,15 +38,17 @@ std::optional<DevClusterFile> DevClusterFile::read(const std::string& data, cons
   Properties values =
       parse_properties(program::read_text_file(cluster_file_path(data)).value_or("")).value_or(Properties());
   const auto port = whole_number<std::uint16_t>(values["port"]);
-  if (!port || values["cluster.id"] != cluster_id) return std::nullopt;
-  return DevClusterFile{cluster_id, *port, values["growing"] == "true"};
+  const int nodes = whole_number<std::uint8_t>(values["nodes"]).value_or(0);
+  if (!port || nodes < 3 || values["cluster.id"] != cluster_id) return std::nullopt;
+  return DevClusterFile{cluster_id, *port, nodes, values["growing"] == "true"};
 }
 
 Result<void> DevClusterFile::write(const std::string& data) const {
   const std::filesystem::path path = cluster_file_path(data);
   std::error_code ignored;  // the write reports it
   std::filesystem::create_directories(path.parent_path(), ignored);
-  return replace_text_file(path, fmt::format("cluster.id={}\nport={}\ngrowing={}\n", cluster_id, port, is_growing));
+  return replace_text_file(
+      path, fmt::format("cluster.id={}\nport={}\nnodes={}\ngrowing={}\n", cluster_id, port, nodes, is_growing));
 }
 
 AddressFile::AddressFile(const DevOptions& options)

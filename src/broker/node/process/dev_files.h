@@ -17,6 +17,7 @@ Result<void> replace_text_file(const std::string& path, const std::string& conte
 struct DevClusterFile {
   std::string cluster_id;
   std::uint16_t port = 0;  // the first one; the metadata log has the voters' addresses
+  int nodes = 0;           // when the file was created, since the voters' ports follow those nodes' client ports
   bool is_growing = false;
 
   // Nothing if the file is missing or belongs to another cluster.

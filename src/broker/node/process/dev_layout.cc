@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <filesystem>
 
 #include "broker/engine/quorum/metadata_log/meta_properties.h"
@@ -53,6 +54,7 @@ Result<DevLayout> DevLayout::create(const DevOptions& options) {
   const bool has_one_voter = !stored && !is_new && (began_alone(options) || !properties_of(options, 3).cluster_id);
   if (!stored && !is_new && !has_one_voter && options.port == 0)
     return failure(fmt::format("the cluster in {} needs the --port with which it was created", options.data));
+  file.nodes = stored ? stored->nodes : options.nodes;
   HW_TRY(layout.choose_ports(stored));
   if (options.nodes < 3) return layout;
   file.is_growing = stored ? stored->is_growing : has_one_voter;
@@ -60,10 +62,12 @@ Result<DevLayout> DevLayout::create(const DevOptions& options) {
   return layout;
 }
 
+int DevLayout::listener_ports() const { return DevMember{1, std::max(options_->nodes, file_.nodes)}.ports(); }
+
 bool DevLayout::reserve_ports(std::uint16_t first) {
   reservations_.clear();
   file_.port = first;
-  const int count = DevMember{1, options_->nodes}.ports() + options_->nodes;
+  const int count = listener_ports() + options_->nodes;
   for (int port = first; port < first + count; ++port)
     if (reservations_.emplace_back(static_cast<std::uint16_t>(port)).port() != port) return false;
   return true;
@@ -71,7 +75,7 @@ bool DevLayout::reserve_ports(std::uint16_t first) {
 
 Result<void> DevLayout::choose_ports(const std::optional<DevClusterFile>& stored) {
   file_.port = options_->port;
-  if (const int last = UINT16_MAX - DevMember{1, options_->nodes}.ports() + 1; file_.port > last)
+  if (const int last = UINT16_MAX - listener_ports() + 1; file_.port > last)
     return failure(fmt::format("--nodes {} uses consecutive ports: --port must be at most {}", options_->nodes, last));
   if (stored && file_.port != 0 && file_.port != stored->port)
     return failure(
@@ -91,12 +95,17 @@ Result<void> DevLayout::choose_ports(const std::optional<DevClusterFile>& stored
 }
 
 configs::ConfigMap DevLayout::preset(int number) const {
-  const DevMember member{number, options_->nodes};
+  const DevMember member{number, file_.nodes};
   configs::ConfigMap values = dev_member(options_->data, file_.port, options_->listen, member);
+  if (number > file_.nodes) {  // a later broker skips the ports of voters 2 and 3
+    const configs::ConfigMap shifted =
+        dev_member(options_->data, file_.port, options_->listen, {number + 2, file_.nodes});
+    for (const char* key : {"listeners", "advertised.listeners"}) values[key] = shifted.at(key);
+  }
   if (options_->port != 0) return values;
   std::string host = options_->listen;
   std::erase_if(host, [](char letter) { return letter == '[' || letter == ']'; });
-  const io::Address metrics{host, static_cast<std::uint16_t>(file_.port + member.ports() + number - 1)};
+  const io::Address metrics{host, static_cast<std::uint16_t>(file_.port + listener_ports() + number - 1)};
   values["highwater.http.listeners"] = "http://" + io::address_text(metrics);
   return values;
 }
@@ -111,7 +120,7 @@ raft::Voters DevLayout::first_voters() const {
     if (std::filesystem::exists(directory_of(*options_, number) + "/__cluster_metadata-0/quorum-state")) return {};
   if (began_alone(*options_)) return {};
   raft::Voters voters;
-  for (DevMember each{1, options_->nodes}; each.is_controller(); ++each.number) {
+  for (DevMember each{1, file_.nodes}; each.is_controller(); ++each.number) {
     // Two would both be needed: that is worse than one.
     if (options_->nodes < 3 && each.number > 1) break;
     raft::Voter& voter = voters.emplace_back();

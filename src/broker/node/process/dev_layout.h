@@ -27,6 +27,7 @@ class DevLayout {
 
  private:
   explicit DevLayout(const DevOptions& options) : options_(&options) {}
+  int listener_ports() const;
   bool reserve_ports(std::uint16_t first);
   Result<void> choose_ports(const std::optional<DevClusterFile>& stored);
   raft::Voters first_voters() const;

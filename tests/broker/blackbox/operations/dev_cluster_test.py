@@ -121,6 +121,15 @@ class DevCluster(NodeTest):
         self.assertEqual((beside.stop(), cluster.stop()), (0, 0))
         self.refused(run("dev", "--data", self.data, "--nodes", "3", "--port", str(free_ports(6))), 1, f"--port {nodes[0].port}")
 
+    def test_the_voters_keep_their_ports_when_a_broker_is_added(self) -> None:
+        listeners = []
+        for count in ("3", "4"):
+            cluster, nodes = self.with_free_ports("data", "--nodes", count)
+            settings = run("configs", "--bootstrap-server", nodes[2].address, "--describe", "--all", "--broker", "3").stdout
+            listeners.append(re.search(r"  listeners=\S+", settings)[0])
+            self.assertEqual(cluster.stop(), 0)
+        self.assertEqual(*listeners)
+
     def test_an_address_file_that_cannot_be_written_stops_the_start(self) -> None:
         for path in (self.folder, f"{self.folder}/absent/addresses.json"):
             self.refused(run("dev", "--data", self.data, "--port", "0", "--addresses-file", path), 1, "--addresses-file", path)
