@@ -66,7 +66,7 @@ Outcome<std::vector<NewController::Listener>> read_controller_listeners(const Pr
     if (found == listeners.end())
       return terse(fmt::format("Cannot find information about controller listener name: {}", trimmed(name)));
     chosen.push_back(found->second);
-    if (chosen.back().host.empty() || chosen.back().host == "0.0.0.0") chosen.back().host = own_host;
+    if (std::string& host = chosen.back().host; host.empty() || host == "0.0.0.0" || host == "::") host = own_host;
   }
   return chosen;
 }
