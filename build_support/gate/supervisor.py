@@ -14,11 +14,22 @@ from typing import NoReturn
 STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 GRACE_SECONDS = 10  # before the next stronger signal
 PR_SET_PDEATHSIG, PR_SET_CHILD_SUBREAPER = 1, 36  # linux/prctl.h
+CLONE_NEWNS, MS_REC, MS_SLAVE = 0x20000, 0x4000, 0x80000  # linux/sched.h, linux/mount.h
 
 
 def prctl(option: int, value: int) -> None:
     if ctypes.CDLL(None, use_errno=True).prctl(option, *map(ctypes.c_ulong, (value, 0, 0, 0))) != 0:
         raise OSError(ctypes.get_errno(), "prctl")
+
+
+def isolate_mounts() -> None:
+    """Otherwise a mount namespace that another test creates would copy this one's mounts, and keep their devices busy.
+
+    A process without the right to do this cannot mount devices either.
+    """
+    libc = ctypes.CDLL(None)
+    if libc.unshare(CLONE_NEWNS) == 0:
+        libc.mount(None, b"/", None, ctypes.c_ulong(MS_REC | MS_SLAVE), None)
 
 
 def descendants() -> list[int]:
@@ -67,7 +78,7 @@ def supervise(command: Sequence[str], output: int, runner: int, *, folder: str =
 
     It adopts orphans, because servers under test leave their process group. It has a group of its own, so it outlives a SIGKILL to
     the runner's. The command stays in the runner's group, where sudo can ask for a password. A `background` command gets its own
-    group, no input and the default action for every signal.
+    group and mount namespace, no input and the default action for every signal.
     """
     status = 1
     try:
@@ -79,6 +90,7 @@ def supervise(command: Sequence[str], output: int, runner: int, *, folder: str =
         if background:
             group, defaults = 0, set(signal.Signals) - {signal.SIGKILL, signal.SIGSTOP}
             os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
+            isolate_mounts()
         prctl(PR_SET_CHILD_SUBREAPER, 1)
         prctl(PR_SET_PDEATHSIG, signal.SIGTERM)
         if os.getppid() == runner:

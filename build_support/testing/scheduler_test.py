@@ -96,6 +96,13 @@ class Runs(unittest.TestCase):
         for words in ("FAILED (status 3)\nwhy", "FAILED: b (status 137)", "\n2 passed, 2 failed\n"):
             self.assertIn(words, output)
 
+    def test_the_mounts_of_a_test_stay_its_own(self):
+        if subprocess.run(["unshare", "--mount", "true"], capture_output=True).returncode != 0:
+            self.skipTest("needs the right to mount")
+        self.addCleanup(subprocess.run, ["umount", f"{self.folder}/disk"], capture_output=True)
+        self.output(0, a="mkdir disk && mount -t tmpfs none disk && touch disk/file")
+        self.assertEqual(os.listdir(f"{self.folder}/disk"), [])
+
     def test_a_failed_build_starts_no_test(self):
         self.assertRegex(self.output(1, build="echo error: x; false", a="touch ran"), r"(?s)error: x.*\n0 passed, 1 failed\n$")
         self.assertFalse(Path(self.folder, "ran").exists())
