@@ -216,6 +216,8 @@ std::string Session::trouble(NodeId node, link::LinkError error) const {
                        place, security.sasl ? "" : "require a login (SASL_SSL), or ");
   if (!is_told && node != no_node && !cluster_->brokers().empty())
     return fmt::format("Node {} is not among the live nodes of the cluster: is it running?", node);
+  if (is_told && error == link::LinkError::timed_out)
+    return fmt::format("Broker {} at {} has not answered in time: highwater status may show why", node, place);
   if (is_told)
     return fmt::format("Broker {} advertises {}, which cannot be reached: check its advertised.listeners", node, place);
   return fmt::format("No answer from {}: is the server running, and is this its port?{}{}", place,

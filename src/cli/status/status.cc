@@ -123,7 +123,7 @@ void print_health(const health::Health& cluster) {
   for (const usage::Service service : {usage::Service::connect, usage::Service::sql})
     skipped.erase(std::string(usage::name_of(service)));  // a note tells why
   if (!skipped.empty())
-    write_out(fmt::format("\nNot checked, for lack of rights or support: {}.\n", fmt::join(skipped, ", ")));
+    write_out(fmt::format("\nNot checked, for lack of rights, support or a response: {}.\n", fmt::join(skipped, ", ")));
 }
 
 // Only the worker that runs a mirror knows its stopped partitions, so the map does not have them.

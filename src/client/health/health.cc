@@ -20,8 +20,9 @@ constexpr Rule under_min_isr{Status::critical, "under_min_isr", "Partitions that
 constexpr Rule unwritable_partitions{Status::critical, "unwritable_partitions", "Partitions that cannot be written"};
 constexpr Rule unreadable_partitions{Status::critical, "unreadable_partitions",
                                      "Partitions with records that cannot be read"};
-constexpr Rule under_replicated{Status::degraded, "under_replicated", "Partitions with a replica out of sync",
-                                "Start the brokers that are down, and wait until their replicas have caught up."};
+constexpr Rule under_replicated{
+    Status::degraded, "under_replicated", "Partitions with a replica out of sync",
+    "Start any broker that is down, repair any faulty disk, and wait until the replicas have caught up."};
 constexpr Rule replicas_damaged{Status::degraded, "replicas_damaged", "Followers whose log is damaged or incomplete",
                                 "They recover from the other replicas. If this lasts, read their brokers' logs."};
 constexpr Rule logs_unchecked{Status::degraded, "logs_unchecked",
