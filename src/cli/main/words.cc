@@ -50,6 +50,10 @@ std::string unknown_verb(const CLI::App& app, const std::string& word) {
 }
 
 std::string unknown_option(const CLI::App& app, const std::string& word) {
+  constexpr std::array<std::string_view, 5> cluster_options = {"--profile", "-b", "--bootstrap-server",
+                                                               "--command-config", "--url"};
+  if (app.get_parent() == nullptr && std::ranges::count(cluster_options, word) > 0)
+    return fmt::format("{0}: {1} goes after the command: {0} COMMAND {1} ...", called(app), word);
   std::vector<std::string> names;
   for (const CLI::Option* option : app.get_options())
     for (const std::string& name : option->get_lnames()) names.push_back("--" + name);

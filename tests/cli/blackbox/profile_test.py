@@ -51,6 +51,10 @@ class Profiles(DocTest):
             self.assertEqual([(row["current"], row["brokers"]) for row in json.loads(self.shell("highwater profile --json"))],
                              [(False, ["127.0.0.1:1"]), (True, ["127.0.0.1:1"])])
 
+    def test_an_option_before_the_command_is_explained(self):
+        for option in "--profile a", "--profile=a", "-b 127.0.0.1:1":
+            self.assertIn("goes after the command", self.shell(f"! highwater {option} topic"))
+
     def test_a_mistake_saves_nothing(self):
         for words, error in (("../a -b 127.0.0.1:1", "Invalid profile name"), ("none -b 127.0.0.1:1", "reserved"), ("a", "needs brokers"),
                              ("a -b localhost", "HOST:PORT"), ("a --from missing", "cannot be read"),
