@@ -26,6 +26,7 @@ constexpr std::uint64_t short_producer_requests = 3;
 constexpr std::uint64_t producers_per_client = 10;
 constexpr std::uint64_t producers_per_host = 30;
 constexpr std::uint64_t departures_min = 3;
+constexpr std::uint64_t denials_min = 3;
 constexpr std::size_t slow_requests_min = 3;
 constexpr Duration slow_phase_min = Duration::from_ms(250);
 constexpr std::uint64_t hot_factor = 4;  // of the mean of the other partitions
@@ -111,6 +112,31 @@ void find_refusals(const Report& report, const ClientEntry& entry, Findings& fin
         {"throttled",
          fmt::format("{} was delayed by a quota for {} ms.", client_text(key), client.counters.throttled_ms),
          "Raise its quota if it needs more."});
+}
+
+// Administrative tools and the services try what they may lack the right for, and go on without it.
+bool probes_rights(const ClientEntry& entry) {
+  return entry.first.client_id == "highwater-service-state" ||
+         std::ranges::any_of(entry.second.requests, [](const auto& request) {
+           const std::string& api = request.first;
+           return (api.contains("Describe") && api != "DescribeCluster") ||
+                  (api.starts_with("List") && api != "ListOffsets");
+         });
+}
+
+void find_denials(const ClientEntry& entry, Findings& findings) {
+  const auto& [key, client] = entry;
+  for (const auto& [error, count] : client.errors) {
+    if (count < denials_min) continue;
+    const std::string text = fmt::format("{} got {} {} times.", client_text(key), error, count);
+    if (error == "SASL_AUTHENTICATION_FAILED" || error == "UNSUPPORTED_SASL_MECHANISM") {
+      findings.push_back(
+          {"failed logins", text, "Check its credentials and mechanism. The broker's log has the reason."});
+    } else if (error.ends_with("_AUTHORIZATION_FAILED") && !error.starts_with("CLUSTER") &&
+               client.counters.rejected_writes == 0 && !probes_rights(entry)) {
+      findings.push_back({"denied", text, "The broker's log names the missing ACL."});
+    }
+  }
 }
 
 // Java's clients number their default ids, so each instance of an application's producer or consumer has another.
@@ -236,6 +262,7 @@ std::vector<Finding> find_outliers(const Report& report, const PartitionCounts& 
     if (entry.second.is_node) continue;
     find_flood(report, entry, findings);
     find_refusals(report, entry, findings);
+    find_denials(entry, findings);
   }
   find_hot_partitions(report, partition_counts, findings);
   for (Finding& finding : findings) finding = {finding.kind, printable(finding.text), printable(finding.remedy)};
