@@ -44,6 +44,19 @@ admin::Result<Document> document_of(const admin::Result<T>& result, Document (*c
   return convert(*result);
 }
 
+Document scope_notes() {
+  Document notes = Document::array();
+  notes.push("The services were not checked. For connectors, queries and mirrors, run highwater status.");
+  return notes;
+}
+
+Document brokers_health_json(const client::health::Health& health) {
+  Document json = client::health::to_json(health);
+  for (const char* const service : {"connect", "sql"}) json.find("skipped")->push(service);
+  json.add("notes", scope_notes());
+  return json;
+}
+
 std::string_view setting_origin(api::ConfigSource source) {
   if (source == api::ConfigSource::by_default) return "default";
   return source == api::ConfigSource::file ? "file" : "stored";
@@ -115,7 +128,7 @@ Outcome<void> Bundle::add_cluster(Session& session) {
   add_nodes(session, cluster.nodes);
   const auto health = session.wait(client::health::check_health(session.admin(), Duration::from_seconds(5),
                                                                 {.depth = client::health::Depth::production}));
-  add_json("status.json", document_of(health, client::health::to_json));
+  add_json("status.json", document_of(health, brokers_health_json));
   return {};
 }
 
@@ -215,7 +228,8 @@ void Bundle::add_manifest(WallTime now) {
                                     {"command_version", program::release_version},
                                     {"command_commit", program::build_commit},
                                     {"broker_versions", versions_},
-                                    {"files", sources_}});
+                                    {"files", sources_},
+                                    {"notes", scope_notes()}});
   Document& missing = json.add("missing", Document::array());
   for (const std::string& line : missing_) missing.push(line);
   add_json("manifest.json", std::move(json));

@@ -27,6 +27,11 @@ PLANTED==
 LOG = """a.password = two PLANTED words
 {"password": "PLANTED"}
 Authorization: Basic PLANTED
+a.PlainLoginModule required user_bob="PLANTED";
+a.OtherLoginModule required
+  pin="a;PLANTED"
+  code=PLANTED;
+user_bob="PLANTED"
 s3://id:a/PLANTED@bucket
 Bearer eyJhbGci.PLANTED.PLANTED
 -----BEGIN RSA PRIVATE KEY-----
@@ -85,7 +90,8 @@ class Bundles(unittest.TestCase):
             self.assertEqual([name for name, content in (files | {"the log": log.read_text(encoding="utf-8")}).items() if secret in content], [])
         for name, expected in (("status.json", "node_loss"), ("top.json", "INVALID_RECORD"), ("topics.json", "compact"),
                                ("brokers/1/settings.json", "https://[hidden]@localhost/token"), ("brokers/1/log.txt", "orders"),
-                               ("brokers/1/metrics.txt", "# TYPE"), ("files/1.log", "kafka.request.logger")):
+                               ("brokers/1/metrics.txt", "# TYPE"), ("files/1.log", "kafka.request.logger"),
+                               ("status.json", "services were not checked"), ("manifest.json", "services were not checked")):
             self.assertIn(expected, files[name])
         self.assertIn(json.loads(files["manifest.json"])["broker_versions"]["1"].split()[0], run("--version").stdout)
 
@@ -95,6 +101,15 @@ class Bundles(unittest.TestCase):
         files, missing = self.bundle(*as_ann)
         self.assertIn("ALTER on the cluster", missing)
         self.assertEqual([name for name, content in files.items() if "orders" in content], [])
+
+        for command in ("status", "top", "topic", "group") * 3:
+            run(command, *as_ann)
+        self.assertNotIn("denied:", run("top", *as_admin).stdout)
+        as_eve = login_of(platform, *platform.add_user("eve", "password"))
+        for login in (as_eve, login_of(platform, "bob", "wrong")) * 3:
+            self.assertEqual(run("produce", "orders", *login, text="a\n").returncode, 1)
+        for finding in "denied: .*User:eve.*TOPIC_AUTHORIZATION_FAILED", "failed logins: ":
+            until(PATIENCE, finding, lambda finding=finding: re.search(finding, run("top", "--window", "60", *as_admin).stdout))
 
     def test_it_has_what_remains_while_nodes_are_down(self):
         folder = self.enterContext(tempfile.TemporaryDirectory())
