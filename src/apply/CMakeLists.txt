@@ -6,7 +6,7 @@ highwater_module(apply/file ADMIN PARSER DEPS common/foundation/crypto common/fo
 highwater_module(apply/cluster ADMIN
   DEPS apply/file cli/framework cli/queries cli/service_client cli/usage cli/usage/admin cli/usage/map client/internal common/foundation/regex common/http
     common/machines/balance common/machines/metadata common/protocol/api connect/api registry/compatibility)
-highwater_module(apply ADMIN DEPS apply/cluster apply/file cli/framework cli/service_client common/http)
+highwater_module(apply ADMIN DEPS apply/cluster apply/file cli/commands cli/framework cli/service_client common/http)
 
 highwater_subcommand(command apply apply)
 highwater_subcommand(command export apply)

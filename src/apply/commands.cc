@@ -10,6 +10,7 @@
 #include "apply/cluster/plan.h"
 #include "apply/file/state_reader.h"
 #include "apply/file/state_writer.h"
+#include "cli/commands/remedy.h"
 #include "cli/framework/question.h"
 #include "cli/service_client/confirmation.h"
 #include "cli/service_client/output_format.h"
@@ -179,6 +180,8 @@ Result<void> apply_file(const tools::Arguments& arguments) {
   declared::Planner planner{targets, wanted, options, secrets};
   HW_TRY(plan(planner));
   note_missing_scope(planner);
+  for (auto& problem : planner.problems) problem.remedy = tools::with_cluster_named(problem.remedy, arguments);
+  for (std::string& note : planner.findings.notes) note = tools::with_cluster_named(note, arguments);
   HW_TRY(check_findings(planner.findings));
   const std::vector<Change>& changes = planner.changes;
   print_plan(planner, wants_json(arguments));

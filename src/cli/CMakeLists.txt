@@ -66,9 +66,9 @@ highwater_module(cli/usage ADMIN
 highwater_module(cli/usage/admin ADMIN DEPS cli/usage client/internal)
 highwater_module(cli/commands NO_EXCEPTIONS
   DEPS cli/formats cli/framework cli/kafka/acls cli/kafka/consumer_groups cli/kafka/topics cli/queries cli/record_io cli/usage cli/usage/map
-    client/admin client/cluster client/consumer client/health client/producer client/rights common/foundation/crypto common/http common/io
-    common/io/linux common/machines/configs common/program/launcher common/protocol/api common/protocol/records
-  ADMIN_FILES acl acl_changes blocked_readers group group_reset profile target tool_address topic topic_use user_overview)
+    client/admin client/cluster client/consumer client/health client/producer client/rights common/foundation/crypto common/foundation/json
+    common/http common/io common/io/linux common/machines/configs common/program/launcher common/protocol/api common/protocol/records
+  ADMIN_FILES acl acl_changes blocked_readers group group_reset profile remedy target tool_address topic topic_use user_overview)
 highwater_module(cli/balance ADMIN NO_EXCEPTIONS DEPS cli/commands cli/framework client/admin client/balance common/machines/balance)
 highwater_module(cli/grow ADMIN NO_EXCEPTIONS
   DEPS cli/balance cli/commands cli/framework cli/kafka/metadata_quorum client/admin client/balance common/machines/balance

@@ -136,7 +136,7 @@ void name_unavailable(const balance::Replicas& unavailable, balance::Replicas& n
     if (!balance::names(named, id))
       complain(
           "Waiting for broker {0}, which is down or whose new replicas are offline. To go on without it, interrupt "
-          "this and run highwater balance --drain {0} --execute.\n",
+          "this and run it again with --drain {0} --execute.\n",
           id);
   named = unavailable;
 }
@@ -184,7 +184,7 @@ Outcome<void> wait_for_running_moves(Session& session, const BalanceOptions& opt
     if (const auto dead = absences.update(named, session.reactor().now()))
       return terse(
           fmt::format("Reassignments have waited {} s for broker {}. Start or drain it, or cancel them with "
-                      "highwater balance --cancel; nothing was moved.",
+                      "--cancel; nothing was moved.",
                       options.dead_after.ms() / 1000, *dead));
     pause_session(session);
     running = session.call("listPartitionReassignments", balance::running_moves(session.admin()));

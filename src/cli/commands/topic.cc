@@ -8,6 +8,7 @@
 
 #include "cli/commands/blocked_readers.h"
 #include "cli/commands/cli.h"
+#include "cli/commands/remedy.h"
 #include "cli/commands/target.h"
 #include "cli/commands/topic_use.h"
 #include "cli/framework/console.h"
@@ -385,7 +386,8 @@ Outcome<void> remove(const Target& target, const Arguments& arguments, const std
   const usage::Verdict verdict = uses.verdict_on(name);
   const std::string objection = objection_to_deletion(name, verdict);
   if (!objection.empty() && arguments.has("--if-unused"))
-    return terse(objection + " Nothing was deleted." + (verdict.remedy.empty() ? "" : " " + shown(verdict.remedy)));
+    return terse(objection + " Nothing was deleted." +
+                 (verdict.remedy.empty() ? "" : " " + with_cluster_named(shown(verdict.remedy), arguments)));
   // Only a person at a terminal is asked, so that scripts keep working.
   const bool asks = !arguments.has("--yes") && isatty(STDIN_FILENO) == 1 && isatty(STDOUT_FILENO) == 1;
   if (!objection.empty() && asks) HW_TRY(confirm_deletion(objection));

@@ -10,6 +10,7 @@
 #include <cstring>
 #include <nlohmann/json.hpp>
 
+#include "cli/commands/remedy.h"
 #include "cli/commands/target.h"
 #include "cli/commands/topic_use.h"
 #include "cli/framework/console.h"
@@ -69,14 +70,14 @@ std::string with_examples(std::string_view summary, const std::vector<std::strin
   return printable(line);
 }
 
-void print_problem(const health::Problem& problem) {
+void print_problem(const health::Problem& problem, const Arguments& arguments) {
   say("{:<8}  {}\n", health::severity_name(problem), with_examples(problem.summary, problem.examples, problem.count));
-  if (!problem.remedy.empty()) say("          Remedy: {}\n", problem.remedy);
+  if (!problem.remedy.empty()) say("          Remedy: {}\n", with_cluster_named(problem.remedy, arguments));
   for (const std::string& command : problem.commands) say("            {}\n", command);
   for (const auto& [cause, affected] : problem.causes) {
     const health::CauseText text = health::text_of(cause);
     say("          Cause: {}\n", with_examples(text.summary, health::examples_of(affected), affected.size()));
-    say("          Remedy: {}\n", text.remedy);
+    say("          Remedy: {}\n", with_cluster_named(text.remedy, arguments));
   }
 }
 
@@ -105,7 +106,7 @@ void print_production(const health::Production& production) {
       answer(production.survives_rack_loss), production.has_racks ? "" : " (no broker has broker.rack)");
 }
 
-void print_health(const health::Health& cluster) {
+void print_health(const health::Health& cluster, const Arguments& arguments) {
   if (cluster.status == health::Status::healthy && !cluster.skipped.empty()) {
     say("Cluster {} has no known problem, but not everything could be checked.\n", printable(cluster.cluster_id));
   } else {
@@ -117,8 +118,8 @@ void print_health(const health::Health& cluster) {
   write_out(broker_table(cluster));
   if (cluster.production) print_production(*cluster.production);
   if (!cluster.problems.empty() || !cluster.advice.empty()) write_out("\n");
-  for (const health::Problem& problem : cluster.problems) print_problem(problem);
-  for (const health::Problem& advice : cluster.advice) print_problem(advice);
+  for (const health::Problem& problem : cluster.problems) print_problem(problem, arguments);
+  for (const health::Problem& advice : cluster.advice) print_problem(advice, arguments);
   std::set<std::string> skipped = cluster.skipped;
   for (const usage::Service service : {usage::Service::connect, usage::Service::sql})
     skipped.erase(std::string(usage::name_of(service)));  // a note tells why
@@ -186,14 +187,6 @@ void check_controllers(Session& session, Duration timeout, health::Health& clust
                               session.refusal(seen.cluster.error(), "describeCluster").text));
 }
 
-// The options with which the commands of remedies reach the same cluster as the same user.
-std::string connection_options(const Arguments& arguments, const Target& target) {
-  if (!target.profile.empty()) return "--profile " + health::shell_word(target.profile);
-  std::string options = "--bootstrap-server " + health::shell_word(target.servers);
-  if (const auto path = arguments.text("--command-config")) options += " --command-config " + health::shell_word(*path);
-  return options;
-}
-
 int exit_status_of(const health::Health& cluster) {
   if (cluster.status != health::Status::healthy) return cluster.status == health::Status::degraded ? 2 : 3;
   return cluster.production && (!cluster.advice.empty() || cluster.production->survives_node_loss != true) ? 4 : 0;
@@ -215,7 +208,7 @@ int run_status(std::span<const std::string> words) {
   const Outcome<std::unique_ptr<Session>> controllers = open_controllers(*arguments, *target);
   if (!controllers) return tell_person(controllers.error());
   const health::Options options{arguments->has("--production") ? health::Depth::production : health::Depth::advice,
-                                connection_options(*arguments, *target)};
+                                connection_options(*arguments)};
   auto cluster =
       target->session->call("describeCluster", health::check_health(target->session->admin(), timeout, options));
   if (!cluster) return tell_person(cluster.error());
@@ -225,10 +218,11 @@ int run_status(std::span<const std::string> words) {
     highwater::Json json = health::to_json(*cluster);
     highwater::Json& list = json.add("notes", highwater::Json::array());
     for (const std::string& note : notes) list.push(note);
+    name_cluster_in(json, *arguments);
     write_out(json.dump() + '\n');
   } else {
-    print_health(*cluster);
-    if (!notes.empty()) write_out(fmt::format("\n{}\n", fmt::join(notes, "\n")));
+    print_health(*cluster, *arguments);
+    if (!notes.empty()) write_out(with_cluster_named(fmt::format("\n{}\n", fmt::join(notes, "\n")), *arguments));
   }
   const int written = end_well();
   return written != 0 ? written : exit_status_of(*cluster);

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "cli/activity/summary.h"
+#include "cli/commands/remedy.h"
 #include "cli/commands/target.h"
 #include "cli/framework/console.h"
 #include "cli/top/summary_text.h"
@@ -54,6 +55,7 @@ struct TopOptions {
   std::string match;
   std::size_t limit = 0;
   Duration window;
+  Arguments arguments;
 };
 
 Outcome<TopOptions> read_top_options(const Arguments& arguments, Output output) {
@@ -65,7 +67,8 @@ Outcome<TopOptions> read_top_options(const Arguments& arguments, Output output) 
   const auto seconds = arguments.integer("--window");
   const Duration window = seconds ? Duration::from_seconds(*seconds) : activity::default_window;
   if (window <= Duration() || window > activity::window_max) return terse("--window must be from 1 to 60 seconds.");
-  return TopOptions{order->member, arguments.text("--match").value_or(""), static_cast<std::size_t>(limit), window};
+  return TopOptions{order->member, arguments.text("--match").value_or(""), static_cast<std::size_t>(limit), window,
+                    arguments};
 }
 
 bool mentions(const highwater::Json& row, const std::string& text) {
@@ -95,6 +98,7 @@ Outcome<highwater::Json> load_summary(const Target& target, const TopOptions& op
       target.session->call("describeCluster", ask_with_reason(target.session->admin(), options.window, reason));
   if (!reason.empty()) return terse(std::string(reason));
   if (!summary) return summary;
+  name_cluster_in(*summary, options.arguments);
   highwater::Json& clients = *summary->find("clients");
   clients = activity::sorted_by(options.sort_member, std::move(clients));
   keep_matches(clients, options.match, target.output == Output::json ? options.limit : SIZE_MAX);

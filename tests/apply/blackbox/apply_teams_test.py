@@ -153,7 +153,7 @@ acls:
         site.platform.tool("produce", "t.a", input="no JSON\n")
         self.assertIn("warning: it reads topic t.a from the start", site.apply(rendered.replace("t.sink", "t.renamed"), "--dry-run"))
         wait_for_states(site.services["connect"], "t.sink", "RUNNING", "FAILED")
-        self.assertRegex(run().stdout, r"^! connector t.sink has failed\n    .+\n    .*connector restart t.sink\nThe cluster matches the files, but")
+        self.assertRegex(run().stdout, r"^! connector t.sink has failed\n    .+\n    .*connector restart --url .+ t.sink\nThe cluster matches the files, but")
         self.assertEqual(json.loads(run("--output", "json").stdout)["problems"][0]["kind"], "failed")
 
     def test_sql_is_planned_replaced_exported_and_pruned(self) -> None:

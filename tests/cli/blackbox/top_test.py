@@ -134,6 +134,7 @@ class Troubles(unittest.TestCase):
 
     def test_a_hot_partition(self):
         self.assert_named("hot partition", "skewed-1", "'one-key'", plant=lambda: self.write("one-key", 1, self.entries[:400], "skewed"))
+        self.assertIn(f"highwater consume --bootstrap-server {self.server[1]} skewed", self.run_top("--window", "60").stdout)
 
     def test_with_a_frozen_broker_the_others_are_reported(self):
         frozen = self.cluster.nodes[2].process

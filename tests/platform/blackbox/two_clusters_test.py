@@ -165,6 +165,21 @@ class TwoClusters(DocTest):
         self.assertIn("sink", self.shell("highwater connector list; highwater sql owners"))
         self.assertEqual(self.shell("highwater consume orders --schema -e -b localhost:9092"), '{"cents":0}\n')
 
+    def test_a_remedy_reaches_the_cluster_that_was_checked(self):
+        self.start_both()
+        self.write("bad.json", json.dumps({"name": "bad", "config": {
+            "connector.class": "FileStreamSink", "topics": "orders", "file": f"{self.folder}/out.txt",
+            "value.converter": "org.apache.kafka.connect.json.JsonConverter"}}))
+        self.shell("highwater produce orders --profile full <<< '{'; highwater connector create bad.json --profile full || true")
+        self.shell("highwater profile create own -b 127.0.0.1:9092; highwater profile use own")
+        for naming in ("--profile full", "--command-config full.properties --json",
+                       f"-b {self.other.bootstrap} --connect {self.urls[KEYS['connect']]}"):
+            status = f"highwater status {naming} || true"
+            remedy = until(PATIENCE, "a remedy", lambda status=status: re.search(r"highwater connector restart .*?bad\b", self.shell(status)))[0]
+            self.assertIn("FileStreamSink", self.shell(remedy.replace("restart", "show")))
+        self.shell(f"highwater profile create mixed -b {self.other.bootstrap} --connect http://localhost:8083")
+        self.assertRegex(self.shell("highwater status --profile mixed"), "Connect.*serves another cluster")
+
     def test_a_login_stays_with_its_profile(self):
         secure = self.enterContext(Platform(BINARY, SMALL, secure=True))
         urls = self.start_services(secure, {})

@@ -122,6 +122,7 @@ void UseMap::add_reports(Evidence& evidence) {
     Traces traces(service, evidence.cluster);
     std::set<std::tuple<std::string, std::string, std::string>> seen;
     bool has_local_report = false;
+    bool names_other_cluster = false;
     std::set<std::string> withheld;
     for (Answer& answer : evidence.answers) {
       if (answer.service != service) continue;
@@ -143,13 +144,16 @@ void UseMap::add_reports(Evidence& evidence) {
         has_local_report = true;
       } else {
         keep_readers_of(evidence.cluster.id, report.dependents);
+        names_other_cluster |= answer.is_configured;
         withheld.merge(answer.withheld_topics);
       }
       for (Dependent& dependent : report.dependents) add(std::move(dependent));
     }
     if (gaps_.size() == gaps_before && !traces.empty())
-      add_gap(fmt::format("{} {} works on this cluster{}, but its URL is not known. {} it with {}",
-                          has_local_report ? "another" : "a", installation_of(service), traces.example(),
+      add_gap(fmt::format("{} {} works on this cluster{}, but {}. {} it with {}", has_local_report ? "another" : "a",
+                          installation_of(service), traces.example(),
+                          names_other_cluster && !has_local_report ? "the one at the given URL serves another cluster"
+                                                                   : "its URL is not known",
                           has_local_report ? "Also name" : "Name", evidence.settings[service]));
     if (withheld.empty()) continue;
     add_gap("a mirror on another cluster may read it. To tell, you need DESCRIBE on a topic of that name there");
