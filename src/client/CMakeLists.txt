@@ -10,16 +10,20 @@ highwater_module(client/cluster NO_EXCEPTIONS
   TEST_DEPS common/foundation/wire common/io/sim)
 highwater_module(client/consumer NO_EXCEPTIONS
   DEPS client/cluster common/foundation/compress common/foundation/regex common/foundation/wire common/io common/link common/protocol/api
-    common/protocol/messages common/protocol/records)
+    common/protocol/messages common/protocol/records
+  TEST_DEPS common/io/sim)
 highwater_module(client/admin COLD NO_EXCEPTIONS
   DEPS client/cluster client/consumer client/producer common/foundation/crypto common/link common/protocol/api common/protocol/messages
     common/foundation/json common/protocol/activity common/protocol/records
+  TEST_DEPS common/io/sim
   HOT_FILES batch_rewriter)
 highwater_module(client/producer NO_EXCEPTIONS
   DEPS client/cluster common/foundation/compress common/link common/protocol/api common/protocol/messages common/protocol/records
-  LIBRARIES PkgConfig::ZLIB)
+  LIBRARIES PkgConfig::ZLIB
+  TEST_DEPS common/io/sim)
 highwater_module(client/share NO_EXCEPTIONS
-  DEPS client/cluster client/consumer common/link common/protocol/messages common/protocol/records)
+  DEPS client/cluster client/consumer common/link common/protocol/messages common/protocol/records
+  TEST_DEPS common/io/sim)
 highwater_module(client
   DEPS client/admin client/cluster client/consumer client/producer client/share
   TEST_DEPS common/foundation/wire common/io/sim common/protocol/api common/protocol/messages common/protocol/records)
