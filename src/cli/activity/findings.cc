@@ -126,13 +126,13 @@ bool probes_rights(const ClientEntry& entry) {
 
 void find_denials(const ClientEntry& entry, Findings& findings) {
   const auto& [key, client] = entry;
-  for (const auto& [error, count] : client.errors) {
+  for (const auto& [code_name, count] : client.errors) {
     if (count < denials_min) continue;
-    const std::string text = fmt::format("{} got {} {} times.", client_text(key), error, count);
-    if (error == "SASL_AUTHENTICATION_FAILED" || error == "UNSUPPORTED_SASL_MECHANISM") {
+    const std::string text = fmt::format("{} got {} {} times.", client_text(key), code_name, count);
+    if (code_name == "SASL_AUTHENTICATION_FAILED" || code_name == "UNSUPPORTED_SASL_MECHANISM") {
       findings.push_back(
           {"failed logins", text, "Check its credentials and mechanism. The broker's log has the reason."});
-    } else if (error.ends_with("_AUTHORIZATION_FAILED") && !error.starts_with("CLUSTER") &&
+    } else if (code_name.ends_with("_AUTHORIZATION_FAILED") && !code_name.starts_with("CLUSTER") &&
                client.counters.rejected_writes == 0 && !probes_rights(entry)) {
       findings.push_back({"denied", text, "The broker's log names the missing ACL."});
     }

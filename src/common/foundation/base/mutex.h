@@ -27,7 +27,7 @@ class __attribute__((scoped_lockable)) MutexLock {
   // Releases the mutex while it waits. Call it in a loop that tests the condition.
   void wait(std::condition_variable& changed) { changed.wait(lock_); }
   // False once the deadline has passed.
-  bool wait_until(std::condition_variable& changed, std::chrono::steady_clock::time_point deadline) {
+  bool wait_until(std::condition_variable& changed, const auto& deadline) {
     return changed.wait_until(lock_, deadline) == std::cv_status::no_timeout;
   }
 

@@ -297,8 +297,10 @@ bool BrokerLifecycle::State::has_active_peer() const {
 // moved, so busy clients hear NOT_COORDINATOR first. librdkafka 2.10 and later can hang if they do not.
 io::Task<void> BrokerLifecycle::State::let_clients_move(Instant deadline) {
   const Instant end = std::min(deadline, last_heartbeat + std::min(times.heartbeat_interval, redirection_time_max));
-  for (Retry retry(short_delays); !released && reactor.now() < end && has_active_peer();)
-    co_await reactor.sleep_until(std::min(end, reactor.now() + retry.next_delay()));
+  for (Retry retry(short_delays); !released && reactor.now() < end && has_active_peer();) {
+    const Instant next_check = std::min(end, reactor.now() + retry.next_delay());
+    co_await reactor.sleep_until(next_check);
+  }
 }
 
 io::Task<BrokerEpoch> BrokerLifecycle::stop() {
