@@ -106,7 +106,7 @@ highwater_module(connect/connectors/web/elasticsearch CONNECTORS elasticsearch
   DEPS common/foundation/json common/http connect/api connect/connectors/web/client)
 highwater_module(connect/connectors/web/http CONNECTORS http
   DEPS common/foundation/regex common/http connect/api connect/connectors/web/client)
-highwater_module(connect/cli ADMIN DEPS cli/comparison cli/service_client common/http common/program connect/api serde/datetime)
+highwater_module(connect/cli ADMIN DEPS cli/commands cli/comparison cli/service_client common/http common/program connect/api serde/datetime)
 highwater_module(connect/internal_topics ADMIN
   DEPS cli/framework common/auth/providers common/protocol/api connect/runtime/config service/host)
 

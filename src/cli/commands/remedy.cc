@@ -38,7 +38,8 @@ std::string url_without_login(std::string url) {
 
 std::string service_options(const Arguments& arguments, const ServiceKind& service) {
   const ClusterChoice choice = choose_cluster(arguments).value_or(ClusterChoice());
-  const auto urls = choice.urls(service, arguments.text(service.option)).value_or(std::vector<std::string>());
+  const auto given = arguments.text("--url") ? arguments.text("--url") : arguments.text(service.option);
+  const auto urls = choice.urls(service, given).value_or(std::vector<std::string>());
   std::string url = urls.empty() ? std::string(service.local_address) : url_without_login(urls.front());
   if (urls.size() > 1) url = "URL";  // the first may have other work of the same name
   std::string options = "--url " + client::health::shell_word(url);

@@ -5,6 +5,7 @@
 #include <cstdio>
 #include <vector>
 
+#include "cli/commands/remedy.h"
 #include "cli/service_client/confirmation.h"
 #include "cli/service_client/endpoint.h"
 #include "cli/service_client/output_format.h"
@@ -142,7 +143,8 @@ Result<void> show(const Endpoint& endpoint, const Arguments& arguments) {
   if (status->contains("owner"))
     fmt::print("\nOwner: {}{}\n", printable((*status)["owner"].text()),
                status->contains("orphaned") ? " (has left)" : "");
-  if (status->contains("problem")) fmt::print("\n{}\n", printable((*status)["problem"]["remedy"].text()));
+  if (status->contains("problem"))
+    fmt::print("\n{}\n", printable(tools::with_cluster_named((*status)["problem"]["remedy"].text(), arguments)));
   fmt::print("\n");
   for (const auto& [key, value] : config->members()) {
     connect::Secrets secrets;

@@ -176,7 +176,9 @@ class TwoClusters(DocTest):
                        f"-b {self.other.bootstrap} --connect {self.urls[KEYS['connect']]}"):
             status = f"highwater status {naming} || true"
             remedy = until(PATIENCE, "a remedy", lambda status=status: re.search(r"highwater connector restart .*?bad\b", self.shell(status)))[0]
-            self.assertIn("FileStreamSink", self.shell(remedy.replace("restart", "show")))
+            shown = self.shell(remedy.replace("restart", "show"))
+            self.assertIn("FileStreamSink", shown)
+            self.assertIn(remedy, shown)
         self.shell(f"highwater profile create mixed -b {self.other.bootstrap} --connect http://localhost:8083")
         self.assertRegex(self.shell("highwater status --profile mixed"), "Connect.*serves another cluster")
 
