@@ -253,7 +253,7 @@ CONSOLE = FRAME + or_not_found([
     listing("* /api/proxy/registry/{path...}", SEE, path="/api/proxy/registry/subjects"),
     listing("* /api/proxy/connect/{path...}", SEE_CONNECTOR, path="/api/proxy/connect/connectors"),
     listing("* /api/proxy/sql/{path...}", SEE, path="/api/proxy/sql/status"),
-    Call("GET /api/health"),
+    Call("GET /api/health"), Call("GET /api/clients", SEE_CLUSTER),
     *calls(SEE_CLUSTER, "GET /api/traffic", "GET /api/quorum", "GET /api/reassignments", "GET /api/balance", "GET /api/acls", "GET /api/users"),
     Call("GET /api/acls/explanation", SEE_CLUSTER, path="/api/acls/explanation?resource=TOPIC&name=d"), Call("GET /api/acls/warnings", SEE_CLUSTER),
     on_topic("GET /api/brokers/{name}/directories", SEE_CLUSTER, name="{broker}"),
