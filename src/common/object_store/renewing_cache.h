@@ -77,7 +77,7 @@ class RenewingCache {
     }
 
     std::optional<Value> renew(const CredentialContext& context) {
-      static_cast<void>(search(context));
+      [[maybe_unused]] const auto renewed = search(context);
       const MutexLock lock(mutex);
       is_renewing = false;
       return valid_at(context.now_ms());
