@@ -1,5 +1,6 @@
 #include "cli/kafka/metadata_shell/line_input.h"
 
+#include <poll.h>
 #include <signal.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
@@ -15,6 +16,21 @@ namespace {
 // Its only work is to end a read that waits.
 void take_interrupt(int) {}
 
+// False after ^C. The signal is blocked until the wait begins, so that one right after the prompt is not lost.
+bool prompt_and_wait(std::string_view prompt, bool has_line) {
+  sigset_t interrupt;
+  sigset_t before;
+  sigemptyset(&interrupt);
+  sigaddset(&interrupt, SIGINT);
+  pthread_sigmask(SIG_BLOCK, &interrupt, &before);
+  write_out(prompt);
+  flush_out();
+  pollfd input{STDIN_FILENO, POLLIN, 0};
+  const bool is_interrupted = !has_line && ppoll(&input, 1, nullptr, &before) < 0 && errno == EINTR;
+  pthread_sigmask(SIG_SETMASK, &before, nullptr);
+  return !is_interrupted;
+}
+
 }  // namespace
 
 LineInput::LineInput() : is_terminal_(isatty(STDIN_FILENO) == 1) {
@@ -28,7 +44,10 @@ LineInput::~LineInput() {
 }
 
 LineInput::End LineInput::next(std::string_view prompt, std::string& line) {
-  if (is_terminal_) write_out(prompt);
+  if (is_terminal_ && !prompt_and_wait(prompt, read_.contains('\n'))) {
+    read_.clear();
+    return End::interrupted;
+  }
   flush_out();
   while (true) {
     if (const std::size_t end = read_.find('\n'); end != std::string::npos) {
