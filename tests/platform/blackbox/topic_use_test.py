@@ -54,7 +54,7 @@ class Teams(unittest.TestCase):
         self.assertEqual(use_of(platform, "a.free", **as_ann)["verdict"], "unused")
         shared = run(platform, "topic", "describe", "shared", **as_ann)
         self.assertEqual((shared.returncode, "DESCRIBE_CONFIGS" in shared.stderr, "uses it" in shared.stdout), (0, True, True), shared)
-        self.assertIn("consumer group ? reads", users_of(platform, "a.read", **as_ann))
+        self.assertEqual([use for use in users_of(platform, "a.read", **as_ann) if use != "producer ? writes"], ["consumer group ? reads"])
         platform.tool("produce", "a.written", input="x\n")
         self.assertEqual(users_of(platform, "a.written", **as_ann), ["producer ? writes"])
         kept = run(platform, "topic", "delete", "a.written", "--if-unused")
@@ -138,7 +138,8 @@ class WithoutLogin(unittest.TestCase):
         created = platform.command("mirror", "create", "dr", "--source", far_file, "--topics", "original", "--url", worker.url)
         self.assertEqual(created.returncode, 0, created.stderr)
         until(PATIENCE, "the copy", lambda: users_of(platform, "original") == ["mirror dr writes"])
-        until(PATIENCE, "the original", lambda: "mirror dr reads" in users_of(far, "original", *named[:2]))
+        until(PATIENCE, "the original",
+              lambda: [use for use in users_of(far, "original", *named[:2]) if not use.startswith("producer ")] == ["mirror dr reads"])
         self.assertEqual(users_of(platform, "original", *named), ["mirror dr writes"])
         until(PATIENCE, "the record", lambda: platform.tool("consume", "original", "-e"))
         far.tool("topic", "delete", "original")
