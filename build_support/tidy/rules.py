@@ -86,7 +86,7 @@ def coroutine_shape(source):
     if not is_cpp(source) or source.path.startswith(("tests/common/toolchain/", "src/common/foundation/base/try.h")):
         return
     driver = ("src/common/io/", "src/common/link/", "src/common/auth/", "src/common/http/", "src/broker/auth/", "src/broker/engine/",
-              "src/broker/server/", "src/broker/node/", "src/client/", "src/cli/", "sim/", "bench/", "tests/", *SERVICES)
+              "src/broker/recovery/", "src/broker/server/", "src/broker/node/", "src/client/", "src/cli/", "sim/", "bench/", "tests/", *SERVICES)
     for match in re.finditer(r"\bco_(?:await|return|yield)\b[^;]*;", source.code):
         line = source.code.count("\n", 0, match.start()) + 1
         statement = match.group(0)

@@ -1,5 +1,5 @@
 # A test of machines/log replaces operator new, which would affect the others of its program.
-highwater_component(broker USES common TEST_GROUPS broker/machines broker/machines/log broker/engine)
+highwater_component(broker USES common TEST_GROUPS broker/machines broker/machines/log broker/engine broker/recovery)
 
 highwater_compile_together(broker_machines_cluster broker/machines/auto_balance broker/machines/controller broker/machines/raft)
 highwater_compile_together(broker_machines_coordinators broker/machines/coordination broker/machines/group broker/machines/share
@@ -10,14 +10,15 @@ highwater_compile_together(broker_machines_partitions broker/machines/disk broke
 highwater_compile_together(broker_engine_files broker/engine/log/journal broker/engine/remote/storage broker/engine/routing)
 highwater_compile_together(broker_engine_quorum broker/engine/quorum broker/engine/quorum/auto_balance broker/engine/quorum/controller
   broker/engine/quorum/liveness broker/engine/quorum/membership broker/engine/quorum/raft)
-highwater_compile_together(broker_engine_replicas broker/engine/log/cleaner broker/engine/replication/partition
+highwater_compile_together(broker_engine_replicas broker/engine/cleaner broker/engine/replication/partition
   broker/engine/replication/replica_manager)
 highwater_compile_together(broker_engine_readers broker/engine/coordination broker/engine/remote/copies broker/engine/remote/reads
   broker/engine/replication/fetcher broker/engine/share)
-highwater_compile_together(broker_engine_maintenance broker/engine/remote/catalog broker/engine/remote/restore
-  broker/engine/remote/tiering broker/engine/replication/in_sync broker/engine/replication/repair)
+highwater_compile_together(broker_engine_maintenance broker/engine/remote/catalog broker/recovery/bucket
+  broker/engine/remote/tiering broker/engine/replication/in_sync broker/recovery/repair)
 highwater_compile_together(broker_server broker/server/*)
-highwater_compile_together(broker_node_commands broker/node/backup broker/node/format broker/node/init broker/node/process
+highwater_compile_together(broker_recovery_commands broker/recovery/backup broker/recovery/offline)
+highwater_compile_together(broker_node_commands broker/node/format broker/node/init broker/node/process
   broker/node/scripts)
 
 highwater_module(broker/machines/liveness NO_EXCEPTIONS PARSER DEPS common/foundation/wire)
@@ -95,14 +96,14 @@ highwater_module(broker/engine/replication/partition NO_EXCEPTIONS
     common/protocol/records
   LIBRARIES PkgConfig::ABSL
   TEST_DEPS broker/engine/test_node)
-highwater_module(broker/engine/log/cleaner NO_EXCEPTIONS
+highwater_module(broker/engine/cleaner NO_EXCEPTIONS
   DEPS broker/engine/log/dirs broker/engine/log/storage broker/engine/replication/partition broker/engine/routing
     broker/machines/replica common/io
   TEST_DEPS broker/engine/test_node common/protocol/records)
-highwater_module(broker/engine/log/integrity NO_EXCEPTIONS
+highwater_module(broker/recovery/integrity NO_EXCEPTIONS
   DEPS broker/engine/log/storage broker/engine/replication/partition broker/machines/log common/io common/protocol/records)
 highwater_module(broker/engine/replication/replica_manager NO_EXCEPTIONS
-  DEPS broker/engine/log/cleaner broker/engine/log/dirs broker/engine/log/integrity broker/engine/log/journal broker/engine/log/storage
+  DEPS broker/engine/cleaner broker/engine/log/dirs broker/recovery/integrity broker/engine/log/journal broker/engine/log/storage
     broker/engine/replication/partition broker/engine/routing broker/machines/log broker/machines/quota broker/machines/recovery
     broker/machines/replica common/io common/machines/configs common/machines/metadata common/protocol/api common/protocol/records
   LIBRARIES PkgConfig::ABSL
@@ -129,11 +130,11 @@ highwater_module(broker/engine/remote/storage NO_EXCEPTIONS PARSER
     common/protocol/api common/protocol/records
   LIBRARIES PkgConfig::CRYPTO PkgConfig::ZLIB PkgConfig::ZSTD
   TEST_DEPS common/io/sim)
-highwater_module(broker/engine/remote/restore COLD NO_EXCEPTIONS
+highwater_module(broker/recovery/bucket COLD NO_EXCEPTIONS
   DEPS broker/engine/log/storage broker/engine/remote/storage broker/machines/log broker/machines/restore broker/machines/tiering common/io
     common/machines/configs common/protocol/records)
 highwater_module(broker/engine/remote/catalog COLD NO_EXCEPTIONS
-  DEPS broker/engine/coordination broker/engine/log/integrity broker/engine/remote/storage broker/engine/replication/partition
+  DEPS broker/engine/coordination broker/recovery/integrity broker/engine/remote/storage broker/engine/replication/partition
     common/foundation/crypto common/io common/machines/configs common/machines/metadata common/protocol/api)
 highwater_module(broker/engine/remote/reads NO_EXCEPTIONS
   DEPS broker/engine/log/storage broker/engine/remote/storage broker/engine/replication/partition broker/machines/log broker/machines/quota
@@ -143,10 +144,10 @@ highwater_module(broker/engine/remote/copies NO_EXCEPTIONS
   DEPS broker/engine/log/storage broker/engine/remote/reads broker/engine/remote/storage broker/engine/replication/partition
     broker/engine/replication/replica_manager broker/engine/routing broker/machines/log broker/machines/tiering common/io
     common/machines/configs common/machines/metadata common/protocol/records
-  TEST_DEPS broker/engine/log/integrity broker/engine/replication/repair broker/engine/test_node common/io/sim)
+  TEST_DEPS broker/recovery/integrity broker/recovery/repair broker/engine/test_node common/io/sim)
 highwater_module(broker/engine/remote/tiering COLD NO_EXCEPTIONS
-  DEPS broker/engine/coordination broker/engine/log/integrity broker/engine/log/storage broker/engine/quorum/membership
-    broker/engine/quorum/metadata_log broker/engine/remote/restore broker/engine/remote/storage
+  DEPS broker/engine/coordination broker/recovery/integrity broker/engine/log/storage broker/engine/quorum/membership
+    broker/engine/quorum/metadata_log broker/recovery/bucket broker/engine/remote/storage
     broker/engine/replication/partition broker/engine/replication/replica_manager broker/engine/routing
     broker/machines/controller broker/machines/log broker/machines/quota broker/machines/restore broker/machines/tiering common/io
     broker/machines/recovery common/link common/machines/configs
@@ -160,8 +161,8 @@ highwater_module(broker/engine/replication/fetcher NO_EXCEPTIONS
   TEST_DEPS broker/engine/remote/copies broker/engine/test_node common/foundation/wire common/io/sim)
 highwater_module(broker/engine/replication/in_sync COLD NO_EXCEPTIONS
   DEPS broker/engine/quorum/membership broker/engine/replication/replica_manager common/io common/protocol/api common/protocol/messages)
-highwater_module(broker/engine/replication/repair COLD NO_EXCEPTIONS
-  DEPS broker/engine/log/dirs broker/engine/log/integrity broker/engine/log/storage broker/engine/quorum/membership
+highwater_module(broker/recovery/repair COLD NO_EXCEPTIONS
+  DEPS broker/engine/log/dirs broker/recovery/integrity broker/engine/log/storage broker/engine/quorum/membership
     broker/engine/replication/partition broker/engine/replication/replica_manager broker/machines/log broker/machines/replica common/io
     common/link common/machines/metadata common/protocol/api common/protocol/messages
   TEST_DEPS broker/engine/test_node common/io/sim common/protocol/records)
@@ -171,7 +172,7 @@ highwater_module(broker/engine/share NO_EXCEPTIONS
     common/foundation/metrics common/io common/link common/machines/metadata common/protocol/api common/protocol/messages
   TEST_DEPS broker/engine/remote/reads broker/engine/test_node)
 highwater_module(broker/engine/test_node FOR_TESTS
-  DEPS broker/engine/log/cleaner broker/engine/log/dirs broker/engine/log/journal broker/engine/log/storage
+  DEPS broker/engine/cleaner broker/engine/log/dirs broker/engine/log/journal broker/engine/log/storage
     broker/engine/replication/replica_manager broker/engine/routing common/io common/io/sim common/protocol/records
   LIBRARIES doctest_main)
 highwater_module(broker/server/network NO_EXCEPTIONS PARSER
@@ -191,14 +192,14 @@ highwater_module(broker/server/handlers COLD NO_EXCEPTIONS
     common/machines/metadata common/protocol/api common/protocol/messages common/protocol/records
   LIBRARIES PkgConfig::ABSL PkgConfig::RE2
   HOT_FILES "(0[0-38]|12|2[2-8]|56|68|7[689])_.*" fetch_sessions cluster_view negative_sizes share_call share_state_handlers wanted_topic
-  TEST_DEPS broker/engine/log/cleaner broker/engine/log/dirs broker/engine/routing broker/engine/test_node common/io/sim)
+  TEST_DEPS broker/engine/cleaner broker/engine/log/dirs broker/engine/routing broker/engine/test_node common/io/sim)
 highwater_module(broker/node COLD NO_EXCEPTIONS
-  DEPS broker/auth broker/engine/coordination broker/engine/log/cleaner broker/engine/log/dirs broker/engine/log/journal
+  DEPS broker/auth broker/engine/coordination broker/engine/cleaner broker/engine/log/dirs broker/engine/log/journal
     broker/engine/log/storage broker/engine/quorum broker/engine/quorum/auto_balance broker/engine/quorum/controller
     broker/engine/quorum/liveness broker/engine/quorum/membership broker/engine/quorum/metadata_log broker/engine/quorum/raft
     broker/engine/remote/catalog broker/engine/remote/copies broker/engine/remote/reads broker/engine/remote/storage
     broker/engine/remote/tiering broker/engine/replication/fetcher broker/engine/replication/in_sync broker/engine/replication/partition
-    broker/engine/replication/repair broker/engine/replication/replica_manager broker/engine/routing broker/engine/share
+    broker/recovery/repair broker/engine/replication/replica_manager broker/engine/routing broker/engine/share
     broker/machines/group broker/machines/liveness broker/machines/quota broker/machines/recovery
     broker/machines/replica broker/machines/schema broker/machines/txn
     broker/server/handlers broker/server/network common/auth/bearer common/auth/client common/auth/providers common/foundation/crypto
@@ -207,24 +208,29 @@ highwater_module(broker/node COLD NO_EXCEPTIONS
   TEST_DEPS broker/node/config)
 highwater_module(broker/node/config COLD PARSER DEPS common/auth/providers common/machines/configs common/machines/sasl common/program)
 highwater_module(broker/node/format ADMIN
-  DEPS broker/engine/log/dirs broker/engine/log/integrity broker/engine/log/storage broker/engine/quorum/metadata_log
-    broker/engine/log/journal broker/engine/remote/restore broker/engine/remote/storage broker/machines/log broker/machines/raft
+  DEPS broker/engine/log/dirs broker/recovery/integrity broker/engine/log/storage broker/engine/quorum/metadata_log
+    broker/engine/log/journal broker/recovery/bucket broker/engine/remote/storage broker/machines/log broker/machines/raft
     broker/machines/restore broker/machines/tiering broker/node common/link common/protocol/api common/protocol/messages
     broker/node/config common/foundation/crypto common/io common/io/linux common/machines/configs common/machines/metadata)
-highwater_module(broker/node/backup COLD
-  DEPS broker/engine/remote/restore
+highwater_module(broker/recovery/offline ADMIN
+  DEPS broker/engine/log/dirs broker/engine/log/journal broker/engine/log/storage broker/engine/quorum/metadata_log
+    broker/engine/remote/storage broker/machines/restore broker/machines/tiering broker/node broker/node/config broker/recovery/bucket
+    broker/recovery/integrity common/io common/io/linux common/machines/configs common/protocol/api)
+highwater_module(broker/recovery/backup COLD
+  DEPS broker/recovery/bucket
     broker/engine/log/dirs broker/engine/log/journal broker/engine/log/storage broker/engine/quorum/metadata_log broker/machines/log
-    broker/engine/log/integrity broker/machines/recovery common/machines/metadata
-    broker/machines/restore broker/machines/txn broker/node broker/node/config broker/node/format common/foundation/crypto common/io common/io/linux common/machines/configs
+    broker/recovery/integrity broker/machines/recovery common/machines/metadata
+    broker/machines/restore broker/machines/txn broker/node broker/node/config broker/recovery/offline common/foundation/crypto
+    common/io common/io/linux common/machines/configs
     common/protocol/api common/protocol/records
-  ADMIN_FILES .*_verb node_directories restore_preview restoring_user root_files)
+  ADMIN_FILES .*_command node_directories restore_preview restoring_user root_files)
 highwater_module(broker/node/init ADMIN
   DEPS broker/engine/log/journal broker/engine/quorum/metadata_log broker/node broker/node/config common/auth/providers common/io
     common/io/linux common/machines/configs common/machines/sasl)
 highwater_module(broker/node/monitoring
-  DEPS broker/engine/coordination broker/engine/log/cleaner broker/engine/log/journal broker/engine/quorum broker/engine/quorum/metadata_log
+  DEPS broker/engine/coordination broker/engine/cleaner broker/engine/log/journal broker/engine/quorum broker/engine/quorum/metadata_log
     broker/engine/remote/reads broker/engine/remote/tiering broker/engine/replication/fetcher broker/engine/replication/partition
-    broker/engine/replication/repair broker/engine/share broker/node broker/server/handlers broker/server/network common/foundation/metrics
+    broker/recovery/repair broker/engine/share broker/node broker/server/handlers broker/server/network common/foundation/metrics
     common/http common/http/server common/io common/io/linux common/link common/machines/configs common/machines/metadata
     common/protocol/api common/protocol/messages
   LIBRARIES PkgConfig::CRYPTO

@@ -83,14 +83,14 @@ highwater_module(cli/debug ADMIN NO_EXCEPTIONS
     common/machines/configs common/program/daemon
   LIBRARIES PkgConfig::RE2)
 highwater_module(cli/tiered ADMIN NO_EXCEPTIONS
-  DEPS broker/engine/log/storage broker/engine/remote/restore broker/engine/remote/storage broker/machines/controller broker/machines/log
+  DEPS broker/engine/log/storage broker/recovery/bucket broker/engine/remote/storage broker/machines/controller broker/machines/log
     broker/machines/restore broker/machines/tiering
     broker/node/config broker/node/process cli/commands cli/comparison cli/framework cli/queries client/admin common/foundation/crypto
     broker/machines/recovery common/link common/machines/configs common/protocol/api common/protocol/messages common/protocol/records
   COLD_FILES abort_checker apache_lookup found_segments recorded_segments verify)
 highwater_module(cli/restore COLD NO_EXCEPTIONS
   DEPS broker/engine/log/storage broker/engine/quorum/metadata_log broker/machines/coordination broker/machines/log broker/machines/restore
-    broker/node/backup broker/node/config broker/node/process cli/commands cli/framework cli/queries cli/tiered client/admin
+    broker/recovery/backup broker/node/config broker/node/process cli/commands cli/framework cli/queries cli/tiered client/admin
     common/foundation/crypto common/machines/configs common/machines/metadata common/protocol/api common/protocol/messages
     common/protocol/records)
 highwater_module(cli/verify NO_EXCEPTIONS
@@ -107,7 +107,8 @@ highwater_module(cli/dispatch/all ADMIN NO_EXCEPTIONS
     cli/debug cli/top common/program/launcher)
 highwater_module(cli/dispatch/none COLD NO_EXCEPTIONS DEPS cli/dispatch)
 highwater_module(cli/main ADMIN
-  DEPS broker/node broker/node/backup broker/node/format broker/node/init broker/node/process broker/node/scripts cli/dispatch
+  DEPS broker/node broker/recovery/backup broker/recovery/offline
+    broker/node/format broker/node/init broker/node/process broker/node/scripts cli/dispatch
     common/machines/configs common/program/daemon common/program/launcher)
 highwater_module(cli/schema_records
   DEPS cli/commands cli/framework cli/kafka/console_consumer cli/kafka/console_producer cli/service_client common/foundation/json

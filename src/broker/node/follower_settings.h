@@ -2,7 +2,7 @@
 #pragma once
 
 #include "broker/engine/replication/fetcher/options.h"
-#include "broker/engine/replication/repair/options.h"
+#include "broker/recovery/repair/options.h"
 #include "common/machines/configs/broker_settings.h"
 
 namespace highwater::node {

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "broker/engine/replication/partition/leader_lease.h"
-#include "broker/engine/replication/repair/disk_monitor.h"
 #include "broker/engine/replication/replica_manager/replica_manager.h"
+#include "broker/recovery/repair/disk_monitor.h"
 
 namespace highwater::node {
 

@@ -7,7 +7,7 @@
 #include <optional>
 #include <set>
 
-#include "broker/engine/log/cleaner/cleaner_slots.h"
+#include "broker/engine/cleaner/cleaner_slots.h"
 #include "broker/engine/log/dirs/journal_replay.h"
 #include "broker/engine/log/dirs/log_dirs.h"
 #include "broker/engine/log/dirs/starting_notes.h"

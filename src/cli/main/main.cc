@@ -10,16 +10,16 @@
 #include <functional>
 #include <span>
 
-#include "broker/node/backup/backup_verbs.h"
-#include "broker/node/format/accept_loss_verb.h"
 #include "broker/node/format/feature_verbs.h"
 #include "broker/node/format/format_verb.h"
-#include "broker/node/format/journal_verb.h"
 #include "broker/node/init/init_verb.h"
 #include "broker/node/process/dev_services.h"
 #include "broker/node/process/remote_store.h"
 #include "broker/node/process/run_node.h"
 #include "broker/node/scripts/kafka_scripts.h"
+#include "broker/recovery/backup/commands.h"
+#include "broker/recovery/offline/accept_loss_command.h"
+#include "broker/recovery/offline/journal_command.h"
 #include "cli/dispatch/tools.h"
 #include "cli/main/keys_verb.h"
 #include "cli/main/words.h"

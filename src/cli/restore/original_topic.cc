@@ -13,7 +13,7 @@
 #include "broker/engine/log/storage/file_names.h"
 #include "broker/engine/quorum/metadata_log/meta_properties.h"
 #include "broker/engine/quorum/metadata_log/sound_prefix.h"
-#include "broker/node/backup/folder_copy.h"
+#include "broker/recovery/backup/folder_copy.h"
 #include "cli/commands/target.h"
 #include "cli/tiered/found_segments.h"
 #include "common/foundation/base/try.h"

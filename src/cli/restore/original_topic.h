@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/node/backup/manifest.h"
+#include "broker/recovery/backup/manifest.h"
 #include "cli/restore/partition_history.h"
 #include "cli/tiered/bucket.h"
 #include "cli/tiered/saved_topics.h"

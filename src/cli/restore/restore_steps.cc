@@ -9,7 +9,7 @@
 #include <span>
 #include <utility>
 
-#include "broker/node/backup/stored_backup.h"
+#include "broker/recovery/backup/stored_backup.h"
 #include "cli/framework/console.h"
 #include "cli/restore/group_offsets.h"
 #include "cli/restore/live_partition.h"

@@ -13,10 +13,10 @@
 #include <utility>
 #include <vector>
 
-#include "broker/engine/remote/restore/stored_segments.h"
 #include "broker/engine/remote/storage/manifest.h"
 #include "broker/engine/remote/storage/remote_storage.h"
 #include "broker/machines/tiering/remote_segment.h"
+#include "broker/recovery/bucket/stored_segments.h"
 #include "cli/framework/session.h"
 #include "common/foundation/base/result.h"
 

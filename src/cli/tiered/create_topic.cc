@@ -15,9 +15,9 @@
 #include <utility>
 #include <vector>
 
-#include "broker/engine/remote/restore/fillers.h"
-#include "broker/engine/remote/restore/stored_log.h"
 #include "broker/machines/restore/history_plan.h"
+#include "broker/recovery/bucket/fillers.h"
+#include "broker/recovery/bucket/stored_log.h"
 #include "cli/tiered/foreign_claims.h"
 #include "cli/tiered/found_segments.h"
 #include "cli/tiered/recorded_segments.h"

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "broker/engine/remote/restore/stored_segments.h"
+#include "broker/recovery/bucket/stored_segments.h"
 #include "common/foundation/base/try.h"
 
 namespace highwater::tools::tiered {

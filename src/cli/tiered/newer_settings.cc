@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/engine/remote/restore/outdated_topic.h"
+#include "broker/recovery/bucket/outdated_topic.h"
 #include "client/admin/topics.h"
 #include "common/foundation/base/try.h"
 

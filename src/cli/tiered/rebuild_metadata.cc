@@ -12,8 +12,8 @@
 #include <utility>
 #include <vector>
 
-#include "broker/engine/remote/restore/fillers.h"
 #include "broker/machines/restore/history_plan.h"
+#include "broker/recovery/bucket/fillers.h"
 #include "cli/tiered/found_segments.h"
 #include "cli/tiered/recorded_segments.h"
 #include "cli/tiered/restore_steps.h"

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/engine/log/cleaner/cleaner_slots.h"
+#include "broker/engine/cleaner/cleaner_slots.h"
 #include "broker/engine/log/dirs/log_dirs.h"
 #include "broker/engine/log/journal/journal_group.h"
 #include "broker/engine/replication/replica_manager/partition_owner.h"

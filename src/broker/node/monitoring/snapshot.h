@@ -11,9 +11,9 @@
 #include "broker/engine/quorum/quorum_metrics.h"
 #include "broker/engine/remote/reads/read_counters.h"
 #include "broker/engine/remote/tiering/partition_stats.h"
-#include "broker/engine/replication/repair/options.h"
 #include "broker/engine/share/share_metrics.h"
 #include "broker/node/disk_reserves.h"
+#include "broker/recovery/repair/options.h"
 #include "broker/server/network/server_metrics.h"
 
 namespace highwater::node::monitoring {

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/engine/log/cleaner/cleaner_slots.h"
+#include "broker/engine/cleaner/cleaner_slots.h"
 #include "broker/engine/log/dirs/log_dirs.h"
 #include "broker/engine/replication/replica_manager/partition_router.h"
 #include "broker/engine/replication/replica_manager/replica_manager.h"

@@ -6,11 +6,11 @@
 #include <utility>
 
 #include "broker/engine/coordination/coordination_host.h"
-#include "broker/engine/log/integrity/segment_access.h"
 #include "broker/engine/remote/storage/saved_versions.h"
 #include "broker/engine/replication/partition/hosted_partitions.h"
 #include "broker/engine/replication/partition/remote_copies.h"
 #include "broker/engine/replication/partition/remote_guard.h"
+#include "broker/recovery/integrity/segment_access.h"
 #include "common/foundation/crypto/crc32c.h"
 #include "common/machines/configs/restore_keys.h"
 #include "common/machines/configs/values.h"

@@ -10,9 +10,9 @@
 #include "broker/engine/log/storage/file_names.h"
 #include "broker/engine/log/storage/tiered_log.h"
 #include "broker/engine/remote/copies/test_uploader.h"
-#include "broker/engine/replication/repair/segment_repair.h"
 #include "broker/engine/test_node/test_rig.h"
 #include "broker/machines/log/producer_snapshot.h"
+#include "broker/recovery/repair/segment_repair.h"
 #include "common/protocol/records/control_records.h"
 
 namespace highwater::engine {

@@ -8,11 +8,11 @@
 #include <string>
 #include <utility>
 
-#include "broker/engine/log/integrity/upload_source.h"
 #include "broker/engine/remote/copies/epoch_restorer.h"
 #include "broker/engine/remote/copies/remote_segments.h"
 #include "broker/engine/remote/copies/snapshot_restorer.h"
 #include "broker/engine/test_node/test_node.h"
+#include "broker/recovery/integrity/upload_source.h"
 #include "common/io/sim/object_store.h"
 
 namespace highwater::engine {

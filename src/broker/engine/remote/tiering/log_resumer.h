@@ -11,9 +11,9 @@
 #include <cstdint>
 #include <set>
 
-#include "broker/engine/remote/restore/stored_log.h"
 #include "broker/engine/remote/tiering/resume_attempt.h"
 #include "broker/engine/remote/tiering/tiered_partition.h"
+#include "broker/recovery/bucket/stored_log.h"
 
 namespace highwater::engine {
 

@@ -9,13 +9,13 @@
 #include <utility>
 #include <vector>
 
-#include "broker/engine/remote/restore/fillers.h"
-#include "broker/engine/remote/restore/outdated_topic.h"
-#include "broker/engine/remote/restore/stored_log.h"
 #include "broker/engine/remote/tiering/segment_upload.h"
 #include "broker/machines/controller/random_id.h"
 #include "broker/machines/log/producer_snapshot.h"
 #include "broker/machines/restore/resumption.h"
+#include "broker/recovery/bucket/fillers.h"
+#include "broker/recovery/bucket/outdated_topic.h"
+#include "broker/recovery/bucket/stored_log.h"
 #include "common/protocol/messages/alter_partition_request.h"
 #include "common/protocol/messages/alter_partition_response.h"
 

@@ -4,9 +4,9 @@
 #include <cstdint>
 #include <utility>
 
-#include "broker/engine/log/integrity/upload_source.h"
 #include "broker/engine/remote/storage/remote_storage.h"
 #include "broker/machines/tiering/remote_segment.h"
+#include "broker/recovery/integrity/upload_source.h"
 
 namespace highwater::engine {
 

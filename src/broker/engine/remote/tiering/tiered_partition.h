@@ -20,7 +20,6 @@
 #include <utility>
 #include <vector>
 
-#include "broker/engine/log/integrity/upload_source.h"
 #include "broker/engine/remote/storage/remote_storage.h"
 #include "broker/engine/remote/tiering/image_barrier.h"
 #include "broker/engine/remote/tiering/metadata_topic.h"
@@ -32,6 +31,7 @@
 #include "broker/machines/recovery/readability.h"
 #include "broker/machines/tiering/copy_lag.h"
 #include "broker/machines/tiering/decisions.h"
+#include "broker/recovery/integrity/upload_source.h"
 #include "common/machines/configs/tiering_settings.h"
 #include "common/protocol/api/log_faults.h"
 

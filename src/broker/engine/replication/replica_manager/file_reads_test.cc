@@ -4,9 +4,9 @@
 #include <string>
 #include <vector>
 
-#include "broker/engine/log/integrity/disk_reader.h"
-#include "broker/engine/log/integrity/segment_access.h"
 #include "broker/engine/test_node/test_rig.h"
+#include "broker/recovery/integrity/disk_reader.h"
+#include "broker/recovery/integrity/segment_access.h"
 #include "common/io/readable_file_handle.h"
 #include "common/protocol/records/batch_scan.h"
 #include "common/protocol/records/control_records.h"

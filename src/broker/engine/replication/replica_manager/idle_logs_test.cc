@@ -4,9 +4,9 @@
 #include <string>
 #include <vector>
 
-#include "broker/engine/log/integrity/segment_access.h"
 #include "broker/engine/replication/partition/hosted_partitions.h"
 #include "broker/engine/test_node/test_rig.h"
+#include "broker/recovery/integrity/segment_access.h"
 
 namespace highwater::engine {
 namespace {

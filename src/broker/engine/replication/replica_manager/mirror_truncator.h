@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/engine/log/cleaner/log_cleaner.h"
+#include "broker/engine/cleaner/log_cleaner.h"
 #include "broker/engine/replication/replica_manager/log_truncator.h"
 
 namespace highwater::engine {

@@ -3,13 +3,13 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/engine/log/integrity/checked_read.h"
-#include "broker/engine/log/integrity/epoch_check.h"
-#include "broker/engine/log/integrity/refused_read.h"
 #include "broker/engine/replication/partition/remote_reader.h"
 #include "broker/engine/replication/replica_manager/read_wait.h"
 #include "broker/machines/log/mirror_batches.h"
 #include "broker/machines/replica/follower_update.h"
+#include "broker/recovery/integrity/checked_read.h"
+#include "broker/recovery/integrity/epoch_check.h"
+#include "broker/recovery/integrity/refused_read.h"
 #include "common/foundation/base/planted.h"
 #include "common/protocol/records/batch_scan.h"
 

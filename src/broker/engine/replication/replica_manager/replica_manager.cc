@@ -5,11 +5,10 @@
 #include <string_view>
 #include <utility>
 
-#include "broker/engine/log/cleaner/log_cleaner.h"
-#include "broker/engine/log/cleaner/log_retention.h"
-#include "broker/engine/log/cleaner/producer_expiry.h"
+#include "broker/engine/cleaner/log_cleaner.h"
+#include "broker/engine/cleaner/log_retention.h"
+#include "broker/engine/cleaner/producer_expiry.h"
 #include "broker/engine/log/dirs/log_folders.h"
-#include "broker/engine/log/integrity/file_reads.h"
 #include "broker/engine/log/journal/journal_group.h"
 #include "broker/engine/log/journal/journal_spares.h"
 #include "broker/engine/replication/partition/remote_copies.h"
@@ -28,6 +27,7 @@
 #include "broker/engine/replication/replica_manager/replica_mover.h"
 #include "broker/engine/replication/replica_manager/replica_opener.h"
 #include "broker/engine/replication/replica_manager/replica_remover.h"
+#include "broker/recovery/integrity/file_reads.h"
 #include "common/foundation/base/planted.h"
 
 namespace highwater::engine {

@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/engine/log/cleaner/compaction_settings.h"
+#include "broker/engine/cleaner/compaction_settings.h"
 #include "broker/engine/log/dirs/log_dir_health.h"
 #include "broker/engine/log/dirs/log_dirs.h"
 #include "broker/engine/replication/partition/assignment.h"

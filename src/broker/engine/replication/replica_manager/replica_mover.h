@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <string>
 
-#include "broker/engine/log/cleaner/log_cleaner.h"
+#include "broker/engine/cleaner/log_cleaner.h"
 #include "broker/engine/log/dirs/log_dir_health.h"
 #include "broker/engine/log/dirs/log_dirs_proxy.h"
 #include "broker/engine/log/dirs/log_folders.h"

@@ -1,0 +1,338 @@
+#include "broker/recovery/backup/backup_check.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <iterator>
+#include <map>
+#include <optional>
+#include <set>
+#include <string_view>
+#include <utility>
+
+#include "broker/engine/log/dirs/directory_manifest.h"
+#include "broker/engine/log/dirs/replica_list.h"
+#include "broker/engine/log/storage/batch_rules.h"
+#include "broker/engine/log/storage/checkpoint_text.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/segment_extents.h"
+#include "broker/engine/log/storage/tiered_log.h"
+#include "broker/engine/quorum/metadata_log/sound_prefix.h"
+#include "broker/machines/recovery/readability.h"
+#include "broker/recovery/backup/batch_reader.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/crypto/crc32c.h"
+#include "common/io/linux/linux_reactor.h"
+#include "common/machines/configs/values.h"
+
+namespace highwater::node::backup {
+
+namespace {
+
+using recovery::Access;
+using CheckedName = engine::OffsetsByName::key_type;
+
+constexpr Duration metadata_check_time_max = Duration::from_seconds(86'400);
+constexpr std::size_t zero_check_bytes = std::size_t{1} << 20;
+
+// What the files in the root of one directory say.
+struct RootEvidence {
+  engine::ReplicaList replicas;
+  engine::OffsetsByName ends;    // the logs have reached them
+  engine::OffsetsByName starts;  // of those that start above their first segment or, with knows_starts, above 0
+  bool knows_starts = false;
+  engine::OffsetsByName compacted;
+  engine::DamagedSegments damaged;
+};
+
+struct StoredLog {
+  std::size_t directory = 0;
+  std::map<Offset, const StoredFile*> segments;
+  std::map<std::string, const StoredFile*, std::less<>> others;
+};
+
+struct ScannedSegment {
+  Offset end = 0;     // of its valid batches
+  std::string fault;  // behind them
+};
+
+Offset offset_in(const engine::OffsetsByName& offsets, const CheckedName& name) {
+  const auto found = offsets.find(name);
+  return found != offsets.end() ? found->second : 0;
+}
+
+// An interrupted write leaves part of a batch, or zeros.
+Result<bool> is_torn_end(const BlockingFile& source, std::uint64_t position, std::uint64_t size) {
+  std::vector<std::uint8_t> buffer(zero_check_bytes);
+  for (std::uint64_t at = position; at < size; at += buffer.size()) {
+    HW_ASSIGN(const ByteView bytes,
+              source.read(at, MutableBytes(buffer).first(std::min<std::uint64_t>(buffer.size(), size - at))));
+    if (at == position &&
+        (bytes.size() < records::log_overhead ||
+         records::load_be<std::uint32_t>(bytes.data() + records::header::length) > size - at - records::log_overhead))
+      return true;
+    if (std::ranges::any_of(bytes, [](std::uint8_t byte) { return byte != 0; })) return false;
+  }
+  return true;
+}
+
+io::Task<void> read_stored_metadata(io::Reactor& reactor, std::string folder,
+                                    std::optional<Result<engine::SoundMetadata>>& outcome) {
+  outcome = co_await engine::read_sound_prefix(reactor, std::move(folder));
+}
+
+class BackupCheck {
+ public:
+  BackupCheck(const std::string& path, StoredBackup& stored, CheckDepth depth, Progress& progress)
+      : path_(path), stored_(stored), depth_(depth), progress_(progress), roots_(stored.manifest().layout.count()) {}
+
+  Result<BackupFindings> run() {
+    for (const StoredFile& file : stored_.manifest().files) HW_TRY(take_file(file));
+    HW_TRY(read_metadata());
+    for (const RootEvidence& root : roots_) find_absent(root);
+    for (const auto& [name, log] : logs_) HW_TRY(check_log(name, log));
+    return std::move(findings_);
+  }
+
+ private:
+  std::string path_of(const StoredFile& file) const {
+    return fmt::format("{}/{}/{}", path_, directory_name(file.directory), file.path);
+  }
+  Result<std::string> text_of(const StoredFile& file) const {
+    HW_ASSIGN(auto text, read_whole(path_of(file)));
+    return std::move(text).value_or("");
+  }
+  // Empty if the log has no such file.
+  Result<std::string> text_of(const StoredLog& log, std::string_view name) const {
+    const auto found = log.others.find(name);
+    return found != log.others.end() ? text_of(*found->second) : std::string();
+  }
+  void add_loss(const CheckedName& name, std::string text) {
+    findings_.losses[engine::partition_directory_name(name.first, name.second)].push_back(std::move(text));
+  }
+
+  Result<void> take_file(const StoredFile& file) {
+    const std::size_t slash = file.path.find('/');
+    const std::string_view folder = std::string_view(file.path).substr(0, slash);
+    const bool is_in_log = slash != std::string::npos && folder != metadata_folder_name;
+    if (const auto name = is_in_log ? engine::parse_partition_directory(folder) : std::nullopt) {
+      StoredLog& log = logs_[{name->topic, name->index}];
+      log.directory = file.directory;
+      const std::string file_name = file.path.substr(slash + 1);
+      const auto parsed = engine::parse_offset_file_name(file_name);
+      if (parsed.has_value() && parsed->suffix == engine::suffix::log) {
+        log.segments[parsed->offset] = &file;
+        return {};
+      }
+      log.others[file_name] = &file;
+    }
+    if (depth_ == CheckDepth::content) HW_TRY(stored_.read(file, nullptr, progress_));
+    return slash == std::string::npos ? take_root_file(file) : Result<void>();
+  }
+
+  Result<void> take_root_file(const StoredFile& file) {
+    RootEvidence& root = roots_[file.directory];
+    HW_ASSIGN(const std::string text, text_of(file));
+    const std::string& name = file.path;
+    if (name == engine::replica_list_name) {
+      engine::DirectoryManifest manifest = engine::parse_directory_manifest(text);
+      root.replicas = std::move(manifest.replicas);
+      root.damaged = std::move(manifest.damaged);
+    }
+    engine::OffsetsByName* kept = nullptr;
+    if (name == engine::recovery_point_checkpoint_name || name == engine::high_watermark_checkpoint_name)
+      kept = &root.ends;
+    if (name == engine::log_start_checkpoint_name || name == engine::protected_starts_name) kept = &root.starts;
+    if (name == engine::compacted_checkpoint_name) kept = &root.compacted;
+    if (kept == nullptr) return {};
+    const bool is_protected = name == engine::protected_starts_name;
+    const auto offsets =
+        is_protected ? engine::parse_protected_checkpoint(text) : engine::parse_offset_checkpoint(text);
+    if (!offsets.has_value()) return {};
+    root.knows_starts = root.knows_starts || is_protected;
+    for (const auto& [log, offset] : *offsets) (*kept)[log] = std::max((*kept)[log], offset);
+    return {};
+  }
+
+  // The copy of a running node may end in part of a batch, so only what lies before other records is a loss.
+  Result<void> read_metadata() {
+    const std::string folder =
+        fmt::format("{}/{}/{}", path_, directory_name(stored_.manifest().layout.metadata_dir), metadata_folder_name);
+    HW_ASSIGN(const auto reactor, io::make_linux_reactor({}));
+    std::optional<Result<engine::SoundMetadata>> read;
+    io::TaskGroup tasks(reactor->ready());
+    tasks.spawn(read_stored_metadata(*reactor, folder, read));
+    reactor->run_until([&read] { return read.has_value(); }, metadata_check_time_max);
+    if (!read.has_value()) return failure("reading the metadata log took longer than a day");
+    const std::string name(metadata_folder_name);
+    if (!read->has_value()) {
+      findings_.losses[name].push_back(read->error().text);
+      return {};
+    }
+    const engine::SoundMetadata& sound = **read;
+    if (sound.damage.has_value() && sound.end.offset < sound.former_end) {
+      findings_.losses[name].push_back(
+          fmt::format("the records from offset {} on cannot be read: {}", sound.end.offset, *sound.damage));
+    } else if (sound.image->metadata_version() != 0) {
+      image_ = sound.image;
+    }
+    return {};
+  }
+
+  // The metadata was copied last, so it knows of the replicas that were removed during the backup.
+  bool is_assigned(const CheckedName& name, const std::optional<Uuid>& topic_id) const {
+    if (!image_.has_value()) return true;
+    const metadata::TopicImage* topic = (*image_)->find_topic(name.first);
+    if (topic == nullptr || !engine::is_same_topic(topic->id, topic_id.value_or(topic->id))) return false;
+    const metadata::PartitionImage* partition = topic->find_partition(name.second);
+    return partition != nullptr && std::ranges::count(partition->replicas, stored_.manifest().node_id) > 0;
+  }
+
+  void find_absent(const RootEvidence& root) {
+    const auto note = [this](const CheckedName& name, const std::optional<Uuid>& topic_id) {
+      if (!logs_.contains(name) && is_assigned(name, topic_id) && absent_.insert(name).second)
+        add_loss(name, "its folder is missing");
+    };
+    for (const auto& [name, topic_id] : root.replicas.topic_ids)
+      if (!topic_id.is_zero()) note(name, topic_id);
+    for (const auto& [name, end] : root.ends)
+      if (end > 0 && !root.replicas.topic_ids.contains(name)) note(name, std::nullopt);
+    for (const TopicPartition& id : root.replicas.journaled)
+      if (const metadata::TopicImage* topic = image_.has_value() ? (*image_)->find_topic(id.topic_id) : nullptr)
+        note({topic->name, id.index}, id.topic_id);
+  }
+
+  std::string setting_of(const CheckedName& name, std::string_view key) const {
+    if (!image_.has_value()) return "";
+    const metadata::ConfigValues& values = (*image_)->configs(metadata::ResourceType::topic, name.first);
+    const auto found = values.find(key);
+    return found != values.end() ? found->second : "";
+  }
+
+  // Where the local records begin. The first segment does not show that an earlier one was lost.
+  Result<Offset> start_of(const CheckedName& name, const StoredLog& log) {
+    const RootEvidence& root = roots_[log.directory];
+    const Offset start = offset_in(root.starts, name);
+    const Offset first = log.segments.empty() ? start : log.segments.begin()->first;
+    HW_ASSIGN(const std::string text, text_of(log, engine::local_start_name));
+    const auto local = engine::decode_local_start(as_bytes(text));
+    const bool is_tiered = configs::parse_boolean(setting_of(name, "remote.storage.enable")).value_or(false);
+    if (is_tiered && first > std::max(start, local.has_value() ? local->log_start : 0)) ++findings_.tiered_partitions;
+    if (local.has_value()) return std::max(start, local->local_start);
+    if (!root.knows_starts || is_tiered || is_compacted(name, log)) return std::max(start, first);
+    // The checkpoints are outdated if Apache Kafka has run since.
+    HW_ASSIGN(const std::string epoch_text, text_of(log, engine::epoch_checkpoint_name));
+    const auto earliest = log::EpochCache::from_checkpoint_text(epoch_text).value_or(log::EpochCache()).earliest();
+    return std::max(start, earliest.has_value() ? std::min(earliest->start_offset, first) : first);
+  }
+
+  bool is_compacted(const CheckedName& name, const StoredLog& log) const {
+    return roots_[log.directory].compacted.contains(name) || log.others.contains(engine::extents_name) ||
+           setting_of(name, "cleanup.policy").contains("compact");
+  }
+
+  Result<void> check_log(const CheckedName& name, const StoredLog& log) {
+    HW_ASSIGN(const Offset start, start_of(name, log));
+    const bool is_refused = log.others.contains(engine::refusal_note_name);
+    recovery::CheckedLog checked{.start = start,
+                                 .end = offset_in(roots_[log.directory].ends, name),
+                                 .is_suspect = is_refused || log.others.contains(engine::suspect_marker_name)};
+    std::map<Offset, std::string> faults;  // by where they end
+    HW_TRY(read_segments(name, log, checked, faults));
+    HW_ASSIGN(const std::string reason, text_of(log, engine::suspect_marker_name));
+    for (const recovery::LogPiece& range : find_unreadable(checked)) {
+      std::string text = fmt::format("offsets {} to {} {}", range.begin, range.end - 1, access_text(range.access));
+      if (const auto fault = faults.upper_bound(range.begin); range.access == Access::damaged && fault != faults.end())
+        text += ": " + fault->second;
+      if (range.access == Access::suspect)
+        text = "its log is suspect: " + (is_refused ? std::string("it is damaged or ends early")
+                                                    : printable(reason.substr(0, reason.find('\n'))));
+      add_loss(name, std::move(text));
+    }
+    return {};
+  }
+
+  Result<void> read_segments(const CheckedName& name, const StoredLog& log, recovery::CheckedLog& checked,
+                             std::map<Offset, std::string>& faults) {
+    HW_ASSIGN(const std::string text, text_of(log, engine::extents_name));
+    const engine::SegmentExtents::Entries extents = engine::SegmentExtents::decode(as_bytes(text));
+    for (auto at = log.segments.begin(); at != log.segments.end(); ++at) {
+      const auto& [base, file] = *at;
+      const bool is_last = std::next(at) == log.segments.end();
+      const Offset next = is_last ? INT64_MAX : std::next(at)->first;
+      // The last one was just copied, so reading it at most doubles the time of a backup.
+      if (!is_last && depth_ == CheckDepth::known && !roots_[log.directory].damaged.contains(name)) {
+        checked.pieces.push_back({base, next});
+        continue;
+      }
+      // Only the checkpoints show that the base offset of a log's last batch is too high.
+      const engine::BatchRules rules{.base = base,
+                                     .limit = next,
+                                     .is_compacted = is_compacted(name, log),
+                                     .recovery_point = is_last ? checked.end : 0};
+      HW_ASSIGN(ScannedSegment scanned, scan(*file, rules));
+      Offset end = scanned.end;
+      if (!scanned.fault.empty()) {
+        end = is_last ? std::max(checked.end, scanned.end + 1) : next;
+        checked.pieces.push_back({scanned.end, end, Access::damaged});
+        faults[end] = std::move(scanned.fault);
+      } else if (!is_last && rules.is_compacted) {
+        // Only the extents tell a gap that compaction has left from a lost segment or end.
+        const auto extent = extents.lower_bound(base);
+        if (extent == extents.end() || extent->first != base) {
+          scanned.end = std::min(next, extent == extents.end() ? next : extent->first);
+        } else if (extent->second.size == file->size) {
+          scanned.end = std::clamp(extent->second.next, scanned.end, next);
+        }
+      }
+      checked.pieces.push_back({base, scanned.end});
+      checked.end = std::max(checked.end, end);
+    }
+    return {};
+  }
+
+  // Its checksum in the manifest shows only that it is what the node had.
+  Result<ScannedSegment> scan(const StoredFile& file, const engine::BatchRules& rules) {
+    HW_ASSIGN(const auto source, BlockingFile::open_to_read(path_of(file)));
+    if (!source.has_value()) return failure(path_of(file) + " was removed");
+    ScannedSegment scanned{.end = rules.base};
+    BatchReader reader(*source, 0, file.size);
+    std::uint64_t position = 0;
+    std::uint32_t crc = 0;
+    std::optional<engine::Fault> fault;
+    for (; position < file.size; position = reader.position()) {
+      HW_ASSIGN(const auto batch, reader.next());
+      fault = batch.has_value() ? fault_of(*batch, scanned.end, rules) : engine::Fault::framing;
+      if (fault.has_value()) break;
+      scanned.end = log::facts_of(*batch).last_offset + 1;
+      if (file.crc.has_value()) crc = crypto::crc32c(batch->bytes, crc);
+      progress_.add(batch->bytes.size());
+    }
+    if (fault.has_value() || crc != file.crc.value_or(0)) HW_TRY(stored_.read(file, nullptr, progress_));
+    if (!fault.has_value()) return scanned;
+    HW_ASSIGN(const bool is_torn, is_torn_end(*source, position, file.size));
+    if (!is_torn || rules.limit != INT64_MAX)
+      scanned.fault = fmt::format("{} at byte {} of {}", engine::text_of(*fault), position, path_of(file));
+    return scanned;
+  }
+
+  const std::string& path_;
+  StoredBackup& stored_;
+  const CheckDepth depth_;
+  Progress& progress_;
+  std::vector<RootEvidence> roots_;
+  std::map<CheckedName, StoredLog> logs_;
+  std::optional<metadata::ImageHandle> image_;  // unless the metadata log is empty or damaged
+  std::set<CheckedName> absent_;
+  BackupFindings findings_;
+};
+
+}  // namespace
+
+Result<BackupFindings> check_backup(const std::string& path, StoredBackup& stored, CheckDepth depth,
+                                    Progress& progress) {
+  return BackupCheck(path, stored, depth, progress).run();
+}
+
+}  // namespace highwater::node::backup

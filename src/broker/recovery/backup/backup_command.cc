@@ -1,0 +1,186 @@
+// `highwater backup`: checks the node and the target, has NodeBackup copy the files, and writes the manifest last.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <cstdio>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "broker/engine/log/journal/journal_format.h"
+#include "broker/engine/log/storage/checkpoint_text.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/quorum/metadata_log/meta_properties.h"
+#include "broker/recovery/backup/backup_check.h"
+#include "broker/recovery/backup/command.h"
+#include "broker/recovery/backup/commands.h"
+#include "broker/recovery/backup/node_backup.h"
+#include "broker/recovery/backup/stored_backup.h"
+#include "broker/recovery/offline/stopped_node.h"
+#include "common/foundation/base/try.h"
+#include "common/io/linux/boot_time.h"
+#include "common/io/linux/clock.h"
+
+namespace highwater::node::backup {
+
+namespace {
+
+// The guard and the end files count too: beside them, a missing journal is a loss, which only its replay reports.
+Result<bool> has_journal_traces(const std::string& directory) {
+  HW_ASSIGN(const auto entries, list_folder(directory));
+  bool is_clean = false;
+  bool has_end_file = false;
+  for (const io::DirectoryEntry& entry : entries.value_or(std::vector<io::DirectoryEntry>{})) {
+    if (entry.is_directory &&
+        (entry.name == engine::journal_directory_name || entry.name == engine::journal_guard_name))
+      return true;
+    is_clean = is_clean || entry.name == engine::clean_shutdown_name;
+    has_end_file = has_end_file || engine::parse_journal_end_name(entry.name).has_value();
+  }
+  return has_end_file && !is_clean;
+}
+
+// After a power cut, segments are complete only once the journal is replayed.
+Result<void> check_replayed(const std::string& directory, const std::string& config) {
+  HW_ASSIGN(const bool has_journal, has_journal_traces(directory));
+  if (!has_journal) return {};
+  const std::string journal = engine::join_path(directory, engine::journal_directory_name);
+  HW_ASSIGN(const bool is_running, is_in_use(directory));
+  if (!is_running)
+    return failure(
+        fmt::format("The node has crashed, and {} may hold records that its segments lack. Start it, or "
+                    "run: highwater journal replay -c {}",
+                    journal, config));
+  HW_ASSIGN(const auto entries, list_folder(journal));
+  if (!entries.has_value() || entries->empty()) return {};
+  for (const io::DirectoryEntry& entry : *entries) {
+    HW_ASSIGN(const auto facts, facts_at(engine::join_path(journal, entry.name)));
+    if (!facts.has_value() || Duration{facts->modified_ns}.ms() >= io::read_boot_time().ms) return {};
+  }
+  return failure(fmt::format("The node has not replayed {} yet. Wait until it has started", journal));
+}
+
+// Returns the owner of the node's files.
+Result<std::uint32_t> check_source(const NodeDirectories& source, NodeId node_id, const std::string& config) {
+  std::uint32_t owner = 0;
+  for (const std::string& directory : source.paths) {
+    const std::string path = engine::join_path(directory, meta_properties_name);
+    const auto text = read_whole(path);
+    if (!text.has_value()) return failure(fmt::format("{}. Run the backup as the node's user", text.error().text));
+    if (!text->has_value()) return failure(fmt::format("{} is not a log directory: {} is missing", directory, path));
+    const auto properties = engine::parse_meta_properties(**text);
+    if (!properties.has_value()) return failure(fmt::format("{}: {}", path, properties.error().text));
+    if (properties->node_id.value_or(node_id) != node_id)
+      return failure(fmt::format("{} belongs to node {}, but {} has node.id={}", directory, *properties->node_id,
+                                 config, node_id));
+    HW_TRY(check_replayed(directory, config));
+    HW_ASSIGN(const auto facts, facts_at(path));
+    if (facts.has_value()) owner = facts->owner;
+  }
+  return owner;
+}
+
+// Returns whether it exists.
+Result<bool> check_backup_target(const std::string& target, const NodeDirectories& source) {
+  for (const std::string& directory : source.paths)
+    if (is_within(target, directory))
+      return failure(fmt::format("{} lies in the log directory {}. Choose a place outside it", target, directory));
+  HW_ASSIGN(const auto entries, list_folder(target));
+  if (entries.has_value() && std::ranges::any_of(*entries, is_content, &io::DirectoryEntry::name))
+    return failure(fmt::format("{} is not empty. Each backup needs a new or empty directory", target));
+  return entries.has_value();
+}
+
+Result<void> write_backup(const NodeDirectories& source, const std::string& target, Copier& copier,
+                          Manifest& manifest) {
+  HW_ASSIGN(const auto own, facts_at(target));
+  for (const std::string& directory : source.paths) {
+    HW_ASSIGN(const auto facts, facts_at(directory));
+    if (own.has_value() && facts.has_value() && own->device == facts->device) copier.shared_disk = target;
+  }
+  HW_ASSIGN(manifest.files, NodeBackup(source, target, copier).run());
+  const std::string text = manifest_text(manifest);
+  if (!parse_manifest(text).has_value()) return failure("the name of a partition's folder has a line break");
+  const std::string path = engine::join_path(target, manifest_name);
+  HW_TRY(write_whole(path + ".tmp", text));
+  HW_TRY(sync_file_system(target));
+  HW_TRY(rename_path(path + ".tmp", path));
+  return sync_file_system(target);
+}
+
+void print_summary(const Manifest& manifest, const std::string& target, std::uint64_t linked) {
+  std::uint64_t total = 0;
+  for (const StoredFile& file : manifest.files) total += file.size;
+  fmt::print("Wrote {} to {}: {} files, {} copied, {} linked\n", describe(manifest), target, manifest.files.size(),
+             size_text(total - linked), size_text(linked));
+  if (linked > 0) fmt::print("It shares files with the node. To survive the loss of this disk, copy it to another.\n");
+}
+
+Result<void> take_backup(const BackupArguments& arguments, const configs::BrokerSettings& settings) {
+  const NodeDirectories source = directories_of(settings);
+  Manifest manifest{.node_id = settings.node_id, .time = io::read_wall(), .layout = source.layout, .files = {}};
+  HW_ASSIGN(manifest.owner, check_source(source, manifest.node_id, arguments.config));
+  const std::string target = real_path(arguments.directory);
+  HW_ASSIGN(const bool existed, check_backup_target(target, source));
+  HW_ASSIGN(const auto reactor, io::make_linux_reactor({}));
+  HW_TRY(make_folders(target));
+  // The metadata log holds credentials. Of two backups to one place, only one creates the first directory.
+  for (std::size_t i = 0; i < source.paths.size(); ++i)
+    HW_TRY(make_private_folder(engine::join_path(target, directory_name(i))));
+  Copier copier{.timer = *reactor, .may_link = !arguments.copies_all};
+  const Result<void> written = write_backup(source, target, copier, manifest);
+  if (written.has_value()) {
+    print_summary(manifest, target, copier.linked_bytes);
+    return {};
+  }
+  for (std::size_t i = 0; i < source.paths.size(); ++i) (void)remove_path(engine::join_path(target, directory_name(i)));
+  for (const char* ending : {"", ".tmp"}) (void)remove_path(engine::join_path(target, manifest_name) + ending);
+  if (!existed) remove_if_empty(target);
+  return failure(fmt::format("No backup was taken: {}", written.error().text));
+}
+
+// A backup with losses stays, because it may have the only copy of the other partitions.
+ExitStatus report_check(const std::string& directory, CheckDepth depth) {
+  auto stored = StoredBackup::open(directory);
+  if (!stored.has_value()) return refuse_with(stored.error().text);
+  Progress progress("Checked");
+  const auto found = check_backup(directory, *stored, depth, progress);
+  if (!found.has_value()) return refuse_with(found.error().text);
+  const auto& partitions = found->losses;
+  for (const auto& [partition, losses] : partitions)
+    for (const std::string& loss : losses) fmt::print("{}: {}\n", partition, loss);
+  const Manifest& manifest = stored->manifest();
+  if (depth == CheckDepth::content && partitions.empty())
+    fmt::print("Verified {}: {} files, {}\n", describe(manifest), manifest.files.size(), size_text(progress.bytes()));
+  if (depth == CheckDepth::content && found->tiered_partitions > 0)
+    fmt::print(
+        "{} partition(s) have older records only in the remote store. Check those with: highwater tiered verify\n",
+        found->tiered_partitions);
+  if (partitions.empty()) return ExitStatus::clean;
+  (void)std::fflush(stdout);
+  refuse_with(fmt::format(
+      "{} partition(s) are incomplete in {}, such as {}, because the node had lost or damaged them. Keep the older "
+      "backups, and run: highwater status",
+      partitions.size(), describe(manifest), partitions.begin()->first));
+  return depth == CheckDepth::content ? ExitStatus::error : ExitStatus::incomplete;
+}
+
+}  // namespace
+
+}  // namespace highwater::node::backup
+
+namespace highwater::node {
+
+ExitStatus run_backup(const BackupArguments& arguments) {
+  if (arguments.directory.empty()) return refuse_with("highwater backup needs a directory");
+  if (arguments.verifies) return backup::report_check(arguments.directory, backup::CheckDepth::content);
+  if (arguments.config.empty()) return refuse_with("highwater backup needs -c server.properties, or --verify");
+  const auto settings = backup::load_settings(arguments.config);
+  if (!settings.has_value()) return ExitStatus::bad_configuration;
+  const Result<void> taken = backup::take_backup(arguments, *settings);
+  if (!taken.has_value()) return backup::exit_status_of(taken);
+  return backup::report_check(arguments.directory, backup::CheckDepth::known);
+}
+
+}  // namespace highwater::node

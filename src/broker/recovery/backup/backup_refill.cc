@@ -1,0 +1,413 @@
+// `highwater accept-loss --backup`: copies the batches that the recovery plan takes from backups into a stopped log.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstddef>
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "broker/engine/log/storage/batch_rules.h"
+#include "broker/engine/log/storage/checkpoint_text.h"
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/segment_extents.h"
+#include "broker/recovery/backup/batch_reader.h"
+#include "broker/recovery/backup/command.h"
+#include "broker/recovery/backup/commands.h"
+#include "broker/recovery/backup/folder_copy.h"
+#include "broker/recovery/integrity/accepted_loss.h"
+#include "common/foundation/base/try.h"
+#include "common/foundation/crypto/crc32c.h"
+
+namespace highwater::node::backup {
+
+namespace {
+
+using LostRange = engine::AcceptedLoss::Range;
+
+constexpr std::size_t refill_chunk_bytes = std::size_t{1} << 20;
+
+// A segment in the making. Its suffix makes a start remove it.
+class NewSegment {
+ public:
+  static Result<NewSegment> begin(std::string path) {
+    const std::string unfinished = path + std::string(engine::suffix::cleaned);
+    HW_ASSIGN(BlockingFile file, BlockingFile::open_to_write(unfinished));
+    HW_TRY(file.truncate(0));
+    return NewSegment(std::move(path), std::move(file));
+  }
+
+  Result<void> append(ByteView bytes) { return file_.write(std::exchange(size_, size_ + bytes.size()), bytes); }
+
+  Result<void> append_from(const BlockingFile& source, std::uint64_t position, std::uint64_t end) {
+    std::vector<std::uint8_t> buffer(refill_chunk_bytes);
+    while (position < end) {
+      const std::size_t length = std::min<std::uint64_t>(buffer.size(), end - position);
+      HW_ASSIGN(const ByteView bytes, source.read(position, MutableBytes(buffer).first(length)));
+      if (bytes.empty()) return failure(path_ + " has become shorter");
+      HW_TRY(append(bytes));
+      position += bytes.size();
+    }
+    return {};
+  }
+
+  // By way of `.swap`, so that a start finishes what a crash interrupts. A former file with content is kept.
+  Result<void> finish() {
+    const std::string stem = path_.substr(0, path_.size() - engine::suffix::log.size());
+    const std::string swap = path_ + std::string(engine::suffix::swap);
+    for (const std::string_view index : {engine::suffix::index, engine::suffix::time_index})
+      HW_TRY(remove_path(stem + std::string(index)));
+    HW_TRY(sync_file_system(parent_path(path_)));
+    HW_TRY(rename_path(path_ + std::string(engine::suffix::cleaned), swap));
+    HW_ASSIGN(const auto former, facts_at(path_));
+    if (former.has_value() && former->size > 0)
+      HW_TRY(rename_path(path_, fmt::format("{}.{}.damaged", path_, former->modified_ns / 1'000'000)));
+    HW_TRY(rename_path(swap, path_));
+    return sync_file_system(parent_path(path_));
+  }
+
+ private:
+  NewSegment(std::string path, BlockingFile file) : path_(std::move(path)), file_(std::move(file)) {}
+
+  std::string path_;
+  BlockingFile file_;
+  std::uint64_t size_ = 0;
+};
+
+class BackupRefill final : public LogRefill {
+ public:
+  explicit BackupRefill(std::vector<StoredBackup> backups) : backups_(std::move(backups)) {}
+
+  Result<std::vector<restore::Extent>> plan(const Log& log) override {
+    folder_ = engine::join_path(log.root, log.name);
+    HW_TRY(find_sources(log));
+    history_end_ = 0;
+    for (bool is_sound = false; !is_sound;) {
+      HW_TRY(plan_once(log));
+      is_sound =
+          whole_.has_value() || std::ranges::all_of(patches_, [&](const Patch& patch) { return check(log, patch); });
+    }
+    HW_TRY(remark_wrong_offsets());
+    for (const std::string& line : remarks_) fmt::print("{}: {}\n", log.name, line);
+    std::vector<restore::Extent> refilled;
+    for (const Patch& patch : patches_) {
+      refilled.push_back({patch.pieces.front().begin, patch.pieces.back().end});
+      fmt::print("{}: offsets {} to {} are put back from a backup\n", log.name, refilled.back().begin,
+                 refilled.back().end - 1);
+    }
+    return refilled;
+  }
+
+  Offset lost_end() const override {
+    // A whole folder is copied with its damage.
+    Offset end = std::max(history_end_, whole_.has_value() ? sources_[*whole_].found.noted_end : 0);
+    for (const Source& source : sources_) {
+      const FolderCopy& found = source.found;
+      if (found.copy.extents.back().end < found.noted_end) end = std::max(end, found.noted_end);
+      end = std::max(end, found.checkpointed_end);
+      if (found.misplaced_at.has_value()) end = std::max(end, found.copy.known_end);
+    }
+    return end;
+  }
+
+  bool brings_gaps() const override { return whole_.has_value() && sources_[*whole_].found.has_gaps; }
+
+  Result<void> put_back() override {
+    if (whole_.has_value()) return copy_folder(sources_[*whole_]);
+    for (std::span<const Patch> rest = patches_; !rest.empty();) {
+      const auto is_other = [&rest](const Patch& one) { return one.range.segment != rest.front().range.segment; };
+      const auto count = static_cast<std::size_t>(std::ranges::find_if(rest, is_other) - rest.begin());
+      HW_TRY(patch_segment(rest.first(count)));
+      rest = rest.subspan(count);
+    }
+    return {};
+  }
+
+ private:
+  struct Source {
+    std::size_t backup = 0;
+    std::size_t directory = 0;
+    FolderCopy found;
+  };
+  // The pieces continue the log at range.first, without a gap. Piece::copy - 1 is the source.
+  struct Patch {
+    LostRange range;
+    std::vector<restore::Piece> pieces = {};
+
+    bool ends_segment() const { return range.end == range.segment_bytes; }
+  };
+
+  Result<void> plan_once(const Log& log) {
+    patches_.clear();
+    remarks_.clear();
+    whole_.reset();
+    std::vector<restore::Copy> copies{log.copy};
+    for (const Source& source : sources_) copies.push_back(source.found.copy);
+    auto planned = restore::plan_history(copies);
+    if (!planned) return failure(fmt::format("{}: {}; nothing of it was changed", log.name, planned.error().text));
+    if (std::ranges::find(planned->diverged, 0U, &restore::Piece::copy) != planned->diverged.end())
+      return failure(
+          fmt::format("{}: a backup has the records of a later leader than this replica's. Remove the "
+                      "folder, start the broker once, and repeat the command",
+                      log.name));
+    for (const restore::Piece& piece : planned->pieces)
+      if (piece.copy != 0) history_end_ = std::max(history_end_, piece.end);
+    const auto is_empty = [](const restore::Extent& extent) { return extent.begin >= extent.end; };
+    if (!std::ranges::all_of(log.copy.extents, is_empty) || !log.found.lost.empty()) {
+      plan_patches(log, planned->pieces);
+    } else if (!planned->pieces.empty()) {
+      plan_whole(planned->pieces.back().copy);
+    }
+    return {};
+  }
+
+  // A linked segment has the node's own damage. The plan does without a segment that is damaged where it is needed.
+  bool check(const Log& log, const Patch& patch) {
+    for (const restore::Piece& piece : patch.pieces) {
+      const Result<void> read = copy_piece(piece, nullptr);
+      if (read.has_value()) continue;
+      fmt::print("{}: {}, so it is not used\n", log.name, read.error().text);
+      restore::Extent& extent = sources_[piece.copy - 1].found.copy.extents[piece.extent];
+      extent.end = extent.begin;
+      return false;
+    }
+    return true;
+  }
+
+  Result<void> find_sources(const Log& log) {
+    sources_.clear();
+    whole_.reset();
+    if (log.copy.topic_id.is_zero())
+      return failure(fmt::format("{}: its topic id is unknown, so no backup can be matched with it", log.name));
+    std::string unidentified;
+    for (std::size_t i = 0; i < backups_.size(); ++i)
+      for (std::size_t directory = 0; directory < backups_[i].manifest().layout.log_dirs; ++directory) {
+        HW_ASSIGN(FolderCopy found, describe_folder(backups_[i], directory, log.name));
+        if (found.segments.empty()) continue;
+        found.copy.name = describe(backups_[i].manifest());
+        // The manifest still has the checksum of a lost or damaged file.
+        if (found.metadata_crc == crypto::crc32c(as_bytes(engine::partition_metadata_text(log.copy.topic_id))))
+          found.copy.topic_id = log.copy.topic_id;
+        if (found.copy.topic_id.is_zero()) {
+          unidentified = engine::join_path(parent_path(found.segment_paths.front()), engine::partition_metadata_name);
+        } else {
+          sources_.push_back({i, directory, std::move(found)});
+        }
+      }
+    if (sources_.empty() && !unidentified.empty())
+      return failure(fmt::format(
+          "{}: {} is missing or damaged, so its topic is unknown. If it is this one, copy the node's file there",
+          log.name, unidentified));
+    if (sources_.empty()) fmt::print("{}: no backup has this partition\n", log.name);
+    return {};
+  }
+
+  // With its other files, since a tiered log needs its local start. A sound copy with the same end is preferred.
+  void plan_whole(std::size_t copy) {
+    whole_ = copy - 1;
+    damaged_segments_ = find_damaged_segments(sources_[*whole_]);
+    for (std::size_t other = 0; other < sources_.size() && !damaged_segments_.empty(); ++other) {
+      if (other == *whole_ || !is_substitute(sources_[other].found.copy, sources_[*whole_].found.copy) ||
+          !find_damaged_segments(sources_[other]).empty())
+        continue;
+      for (const std::string& path : std::exchange(damaged_segments_, {}))
+        remarks_.push_back(path + " is damaged, so it is not used");
+      whole_ = other;
+    }
+    for (const std::string& path : damaged_segments_)
+      remarks_.push_back(path + " is damaged; what no other backup has of it is lost");
+    const restore::Copy& found = sources_[*whole_].found.copy;
+    patches_.push_back({{}, {{std::max(found.log_start, found.extents.front().begin), found.extents.back().end}}});
+  }
+
+  static bool is_substitute(const restore::Copy& copy, const restore::Copy& chosen) {
+    return copy.extents.back().end == chosen.extents.back().end && copy.epochs.latest() == chosen.epochs.latest() &&
+           copy.extents.front().begin <= chosen.extents.front().begin;
+  }
+
+  std::vector<std::string> find_damaged_segments(const Source& source) {
+    std::vector<std::string> paths;
+    StoredBackup& stored = backups_[source.backup];
+    for (const StoredFile& file : source.found.segments) {
+      // The checksum does not show damage from before the backup. The last segment may end in a torn write.
+      const bool checks_batches = file.crc.has_value() && &file != &source.found.segments.back();
+      if (!stored.read(file, nullptr, progress_) || (checks_batches && !stored.check_batches(file)))
+        paths.push_back(stored.path_of(file));
+    }
+    return paths;
+  }
+
+  void plan_patches(const Log& log, std::span<const restore::Piece> pieces) {
+    std::vector<LostRange> ranges = log.found.lost;
+    if (ranges.empty() || ranges.back().past != no_offset) ranges.push_back({"", "", log.found.end, no_offset});
+    for (LostRange& range : ranges) {
+      Patch patch{std::move(range)};
+      const Offset past = patch.range.past;
+      Offset at = patch.range.first;
+      std::vector<restore::Piece> behind_gap;
+      for (const restore::Piece& piece : pieces) {
+        if (piece.copy == 0 || piece.begin < at || (past != no_offset && piece.end > past)) continue;
+        (piece.begin == at ? patch.pieces : behind_gap).push_back(piece);
+        if (piece.begin == at) at = piece.end;
+      }
+      if (!behind_gap.empty())
+        remark_unused(behind_gap.front().begin, behind_gap.back().end, "no backup has the offsets before them");
+      if (patch.pieces.empty()) continue;
+      // A later compaction may have removed the tombstones and abort markers of the backup's records.
+      const char* obstacle = log.is_compacted && past != no_offset ? "the log was compacted" : nullptr;
+      if (!patch.ends_segment() && at != past) obstacle = "the backups have only a part of the damaged range";
+      if (obstacle == nullptr) {
+        patches_.push_back(std::move(patch));
+      } else {
+        remark_unused(patch.range.first, at, obstacle);
+      }
+    }
+  }
+
+  Result<void> remark_wrong_offsets() {
+    if (whole_.has_value() && damaged_segments_.empty()) return {};
+    std::map<std::string, const StoredFile*> used;  // by path
+    const auto use = [&used](const FolderCopy& found, std::size_t i) {
+      used[found.segment_paths[i]] = &found.segments[i];
+    };
+    if (whole_.has_value()) {
+      const FolderCopy& found = sources_[*whole_].found;
+      for (std::size_t i = 0; i < found.segments.size(); ++i) use(found, i);
+    } else {
+      for (const Patch& patch : patches_)
+        for (const restore::Piece& piece : patch.pieces) use(sources_[piece.copy - 1].found, piece.extent);
+    }
+    for (const auto& [path, file] : used) {
+      HW_ASSIGN(const bool is_doubtful, may_have_wrong_offsets(path, *file));
+      if (is_doubtful) remarks_.push_back(wrong_offsets_note(path));
+    }
+    return {};
+  }
+
+  void remark_unused(Offset begin, Offset end, std::string_view cause) {
+    remarks_.push_back(
+        fmt::format("offsets {} to {} stay in the backup, because {}; `highwater topic restore --to` copies them",
+                    begin, end - 1, cause));
+  }
+
+  // A piece behind the end of the segment gets a file of its own, so that no segment grows beyond its limit.
+  Result<void> patch_segment(std::span<const Patch> patches) {
+    const LostRange& last = patches.back().range;
+    if (patches.size() > 1 || last.begin < last.segment_bytes) {
+      HW_ASSIGN(const auto old, BlockingFile::open_to_read(last.segment));
+      if (!old.has_value()) return failure(last.segment + " is missing");
+      HW_ASSIGN(NewSegment segment, NewSegment::begin(last.segment));
+      std::uint64_t position = 0;
+      for (const Patch& patch : patches) {
+        HW_TRY(segment.append_from(*old, std::exchange(position, patch.range.end), patch.range.begin));
+        for (const restore::Piece& piece : patch.pieces)
+          if (!patch.ends_segment()) HW_TRY(copy_piece(piece, &segment));
+      }
+      HW_TRY(segment.append_from(*old, position, last.segment_bytes));
+      HW_TRY(segment.finish());
+    }
+    if (!patches.back().ends_segment()) return {};
+    for (const restore::Piece& piece : patches.back().pieces) {
+      HW_ASSIGN(NewSegment segment, NewSegment::begin(engine::join_path(
+                                        folder_, engine::offset_file_name(piece.begin, engine::suffix::log))));
+      HW_TRY(copy_piece(piece, &segment));
+      HW_TRY(segment.finish());
+    }
+    return {};
+  }
+
+  // Only checks it if `target` is null.
+  Result<void> copy_piece(const restore::Piece& piece, NewSegment* target) const {
+    const FolderCopy& found = sources_[piece.copy - 1].found;
+    const std::string& path = found.segment_paths[piece.extent];
+    const std::uint64_t size = found.segments[piece.extent].size;
+    HW_ASSIGN(const auto file, BlockingFile::open_to_read(path));
+    if (!file.has_value()) return failure(path + " is missing");
+    const engine::BatchRules rules{.base = found.copy.extents[piece.extent].begin,
+                                   .limit = found.copy.extents[piece.extent].end};
+    Offset next = rules.base;
+    bool follows_gap = false;  // it may be a damaged base offset, which shows when the next batch overlaps
+    for (BatchReader reader(*file, 0, size); reader.position() < size && (next < piece.end || follows_gap);) {
+      const std::uint64_t position = reader.position();
+      HW_ASSIGN(const auto batch, reader.next());
+      if (next >= piece.end && (!batch.has_value() || batch->first_field() >= next)) break;
+      const bool is_needed = batch.has_value() && (next >= piece.begin || batch->first_field() >= piece.begin);
+      if (!batch.has_value() || (is_needed && fault_of(*batch, next, rules).has_value()))
+        return failure(fmt::format("{} is damaged at byte {}", path, position));
+      if (is_needed && target != nullptr && batch->first_field() < piece.end) HW_TRY(target->append(batch->bytes));
+      follows_gap = batch->first_field() != next;
+      next = log::facts_of(*batch).last_offset + 1;
+    }
+    return {};
+  }
+
+  // The segments come last and in order, so an interrupted copy leaves a log that the next run continues.
+  Result<void> copy_folder(const Source& source) {
+    StoredBackup& stored = backups_[source.backup];
+    const std::string prefix = source.found.folder + "/";
+    std::vector<StoredFile> files;
+    for (const StoredFile& file : stored.manifest().files)
+      if (file.directory == source.directory && file.path.starts_with(prefix) &&
+          !file.path.ends_with(engine::suffix::log) && !file.path.ends_with(engine::suspect_marker_name) &&
+          !file.path.ends_with(engine::extents_name))  // the next start records the segments as they are then
+        files.push_back(file);
+    files.insert(files.end(), source.found.segments.begin(), source.found.segments.end());
+    HW_ASSIGN(const auto entries, list_folder(folder_));
+    for (const io::DirectoryEntry& entry : entries.value_or(std::vector<io::DirectoryEntry>{}))
+      if (engine::parse_offset_file_name(entry.name).has_value() && !entry.name.ends_with(".damaged"))
+        HW_TRY(remove_path(engine::join_path(folder_, entry.name)));
+    for (const StoredFile& file : files) {
+      const std::string path = engine::join_path(folder_, file.path.substr(prefix.size()));
+      const std::string unfinished = path + std::string(engine::suffix::cleaned);
+      HW_TRY(remove_path(unfinished));
+      HW_ASSIGN(BlockingFile target, BlockingFile::open_to_write(unfinished));
+      // Damage is copied too, and then treated like that of any log. The other files can be made again.
+      if (const Result<void> copied = stored.read(file, &target, progress_); !copied) {
+        if (stored.read(file, nullptr, progress_)) return copied;
+        if (!file.path.ends_with(engine::suffix::log)) continue;
+        HW_TRY(target.truncate(file.size));  // in a compacted log, a missing end would look like a gap
+      }
+      // The log could not tell those batches from sound ones.
+      if (const auto at = source.found.misplaced_at; at.has_value() && &file == &files.back())
+        HW_TRY(target.truncate(*at));
+      HW_TRY(target.set_modified(file.modified_ns));
+      HW_TRY(rename_path(unfinished, path));
+    }
+    return sync_file_system(folder_);
+  }
+
+  std::vector<StoredBackup> backups_;
+  Progress progress_{"Read"};
+  // Of the last plan().
+  std::string folder_;
+  std::vector<Source> sources_;
+  std::vector<Patch> patches_;
+  std::vector<std::string> remarks_;
+  Offset history_end_ = 0;  // in the backups, with the records that are damaged or cannot be put back
+  std::vector<std::string> damaged_segments_;  // of whole_
+  std::optional<std::size_t> whole_;           // the log is empty, and gets this source's folder
+};
+
+}  // namespace
+
+}  // namespace highwater::node::backup
+
+namespace highwater::node {
+
+ExitStatus run_accept_loss_with_backups(const AcceptLossArguments& arguments, StoreOpener open_store) {
+  if (arguments.backups.empty()) return run_accept_loss(arguments, open_store, nullptr);
+  std::vector<backup::StoredBackup> backups;
+  for (const std::string& path : arguments.backups) {
+    auto stored = backup::StoredBackup::open_manifest(path);
+    if (!stored.has_value()) return refuse_with(stored.error().text);
+    backups.push_back(std::move(*stored));
+  }
+  backup::BackupRefill refill(std::move(backups));
+  return run_accept_loss(arguments, open_store, &refill);
+}
+
+}  // namespace highwater::node

@@ -1,0 +1,240 @@
+// `highwater restore`: copies a backup into a folder inside each empty directory of the node, and moves the files up
+// only when all are checked and synced. meta.properties comes last, so no node starts on a part of a backup.
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstddef>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/recovery/backup/command.h"
+#include "broker/recovery/backup/commands.h"
+#include "broker/recovery/backup/node_directories.h"
+#include "broker/recovery/backup/partial_transactions.h"
+#include "broker/recovery/backup/restore_preview.h"
+#include "broker/recovery/backup/restored_state.h"
+#include "broker/recovery/backup/restoring_user.h"
+#include "broker/recovery/backup/stored_backup.h"
+#include "broker/recovery/offline/stopped_node.h"
+#include "common/foundation/base/try.h"
+#include "common/machines/configs/values.h"
+
+namespace highwater::node::backup {
+
+namespace {
+
+constexpr std::string_view staging_name = "highwater-restore-unfinished";
+
+std::string layout_text(const Layout& layout) {
+  const std::string metadata = layout.metadata_dir == layout.log_dirs
+                                   ? "a separate metadata.log.dir"
+                                   : fmt::format("the metadata log in entry {}", layout.metadata_dir + 1);
+  return fmt::format("{} in log.dirs and {}",
+                     layout.log_dirs == 1 ? "1 entry" : fmt::format("{} entries", layout.log_dirs), metadata);
+}
+
+Result<void> check_empty(const std::string& directory) {
+  HW_ASSIGN(const auto entries, list_folder(directory));
+  for (const io::DirectoryEntry& entry : entries.value_or(std::vector<io::DirectoryEntry>{}))
+    if (is_content(entry.name) && entry.name != staging_name)
+      return failure(
+          fmt::format("{} is not empty: it holds {}. A restore overwrites nothing; move the content away first",
+                      directory, entry.name));
+  return {};
+}
+
+std::unexpected<Failure> in_use(const std::string& directory) {
+  return failure(fmt::format("{} is in use. Stop the node first", directory));
+}
+
+class Restore {
+ public:
+  Restore(StoredBackup& stored, std::vector<std::string> directories)
+      : stored_(stored), directories_(std::move(directories)) {}
+  Restore(const Restore&) = delete;
+  Restore& operator=(const Restore&) = delete;
+
+  // Leaves the directories as they were, unless commit() has begun.
+  ~Restore() {
+    if (is_committing_) return;
+    for (const std::string& path : staging_) (void)remove_path(path);
+    for (const std::string& path : new_locks_) (void)remove_path(path);
+    for (const std::string& path : new_directories_) remove_if_empty(path);
+  }
+
+  Result<void> begin() {
+    for (const std::string& directory : directories_) {
+      HW_TRY(check_restoring_user(directory, stored_.manifest().owner));
+      HW_ASSIGN(const bool is_used, is_in_use(directory));
+      if (is_used) return in_use(directory);
+      HW_TRY(check_empty(directory));
+    }
+    for (const std::string& directory : directories_) HW_TRY(take(directory));
+    return {};
+  }
+
+  Result<void> copy() {
+    Progress progress("Restored");
+    for (const StoredFile& file : stored_.manifest().files) {
+      const std::string path = engine::join_path(staging_[file.directory], file.path);
+      if (std::string folder = parent_path(path); folder != last_folder_) {
+        HW_TRY(make_folders(folder));
+        last_folder_ = std::move(folder);
+      }
+      HW_ASSIGN(BlockingFile target, BlockingFile::open_to_write(path));
+      HW_TRY(stored_.read(file, &target, progress));
+      HW_TRY(target.set_modified(file.modified_ns));
+    }
+    return {};
+  }
+
+  Result<void> commit() {
+    HW_TRY(sync_all());
+    is_committing_ = true;
+    for (std::size_t i = 0; i < directories_.size(); ++i) {
+      HW_ASSIGN(const auto entries, list_folder(staging_[i]));
+      for (const io::DirectoryEntry& entry : entries.value_or(std::vector<io::DirectoryEntry>{}))
+        if (entry.name != meta_properties_name) HW_TRY(move_up(i, entry.name));
+    }
+    HW_TRY(sync_all());
+    for (std::size_t i = 0; i < directories_.size(); ++i) {
+      HW_TRY(move_up(i, meta_properties_name));
+      HW_TRY(remove_path(staging_[i]));
+    }
+    return sync_all();
+  }
+
+  const std::vector<std::string>& staging() const { return staging_; }
+
+ private:
+  Result<void> take(const std::string& directory) {
+    const std::string lock_path = engine::join_path(directory, lock_name);
+    HW_ASSIGN(const auto old_directory, facts_at(directory));
+    HW_ASSIGN(const auto old_lock, facts_at(lock_path));
+    HW_TRY(make_folders(directory));
+    if (!old_directory.has_value()) new_directories_.push_back(directory);
+    HW_ASSIGN(BlockingFile lock, BlockingFile::open_to_write(lock_path));
+    if (!lock.try_lock()) return in_use(directory);
+    locks_.push_back(std::move(lock));
+    if (!old_lock.has_value()) new_locks_.push_back(lock_path);
+    HW_TRY(check_empty(directory));
+    staging_.push_back(engine::join_path(directory, staging_name));
+    HW_TRY(remove_path(staging_.back()));
+    return make_folders(staging_.back());
+  }
+
+  Result<void> move_up(std::size_t number, std::string_view name) {
+    return rename_path(engine::join_path(staging_[number], name), engine::join_path(directories_[number], name));
+  }
+
+  Result<void> sync_all() {
+    for (const std::string& directory : directories_) HW_TRY(sync_file_system(directory));
+    return {};
+  }
+
+  StoredBackup& stored_;
+  std::vector<std::string> directories_;
+  std::vector<BlockingFile> locks_;
+  std::vector<std::string> staging_;  // by number
+  std::vector<std::string> new_locks_;
+  std::vector<std::string> new_directories_;
+  std::string last_folder_;
+  bool is_committing_ = false;
+};
+
+void print_next_steps(const RestorePlan& plan, const configs::BrokerSettings& settings, const std::string& config) {
+  if (!plan.are_logs_suspect) {
+    if (plan.metadata == RestorePlan::Metadata::keep)
+      fmt::print(
+          "Of the controllers, first start the one with the newest backup and just enough others for a majority. "
+          "Otherwise topics that were created between the backups may be missing.\n");
+    fmt::print("Start the node. Restart the clients, since they may know records that it does not have.\n");
+    return;
+  }
+  if (plan.metadata == RestorePlan::Metadata::fetch_before_voting) {
+    fmt::print("The node gives no vote until it has the metadata log of the active controller.\n");
+  } else if (settings.is_controller) {
+    fmt::print("It is the only controller: brokers with later metadata will stop instead of following it.\n");
+  }
+  if (settings.is_broker)
+    fmt::print(
+        "Its replicas do not lead until they have caught up. If some have no other replica, wait until "
+        "the rest are in sync, then stop it and run: highwater accept-loss -c {} --all\n",
+        config);
+  fmt::print(
+      "If all nodes of the cluster are being restored, empty its directories and repeat this with "
+      "--whole-cluster.\n");
+}
+
+// A copy has the cluster id and the topic ids of the original, so it takes the original's objects for its own.
+bool may_use_remote_storage(const Manifest& manifest, const configs::BrokerSettings& settings) {
+  const auto lists_objects = [](const StoredFile& file) { return file.path.starts_with("__remote_log_metadata-"); };
+  return configs::ConfigReader(configs::Scope::broker, settings.text).boolean("remote.log.storage.system.enable") ||
+         std::ranges::any_of(manifest.files, lists_objects);
+}
+
+Result<void> restore_backup(const RestoreArguments& arguments, const configs::BrokerSettings& settings,
+                            StoreOpener open_store) {
+  const std::string first = engine::join_path(arguments.directory, directory_name(0));
+  if (::access(first.c_str(), R_OK | X_OK) != 0 && errno == EACCES)
+    return failure(fmt::format("{} belongs to the user who took the backup. Hand it over with: sudo chown -R {} {}",
+                               first, ::geteuid(), arguments.directory));
+  HW_ASSIGN(StoredBackup stored, StoredBackup::open(arguments.directory));
+  const Manifest& manifest = stored.manifest();
+  NodeDirectories target = directories_of(settings);
+  if (manifest.node_id != settings.node_id)
+    return failure(fmt::format("{} is {}, but {} has node.id={}", arguments.directory, describe(manifest),
+                               arguments.config, settings.node_id));
+  if (manifest.layout != target.layout)
+    return failure(fmt::format("The backup needs {}, but {} has {}", layout_text(manifest.layout), arguments.config,
+                               layout_text(target.layout)));
+  const bool takes_later_records = settings.is_broker && may_use_remote_storage(manifest, settings);
+  const auto warn = [&] {
+    const Result<void> named = takes_later_records ? warn_of_partial_transactions(stored) : Result<void>();
+    if (!named.has_value()) fmt::print("They cannot be named: {}.\n", named.error().text);
+  };
+  if (arguments.is_dry_run) {
+    warn();
+    return preview_restore(stored, settings, open_store);
+  }
+  if (!arguments.owns_remote_storage && may_use_remote_storage(manifest, settings))
+    return failure(
+        "The restored node would delete objects in remote storage, by retention and with topics. If the original "
+        "cluster still needs them, configure a copy of the store. To confirm that the configured store is this "
+        "node's to change, add --own-remote-storage");
+  Restore restore(stored, std::move(target.paths));
+  HW_TRY(restore.begin());
+  HW_TRY(restore.copy());
+  HW_ASSIGN(const RestorePlan plan, prepare_restored(restore.staging(), manifest, settings, arguments));
+  if (const Result<void> done = restore.commit(); !done.has_value())
+    return failure(fmt::format("{}. Empty the log directories and restore again", done.error().text));
+  fmt::print("Restored {}.\n", describe(manifest));
+  print_next_steps(plan, settings, arguments.config);
+  if (!plan.are_logs_suspect) warn();
+  if (!plan.are_logs_suspect && takes_later_records)
+    fmt::print(
+        "Tiered partitions continue behind the records that were uploaded after the backup. Once the cluster "
+        "runs, and if the original is gone for good, run: highwater tiered restore -c {} --take-over --all\n",
+        arguments.config);
+  return {};
+}
+
+}  // namespace
+
+}  // namespace highwater::node::backup
+
+namespace highwater::node {
+
+ExitStatus run_restore(const RestoreArguments& arguments, StoreOpener open_store) {
+  if (arguments.directory.empty()) return refuse_with("highwater restore needs the directory of a backup");
+  const auto settings = backup::load_settings(arguments.config);
+  if (!settings.has_value()) return ExitStatus::bad_configuration;
+  return backup::exit_status_of(backup::restore_backup(arguments, *settings, open_store));
+}
+
+}  // namespace highwater::node

@@ -1,0 +1,372 @@
+#include "broker/recovery/integrity/accepted_loss.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/foreign_segment.h"
+#include "broker/engine/log/storage/segment_scanner.h"
+#include "broker/engine/log/storage/txn_index.h"
+#include "broker/machines/log/limits.h"
+#include "broker/machines/log/producer_snapshot.h"
+#include "broker/recovery/integrity/segment_scan.h"
+#include "common/protocol/records/batch_header.h"
+#include "common/protocol/records/big_endian.h"
+#include "common/protocol/records/control_records.h"
+
+namespace highwater::engine {
+
+namespace {
+
+constexpr std::size_t open_files_max = 4;
+constexpr std::size_t side_file_bytes_max = std::size_t{256} << 20;  // an index or a snapshot
+
+Slice empty_batch(Offset first, Offset past) {
+  std::vector<std::uint8_t> bytes(records::batch_header_size);
+  const auto last_delta = static_cast<std::int32_t>(past - 1 - first);
+  records::write_batch_header(bytes, {.base_offset = first},
+                              {last_delta, 0, records::no_timestamp, records::no_timestamp});
+  return Slice::copy_of(bytes);
+}
+
+Slice marker_batch(Offset offset, const LostMarkers::Marker& marker) {
+  const records::BatchOptions options{.base_offset = offset,
+                                      .producer_id = marker.producer,
+                                      .producer_epoch = marker.producer_epoch,
+                                      .transactional = true};
+  const bool commits = marker.outcome == log::TxnOutcome::commit;
+  const records::ControlType type = commits ? records::ControlType::commit : records::ControlType::abort;
+  return Slice::copy_of(records::end_txn_batch(options, type, 0, records::no_timestamp));
+}
+
+// Finds the abort markers that a transaction index must list: those that end a transaction with records.
+class AbortObserver final : public ScanObserver {
+ public:
+  void on_sound_batch(const log::BatchFacts& batch, std::uint64_t /*position*/) override {
+    if (std::exchange(next_, batch.last_offset + 1) != batch.base_offset) {
+      open_.clear();
+      behind_gap = {batch.base_offset, next_};
+    }
+    if (batch.scope != log::BatchScope::transactional) return;
+    has_transactions = true;
+    if (batch.kind == log::BatchKind::data) open_.insert(batch.producer_id);
+    if (batch.marker.has_value() && open_.erase(batch.producer_id) != 0 &&
+        batch.marker->outcome == log::TxnOutcome::abort)
+      aborts.insert(batch.base_offset);
+  }
+
+  bool has_transactions = false;
+  std::pair<Offset, Offset> behind_gap{no_offset, no_offset};  // base and end of the last batch that follows a gap
+  std::set<Offset> aborts;
+
+ private:
+  Offset next_ = 0;
+  std::set<ProducerId> open_;
+};
+
+class MarkerObserver final : public ScanObserver {
+ public:
+  explicit MarkerObserver(LostMarkers& markers) : markers_(markers) {}
+  void on_sound_batch(const log::BatchFacts& batch, std::uint64_t /*position*/) override { markers_.on_batch(batch); }
+
+ private:
+  LostMarkers& markers_;
+};
+
+class Acceptance {
+ public:
+  Acceptance(io::Reactor& reactor, DamagedLog log)
+      : reactor_(reactor),
+        files_(reactor, open_files_max),
+        folder_(std::move(log.folder)),
+        is_compacted_(log.is_compacted),
+        was_refused_(log.was_refused),
+        is_dry_run_(log.is_dry_run),
+        extents_(std::move(log.extents)) {}
+
+  io::Task<Result<AcceptedLoss>> run() {
+    auto listed = co_await files_.list(folder_);
+    if (!listed.has_value()) co_return failure(fmt::format("{}: {}", folder_, io::io_error_text(listed.error())));
+    for (const io::DirectoryEntry& entry : *listed) {  // ascending, like the names
+      const auto name = parse_offset_file_name(entry.name);
+      if (name.has_value() && name->suffix == suffix::snapshot) snapshots_.push_back(name->offset);
+      if (!name.has_value() || name->suffix != suffix::log) continue;
+      if (!parts_.empty()) parts_.back().next = name->offset;
+      parts_.push_back({.base = name->offset});
+      result_.bases.push_back(name->offset);
+    }
+    for (Part& part : parts_) {
+      const auto examined = co_await examine(part);
+      if (!examined.has_value()) co_return broken(part, examined.error());
+    }
+    if (aborts_.has_transactions && !lost_.empty()) {
+      auto found = co_await find_markers();
+      if (!found.has_value()) co_return std::unexpected(std::move(found.error()));
+    }
+    for (Part& part : parts_) {
+      const auto rewritten = co_await rewrite(part);
+      if (!rewritten.has_value()) co_return broken(part, rewritten.error());
+    }
+    // A start would again take that gap for a damaged base offset.
+    const auto [base, end] = aborts_.behind_gap;
+    const bool is_filled = std::ranges::find(result_.lost, base, &AcceptedLoss::Range::past) != result_.lost.end();
+    if (was_refused_ && !is_filled && end == result_.end && end > parts_.back().base) {
+      const Part next{.base = result_.end};
+      io::IoStatus created;
+      if (!is_dry_run_) created = co_await files_.replace_file(path_of(next.base, suffix::log), Slice());
+      if (!created.has_value()) co_return broken(next, created.error());
+      result_.has_confirmed_end = true;
+    }
+    co_return std::move(result_);
+  }
+
+ private:
+  // One segment.
+  struct Part {
+    Offset base = 0;
+    Offset next = no_offset;  // the base offset of the following one
+    std::uint64_t size = 0;
+    std::vector<DamagedRange> damage = {};
+    TxnIndex aborted = {};
+  };
+
+  std::string path_of(Offset base, std::string_view kind) const {
+    return join_path(folder_, offset_file_name(base, kind));
+  }
+
+  std::unexpected<Failure> broken(const Part& part, io::IoError error) const {
+    return failure(fmt::format("{}: {}", path_of(part.base, suffix::log), io::io_error_text(error)));
+  }
+
+  io::Task<io::IoResult<ScanReport>> scan(Part& part, ScanObserver& observer) {
+    PooledFile file(files_, path_of(part.base, suffix::log));
+    auto use = co_await file.use();
+    if (!use.has_value()) co_return std::unexpected(use.error());
+    const auto size = co_await (*use)->size();
+    if (!size.has_value()) co_return std::unexpected(size.error());
+    part.size = *size;
+    BatchRules rules{.base = part.base, .is_compacted = is_compacted_};
+    rules.limit = part.base + std::min<Offset>(log::relative_offset_max, INT64_MAX - 1 - part.base) + 1;
+    if (part.next != no_offset) rules.limit = std::min(rules.limit, part.next);
+    if (part.next != no_offset && !is_compacted_) rules.gaps = Gaps::none;
+    const bool is_own = co_await has_own_records(part);
+    if (!is_own) co_return ScanReport{{{0, *size, part.base, rules.limit, no_epoch, Fault::foreign}}, part.base};
+    const ScanExtent extent{.end = *size};
+    auto report = co_await scan_segment(reactor_, file, extent, rules, observer);
+    co_return report;
+  }
+
+  io::Task<bool> has_own_records(const Part& part) {
+    // After a crash, the last segment's index may be older than a truncation, which removes the later snapshots.
+    if (part.next == no_offset) {
+      const Offset snapshot = snapshots_.empty() ? 0 : snapshots_.back();
+      const bool may_be_outdated = co_await has_held(part, snapshot);
+      if (may_be_outdated) co_return true;
+    }
+    const auto offsets = co_await files_.read_file(path_of(part.base, suffix::index), side_file_bytes_max);
+    const auto times = co_await files_.read_file(path_of(part.base, suffix::time_index), side_file_bytes_max);
+    IndexMemory memory(0);
+    Segment segment({files_, memory}, folder_, part.base, {});
+    segment.written = part.size;
+    SegmentWitnesses witnesses{folder_, offsets.value_or(Slice()), times.value_or(Slice()), is_compacted_};
+    const bool is_foreign = co_await is_foreign_segment(reactor_, files_, segment, std::move(witnesses));
+    co_return !is_foreign;
+  }
+
+  // Only the extents tell a gap that compaction has left from a lost segment or a lost end of one.
+  void add_recorded_loss(Part& part, Offset end) const {
+    const auto entry = extents_.find(part.base);
+    if (part.next == no_offset || entry == extents_.end() || entry->second.next == no_offset) return;
+    const Offset first = part.size < entry->second.size ? end : std::max(end, entry->second.next);
+    const Offset past = part.base + std::min<Offset>(part.next - part.base, log::relative_offset_max);
+    if (first < past)
+      part.damage.push_back(
+          {.begin = part.size, .end = part.size, .first = first, .past = past, .fault = Fault::missing});
+  }
+
+  io::Task<io::IoStatus> examine(Part& part) {
+    auto report = co_await scan(part, aborts_);
+    if (!report.has_value()) co_return std::unexpected(report.error());
+    part.damage = std::move(report->damage);
+    const bool ends_in_damage = !part.damage.empty() && part.damage.back().end == part.size;
+    if (is_compacted_ && !ends_in_damage) add_recorded_loss(part, report->next_offset);
+    result_.end = ends_in_damage ? part.damage.back().first : report->next_offset;
+
+    const auto index = co_await files_.read_file(path_of(part.base, suffix::txn_index), side_file_bytes_max);
+    bool is_whole = index.has_value() ? part.aborted.decode(index->view()) : index.error() == io::IoError::not_found;
+    if (!is_whole) part.aborted.clear();
+    for (const AbortedTxn& txn : part.aborted.entries()) aborts_.aborts.erase(txn.last_offset);
+    is_whole = std::exchange(aborts_.aborts, {}).empty() && is_whole;
+
+    // The index of the last segment is written only at a clean stop, together with a snapshot.
+    Offset indexed_end = part.next;
+    if (part.next == no_offset) {
+      indexed_end = snapshots_.empty() ? 0 : snapshots_.back();
+      if (!part.aborted.entries().empty())
+        indexed_end = std::max(indexed_end, std::min(part.aborted.entries().back().last_offset, INT64_MAX - 1) + 1);
+      if (!ends_in_damage && indexed_end > result_.end)
+        part.damage.push_back({.begin = part.size, .end = part.size, .first = result_.end, .fault = Fault::missing});
+      if (ends_in_damage || indexed_end > result_.end) part.damage.back().past = no_offset;
+    }
+    for (const DamagedRange& range : part.damage) {
+      // Offsets that are missing behind the file may be those of a segment that was lost with its index.
+      bool is_ours = range.begin < part.size || part.size == 0;
+      if (!is_ours) is_ours = co_await has_held(part, range.first);
+      const Offset past = range.past == no_offset ? INT64_MAX : range.past;
+      if (past > range.first) lost_.push_back({range.first, past, is_whole && is_ours && range.first < indexed_end});
+    }
+    co_return io::IoStatus{};
+  }
+
+  // By the last entry of the segment's time index.
+  io::Task<bool> has_held(const Part& part, Offset offset) {
+    const auto index = co_await files_.read_file(path_of(part.base, suffix::time_index), side_file_bytes_max);
+    if (!index.has_value() || index->size() < sizeof(std::int32_t)) co_return false;
+    const auto relative = records::load_be<std::int32_t>(index->data() + index->size() - sizeof(std::int32_t));
+    co_return relative >= offset - part.base;
+  }
+
+  io::Task<Result<void>> find_markers() {
+    LostMarkers markers(lost_);
+    for (const Part& part : parts_)
+      for (const AbortedTxn& txn : part.aborted.entries()) markers.add_aborted(txn);
+    for (const Offset offset : snapshots_) {
+      const auto content = co_await files_.read_file(path_of(offset, suffix::snapshot), side_file_bytes_max);
+      log::ProducerTable producers;
+      if (!content.has_value() || !log::load_snapshot(content->view(), offset, {}, 0, producers).has_value()) continue;
+      LostMarkers::OpenTransactions open;
+      for (const ProducerId id : producers.ids_after(INT64_MIN, producers.size()))
+        if (producers.find(id)->has_open_transaction()) open[id] = producers.find(id)->txn_first_offset;
+      markers.add_snapshot(offset, std::move(open));
+    }
+    MarkerObserver observer(markers);
+    for (Part& part : parts_) {
+      const auto scanned = co_await scan(part, observer);
+      if (!scanned.has_value()) co_return broken(part, scanned.error());
+    }
+    LostMarkers::Findings findings = markers.finish();
+    markers_ = std::move(findings.markers);
+    result_.undecided = std::move(findings.undecided);
+    if (!markers_.empty()) result_.end = std::max(result_.end, markers_.rbegin()->first + 1);
+    co_return Result<void>{};
+  }
+
+  std::vector<Slice> placeholders(const DamagedRange& range) const {
+    std::vector<Slice> batches;
+    Offset next = range.first;
+    for (auto at = markers_.lower_bound(next); at != markers_.end(); ++at) {
+      if (range.past != no_offset && at->first >= range.past) break;
+      if (at->first > next) batches.push_back(empty_batch(next, at->first));
+      batches.push_back(marker_batch(at->first, at->second));
+      next = at->first + 1;
+    }
+    if (range.past > next) batches.push_back(empty_batch(next, range.past));
+    return batches;
+  }
+
+  io::Task<io::IoStatus> rewrite(Part& part) {
+    // A log that ends early but with a whole batch changes only if it gets markers.
+    std::erase_if(part.damage, [this](const DamagedRange& range) {
+      return range.past == no_offset && range.begin == range.end && placeholders(range).empty();
+    });
+    if (is_dry_run_)
+      for (const DamagedRange& range : std::exchange(part.damage, {}))
+        result_.lost.push_back(
+            {path_of(part.base, suffix::log), "", range.first, range.past, range.begin, range.end, part.size});
+    if (part.damage.empty()) co_return io::IoStatus{};
+    PooledFile file(files_, path_of(part.base, suffix::log));
+    auto use = co_await file.use();
+    if (!use.has_value()) co_return std::unexpected(use.error());
+    std::string fresh = file.path() + std::string(suffix::cleaned);
+    auto done = co_await write_without(**use, part.size, part.damage, fresh);
+    const std::string kept_as = fmt::format("{}.{}.damaged", file.path(), reactor_.wall_now().ms);
+    if (done.has_value()) done = co_await replace(part.base, std::move(fresh), kept_as);
+    for (const DamagedRange& range : part.damage)
+      result_.lost.push_back({file.path(), kept_as, range.first, range.past});
+    co_return done;
+  }
+
+  io::Task<io::IoStatus> write_without(io::File& old, std::uint64_t size, const std::vector<DamagedRange>& damage,
+                                       std::string path) {
+    auto fresh = co_await files_.open(std::move(path), io::OpenMode::create_truncate);
+    if (!fresh.has_value()) co_return std::unexpected(fresh.error());
+    written_ = 0;
+    std::uint64_t position = 0;
+    for (const DamagedRange& range : damage) {
+      auto done = co_await copy(old, position, range.begin, **fresh);
+      for (const Slice& batch : placeholders(range))
+        if (done.has_value()) done = co_await append(**fresh, batch);
+      if (!done.has_value()) co_return done;
+      position = range.end;
+    }
+    auto done = co_await copy(old, position, size, **fresh);
+    if (done.has_value()) done = co_await (*fresh)->sync(io::SyncKind::data_and_metadata);
+    co_return done;
+  }
+
+  io::Task<io::IoStatus> copy(io::File& from, std::uint64_t position, std::uint64_t end, io::File& to) {
+    while (position < end) {
+      const std::size_t length = std::min<std::uint64_t>(SegmentScanner::window_bytes, end - position);
+      auto bytes = co_await from.read(position, length);
+      if (!bytes.has_value()) co_return std::unexpected(bytes.error());
+      if (bytes->empty()) co_return std::unexpected(io::IoError::other);
+      position += bytes->size();
+      auto appended = co_await append(to, std::move(*bytes));
+      if (!appended.has_value()) co_return appended;
+    }
+    co_return io::IoStatus{};
+  }
+
+  io::Task<io::IoStatus> append(io::File& to, Slice bytes) {
+    const std::uint64_t position = std::exchange(written_, written_ + bytes.size());
+    std::vector<Slice> slices(1, bytes);
+    auto wrote = co_await to.write(position, std::move(slices));
+    co_return wrote;
+  }
+
+  // By way of `.swap`, so that a start finishes what a crash interrupted.
+  io::Task<io::IoStatus> replace(Offset base, std::string fresh, std::string kept_as) {
+    io::FileSystem& files = reactor_.files();
+    const std::string path = path_of(base, suffix::log);
+    const std::string swap = path + std::string(suffix::swap);
+    const std::vector<std::string> outdated{path_of(base, suffix::index), path_of(base, suffix::time_index)};
+    for (const std::string& other : outdated) {
+      auto removed = co_await files.remove(other);
+      if (!removed.has_value() && removed.error() != io::IoError::not_found) co_return removed;
+    }
+    auto done = co_await files.rename(std::move(fresh), swap);
+    if (done.has_value()) done = co_await files.rename(path, std::move(kept_as));
+    if (done.has_value()) done = co_await files.rename(swap, path);
+    if (done.has_value()) done = co_await files.sync_directory(folder_);
+    co_return done;
+  }
+
+  io::Reactor& reactor_;
+  OpenFiles files_;
+  std::string folder_;
+  bool is_compacted_;
+  bool was_refused_;
+  bool is_dry_run_;
+  SegmentExtents::Entries extents_;
+  std::vector<Part> parts_;
+  std::vector<Offset> snapshots_;
+  AbortObserver aborts_;
+  std::vector<LostMarkers::Range> lost_;
+  std::map<Offset, LostMarkers::Marker> markers_;
+  std::uint64_t written_ = 0;  // to the new file
+  AcceptedLoss result_;
+};
+
+}  // namespace
+
+io::Task<Result<AcceptedLoss>> accept_loss(io::Reactor& reactor, DamagedLog log) {
+  Acceptance acceptance(reactor, std::move(log));
+  auto result = co_await acceptance.run();
+  co_return result;
+}
+
+}  // namespace highwater::engine

@@ -1,0 +1,119 @@
+#include "broker/recovery/integrity/segment_access.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/engine/log/storage/file_names.h"
+
+namespace highwater::engine {
+
+Segment* SegmentAccess::find(Offset base) const {
+  Segment* segment = store_.segment_at(base);
+  return segment->base == base ? segment : nullptr;
+}
+
+bool SegmentAccess::is_closed(const Segment& segment) const {
+  const Segment* next = after(segment.base);
+  return segment.sealed && next != nullptr && next->on_disk;
+}
+
+void SegmentAccess::begin_closing(const Segment& segment) {
+  if (!store_.ready() || after(segment.base) != nullptr || store_.end() == segment.base) return;
+  ++store_.counters_.rolls;
+  store_.add_segment(store_.end());
+  store_.begin_snapshot(*store_.segments_.back());
+  store_.resume_commits();
+}
+
+std::unique_ptr<Segment> SegmentAccess::make_segment(Offset base) const {
+  auto segment = std::make_unique<Segment>(Segment::Deps{store_.shared_.files, store_.shared_.indexes},
+                                           store_.directory_, base, store_.reactor_.wall_now());
+  segment->indexes_are_loaded(Segment::Eviction::never);
+  return segment;
+}
+
+io::Task<bool> SegmentAccess::exchange(Rewritten fresh) {
+  const Segment* old = find(fresh.segment->base);
+  if (is_busy() || fresh.version != version() || old == nullptr || !is_closed(*old)) co_return false;
+  Segment& segment = *fresh.segment;
+  segment.aborted = old->aborted;
+  segment.aborted_on_disk = old->aborted_on_disk;
+  segment.written = segment.synced = segment.size;
+  segment.on_disk = segment.sealed = true;
+  segment.log.note_disk_read();
+
+  store_.replacing_ = true;
+  const auto done = co_await swap_in(fresh);
+  if (!done.has_value())
+    store_.fence(fmt::format("repairing {} failed: {}", store_.directory_, io::io_error_text(done.error())));
+  if (fresh.has_gaps) store_.extents_.note_gap();
+  // If this fails, the segment is only repaired once more after the next start.
+  if (done.has_value()) (void)co_await store_.extents_.save();
+  store_.end_replacing();
+  co_return done.has_value();
+}
+
+io::Task<bool> SegmentAccess::add_empty(Offset base) {
+  const Segment& previous = holding(base);
+  if (is_busy() || previous.base >= base || !is_closed(previous)) co_return false;
+  std::unique_ptr<Segment> segment = make_segment(base);
+  segment->extent = Segment::Extent::unknown;
+  segment->check_times_from = base;
+  segment->on_disk = segment->sealed = true;
+  store_.replacing_ = true;
+  auto done = co_await store_.shared_.files.write_file(segment->log.path(), Slice());
+  if (done.has_value()) done = co_await store_.write_indexes(*segment);
+  if (done.has_value()) {
+    const auto number = static_cast<std::ptrdiff_t>(store_.number_after(base));
+    store_.segments_.insert(store_.segments_.begin() + number, std::move(segment));
+    ++store_.replacements_;
+    ++store_.cuts_;
+    store_.txn_index_check_.distrust_below(base);
+  } else {
+    (void)co_await store_.shared_.files.file_system().remove(segment->log.path());
+  }
+  store_.end_replacing();
+  co_return done.has_value();
+}
+
+// The new segment is read through its open file at once. The old file keeps its name until its readers have finished.
+io::Task<io::IoStatus> SegmentAccess::swap_in(Rewritten& fresh) {
+  constexpr Duration pause = Duration::from_ms(1);
+  Segment& segment = *fresh.segment;
+  const PooledFile::Use held = segment.log.adopt(std::move(fresh.file));
+  const Segment::Pin pin(segment);
+  const auto place =
+      std::ranges::lower_bound(store_.segments_, segment.base, {}, [](const auto& one) { return one->base; });
+  const Segment& old = *store_.replaced_.emplace_back(std::exchange(*place, std::move(fresh.segment)));
+  store_.tail_.forget_below(limit_of(segment));
+  ++store_.replacements_;
+  ++store_.cuts_;  // aborts a compaction pass that has read the old file
+  store_.txn_index_check_.distrust_below(limit_of(segment));
+
+  while (old.readers != 0 || old.log.in_use()) co_await store_.reactor_.sleep_until(store_.reactor_.now() + pause);
+  store_.replaced_.clear();
+  const auto installed =
+      co_await install_segment_file(store_.shared_.files, fresh.path, store_.directory_, segment.base);
+  if (!installed.has_value()) co_return installed;
+  // Indexes that cannot be written stay in memory.
+  const auto indexed = co_await store_.write_indexes(segment);
+  if (indexed.has_value()) segment.indexes_are_loaded(Segment::Eviction::allowed);
+  co_return io::IoStatus{};
+}
+
+io::Task<io::IoStatus> install_segment_file(OpenFiles& files, std::string path, std::string directory, Offset base) {
+  for (const std::string_view kind : {suffix::index, suffix::time_index}) {
+    std::string index = join_path(directory, offset_file_name(base, kind));
+    const auto removed = co_await files.file_system().remove(std::move(index));
+    if (!removed.has_value() && removed.error() != io::IoError::not_found) co_return removed;
+  }
+  auto done = co_await files.sync_directory(directory);
+  std::string target = join_path(directory, offset_file_name(base, suffix::log));
+  if (done.has_value()) done = co_await files.file_system().rename(std::move(path), std::move(target));
+  if (done.has_value()) done = co_await files.sync_directory(directory);
+  co_return done;
+}
+
+}  // namespace highwater::engine
