@@ -149,8 +149,7 @@ class Acceptance {
     const auto size = co_await (*use)->size();
     if (!size.has_value()) co_return std::unexpected(size.error());
     part.size = *size;
-    BatchRules rules{.base = part.base, .is_compacted = is_compacted_};
-    rules.limit = part.base + std::min<Offset>(log::relative_offset_max, INT64_MAX - 1 - part.base) + 1;
+    BatchRules rules{.base = part.base, .limit = index_limit(part.base), .is_compacted = is_compacted_};
     if (part.next != no_offset) rules.limit = std::min(rules.limit, part.next);
     if (part.next != no_offset && !is_compacted_) rules.gaps = Gaps::none;
     const bool is_own = co_await has_own_records(part);

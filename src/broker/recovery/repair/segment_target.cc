@@ -5,7 +5,6 @@
 
 #include "broker/engine/log/storage/checkpoint_text.h"
 #include "broker/engine/log/storage/file_names.h"
-#include "broker/machines/log/limits.h"
 #include "broker/recovery/integrity/checked_read.h"
 #include "broker/recovery/integrity/refused_read.h"
 #include "broker/recovery/integrity/segment_access.h"
@@ -112,8 +111,7 @@ io::Task<io::IoResult<SegmentTarget>> SegmentTargets::of_refused_segment(Segment
   SegmentTarget target = std::move(other);
   target.is_last = number + 1 == bases.size();
   target.rules.base = bases[number];
-  const Offset room = std::min<Offset>(log::relative_offset_max, INT64_MAX - 1 - target.rules.base);
-  target.rules.limit = target.is_last ? target.rules.base + room + 1 : bases[number + 1];
+  target.rules.limit = target.is_last ? index_limit(target.rules.base) : bases[number + 1];
   const auto file = co_await files_.open(target.path(), io::OpenMode::read);
   if (!file.has_value()) co_return std::unexpected(file.error());
   const auto size = co_await (*file)->size();

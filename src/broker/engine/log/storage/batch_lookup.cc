@@ -1,6 +1,6 @@
 #include "broker/engine/log/storage/batch_lookup.h"
 
-#include "common/protocol/records/batch_scan.h"
+#include "broker/engine/log/storage/batch_rules.h"
 
 namespace highwater::engine {
 
@@ -16,10 +16,9 @@ io::Task<std::optional<log::BatchFacts>> find_batch(LogStore& store, Offset offs
   if (!read.has_value() || read->slices.empty()) co_return std::nullopt;
   records::BatchScanner scanner(read->slices.front().view());
   const auto batch = scanner.next();
-  if (!batch.has_value() || !batch->has_header() || !batch->view().crc_ok()) co_return std::nullopt;
+  if (!batch.has_value() || !batch->has_header() || !is_sound_within(*batch, 0, limits.upper)) co_return std::nullopt;
   const log::BatchFacts facts = log::facts_of(*batch);
-  // No checksum covers the base offset.
-  if (facts.base_offset < 0 || facts.last_offset < offset || facts.last_offset >= limits.upper) co_return std::nullopt;
+  if (facts.last_offset < offset) co_return std::nullopt;
   co_return facts;
 }
 

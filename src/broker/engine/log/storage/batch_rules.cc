@@ -1,17 +1,14 @@
 #include "broker/engine/log/storage/batch_rules.h"
 
+#include "broker/machines/log/limits.h"
 #include "broker/machines/log/offset_jump.h"
 #include "common/protocol/records/legacy.h"
 
 namespace highwater::engine {
 
-namespace {
+using recovery::BatchFault;
 
-bool has_valid_crc(const records::RawBatch& batch) {
-  if (batch.is_current()) return batch.has_header() && batch.view().crc_ok() && batch.view().last_offset_delta() >= 0;
-  const records::LegacyView entry(batch.bytes);
-  return entry.well_formed() && entry.crc_ok();
-}
+namespace {
 
 // Batches that compaction converted from an old format have no epoch.
 bool has_expected_epoch(const log::BatchFacts& batch, const BatchRules& rules) {
@@ -48,11 +45,32 @@ std::string_view text_of(Fault fault) {
   return "";
 }
 
+BatchFault check_content(const records::RawBatch& batch) {
+  if (!batch.is_current()) {
+    const records::LegacyView entry(batch.bytes);
+    if (!entry.well_formed()) return BatchFault::malformed;
+    return entry.crc_ok() ? BatchFault::none : BatchFault::checksum;
+  }
+  if (!batch.has_header()) return BatchFault::no_header;
+  if (!batch.view().crc_ok()) return BatchFault::checksum;
+  return batch.view().last_offset_delta() < 0 ? BatchFault::runs_backwards : BatchFault::none;
+}
+
+BatchFault check_batch(const records::RawBatch& batch, Offset first, Offset limit) {
+  if (const BatchFault fault = check_content(batch); fault != BatchFault::none) return fault;
+  if (batch.first_field() < first) return BatchFault::overlaps;
+  const Offset last = batch.is_current() ? batch.view().last_offset() : batch.first_field();
+  return last >= limit || last < batch.first_field() ? BatchFault::too_far : BatchFault::none;
+}
+
+Offset index_limit(Offset base) { return base + std::min<Offset>(log::relative_offset_max, INT64_MAX - 1 - base) + 1; }
+
 std::optional<Fault> fault_of(const records::RawBatch& batch, Offset next, const BatchRules& rules) {
-  if (!has_valid_crc(batch)) return Fault::checksum;
+  const BatchFault fault = check_batch(batch, next, rules.limit);
+  if (fault == BatchFault::overlaps) return Fault::offset_too_low;
+  if (fault == BatchFault::too_far) return Fault::offset_too_high;
+  if (fault != BatchFault::none) return Fault::checksum;
   const log::BatchFacts facts = log::facts_of(batch);
-  if (facts.base_offset < next) return Fault::offset_too_low;
-  if (facts.last_offset >= rules.limit || facts.last_offset < facts.base_offset) return Fault::offset_too_high;
   if (log::jumps_over({rules.recovery_point, rules.is_compacted}, facts, next)) return Fault::offset_too_high;
   if (!has_expected_epoch(facts, rules)) return Fault::leader_epoch;
   return std::nullopt;

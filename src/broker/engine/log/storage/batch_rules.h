@@ -15,9 +15,21 @@
 
 #include "broker/machines/log/batch_facts.h"
 #include "broker/machines/log/epochs.h"
+#include "broker/machines/recovery/evidence.h"
 #include "common/protocol/records/batch_scan.h"
 
 namespace highwater::engine {
+
+// The three depths, each of which includes the one before: check_content(), check_batch() and fault_of().
+recovery::BatchFault check_content(const records::RawBatch& batch);
+// Its offsets must lie within [first, limit).
+recovery::BatchFault check_batch(const records::RawBatch& batch, Offset first, Offset limit);
+inline bool is_intact(const records::RawBatch& batch) { return check_content(batch) == recovery::BatchFault::none; }
+inline bool is_sound_within(const records::RawBatch& batch, Offset first, Offset limit) {
+  return check_batch(batch, first, limit) == recovery::BatchFault::none;
+}
+// The first offset that the index of a segment cannot hold.
+Offset index_limit(Offset base);
 
 // Where a segment may lack offsets.
 enum class Gaps : std::uint8_t { anywhere, not_at_end, none };

@@ -452,7 +452,7 @@ io::Task<Loaded<void>> LogLoader::read_epochs(std::size_t number) {
     if (!more.has_value()) co_return std::unexpected(broken(segment, more.error()));
     if (!*more) co_return Loaded<void>{};
     while (const auto batch = scanner.next()) {
-      if (fault_of(*batch, segment, end) != recovery::BatchFault::none) co_return Loaded<void>{};
+      if (!is_sound_within(*batch, end, index_limit(segment.base))) co_return Loaded<void>{};
       const log::BatchFacts facts = log::facts_of(*batch);
       note(facts);
       end = facts.last_offset + 1;

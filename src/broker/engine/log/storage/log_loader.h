@@ -69,10 +69,6 @@ class LogLoader {
   // log_recovery.cc
   io::Task<Loaded<Offset>> recover();
   io::Task<Loaded<Offset>> load_bare();
-  // Why a batch cannot be what stands at `end` of this log.
-  static recovery::BatchFault fault_of(const records::RawBatch& batch, const Segment& segment, Offset end);
-  // The same, but only for the batch itself, wherever it stands in the log.
-  static recovery::BatchFault fault_of_bytes(const records::RawBatch& batch);
   static void note_aborted(Segment& segment, const log::Admission::Applied& applied);
   // Changes no file. The indexes, the producers and the log's end move along.
   io::Task<Loaded<recovery::SegmentEvidence>> scan_segment(Segment& segment);

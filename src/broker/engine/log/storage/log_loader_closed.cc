@@ -152,8 +152,7 @@ io::Task<Loaded<std::optional<log::BatchFacts>>> LogLoader::first_batch(Segment&
     if (!more.has_value()) co_return std::unexpected(broken(segment, more.error()));
     if (!*more) co_return std::optional<log::BatchFacts>{};
     while (const auto batch = scanner.next()) {
-      if (fault_of(*batch, segment, segment.base) != recovery::BatchFault::none)
-        co_return std::optional<log::BatchFacts>{};
+      if (!is_sound_within(*batch, segment.base, index_limit(segment.base))) co_return std::optional<log::BatchFacts>{};
       const log::BatchFacts facts = log::facts_of(*batch);
       if (facts.last_offset >= offset) co_return std::optional<log::BatchFacts>{facts};
     }

@@ -117,8 +117,7 @@ io::Task<Loaded<void>> LogLoader::finish_swaps(std::vector<std::string> swaps, s
       if (!*more) break;
       // A damaged batch, which a split takes along, may name any offset: what lies there is not replaced.
       while (const auto batch = scanner.next())
-        if (fault_of_bytes(*batch) == recovery::BatchFault::none)
-          past = std::max(past, log::facts_of(*batch).last_offset + 1);
+        if (is_intact(*batch)) past = std::max(past, log::facts_of(*batch).last_offset + 1);
     }
   }
   for (const std::string& other : others) {

@@ -10,34 +10,11 @@
 #include "broker/engine/log/storage/torn_write.h"
 #include "broker/engine/log/storage/truncate_segment.h"
 #include "broker/machines/log/offset_jump.h"
-#include "common/protocol/records/legacy.h"
 
 namespace highwater::engine {
 
 using io::IoError;
 using recovery::BatchFault;
-
-BatchFault LogLoader::fault_of_bytes(const records::RawBatch& batch) {
-  if (!batch.is_current()) {
-    const records::LegacyView entry(batch.bytes);
-    if (!entry.well_formed()) return BatchFault::malformed;
-    if (!entry.crc_ok()) return BatchFault::checksum;
-  } else {
-    if (!batch.has_header()) return BatchFault::no_header;
-    const records::BatchView view = batch.view();
-    if (!view.crc_ok()) return BatchFault::checksum;
-    if (view.last_offset_delta() < 0) return BatchFault::runs_backwards;
-  }
-  return BatchFault::none;
-}
-
-BatchFault LogLoader::fault_of(const records::RawBatch& batch, const Segment& segment, Offset end) {
-  if (const BatchFault fault = fault_of_bytes(batch); fault != BatchFault::none) return fault;
-  const log::BatchFacts facts = log::facts_of(batch);
-  if ((facts.base_offset < end && batch.is_current()) || facts.last_offset < end) return BatchFault::overlaps;
-  if (facts.last_offset - segment.base > log::relative_offset_max) return BatchFault::too_far;
-  return BatchFault::none;
-}
 
 void LogLoader::note_aborted(Segment& segment, const log::Admission::Applied& applied) {
   if (!applied.completed.has_value() || applied.completed->outcome != log::TxnOutcome::abort) return;
@@ -129,7 +106,7 @@ io::Task<Loaded<recovery::SegmentEvidence>> LogLoader::scan_segment(Segment& seg
     if (!more.has_value()) co_return std::unexpected(broken(segment, more.error()));
     if (!*more) break;
     while (const auto batch = scanner.next()) {
-      found.fault = fault_of(*batch, segment, store_.end());
+      found.fault = check_batch(*batch, store_.end(), index_limit(segment.base));
       if (found.fault != BatchFault::none) break;
       const log::BatchFacts facts = log::facts_of(*batch);
       const Offset expected = std::max({store_.end(), segment.base, plan().log_start});

@@ -91,7 +91,7 @@ io::Task<Loaded<std::vector<LogLoader::Piece>>> LogLoader::plan_pieces(Segment& 
     if (!more.has_value()) co_return std::unexpected(broken(segment, more.error()));
     if (!*more) co_return pieces;
     while (const auto batch = scanner.next()) {
-      if (fault_of_bytes(*batch) != recovery::BatchFault::none) co_return pieces;
+      if (!is_intact(*batch)) co_return pieces;
       const std::optional<Offset> first = first_offset_of(*batch);
       if (!first.has_value()) co_return pieces;
       const Offset last = log::facts_of(*batch).last_offset;

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "common/protocol/records/big_endian.h"
-#include "common/protocol/records/legacy.h"
 
 namespace highwater::engine {
 
@@ -14,13 +13,6 @@ constexpr std::uint64_t block_bytes = 4096;
 constexpr std::size_t failed_blocks_max = 64;
 
 }  // namespace
-
-bool is_sound_within(const records::RawBatch& raw, Offset first, Offset limit) {
-  if (raw.first_field() < first || raw.first_field() >= limit) return false;
-  if (raw.is_current()) return raw.has_header() && raw.view().crc_ok() && raw.view().last_offset() < limit;
-  const records::LegacyView entry(raw.bytes);
-  return entry.well_formed() && entry.crc_ok();
-}
 
 io::Task<io::IoResult<PartlyRead>> read_around_errors(io::File& file, std::uint64_t position, std::size_t length) {
   auto whole = co_await file.read(position, length);

@@ -6,15 +6,13 @@
 #include <cstdint>
 #include <optional>
 
+#include "broker/engine/log/storage/batch_rules.h"
 #include "broker/engine/log/storage/open_files.h"
 #include "common/io/reactor.h"
 #include "common/io/task.h"
 #include "common/protocol/records/batch_scan.h"
 
 namespace highwater::engine {
-
-// Whether the batch has a valid checksum and its offsets lie within [first, limit).
-bool is_sound_within(const records::RawBatch& raw, Offset first, Offset limit);
 
 struct PartlyRead {
   Slice bytes;
