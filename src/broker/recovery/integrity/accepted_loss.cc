@@ -9,11 +9,12 @@
 
 #include "broker/engine/log/storage/file_names.h"
 #include "broker/engine/log/storage/foreign_segment.h"
-#include "broker/engine/log/storage/segment_scanner.h"
+#include "broker/engine/log/storage/segment_writer.h"
 #include "broker/engine/log/storage/txn_index.h"
 #include "broker/machines/log/limits.h"
 #include "broker/machines/log/producer_snapshot.h"
 #include "broker/recovery/integrity/segment_scan.h"
+#include "common/foundation/base/try.h"
 #include "common/protocol/records/batch_header.h"
 #include "common/protocol/records/big_endian.h"
 #include "common/protocol/records/control_records.h"
@@ -272,76 +273,17 @@ class Acceptance {
     std::erase_if(part.damage, [this](const DamagedRange& range) {
       return range.past == no_offset && range.begin == range.end && placeholders(range).empty();
     });
-    if (is_dry_run_)
-      for (const DamagedRange& range : std::exchange(part.damage, {}))
-        result_.lost.push_back(
-            {path_of(part.base, suffix::log), "", range.first, range.past, range.begin, range.end, part.size});
-    if (part.damage.empty()) co_return io::IoStatus{};
-    PooledFile file(files_, path_of(part.base, suffix::log));
-    auto use = co_await file.use();
-    if (!use.has_value()) co_return std::unexpected(use.error());
-    std::string fresh = file.path() + std::string(suffix::cleaned);
-    auto done = co_await write_without(**use, part.size, part.damage, fresh);
-    const std::string kept_as = fmt::format("{}.{}.damaged", file.path(), reactor_.wall_now().ms);
-    if (done.has_value()) done = co_await replace(part.base, std::move(fresh), kept_as);
-    for (const DamagedRange& range : part.damage)
-      result_.lost.push_back({file.path(), kept_as, range.first, range.past});
-    co_return done;
-  }
-
-  io::Task<io::IoStatus> write_without(io::File& old, std::uint64_t size, const std::vector<DamagedRange>& damage,
-                                       std::string path) {
-    auto fresh = co_await files_.open(std::move(path), io::OpenMode::create_truncate);
-    if (!fresh.has_value()) co_return std::unexpected(fresh.error());
-    written_ = 0;
+    const std::string path = path_of(part.base, suffix::log);
+    const std::string kept_as = is_dry_run_ ? "" : fmt::format("{}.{}.damaged", path, reactor_.wall_now().ms);
+    std::vector<SegmentPart> content;
     std::uint64_t position = 0;
-    for (const DamagedRange& range : damage) {
-      auto done = co_await copy(old, position, range.begin, **fresh);
-      for (const Slice& batch : placeholders(range))
-        if (done.has_value()) done = co_await append(**fresh, batch);
-      if (!done.has_value()) co_return done;
-      position = range.end;
+    for (const DamagedRange& range : part.damage) {
+      result_.lost.push_back({path, kept_as, range.first, range.past, range.begin, range.end, part.size});
+      content.push_back({path, std::exchange(position, range.end), range.begin, placeholders(range)});
     }
-    auto done = co_await copy(old, position, size, **fresh);
-    if (done.has_value()) done = co_await (*fresh)->sync(io::SyncKind::data_and_metadata);
-    co_return done;
-  }
-
-  io::Task<io::IoStatus> copy(io::File& from, std::uint64_t position, std::uint64_t end, io::File& to) {
-    while (position < end) {
-      const std::size_t length = std::min<std::uint64_t>(SegmentScanner::window_bytes, end - position);
-      auto bytes = co_await from.read(position, length);
-      if (!bytes.has_value()) co_return std::unexpected(bytes.error());
-      if (bytes->empty()) co_return std::unexpected(io::IoError::other);
-      position += bytes->size();
-      auto appended = co_await append(to, std::move(*bytes));
-      if (!appended.has_value()) co_return appended;
-    }
-    co_return io::IoStatus{};
-  }
-
-  io::Task<io::IoStatus> append(io::File& to, Slice bytes) {
-    const std::uint64_t position = std::exchange(written_, written_ + bytes.size());
-    std::vector<Slice> slices(1, bytes);
-    auto wrote = co_await to.write(position, std::move(slices));
-    co_return wrote;
-  }
-
-  // By way of `.swap`, so that a start finishes what a crash interrupted.
-  io::Task<io::IoStatus> replace(Offset base, std::string fresh, std::string kept_as) {
-    io::FileSystem& files = reactor_.files();
-    const std::string path = path_of(base, suffix::log);
-    const std::string swap = path + std::string(suffix::swap);
-    const std::vector<std::string> outdated{path_of(base, suffix::index), path_of(base, suffix::time_index)};
-    for (const std::string& other : outdated) {
-      auto removed = co_await files.remove(other);
-      if (!removed.has_value() && removed.error() != io::IoError::not_found) co_return removed;
-    }
-    auto done = co_await files.rename(std::move(fresh), swap);
-    if (done.has_value()) done = co_await files.rename(path, std::move(kept_as));
-    if (done.has_value()) done = co_await files.rename(swap, path);
-    if (done.has_value()) done = co_await files.sync_directory(folder_);
-    co_return done;
+    if (content.empty() || is_dry_run_) co_return io::IoStatus{};
+    content.push_back({path, position, part.size});
+    co_return co_await rewrite_segment(files_, path, std::move(content), kept_as);
   }
 
   io::Reactor& reactor_;
@@ -356,7 +298,6 @@ class Acceptance {
   AbortObserver aborts_;
   std::vector<LostMarkers::Range> lost_;
   std::map<Offset, LostMarkers::Marker> markers_;
-  std::uint64_t written_ = 0;  // to the new file
   AcceptedLoss result_;
 };
 

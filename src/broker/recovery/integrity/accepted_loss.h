@@ -23,7 +23,7 @@ struct AcceptedLoss {
     std::string kept_as;
     Offset first = 0;
     Offset past = 0;  // no_offset: the log now ends at `first`
-    // Only of a dry run: the bytes of the segment that take their place, and its size.
+    // The bytes of the former segment that take their place, and its size.
     std::uint64_t begin = 0;
     std::uint64_t end = 0;
     std::uint64_t segment_bytes = 0;

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/segment_writer.h"
 
 namespace highwater::engine {
 
@@ -94,26 +94,12 @@ io::Task<io::IoStatus> SegmentAccess::swap_in(Rewritten& fresh) {
 
   while (old.readers != 0 || old.log.in_use()) co_await store_.reactor_.sleep_until(store_.reactor_.now() + pause);
   store_.replaced_.clear();
-  const auto installed =
-      co_await install_segment_file(store_.shared_.files, fresh.path, store_.directory_, segment.base);
+  const auto installed = co_await install_segment(store_.shared_.files, fresh.path, segment.log.path());
   if (!installed.has_value()) co_return installed;
   // Indexes that cannot be written stay in memory.
   const auto indexed = co_await store_.write_indexes(segment);
   if (indexed.has_value()) segment.indexes_are_loaded(Segment::Eviction::allowed);
   co_return io::IoStatus{};
-}
-
-io::Task<io::IoStatus> install_segment_file(OpenFiles& files, std::string path, std::string directory, Offset base) {
-  for (const std::string_view kind : {suffix::index, suffix::time_index}) {
-    std::string index = join_path(directory, offset_file_name(base, kind));
-    const auto removed = co_await files.file_system().remove(std::move(index));
-    if (!removed.has_value() && removed.error() != io::IoError::not_found) co_return removed;
-  }
-  auto done = co_await files.sync_directory(directory);
-  std::string target = join_path(directory, offset_file_name(base, suffix::log));
-  if (done.has_value()) done = co_await files.file_system().rename(std::move(path), std::move(target));
-  if (done.has_value()) done = co_await files.sync_directory(directory);
-  co_return done;
 }
 
 }  // namespace highwater::engine

@@ -55,8 +55,4 @@ class SegmentAccess {
   LogStore& store_;
 };
 
-// Renames `path` over the segment's file. A crash leaves the old file or the new one, perhaps without indexes, which
-// are rebuilt on first use.
-io::Task<io::IoStatus> install_segment_file(OpenFiles& files, std::string path, std::string directory, Offset base);
-
 }  // namespace highwater::engine

@@ -7,6 +7,7 @@
 
 #include "broker/engine/log/storage/disk_budget.h"
 #include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/segment_writer.h"
 #include "broker/engine/replication/partition/log_use.h"
 #include "broker/engine/replication/partition/remote_copies.h"
 
@@ -441,8 +442,7 @@ io::Task<bool> SegmentRepair::install_in_refused_log() {
     const auto removed = co_await reactor_.files().remove(join_path(target_.directory, name));
     if (!removed.has_value() && removed.error() != io::IoError::not_found) co_return disk_failed(removed.error());
   }
-  const auto installed =
-      co_await install_segment_file(targets_.files(), new_path_, target_.directory, target_.rules.base);
+  const auto installed = co_await install_segment(targets_.files(), new_path_, target_.path());
   co_return installed.has_value() || disk_failed(installed.error());
 }
 

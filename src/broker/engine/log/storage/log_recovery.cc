@@ -7,6 +7,7 @@
 #include "broker/engine/log/storage/log_loader.h"
 #include "broker/engine/log/storage/producer_rebuild.h"
 #include "broker/engine/log/storage/segment_scanner.h"
+#include "broker/engine/log/storage/segment_writer.h"
 #include "broker/engine/log/storage/torn_write.h"
 #include "broker/engine/log/storage/truncate_segment.h"
 #include "broker/machines/log/offset_jump.h"
@@ -188,18 +189,10 @@ io::Task<Loaded<void>> LogLoader::write_again(Segment& segment) {
   }
   std::uint64_t position = 0;
   if (segment.base < plan().recovery_point) position = segment.offsets.lookup(plan().recovery_point).position;
-  while (position < segment.written) {
-    auto file = co_await segment.log.use();
-    if (!file.has_value()) co_return std::unexpected(broken(segment, file.error()));
-    const std::size_t length = std::min<std::uint64_t>(SegmentScanner::window_bytes, segment.written - position);
-    auto bytes = co_await (*file)->read(position, length);
-    if (!bytes.has_value()) co_return std::unexpected(broken(segment, bytes.error()));
-    if (bytes->empty()) co_return std::unexpected(broken(segment, IoError::other));
-    std::vector<Slice> slices(1, *bytes);
-    auto wrote = co_await (*file)->write(position, std::move(slices));
-    if (!wrote.has_value()) co_return std::unexpected(broken(segment, wrote.error()));
-    position += bytes->size();
-  }
+  auto file = co_await segment.log.use();
+  if (!file.has_value()) co_return std::unexpected(broken(segment, file.error()));
+  const auto wrote = co_await copy_range(**file, position, segment.written, **file, position);
+  if (!wrote.has_value()) co_return std::unexpected(broken(segment, wrote.error()));
   co_return Loaded<void>{};
 }
 

@@ -1,36 +1,25 @@
 #include "broker/engine/log/storage/truncate_segment.h"
 
-#include <algorithm>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/segment_writer.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::engine {
 
 namespace {
 
-constexpr std::uint64_t copy_step_bytes = std::uint64_t{1} << 20;
 constexpr Duration last_reader_pause = Duration::from_ms(1);
 
 io::Task<io::IoStatus> copy_first_bytes(io::FileSystem& files, io::File& from, std::string path, std::uint64_t size) {
   // An attempt that must fail would take the last space from all other logs.
   const auto space = co_await files.space(path.substr(0, path.rfind('/')));
   if (space.has_value() && space->usable_bytes < size) co_return std::unexpected(io::IoError::no_space);
-  auto copy = co_await files.open(std::move(path), io::OpenMode::create_truncate);
-  if (!copy.has_value()) co_return std::unexpected(copy.error());
-  for (std::uint64_t position = 0; position < size;) {
-    auto bytes = co_await from.read(position, std::min(copy_step_bytes, size - position));
-    if (!bytes.has_value()) co_return std::unexpected(bytes.error());
-    if (bytes->empty()) co_return std::unexpected(io::IoError::other);
-    std::vector<Slice> slices(1, *bytes);
-    auto written = co_await (*copy)->write(position, std::move(slices));
-    if (!written.has_value()) co_return written;
-    position += bytes->size();
-  }
-  auto synced = co_await (*copy)->sync(io::SyncKind::data_and_metadata);
-  co_return synced;
+  HW_CO_ASSIGN(const auto copy, co_await files.open(std::move(path), io::OpenMode::create_truncate));
+  HW_CO_TRY(co_await copy_range(from, 0, size, *copy, 0));
+  co_return co_await copy->sync(io::SyncKind::data_and_metadata);
 }
 
 }  // namespace
