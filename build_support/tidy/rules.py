@@ -12,7 +12,7 @@ HEAVY_HEADERS = {
 # The contract headers of io carry move-only callbacks; nobody else's header pays for <functional>.
 SERVICES = tuple(f"src/{folder}/" for folder in ("apply", "cli/schema_records", "cli/service_client", "connect", "console", "mirror", "registry",
                                                  "rest", "serde/datetime", "service", "sql"))
-FUNCTIONAL_ALLOWED = ("src/broker/engine/", "src/broker/machines/group/", "src/common/io/", "src/client/", "src/common/http/",
+FUNCTIONAL_ALLOWED = ("src/broker/engine/", "src/broker/recovery/", "src/broker/machines/group/", "src/common/io/", "src/client/", "src/common/http/",
                       "src/cli/usage/", "src/common/object_store/", "src/serde/", "src/streams/", *SERVICES)
 
 
@@ -173,7 +173,8 @@ def silent_default(source):
 
 def unordered_iteration(source, by_path):
     """Rule L5: nothing that decides or drives walks a hash map in address order."""
-    if not source.path.startswith(("src/common/machines/", "src/broker/machines/", "src/broker/engine/", "src/broker/server/")) or not is_cpp(source) or is_test(source):
+    if not source.path.startswith(("src/common/machines/", "src/broker/machines/", "src/broker/engine/", "src/broker/recovery/",
+                                   "src/broker/server/")) or not is_cpp(source) or is_test(source):
         return
     texts = [source.code]
     header = source.path[: -len(".cc")] + ".h" if source.path.endswith(".cc") else None

@@ -223,7 +223,8 @@ highwater_module(broker/recovery/backup COLD
     broker/machines/restore broker/machines/txn broker/node broker/node/config broker/recovery/offline common/foundation/crypto
     common/io common/io/linux common/machines/configs
     common/protocol/api common/protocol/records
-  ADMIN_FILES .*_command node_directories restore_preview restoring_user root_files)
+  ADMIN_FILES .*_command commands node_directories restoring_user root_files
+  TEST_DEPS common/io/sim)
 highwater_module(broker/node/init ADMIN
   DEPS broker/engine/log/journal broker/engine/quorum/metadata_log broker/node broker/node/config common/auth/providers common/io
     common/io/linux common/machines/configs common/machines/sasl)

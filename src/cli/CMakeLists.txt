@@ -91,7 +91,7 @@ highwater_module(cli/tiered ADMIN NO_EXCEPTIONS
 highwater_module(cli/restore COLD NO_EXCEPTIONS
   DEPS broker/engine/log/storage broker/engine/quorum/metadata_log broker/machines/coordination broker/machines/log broker/machines/restore
     broker/recovery/backup broker/node/config broker/node/process cli/commands cli/framework cli/queries cli/tiered client/admin
-    common/foundation/crypto common/machines/configs common/machines/metadata common/protocol/api common/protocol/messages
+    common/io common/io/linux common/foundation/crypto common/machines/configs common/machines/metadata common/protocol/api common/protocol/messages
     common/protocol/records)
 highwater_module(cli/verify NO_EXCEPTIONS
   DEPS broker/machines/log cli/commands cli/framework cli/kafka/topics cli/queries common/link common/protocol/messages

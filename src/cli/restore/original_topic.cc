@@ -17,6 +17,7 @@
 #include "cli/commands/target.h"
 #include "cli/tiered/found_segments.h"
 #include "common/foundation/base/try.h"
+#include "common/io/linux/linux_host.h"
 #include "common/machines/configs/restore_keys.h"
 #include "common/machines/configs/values.h"
 #include "common/protocol/api/mirror.h"
@@ -34,12 +35,12 @@ Result<void> read_metadata(Session& session, Backup& opened) {
   const std::size_t directory = opened.manifest.layout.metadata_dir;
   for (const backup::StoredFile& file : opened.folders[std::string(backup::metadata_folder_name)]) {
     const std::string path = path_in(opened, file.directory, file.path);
-    HW_ASSIGN(const auto facts, backup::facts_at(path));
+    HW_ASSIGN(const auto facts, opened.host->status(path));
     if (!facts.has_value() || facts->size < file.size)
       return failure(fmt::format("The backup is damaged: {} is missing or cut short. Use another backup", path));
   }
   const std::string properties_path = path_in(opened, directory, backup::meta_properties_name);
-  HW_ASSIGN(const auto text, backup::read_whole(properties_path));
+  HW_ASSIGN(const auto text, opened.host->read_file(properties_path));
   const auto properties = engine::parse_meta_properties(text.value_or(""));
   if (!properties || !properties->cluster_id.has_value())
     return failure(fmt::format("The backup is damaged: {} names no cluster. Use another backup", properties_path));
@@ -52,9 +53,9 @@ Result<void> read_metadata(Session& session, Backup& opened) {
   return {};
 }
 
-Result<Backup> open_backup(Session& session, const std::string& path) {
-  HW_ASSIGN(const backup::StoredBackup stored, backup::StoredBackup::open_manifest(path));
-  Backup opened{path, stored.manifest(), {}, {}, {}};
+Result<Backup> open_backup(Session& session, const std::shared_ptr<io::Host>& host, const std::string& path) {
+  HW_ASSIGN(const backup::StoredBackup stored, backup::StoredBackup::open_manifest(*host, path));
+  Backup opened{path, stored.manifest(), {}, {}, {}, host};
   for (backup::StoredFile& file : std::exchange(opened.manifest.files, {})) {
     const std::size_t slash = file.path.find('/');
     auto& files = slash == std::string::npos ? opened.manifest.files : opened.folders[file.path.substr(0, slash)];
@@ -71,7 +72,7 @@ Result<backup::FolderCopy> describe_partition(const Backup& one, std::size_t dir
   const std::vector<backup::StoredFile>& files = one.folders.at(folder);
   part.files.insert(part.files.end(), files.begin(), files.end());
   HW_ASSIGN(backup::FolderCopy found,
-            backup::describe_folder(backup::StoredBackup(one.path, std::move(part)), directory, folder));
+            backup::describe_folder(backup::StoredBackup(*one.host, one.path, std::move(part)), directory, folder));
   const restore::Copy& copy = found.copy;
   if (copy.extents.empty() || copy.known_end <= copy.extents.back().end) return found;
   std::string note = found.segment_paths.back() + " is missing, cut short or damaged";
@@ -167,19 +168,16 @@ void remove_unfit_settings(OriginalTopic& original) {
 
 class BackupContent final : public SegmentContent {
  public:
-  BackupContent(std::string path, backup::StoredFile file) : path_(std::move(path)), file_(std::move(file)) {}
-  Result<bool> read(std::uint64_t position, std::size_t size, std::vector<std::uint8_t>& into) const override {
-    HW_ASSIGN(const auto file, backup::BlockingFile::open_to_read(path_));
-    if (!file.has_value()) return false;
-    const std::size_t before = into.size();
-    into.resize(before + size);
-    HW_ASSIGN(const ByteView bytes, file->read(position, MutableBytes(into).subspan(before)));
-    into.resize(before + bytes.size());
-    return bytes.size() == size;
+  BackupContent(io::Host& host, std::string path, backup::StoredFile file)
+      : host_(host), path_(std::move(path)), file_(std::move(file)) {}
+  Result<ByteView> read(std::uint64_t position, MutableBytes into) const override {
+    HW_ASSIGN(const auto file, host_.open_to_read(path_));
+    return file != nullptr ? file->read(position, into) : ByteView();
   }
-  Result<bool> may_have_wrong_offsets() const override { return backup::may_have_wrong_offsets(path_, file_); }
+  Result<bool> may_have_wrong_offsets() const override { return backup::may_have_wrong_offsets(host_, path_, file_); }
 
  private:
+  io::Host& host_;
   std::string path_;
   backup::StoredFile file_;
 };
@@ -187,13 +185,17 @@ class BackupContent final : public SegmentContent {
 class BucketContent final : public SegmentContent {
  public:
   BucketContent(const Sources& sources, engine::RemoteSegmentKey key) : sources_(sources), key_(std::move(key)) {}
-  Result<bool> read(std::uint64_t position, std::size_t size, std::vector<std::uint8_t>& into) const override {
-    const auto slices = sources_.session.wait(sources_.bucket->storage().read(key_, position, size));
-    if (!slices && engine::is_lost(slices.error())) return false;
+  Result<ByteView> read(std::uint64_t position, MutableBytes into) const override {
+    const auto slices = sources_.session.wait(sources_.bucket->storage().read(key_, position, into.size()));
+    if (!slices && engine::is_lost(slices.error())) return ByteView();
     if (!slices) return failure(slices.error().text);
-    const std::size_t before = into.size();
-    for (const Slice& slice : *slices) into.insert(into.end(), slice.view().begin(), slice.view().end());
-    return into.size() - before == size;
+    MutableBytes rest = into;
+    for (const Slice& slice : *slices) {
+      const ByteView bytes = slice.view().first(std::min(slice.size(), rest.size()));
+      std::ranges::copy(bytes, rest.begin());
+      rest = rest.subspan(bytes.size());
+    }
+    return into.first(into.size() - rest.size());
   }
 
  private:
@@ -287,9 +289,10 @@ void check_brokers(const OriginalTopic& original, std::int32_t index, std::span<
 }  // namespace
 
 Result<std::vector<Backup>> open_backups(Session& session, std::span<const std::string> paths) {
+  HW_ASSIGN(const std::shared_ptr<io::Host> host, io::make_linux_host());
   std::vector<Backup> backups;
   for (const std::string& path : paths) {
-    HW_ASSIGN(Backup opened, open_backup(session, path));
+    HW_ASSIGN(Backup opened, open_backup(session, host, path));
     if (!backups.empty() && opened.cluster_id != backups.front().cluster_id)
       return failure(fmt::format("{} is of the cluster {}, but {} of the cluster {}. Give the backups of one cluster",
                                  backups.front().path, backups.front().cluster_id, path, opened.cluster_id));
@@ -371,9 +374,9 @@ std::vector<const Backup*> add_backup_copies(std::span<const Backup* const> back
     for (std::size_t i = 0; i < one.copy.extents.size(); ++i) {
       const std::string& file = one.segments[i].path;
       const auto name = engine::parse_offset_file_name(std::string_view(file).substr(prefix.size()));
-      segments.push_back({one.segment_paths[i], name.has_value() ? name->offset : 0, one.copy.extents[i].end,
-                          one.segments[i].size,
-                          std::make_unique<BackupContent>(one.segment_paths[i], one.segments[i])});
+      segments.push_back(
+          {one.segment_paths[i], name.has_value() ? name->offset : 0, one.copy.extents[i].end, one.segments[i].size,
+           std::make_unique<BackupContent>(*holders.front()->host, one.segment_paths[i], one.segments[i])});
     }
     history.add(std::move(one.copy), std::move(segments));
   }

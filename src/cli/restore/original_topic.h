@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -12,6 +13,7 @@
 #include "cli/restore/partition_history.h"
 #include "cli/tiered/bucket.h"
 #include "cli/tiered/saved_topics.h"
+#include "common/io/host.h"
 #include "common/machines/metadata/image.h"
 
 namespace highwater::tools::topic_restore {
@@ -22,6 +24,7 @@ struct Backup {
   std::map<std::string, std::vector<node::backup::StoredFile>> folders;
   std::string cluster_id;
   metadata::ImageHandle image;
+  std::shared_ptr<io::Host> host = {};
 };
 // Newest first. Fails if they are of different clusters. A partition's files are looked at only when it is read.
 Result<std::vector<Backup>> open_backups(Session& session, std::span<const std::string> paths);

@@ -10,8 +10,8 @@
 #include <optional>
 #include <utility>
 
-#include "broker/engine/log/storage/segment_scanner.h"
 #include "broker/machines/log/batch_facts.h"
+#include "broker/recovery/backup/batch_reader.h"
 #include "common/foundation/base/try.h"
 
 namespace highwater::tools::topic_restore {
@@ -21,44 +21,9 @@ constexpr std::size_t segment_read_bytes = std::size_t{4} << 20;
 constexpr std::size_t damage_notes_max = 10;
 constexpr Offset lost_offsets_max = 1'000'000'000;  // a group may commit any number
 
-// Memory is one read, or the largest batch.
-class SegmentBatches {
- public:
-  explicit SegmentBatches(const StoredSegment& segment) : segment_(segment) {}
-
-  // Valid until the next call. Nothing at the end, and where no whole batch can be read.
-  Result<std::optional<records::RawBatch>> next() {
-    HW_TRY(load(records::log_overhead));
-    if (rest().size() < records::log_overhead) return std::nullopt;
-    HW_TRY(load(records::log_overhead + records::load_be<std::uint32_t>(rest().data() + records::header::length)));
-    auto batch = records::BatchScanner(rest()).next();
-    if (!batch.has_value()) return std::nullopt;
-    batch->position = std::exchange(position_, position_ + batch->bytes.size());
-    used_ += batch->bytes.size();
-    return batch;
-  }
-  bool is_at_end() const { return position_ == segment_.bytes; }
-
- private:
-  ByteView rest() const { return ByteView(buffer_).subspan(used_); }
-
-  Result<void> load(std::uint64_t bytes) {
-    if (rest().size() >= bytes || bytes > segment_.bytes - position_) return {};
-    buffer_.erase(buffer_.begin(), buffer_.begin() + static_cast<std::ptrdiff_t>(std::exchange(used_, 0)));
-    while (buffer_.size() < bytes) {
-      const std::uint64_t from = position_ + buffer_.size();
-      const std::size_t size = std::min<std::uint64_t>(segment_read_bytes, segment_.bytes - from);
-      HW_ASSIGN(const bool is_read, segment_.content->read(from, size, buffer_));
-      if (!is_read) break;
-    }
-    return {};
-  }
-
-  const StoredSegment& segment_;
-  std::vector<std::uint8_t> buffer_;
-  std::size_t used_ = 0;        // of buffer_
-  std::uint64_t position_ = 0;  // of rest() in the segment
-};
+node::backup::BatchReader batches_of(const StoredSegment& segment) {
+  return {*segment.content, 0, segment.bytes, segment_read_bytes};
+}
 
 // `accept-loss` writes such a batch for the offsets that it gives up.
 bool is_given_up(const records::RawBatch& batch) {
@@ -103,13 +68,13 @@ struct BatchMark {
 
 // Nothing unless the batch with that offset is sound, and as its producer wrote it.
 Result<std::optional<BatchMark>> mark_at(const StoredSegment& segment, Offset offset) {
-  for (SegmentBatches batches(segment);;) {
+  for (auto batches = batches_of(segment);;) {
     HW_ASSIGN(const auto batch, batches.next());
     if (!batch.has_value()) return std::nullopt;
     if (!batch->has_header() || batch->view().last_offset() < offset) continue;
     const records::BatchView view = batch->view();
     const bool is_original = view.record_count() > view.last_offset_delta() && !view.has_delete_horizon();
-    if (view.base_offset() > offset || !is_original || !view.crc_ok()) return std::nullopt;
+    if (view.base_offset() > offset || !is_original || !engine::is_intact(*batch)) return std::nullopt;
     return BatchMark{view.leader_epoch(), view.base_offset(), view.crc()};
   }
 }
@@ -129,7 +94,7 @@ class PartitionHistory::PieceReading {
     next_ = source_->segment.base;
     unconfirmed_.reset();
     is_behind_damage_ = has_gaps_ = false;
-    SegmentBatches batches(source_->segment);
+    auto batches = batches_of(source_->segment);
     for (bool is_within = true; next_ < piece.end || (is_within && unconfirmed_.has_value());) {
       is_within = next_ < piece.end;  // otherwise the batch only confirms the one before it
       HW_ASSIGN(const auto batch, batches.next());
@@ -141,7 +106,7 @@ class PartitionHistory::PieceReading {
     }
     // A segment with gaps was compacted once, whatever the topic's policy is now.
     const bool may_end_early = history_.is_compacted_ || has_gaps_;
-    if (is_behind_damage_ || !batches.is_at_end() || !may_end_early) add_hole(next_, piece.end);
+    if (is_behind_damage_ || batches.position() != source_->segment.bytes || !may_end_early) add_hole(next_, piece.end);
     return true;
   }
 

@@ -12,15 +12,13 @@
 #include "broker/machines/restore/history_plan.h"
 #include "cli/restore/batch_records.h"
 #include "common/foundation/base/result.h"
+#include "common/io/host.h"
 #include "common/protocol/records/batch_scan.h"
 
 namespace highwater::tools::topic_restore {
 
-class SegmentContent {
+class SegmentContent : public io::ByteSource {
  public:
-  virtual ~SegmentContent() = default;
-  // Appends `size` bytes from `position` on. False if they are missing or damaged.
-  virtual Result<bool> read(std::uint64_t position, std::size_t size, std::vector<std::uint8_t>& into) const = 0;
   // Whether a checksum of the whole segment shows damage that its batches do not. It may read all of it.
   virtual Result<bool> may_have_wrong_offsets() const { return false; }
 };

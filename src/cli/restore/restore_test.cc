@@ -129,10 +129,9 @@ TEST_CASE("a transaction that spans two copies of a compacted log is kept unless
 class MemoryContent final : public SegmentContent {
  public:
   explicit MemoryContent(Bytes file) : file_(std::move(file)) {}
-  Result<bool> read(std::uint64_t position, std::size_t size, Bytes& into) const override {
-    const ByteView part = ByteView(file_).subspan(position, size);
-    into.insert(into.end(), part.begin(), part.end());
-    return true;
+  Result<ByteView> read(std::uint64_t position, MutableBytes into) const override {
+    std::ranges::copy(ByteView(file_).subspan(position, into.size()), into.begin());
+    return into;
   }
 
  private:

@@ -19,11 +19,8 @@
 #include "broker/engine/log/storage/tiered_log.h"
 #include "broker/engine/quorum/metadata_log/sound_prefix.h"
 #include "broker/machines/recovery/readability.h"
-#include "broker/recovery/backup/batch_reader.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
-#include "common/foundation/crypto/crc32c.h"
-#include "common/io/linux/linux_reactor.h"
 #include "common/machines/configs/values.h"
 
 namespace highwater::node::backup {
@@ -33,7 +30,6 @@ namespace {
 using recovery::Access;
 using CheckedName = engine::OffsetsByName::key_type;
 
-constexpr Duration metadata_check_time_max = Duration::from_seconds(86'400);
 constexpr std::size_t zero_check_bytes = std::size_t{1} << 20;
 
 // What the files in the root of one directory say.
@@ -63,7 +59,7 @@ Offset offset_in(const engine::OffsetsByName& offsets, const CheckedName& name) 
 }
 
 // An interrupted write leaves part of a batch, or zeros.
-Result<bool> is_torn_end(const BlockingFile& source, std::uint64_t position, std::uint64_t size) {
+Result<bool> is_torn_end(const io::BlockingFile& source, std::uint64_t position, std::uint64_t size) {
   std::vector<std::uint8_t> buffer(zero_check_bytes);
   for (std::uint64_t at = position; at < size; at += buffer.size()) {
     HW_ASSIGN(const ByteView bytes,
@@ -77,15 +73,10 @@ Result<bool> is_torn_end(const BlockingFile& source, std::uint64_t position, std
   return true;
 }
 
-io::Task<void> read_stored_metadata(io::Reactor& reactor, std::string folder,
-                                    std::optional<Result<engine::SoundMetadata>>& outcome) {
-  outcome = co_await engine::read_sound_prefix(reactor, std::move(folder));
-}
-
 class BackupCheck {
  public:
-  BackupCheck(const std::string& path, StoredBackup& stored, CheckDepth depth, Progress& progress)
-      : path_(path), stored_(stored), depth_(depth), progress_(progress), roots_(stored.manifest().layout.count()) {}
+  BackupCheck(StoredBackup& stored, CheckDepth depth, Progress& progress)
+      : stored_(stored), depth_(depth), progress_(progress), roots_(stored.manifest().layout.count()) {}
 
   Result<BackupFindings> run() {
     for (const StoredFile& file : stored_.manifest().files) HW_TRY(take_file(file));
@@ -96,17 +87,10 @@ class BackupCheck {
   }
 
  private:
-  std::string path_of(const StoredFile& file) const {
-    return fmt::format("{}/{}/{}", path_, directory_name(file.directory), file.path);
-  }
-  Result<std::string> text_of(const StoredFile& file) const {
-    HW_ASSIGN(auto text, read_whole(path_of(file)));
-    return std::move(text).value_or("");
-  }
   // Empty if the log has no such file.
   Result<std::string> text_of(const StoredLog& log, std::string_view name) const {
     const auto found = log.others.find(name);
-    return found != log.others.end() ? text_of(*found->second) : std::string();
+    return found != log.others.end() ? stored_.text_of(*found->second) : std::string();
   }
   void add_loss(const CheckedName& name, std::string text) {
     findings_.losses[engine::partition_directory_name(name.first, name.second)].push_back(std::move(text));
@@ -133,7 +117,7 @@ class BackupCheck {
 
   Result<void> take_root_file(const StoredFile& file) {
     RootEvidence& root = roots_[file.directory];
-    HW_ASSIGN(const std::string text, text_of(file));
+    HW_ASSIGN(const std::string text, stored_.text_of(file));
     const std::string& name = file.path;
     if (name == engine::replica_list_name) {
       engine::DirectoryManifest manifest = engine::parse_directory_manifest(text);
@@ -157,20 +141,14 @@ class BackupCheck {
 
   // The copy of a running node may end in part of a batch, so only what lies before other records is a loss.
   Result<void> read_metadata() {
-    const std::string folder =
-        fmt::format("{}/{}/{}", path_, directory_name(stored_.manifest().layout.metadata_dir), metadata_folder_name);
-    HW_ASSIGN(const auto reactor, io::make_linux_reactor({}));
-    std::optional<Result<engine::SoundMetadata>> read;
-    io::TaskGroup tasks(reactor->ready());
-    tasks.spawn(read_stored_metadata(*reactor, folder, read));
-    reactor->run_until([&read] { return read.has_value(); }, metadata_check_time_max);
-    if (!read.has_value()) return failure("reading the metadata log took longer than a day");
+    io::Host& host = stored_.host();
+    const auto read = host.wait(engine::read_sound_prefix(host.reactor(), stored_.metadata_path()));
     const std::string name(metadata_folder_name);
-    if (!read->has_value()) {
-      findings_.losses[name].push_back(read->error().text);
+    if (!read.has_value()) {
+      findings_.losses[name].push_back(read.error().text);
       return {};
     }
-    const engine::SoundMetadata& sound = **read;
+    const engine::SoundMetadata& sound = *read;
     if (sound.damage.has_value() && sound.end.offset < sound.former_end) {
       findings_.losses[name].push_back(
           fmt::format("the records from offset {} on cannot be read: {}", sound.end.offset, *sound.damage));
@@ -294,30 +272,20 @@ class BackupCheck {
 
   // Its checksum in the manifest shows only that it is what the node had.
   Result<ScannedSegment> scan(const StoredFile& file, const engine::BatchRules& rules) {
-    HW_ASSIGN(const auto source, BlockingFile::open_to_read(path_of(file)));
-    if (!source.has_value()) return failure(path_of(file) + " was removed");
-    ScannedSegment scanned{.end = rules.base};
-    BatchReader reader(*source, 0, file.size);
-    std::uint64_t position = 0;
-    std::uint32_t crc = 0;
-    std::optional<engine::Fault> fault;
-    for (; position < file.size; position = reader.position()) {
-      HW_ASSIGN(const auto batch, reader.next());
-      fault = batch.has_value() ? fault_of(*batch, scanned.end, rules) : engine::Fault::framing;
-      if (fault.has_value()) break;
-      scanned.end = log::facts_of(*batch).last_offset + 1;
-      if (file.crc.has_value()) crc = crypto::crc32c(batch->bytes, crc);
-      progress_.add(batch->bytes.size());
-    }
+    HW_ASSIGN(const auto source, stored_.host().open_to_read(stored_.path_of(file)));
+    if (source == nullptr) return failure(stored_.path_of(file) + " was removed");
+    HW_ASSIGN(const ValidPrefix valid, read_valid_prefix(*source, file, rules));
+    const auto [end, position, crc, fault] = valid;
+    ScannedSegment scanned{.end = end};
+    progress_.add(position);
     if (fault.has_value() || crc != file.crc.value_or(0)) HW_TRY(stored_.read(file, nullptr, progress_));
     if (!fault.has_value()) return scanned;
     HW_ASSIGN(const bool is_torn, is_torn_end(*source, position, file.size));
     if (!is_torn || rules.limit != INT64_MAX)
-      scanned.fault = fmt::format("{} at byte {} of {}", engine::text_of(*fault), position, path_of(file));
+      scanned.fault = fmt::format("{} at byte {} of {}", engine::text_of(*fault), position, stored_.path_of(file));
     return scanned;
   }
 
-  const std::string& path_;
   StoredBackup& stored_;
   const CheckDepth depth_;
   Progress& progress_;
@@ -330,9 +298,8 @@ class BackupCheck {
 
 }  // namespace
 
-Result<BackupFindings> check_backup(const std::string& path, StoredBackup& stored, CheckDepth depth,
-                                    Progress& progress) {
-  return BackupCheck(path, stored, depth, progress).run();
+Result<BackupFindings> check_backup(StoredBackup& stored, CheckDepth depth, Progress& progress) {
+  return BackupCheck(stored, depth, progress).run();
 }
 
 }  // namespace highwater::node::backup

@@ -7,7 +7,6 @@
 #include <string>
 #include <vector>
 
-#include "broker/recovery/backup/blocking_files.h"
 #include "broker/recovery/backup/stored_backup.h"
 #include "common/foundation/base/result.h"
 
@@ -21,8 +20,7 @@ struct BackupFindings {
 // `known` reads closed segments only in the logs in which the node had found damage.
 enum class CheckDepth : std::uint8_t { known, content };
 
-// `path` is that of `stored`. Fails if a file of the backup is not what was copied.
-Result<BackupFindings> check_backup(const std::string& path, StoredBackup& stored, CheckDepth depth,
-                                    Progress& progress);
+// Fails if a file of the backup is not what was copied.
+Result<BackupFindings> check_backup(StoredBackup& stored, CheckDepth depth, Progress& progress);
 
 }  // namespace highwater::node::backup

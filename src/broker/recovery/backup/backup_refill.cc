@@ -15,10 +15,11 @@
 #include "broker/engine/log/storage/checkpoint_text.h"
 #include "broker/engine/log/storage/file_names.h"
 #include "broker/engine/log/storage/segment_extents.h"
+#include "broker/engine/log/storage/segment_writer.h"
 #include "broker/recovery/backup/batch_reader.h"
-#include "broker/recovery/backup/command.h"
 #include "broker/recovery/backup/commands.h"
 #include "broker/recovery/backup/folder_copy.h"
+#include "broker/recovery/backup/node_directories.h"
 #include "broker/recovery/integrity/accepted_loss.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/crypto/crc32c.h"
@@ -28,55 +29,6 @@ namespace highwater::node::backup {
 namespace {
 
 using LostRange = engine::AcceptedLoss::Range;
-
-constexpr std::size_t refill_chunk_bytes = std::size_t{1} << 20;
-
-// A segment in the making. Its suffix makes a start remove it.
-class NewSegment {
- public:
-  static Result<NewSegment> begin(std::string path) {
-    const std::string unfinished = path + std::string(engine::suffix::cleaned);
-    HW_ASSIGN(BlockingFile file, BlockingFile::open_to_write(unfinished));
-    HW_TRY(file.truncate(0));
-    return NewSegment(std::move(path), std::move(file));
-  }
-
-  Result<void> append(ByteView bytes) { return file_.write(std::exchange(size_, size_ + bytes.size()), bytes); }
-
-  Result<void> append_from(const BlockingFile& source, std::uint64_t position, std::uint64_t end) {
-    std::vector<std::uint8_t> buffer(refill_chunk_bytes);
-    while (position < end) {
-      const std::size_t length = std::min<std::uint64_t>(buffer.size(), end - position);
-      HW_ASSIGN(const ByteView bytes, source.read(position, MutableBytes(buffer).first(length)));
-      if (bytes.empty()) return failure(path_ + " has become shorter");
-      HW_TRY(append(bytes));
-      position += bytes.size();
-    }
-    return {};
-  }
-
-  // By way of `.swap`, so that a start finishes what a crash interrupts. A former file with content is kept.
-  Result<void> finish() {
-    const std::string stem = path_.substr(0, path_.size() - engine::suffix::log.size());
-    const std::string swap = path_ + std::string(engine::suffix::swap);
-    for (const std::string_view index : {engine::suffix::index, engine::suffix::time_index})
-      HW_TRY(remove_path(stem + std::string(index)));
-    HW_TRY(sync_file_system(parent_path(path_)));
-    HW_TRY(rename_path(path_ + std::string(engine::suffix::cleaned), swap));
-    HW_ASSIGN(const auto former, facts_at(path_));
-    if (former.has_value() && former->size > 0)
-      HW_TRY(rename_path(path_, fmt::format("{}.{}.damaged", path_, former->modified_ns / 1'000'000)));
-    HW_TRY(rename_path(swap, path_));
-    return sync_file_system(parent_path(path_));
-  }
-
- private:
-  NewSegment(std::string path, BlockingFile file) : path_(std::move(path)), file_(std::move(file)) {}
-
-  std::string path_;
-  BlockingFile file_;
-  std::uint64_t size_ = 0;
-};
 
 class BackupRefill final : public LogRefill {
  public:
@@ -88,8 +40,7 @@ class BackupRefill final : public LogRefill {
     history_end_ = 0;
     for (bool is_sound = false; !is_sound;) {
       HW_TRY(plan_once(log));
-      is_sound =
-          whole_.has_value() || std::ranges::all_of(patches_, [&](const Patch& patch) { return check(log, patch); });
+      is_sound = whole_.has_value() || std::ranges::all_of(patches_, [&](Patch& patch) { return check(log, patch); });
     }
     HW_TRY(remark_wrong_offsets());
     for (const std::string& line : remarks_) fmt::print("{}: {}\n", log.name, line);
@@ -116,15 +67,24 @@ class BackupRefill final : public LogRefill {
 
   bool brings_gaps() const override { return whole_.has_value() && sources_[*whole_].found.has_gaps; }
 
-  Result<void> put_back() override {
-    if (whole_.has_value()) return copy_folder(sources_[*whole_]);
+  bool preview_folder(engine::DamagedLog& log) const override {
+    if (!whole_.has_value()) return false;
+    const FolderCopy& found = sources_[*whole_].found;
+    log.folder = parent_path(found.segment_paths.front());
+    log.only_files.clear();
+    for (const StoredFile& file : whole_files_) log.only_files[name_of(file)] = kept_size(file);
+    return true;
+  }
+
+  io::Task<Result<void>> put_back() override {
+    if (whole_.has_value()) co_return copy_folder(backups_[sources_[*whole_].backup]);
     for (std::span<const Patch> rest = patches_; !rest.empty();) {
       const auto is_other = [&rest](const Patch& one) { return one.range.segment != rest.front().range.segment; };
       const auto count = static_cast<std::size_t>(std::ranges::find_if(rest, is_other) - rest.begin());
-      HW_TRY(patch_segment(rest.first(count)));
+      HW_CO_TRY(co_await patch_segment(rest.first(count)));
       rest = rest.subspan(count);
     }
-    return {};
+    co_return Result<void>{};
   }
 
  private:
@@ -137,6 +97,7 @@ class BackupRefill final : public LogRefill {
   struct Patch {
     LostRange range;
     std::vector<restore::Piece> pieces = {};
+    std::vector<engine::SegmentPart> parts = {};  // by piece
 
     bool ends_segment() const { return range.end == range.segment_bytes; }
   };
@@ -166,10 +127,13 @@ class BackupRefill final : public LogRefill {
   }
 
   // A linked segment has the node's own damage. The plan does without a segment that is damaged where it is needed.
-  bool check(const Log& log, const Patch& patch) {
+  bool check(const Log& log, Patch& patch) {
     for (const restore::Piece& piece : patch.pieces) {
-      const Result<void> read = copy_piece(piece, nullptr);
-      if (read.has_value()) continue;
+      const auto read = locate(piece);
+      if (read.has_value()) {
+        patch.parts.push_back(*read);
+        continue;
+      }
       fmt::print("{}: {}, so it is not used\n", log.name, read.error().text);
       restore::Extent& extent = sources_[piece.copy - 1].found.copy.extents[piece.extent];
       extent.end = extent.begin;
@@ -220,6 +184,7 @@ class BackupRefill final : public LogRefill {
     }
     for (const std::string& path : damaged_segments_)
       remarks_.push_back(path + " is damaged; what no other backup has of it is lost");
+    choose_files(sources_[*whole_]);
     const restore::Copy& found = sources_[*whole_].found.copy;
     patches_.push_back({{}, {{std::max(found.log_start, found.extents.front().begin), found.extents.back().end}}});
   }
@@ -282,7 +247,7 @@ class BackupRefill final : public LogRefill {
         for (const restore::Piece& piece : patch.pieces) use(sources_[piece.copy - 1].found, piece.extent);
     }
     for (const auto& [path, file] : used) {
-      HW_ASSIGN(const bool is_doubtful, may_have_wrong_offsets(path, *file));
+      HW_ASSIGN(const bool is_doubtful, may_have_wrong_offsets(host_, path, *file));
       if (is_doubtful) remarks_.push_back(wrong_offsets_note(path));
     }
     return {};
@@ -295,40 +260,46 @@ class BackupRefill final : public LogRefill {
   }
 
   // A piece behind the end of the segment gets a file of its own, so that no segment grows beyond its limit.
-  Result<void> patch_segment(std::span<const Patch> patches) {
-    const LostRange& last = patches.back().range;
-    if (patches.size() > 1 || last.begin < last.segment_bytes) {
-      HW_ASSIGN(const auto old, BlockingFile::open_to_read(last.segment));
-      if (!old.has_value()) return failure(last.segment + " is missing");
-      HW_ASSIGN(NewSegment segment, NewSegment::begin(last.segment));
+  io::Task<Result<void>> patch_segment(std::span<const Patch> patches) {
+    const Patch& last = patches.back();
+    const std::string& path = last.range.segment;
+    if (patches.size() > 1 || last.range.begin < last.range.segment_bytes) {
+      std::vector<engine::SegmentPart> parts;
       std::uint64_t position = 0;
       for (const Patch& patch : patches) {
-        HW_TRY(segment.append_from(*old, std::exchange(position, patch.range.end), patch.range.begin));
-        for (const restore::Piece& piece : patch.pieces)
-          if (!patch.ends_segment()) HW_TRY(copy_piece(piece, &segment));
+        parts.push_back({path, std::exchange(position, patch.range.end), patch.range.begin});
+        if (!patch.ends_segment()) parts.insert(parts.end(), patch.parts.begin(), patch.parts.end());
       }
-      HW_TRY(segment.append_from(*old, position, last.segment_bytes));
-      HW_TRY(segment.finish());
+      parts.push_back({path, position, last.range.segment_bytes});
+      HW_CO_TRY(co_await write_segment(path, std::move(parts)));
     }
-    if (!patches.back().ends_segment()) return {};
-    for (const restore::Piece& piece : patches.back().pieces) {
-      HW_ASSIGN(NewSegment segment, NewSegment::begin(engine::join_path(
-                                        folder_, engine::offset_file_name(piece.begin, engine::suffix::log))));
-      HW_TRY(copy_piece(piece, &segment));
-      HW_TRY(segment.finish());
+    for (std::size_t i = 0; last.ends_segment() && i < last.pieces.size(); ++i) {
+      const std::string name = engine::offset_file_name(last.pieces[i].begin, engine::suffix::log);
+      HW_CO_TRY(co_await write_segment(engine::join_path(folder_, name), std::vector(1, last.parts[i])));
     }
-    return {};
+    co_return Result<void>{};
   }
 
-  // Only checks it if `target` is null.
-  Result<void> copy_piece(const restore::Piece& piece, NewSegment* target) const {
+  // A former file with content is kept.
+  io::Task<Result<void>> write_segment(std::string path, std::vector<engine::SegmentPart> parts) {
+    HW_CO_ASSIGN(const auto former, host_.status(path));
+    std::string kept_as;
+    if (former.has_value() && former->size > 0)
+      kept_as = fmt::format("{}.{}.damaged", path, former->modified_ns / 1'000'000);
+    engine::OpenFiles files(host_.reactor(), 2);
+    co_return io::with_path(path, co_await engine::rewrite_segment(files, path, std::move(parts), kept_as));
+  }
+
+  // Fails unless its batches are sound.
+  Result<engine::SegmentPart> locate(const restore::Piece& piece) const {
     const FolderCopy& found = sources_[piece.copy - 1].found;
     const std::string& path = found.segment_paths[piece.extent];
     const std::uint64_t size = found.segments[piece.extent].size;
-    HW_ASSIGN(const auto file, BlockingFile::open_to_read(path));
-    if (!file.has_value()) return failure(path + " is missing");
+    HW_ASSIGN(const auto file, host_.open_to_read(path));
+    if (file == nullptr) return failure(path + " is missing");
     const engine::BatchRules rules{.base = found.copy.extents[piece.extent].begin,
                                    .limit = found.copy.extents[piece.extent].end};
+    engine::SegmentPart part{path};
     Offset next = rules.base;
     bool follows_gap = false;  // it may be a damaged base offset, which shows when the next batch overlaps
     for (BatchReader reader(*file, 0, size); reader.position() < size && (next < piece.end || follows_gap);) {
@@ -338,50 +309,62 @@ class BackupRefill final : public LogRefill {
       const bool is_needed = batch.has_value() && (next >= piece.begin || batch->first_field() >= piece.begin);
       if (!batch.has_value() || (is_needed && fault_of(*batch, next, rules).has_value()))
         return failure(fmt::format("{} is damaged at byte {}", path, position));
-      if (is_needed && target != nullptr && batch->first_field() < piece.end) HW_TRY(target->append(batch->bytes));
+      if (!is_needed) part.begin = reader.position();
+      if (batch->first_field() < piece.end) part.end = reader.position();
       follows_gap = batch->first_field() != next;
       next = log::facts_of(*batch).last_offset + 1;
     }
-    return {};
+    return part;
   }
 
-  // The segments come last and in order, so an interrupted copy leaves a log that the next run continues.
-  Result<void> copy_folder(const Source& source) {
+  // The segments come last and in order, so an interrupted copy leaves a log that the next run continues. Their damage
+  // is copied too, and then treated like that of any log. The other files can be made again.
+  void choose_files(const Source& source) {
     StoredBackup& stored = backups_[source.backup];
     const std::string prefix = source.found.folder + "/";
-    std::vector<StoredFile> files;
+    whole_files_.clear();
     for (const StoredFile& file : stored.manifest().files)
       if (file.directory == source.directory && file.path.starts_with(prefix) &&
           !file.path.ends_with(engine::suffix::log) && !file.path.ends_with(engine::suspect_marker_name) &&
-          !file.path.ends_with(engine::extents_name))  // the next start records the segments as they are then
-        files.push_back(file);
-    files.insert(files.end(), source.found.segments.begin(), source.found.segments.end());
-    HW_ASSIGN(const auto entries, list_folder(folder_));
+          !file.path.ends_with(engine::extents_name) &&  // the next start records the segments as they are then
+          stored.read(file, nullptr, progress_))
+        whole_files_.push_back(file);
+    whole_files_.insert(whole_files_.end(), source.found.segments.begin(), source.found.segments.end());
+  }
+
+  static std::string name_of(const StoredFile& file) { return file.path.substr(file.path.find('/') + 1); }
+
+  // The log could not tell misplaced batches from sound ones. In a compacted log, a missing end would look like a gap.
+  std::uint64_t kept_size(const StoredFile& file) const {
+    return &file == &whole_files_.back() ? sources_[*whole_].found.misplaced_at.value_or(file.size) : file.size;
+  }
+
+  Result<void> copy_folder(StoredBackup& stored) {
+    HW_ASSIGN(const auto entries, host_.list(folder_));
     for (const io::DirectoryEntry& entry : entries.value_or(std::vector<io::DirectoryEntry>{}))
       if (engine::parse_offset_file_name(entry.name).has_value() && !entry.name.ends_with(".damaged"))
-        HW_TRY(remove_path(engine::join_path(folder_, entry.name)));
-    for (const StoredFile& file : files) {
-      const std::string path = engine::join_path(folder_, file.path.substr(prefix.size()));
-      const std::string unfinished = path + std::string(engine::suffix::cleaned);
-      HW_TRY(remove_path(unfinished));
-      HW_ASSIGN(BlockingFile target, BlockingFile::open_to_write(unfinished));
-      // Damage is copied too, and then treated like that of any log. The other files can be made again.
-      if (const Result<void> copied = stored.read(file, &target, progress_); !copied) {
-        if (stored.read(file, nullptr, progress_)) return copied;
-        if (!file.path.ends_with(engine::suffix::log)) continue;
-        HW_TRY(target.truncate(file.size));  // in a compacted log, a missing end would look like a gap
-      }
-      // The log could not tell those batches from sound ones.
-      if (const auto at = source.found.misplaced_at; at.has_value() && &file == &files.back())
-        HW_TRY(target.truncate(*at));
-      HW_TRY(target.set_modified(file.modified_ns));
-      HW_TRY(rename_path(unfinished, path));
+        HW_TRY(host_.remove_tree(engine::join_path(folder_, entry.name)));
+    for (const StoredFile& file : whole_files_) {
+      const std::string unfinished = engine::join_path(folder_, name_of(file)).append(engine::suffix::cleaned);
+      HW_TRY(host_.remove_tree(unfinished));
+      HW_ASSIGN(const auto target, host_.open_to_write(unfinished));
+      const Result<void> copied = stored.read(file, target.get(), progress_);
+      if (!copied && (!file.path.ends_with(engine::suffix::log) || stored.read(file, nullptr, progress_)))
+        return copied;
+      HW_TRY(target->truncate(kept_size(file)));
+      HW_TRY(target->set_modified(file.modified_ns));
     }
-    return sync_file_system(folder_);
+    HW_TRY(host_.sync_file_system(folder_));
+    for (const StoredFile& file : whole_files_) {
+      const std::string path = engine::join_path(folder_, name_of(file));
+      HW_TRY(host_.rename(path + std::string(engine::suffix::cleaned), path));
+    }
+    return host_.sync_file_system(folder_);
   }
 
   std::vector<StoredBackup> backups_;
-  Progress progress_{"Read"};
+  io::Host& host_ = backups_.front().host();
+  Progress progress_{host_, "Read"};
   // Of the last plan().
   std::string folder_;
   std::vector<Source> sources_;
@@ -389,25 +372,20 @@ class BackupRefill final : public LogRefill {
   std::vector<std::string> remarks_;
   Offset history_end_ = 0;  // in the backups, with the records that are damaged or cannot be put back
   std::vector<std::string> damaged_segments_;  // of whole_
-  std::optional<std::size_t> whole_;           // the log is empty, and gets this source's folder
+  std::vector<StoredFile> whole_files_;
+  std::optional<std::size_t> whole_;  // the log is empty, and gets this source's folder
 };
 
 }  // namespace
 
-}  // namespace highwater::node::backup
-
-namespace highwater::node {
-
-ExitStatus run_accept_loss_with_backups(const AcceptLossArguments& arguments, StoreOpener open_store) {
-  if (arguments.backups.empty()) return run_accept_loss(arguments, open_store, nullptr);
-  std::vector<backup::StoredBackup> backups;
-  for (const std::string& path : arguments.backups) {
-    auto stored = backup::StoredBackup::open_manifest(path);
-    if (!stored.has_value()) return refuse_with(stored.error().text);
-    backups.push_back(std::move(*stored));
+Result<std::unique_ptr<LogRefill>> open_refill(io::Host& host, const std::vector<std::string>& paths) {
+  if (paths.empty()) return nullptr;
+  std::vector<StoredBackup> backups;
+  for (const std::string& path : paths) {
+    HW_ASSIGN(StoredBackup stored, StoredBackup::open_manifest(host, path));
+    backups.push_back(std::move(stored));
   }
-  backup::BackupRefill refill(std::move(backups));
-  return run_accept_loss(arguments, open_store, &refill);
+  return std::make_unique<BackupRefill>(std::move(backups));
 }
 
-}  // namespace highwater::node
+}  // namespace highwater::node::backup

@@ -1,4 +1,4 @@
-// Reads the batches of a segment's file in order. Memory is 1 MiB, or the largest batch.
+// Reads the batches of a segment in order, from a file or from the bucket. Memory is one read and the largest batch.
 #pragma once
 
 #include <cstddef>
@@ -6,19 +6,21 @@
 #include <optional>
 #include <vector>
 
-#include "broker/recovery/backup/blocking_files.h"
+#include "broker/engine/log/storage/batch_rules.h"
 #include "common/foundation/base/result.h"
+#include "common/io/host.h"
 #include "common/protocol/records/batch_scan.h"
 
 namespace highwater::node::backup {
 
 class BatchReader {
  public:
-  // The file must outlive the reader.
-  BatchReader(const BlockingFile& file, std::uint64_t position, std::uint64_t end)
-      : file_(file), position_(position), end_(end) {}
+  // The source must outlive the reader.
+  BatchReader(const io::ByteSource& source, std::uint64_t position, std::uint64_t end,
+              std::size_t read_bytes = std::size_t{1} << 20)
+      : source_(source), position_(position), end_(end), read_bytes_(read_bytes) {}
 
-  // Valid until the next call. Nothing at the end, and where no whole batch begins.
+  // Valid until the next call, with its position in the source. Nothing at the end, and where no whole batch begins.
   Result<std::optional<records::RawBatch>> next();
   // Behind the last batch that was returned.
   std::uint64_t position() const { return position_; }
@@ -26,9 +28,10 @@ class BatchReader {
  private:
   Result<void> load(std::uint64_t bytes);
 
-  const BlockingFile& file_;
+  const io::ByteSource& source_;
   std::uint64_t position_;
   std::uint64_t end_;
+  std::size_t read_bytes_;
   std::vector<std::uint8_t> buffer_;
   ByteView rest_;  // of buffer_, from position_ on
 };

@@ -91,9 +91,7 @@ class StoredFolders {
 
   Result<std::string> content(const Files& files, std::string_view name) const {
     const auto file = files.find(name);
-    if (file == files.end()) return std::string();
-    HW_ASSIGN(auto text, read_whole(stored_.path_of(*file->second)));
-    return std::move(text).value_or("");
+    return file != files.end() ? stored_.text_of(*file->second) : std::string();
   }
 
   // The checkpoints may lag behind the log, but do not exceed it. They are read only if a log needs them.
@@ -131,15 +129,14 @@ class StoredFolders {
     const StoredFile& file = found.segments.back();
     const Offset noted_end = found.noted_end;
     log.end = log.bases.back();
-    HW_ASSIGN(const auto source, BlockingFile::open_to_read(stored_.path_of(file)));
-    if (!source.has_value()) return file.size == 0;
+    HW_ASSIGN(const auto source, stored_.host().open_to_read(stored_.path_of(file)));
+    if (source == nullptr) return file.size == 0;
     log::EpochCache epochs = log::EpochCache::from_checkpoint_text(log.epochs).value_or(log::EpochCache());
     bool is_whole = true;
     bool is_overlapped = false;  // the batches behind the gap
     bool is_misplaced = false;
     std::optional<Gap> gap;
     for (BatchReader reader(*source, 0, file.size); reader.position() < file.size;) {
-      const std::uint64_t position = reader.position();
       HW_ASSIGN(const auto batch, reader.next());
       is_whole = batch.has_value() && batch->first_field() >= log.end && batch->first_field() <= INT64_MAX / 2;
       is_overlapped = gap.has_value() && batch.has_value() && batch->first_field() < log.end &&
@@ -147,7 +144,7 @@ class StoredFolders {
       if (!is_whole) break;
       const Offset end = (batch->is_current() ? batch->view().last_offset() : batch->first_field()) + 1;
       const bool follows_gap = batch->first_field() != log.end;
-      if (follows_gap) gap = Gap{log.end, batch->first_field() - log.end, position, end};
+      if (follows_gap) gap = Gap{log.end, batch->first_field() - log.end, batch->position, end};
       if (follows_gap && reader.position() == file.size) {
         HW_ASSIGN(is_misplaced, correct_noted_end(found, *batch, log.end));
       }
@@ -159,7 +156,7 @@ class StoredFolders {
         epochs.assign(batch->view().leader_epoch(), batch->first_field());
     }
     if (gap.has_value() && !is_misplaced && (noted_end == 0 || log.end != noted_end)) {
-      HW_ASSIGN(is_misplaced, may_have_wrong_offsets(found.segment_paths.back(), file));
+      HW_ASSIGN(is_misplaced, may_have_wrong_offsets(stored_.host(), found.segment_paths.back(), file));
     }
     if (gap.has_value() && (is_misplaced || is_overlapped)) {
       if (is_misplaced) found.misplaced_at = gap->position;

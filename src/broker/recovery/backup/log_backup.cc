@@ -16,7 +16,6 @@
 #include "broker/recovery/backup/batch_reader.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/crypto/crc32c.h"
-#include "common/io/linux/clock.h"
 
 namespace highwater::node::backup {
 
@@ -58,13 +57,12 @@ Offset offset_behind(const records::RawBatch& batch) {
 
 // Behind the last sound batch from `position` on.
 Result<std::optional<Offset>> end_of_batches(const SegmentCopy& segment, std::uint64_t position) {
-  HW_ASSIGN(const BlockingFile file, BlockingFile::open_to_write(segment.target()));
+  HW_ASSIGN(const auto file, segment.open());
   std::optional<Offset> end;
-  for (BatchReader reader(file, position, segment.facts().size); reader.position() < segment.facts().size;) {
+  for (BatchReader reader(*file, position, segment.facts().size); reader.position() < segment.facts().size;) {
     HW_ASSIGN(const auto batch, reader.next());
     if (!batch.has_value()) break;
-    if (!batch->is_current()) end = std::min<Offset>(batch->first_field(), INT64_MAX - 1) + 1;
-    if (batch->is_current() && batch->view().crc_ok()) end = offset_behind(*batch);
+    if (!batch->is_current() || engine::is_intact(*batch)) end = offset_behind(*batch);
   }
   return end;
 }
@@ -84,18 +82,18 @@ std::string LogBackup::segment_source(Offset base) const {
 
 SegmentCopy& LogBackup::segment(Offset base) {
   return segments_
-      .try_emplace(base, segment_source(base), join_path(target_, engine::offset_file_name(base, suffix::log)))
+      .try_emplace(base, host_, segment_source(base), join_path(target_, engine::offset_file_name(base, suffix::log)))
       .first->second;
 }
 
 Result<void> LogBackup::drop_segment(Offset base) {
-  HW_TRY(remove_path(segment(base).target()));
+  HW_TRY(host_.remove_tree(segment(base).target()));
   segments_.erase(base);
   return {};
 }
 
 Result<std::optional<LogBackup::Listing>> LogBackup::list_source() const {
-  HW_ASSIGN(const auto entries, list_folder(source_));
+  HW_ASSIGN(const auto entries, host_.list(source_));
   if (!entries.has_value()) return std::nullopt;
   Listing listing;
   for (const io::DirectoryEntry& entry : *entries)
@@ -104,12 +102,12 @@ Result<std::optional<LogBackup::Listing>> LogBackup::list_source() const {
     const auto base = segment_base(entry.name);
     if (is_swap_file(entry.name)) listing.is_changing = true;
     if (!base.has_value() && !belongs_to(listing.segments, entry.name)) continue;
-    HW_ASSIGN(const auto facts, facts_at(join_path(source_, entry.name)));
+    HW_ASSIGN(const auto facts, host_.status(join_path(source_, entry.name)));
     if (!facts.has_value()) listing.is_changing = true;
-    (base.has_value() ? listing.segments[*base] : listing.others[entry.name]) = facts.value_or(FileFacts{});
+    (base.has_value() ? listing.segments[*base] : listing.others[entry.name]) = facts.value_or(io::FileStatus{});
   }
   if (!listing.segments.empty()) {
-    FileFacts& growing = listing.segments.rbegin()->second;
+    io::FileStatus& growing = listing.segments.rbegin()->second;
     growing = {.inode = growing.inode};
   }
   return listing;
@@ -122,15 +120,15 @@ Result<bool> LogBackup::copy_others(const Listing& listing, Copier& copier) {
       ++at;
       continue;
     }
-    HW_TRY(remove_path(join_path(target_, at->first)));
+    HW_TRY(host_.remove_tree(join_path(target_, at->first)));
     if (at->first == engine::partition_metadata_name) topic_id_.reset();
     at = others_.erase(at);
   }
   for (const auto& [name, facts] : listing.others) {
     if (others_.contains(name)) continue;
-    HW_ASSIGN(const auto content, read_whole(join_path(source_, name)));
+    HW_ASSIGN(const auto content, host_.read_file(join_path(source_, name)));
     if (!content.has_value() || content->size() != facts.size) return false;
-    HW_TRY(write_whole(join_path(target_, name), *content));
+    HW_TRY(host_.write_file(join_path(target_, name), *content));
     others_[name] = {facts, crypto::crc32c(as_bytes(*content))};
     HW_TRY(copier.add(facts.size));
     if (name != engine::partition_metadata_name) continue;
@@ -162,23 +160,23 @@ Result<bool> LogBackup::copy_segments(const Listing& listing, Copier& copier, Cl
       HW_ASSIGN(const bool is_linked, segment(base).link(facts));
       if (is_linked) continue;
     }
-    if (is_last) read_after_ = io::read_wall();
+    if (is_last) read_after_ = host_.wall_now();
     HW_ASSIGN(const bool is_extended, extend_segment(base, copier));
     if (!is_extended || segment(base).facts().inode != facts.inode) return false;
   }
-  read_before_ = io::read_wall();
+  read_before_ = host_.wall_now();
   return true;
 }
 
 // A listing is not atomic, so the copy counts only if the next one is the same. The other files come first: they may
 // lag behind the segments, as after a crash, but must not be ahead.
 CopyResult<bool> LogBackup::copy_folder(Copier& copier, Closed closed) {
-  HW_TRY(make_folders(target_));
+  HW_TRY(host_.make_directories(target_));
   HW_ASSIGN(std::optional<Listing> listing, list_source());
   for (int left = listings_max; left > 0 && listing.has_value(); --left) {
     bool is_copied = false;
     if (listing->is_changing) {
-      copier.timer.run_for(listing_pause);
+      host_.pause(listing_pause);
     } else {
       HW_ASSIGN(is_copied, copy_others(*listing, copier));
     }
@@ -218,13 +216,13 @@ CopyResult<bool> LogBackup::copy_new(Copier& copier) {
 }
 
 CopyResult<bool> LogBackup::read_end() {
-  HW_ASSIGN(const auto entries, list_folder(source_));
+  HW_ASSIGN(const auto entries, host_.list(source_));
   if (!entries.has_value()) return false;
   later_bases_.clear();
   for (const io::DirectoryEntry& entry : *entries)
     if (const auto base = segment_base(entry.name); base > kept_.first) later_bases_.push_back(*base);
   const Offset base = later_bases_.empty() ? kept_.first : later_bases_.back();
-  HW_ASSIGN(const auto facts, facts_at(segment_source(base)));
+  HW_ASSIGN(const auto facts, host_.status(segment_source(base)));
   end_ = {base, facts.has_value() ? facts->size : 0};
   end_inode_ = facts.has_value() ? facts->inode : 0;
   if (!facts.has_value() || end_ < kept_ || (base == kept_.first && end_inode_ != segment(base).facts().inode))
@@ -251,8 +249,8 @@ CopyResult<LogCut> LogBackup::scan(std::string topic, std::int32_t index, WallTi
     const auto& [base, copy] = *at;
     const bool is_first = base == kept_.first;
     const bool is_last = std::next(at) == segments_.end();
-    HW_ASSIGN(const BlockingFile file, BlockingFile::open_to_write(copy.target()));
-    BatchReader reader(file, is_first ? kept_batch_ : 0, copy.facts().size);
+    HW_ASSIGN(const auto file, copy.open());
+    BatchReader reader(*file, is_first ? kept_batch_ : 0, copy.facts().size);
     Offset end = base;
     std::int64_t count = 0;
     while (Position{base, reader.position()} < end_) {
@@ -283,7 +281,7 @@ Result<void> LogBackup::cut(const LogPlace& end) {
   HW_TRY(segment(end.segment).truncate(end.position));
   for (auto at = others_.begin(); at != others_.end();) {
     const bool stays = belongs_to(segments_, at->first);
-    if (!stays) HW_TRY(remove_path(join_path(target_, at->first)));
+    if (!stays) HW_TRY(host_.remove_tree(join_path(target_, at->first)));
     at = stays ? std::next(at) : others_.erase(at);
   }
   return {};
@@ -293,7 +291,7 @@ Result<void> LogBackup::list_files(std::size_t directory, const std::string& fol
                                    std::vector<StoredFile>& files) const {
   const auto add_note = [&](std::string_view name, std::string_view text) {
     files.push_back({directory, join_path(folder, name), text.size(), crypto::crc32c(as_bytes(text)), -1});
-    return write_whole(join_path(target_, name), text);
+    return host_.write_file(join_path(target_, name), text);
   };
   const bool is_partition = !folder.starts_with("__cluster_metadata-");
   // Otherwise a folder that is restored alone looks like a copy that has left its journal behind.

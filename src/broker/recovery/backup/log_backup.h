@@ -38,7 +38,8 @@ inline std::unexpected<CopyError> changed(std::string text) {
 
 class LogBackup {
  public:
-  LogBackup(std::string source, std::string target) : source_(std::move(source)), target_(std::move(target)) {}
+  LogBackup(io::Host& host, std::string source, std::string target)
+      : host_(host), source_(std::move(source)), target_(std::move(target)) {}
 
   // These two return false if the folder is gone.
   CopyResult<bool> refresh(Copier& copier);
@@ -62,14 +63,14 @@ class LogBackup {
 
  private:
   struct Listing {
-    std::map<Offset, FileFacts> segments;
-    std::map<std::string, FileFacts> others;
+    std::map<Offset, io::FileStatus> segments;
+    std::map<std::string, io::FileStatus> others;
     bool is_changing = false;
 
     bool operator==(const Listing&) const = default;
   };
   struct OtherFile {
-    FileFacts facts;
+    io::FileStatus facts;
     std::uint32_t crc = 0;
   };
   enum class Closed : std::uint8_t { link, copy };    // what is done with closed segments
@@ -85,6 +86,7 @@ class LogBackup {
   Result<void> drop_segment(Offset base);
   std::string segment_source(Offset base) const;
 
+  io::Host& host_;
   std::string source_;
   std::string target_;
   std::map<Offset, SegmentCopy> segments_;

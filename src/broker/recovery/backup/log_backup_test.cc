@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "broker/engine/log/storage/file_names.h"
+#include "common/io/linux/linux_host.h"
 #include "common/protocol/records/batch_builder.h"
 
 namespace highwater::node::backup {
@@ -35,26 +36,26 @@ std::string temporary_folder() {
 // A log with offsets 0 to 3 in two segments, which the test changes as a node would, and its mirror.
 struct MirroredLog {
   MirroredLog() {
-    REQUIRE(make_folders(root + "/log").has_value());
+    REQUIRE(host.make_directories(root + "/log").has_value());
     replace(0, batches_between(0, 2));
     replace(2, batches_between(2, 4));
     REQUIRE(mirror.refresh(copier).value_or(false));
   }
-  ~MirroredLog() { (void)remove_path(root); }
+  ~MirroredLog() { (void)host.remove_tree(root); }
 
   std::string path(const char* folder, Offset base) const {
     return root + folder + engine::offset_file_name(base, engine::suffix::log);
   }
   void replace(Offset base, const std::string& bytes) const {
-    REQUIRE(write_whole(path("/log/", base) + ".tmp", bytes).has_value());
-    REQUIRE(rename_path(path("/log/", base) + ".tmp", path("/log/", base)).has_value());
+    REQUIRE(host.write_file(path("/log/", base) + ".tmp", bytes).has_value());
+    REQUIRE(host.rename(path("/log/", base) + ".tmp", path("/log/", base)).has_value());
   }
   void overwrite(Offset base, const std::string& bytes) const {
-    auto file = BlockingFile::open_to_write(path("/log/", base));
+    auto file = host.open_to_write(path("/log/", base));
     REQUIRE(file.has_value());
-    REQUIRE(file->write(0, as_bytes(bytes)).has_value());
+    REQUIRE((*file)->write(0, as_bytes(bytes)).has_value());
   }
-  std::string copied(Offset base) const { return read_whole(path("/copy/", base)).value().value_or("absent"); }
+  std::string copied(Offset base) const { return host.read_file(path("/copy/", base)).value().value_or("absent"); }
   // False if the attempt must be repeated.
   bool finish() {
     const auto exists = mirror.read_end();
@@ -64,9 +65,10 @@ struct MirroredLog {
   }
 
   std::string root = temporary_folder();
-  std::unique_ptr<io::LinuxReactor> reactor = io::make_linux_reactor({}).value();
-  Copier copier{*reactor};
-  LogBackup mirror{root + "/log", root + "/copy"};
+  std::unique_ptr<io::Host> owned_host = io::make_linux_host().value();
+  io::Host& host = *owned_host;
+  Copier copier{host};
+  LogBackup mirror{host, root + "/log", root + "/copy"};
 };
 
 TEST_CASE("closed segments are linked, and the last one is copied up to its last whole batch") {
@@ -114,7 +116,7 @@ TEST_CASE("a compaction after the refresh does not get into the copy") {
 
 TEST_CASE("a folder is not copied in the middle of an exchange of segments") {
   MirroredLog log;
-  REQUIRE(rename_path(log.path("/log/", 0), log.path("/log/", 0) + ".swap").has_value());
+  REQUIRE(log.host.rename(log.path("/log/", 0), log.path("/log/", 0) + ".swap").has_value());
   const auto refreshed = log.mirror.refresh(log.copier);
   REQUIRE_FALSE(refreshed.has_value());
   CHECK(refreshed.error().may_pass);

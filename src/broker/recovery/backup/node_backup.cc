@@ -8,7 +8,6 @@
 #include "broker/engine/log/storage/file_names.h"
 #include "broker/recovery/backup/transaction_states.h"
 #include "common/foundation/base/try.h"
-#include "common/io/linux/clock.h"
 #include "common/protocol/api/internal_topics.h"
 
 namespace highwater::node::backup {
@@ -28,12 +27,12 @@ std::string folder_name(const RootFiles::LogName& log) {
 }
 
 // Changes when the clock is set.
-std::int64_t clock_base_ms() { return io::read_wall().ms - Duration{io::read_monotonic().nanoseconds}.ms(); }
+std::int64_t clock_base_ms(io::Host& host) { return host.wall_now().ms - Duration{host.now().nanoseconds}.ms(); }
 
 // Whatever is stamped after the return has a later time.
-WallTime choose_moment(io::LinuxReactor& timer) {
-  const WallTime moment = io::read_wall();
-  while (io::read_wall() == moment) timer.run_for(Duration::from_us(100));
+WallTime choose_moment(io::Host& host) {
+  const WallTime moment = host.wall_now();
+  while (host.wall_now() == moment) host.pause(Duration::from_us(100));
   return moment;
 }
 
@@ -43,9 +42,9 @@ NodeBackup::NodeBackup(NodeDirectories source, std::string target, Copier& copie
     : source_(std::move(source)),
       target_(std::move(target)),
       copier_(copier),
-      metadata_(join_path(source_.paths[source_.layout.metadata_dir], metadata_folder_name),
+      metadata_(copier.host, join_path(source_.paths[source_.layout.metadata_dir], metadata_folder_name),
                 join_path(target_of(source_.layout.metadata_dir), metadata_folder_name)) {
-  for (const std::string& path : source_.paths) roots_.emplace_back(path);
+  for (const std::string& path : source_.paths) roots_.emplace_back(copier.host, path);
 }
 
 std::string NodeBackup::source_of(std::size_t directory, const RootFiles::LogName& log) const {
@@ -56,7 +55,8 @@ std::string NodeBackup::target_of(std::size_t directory) const { return join_pat
 
 LogBackup& NodeBackup::backup_of(const Key& key) {
   return logs_
-      .try_emplace(key, source_of(key.directory, key.log), join_path(target_of(key.directory), folder_name(key.log)))
+      .try_emplace(key, copier_.host, source_of(key.directory, key.log),
+                   join_path(target_of(key.directory), folder_name(key.log)))
       .first->second;
 }
 
@@ -66,7 +66,7 @@ CopyResult<std::set<NodeBackup::Key>> NodeBackup::list_logs() const {
   const std::size_t count = source_.layout.log_dirs;
   for (std::size_t i = 0; i + 1 < 2 * count; ++i) {
     const std::string& path = source_.paths[i % count];
-    HW_ASSIGN(const auto entries, list_folder(path));
+    HW_ASSIGN(const auto entries, copier_.host.list(path));
     if (!entries.has_value()) return failure(fmt::format("{} was removed", path));
     for (const io::DirectoryEntry& entry : *entries) {
       const auto name = engine::parse_partition_directory(entry.name);
@@ -80,7 +80,7 @@ CopyResult<std::set<NodeBackup::Key>> NodeBackup::list_logs() const {
 CopyResult<void> NodeBackup::check_not_moving(const Key& key) const {
   for (std::size_t other = 0; other < source_.layout.log_dirs; ++other) {
     if (other == key.directory) continue;
-    HW_ASSIGN(const auto facts, facts_at(source_of(other, key.log)));
+    HW_ASSIGN(const auto facts, copier_.host.status(source_of(other, key.log)));
     if (facts.has_value() || logs_.contains({other, key.log}))
       return changed(fmt::format("{} moves between log directories", folder_name(key.log)));
   }
@@ -89,7 +89,7 @@ CopyResult<void> NodeBackup::check_not_moving(const Key& key) const {
 
 CopyResult<void> NodeBackup::forget(const Key& key) {
   logs_.erase(key);
-  HW_TRY(remove_path(join_path(target_of(key.directory), folder_name(key.log))));
+  HW_TRY(copier_.host.remove_tree(join_path(target_of(key.directory), folder_name(key.log))));
   return check_not_moving(key);
 }
 
@@ -165,16 +165,16 @@ CopyResult<NodeBackup::Ends> NodeBackup::choose_ends(WallTime moment) const {
 }
 
 CopyResult<NodeBackup::Ends> NodeBackup::attempt() {
-  const std::int64_t clock_base = clock_base_ms();
+  const std::int64_t clock_base = clock_base_ms(copier_.host);
   for (RootFiles& root : roots_) HW_TRY(root.read_before_logs());
   HW_TRY(refresh_logs());
   for (RootFiles& root : roots_) HW_TRY(root.read_after_logs());
-  const WallTime moment = choose_moment(copier_.timer);
+  const WallTime moment = choose_moment(copier_.host);
   HW_TRY(read_ends());
   for (auto& [key, log] : logs_)
     if (log.has_grown()) HW_TRY(log.extend(copier_));
   HW_TRY(copy_new_logs());
-  if (std::abs(clock_base_ms() - clock_base) > clock_step_ms_max) return changed("the clock was set");
+  if (std::abs(clock_base_ms(copier_.host) - clock_base) > clock_step_ms_max) return changed("the clock was set");
   HW_TRY(refresh_metadata());
   return choose_ends(moment);
 }
@@ -196,7 +196,7 @@ Result<std::vector<StoredFile>> NodeBackup::finish(const Ends& ends) {
 }
 
 Result<std::vector<StoredFile>> NodeBackup::run() {
-  for (std::size_t i = 0; i < roots_.size(); ++i) HW_TRY(make_folders(target_of(i)));
+  for (std::size_t i = 0; i < roots_.size(); ++i) HW_TRY(copier_.host.make_directories(target_of(i)));
   for (int round = 0; round < bulk_rounds_max; ++round) {
     const std::uint64_t before = copier_.progress.bytes();
     CopyResult<void> copied = refresh_metadata();
@@ -211,7 +211,7 @@ Result<std::vector<StoredFile>> NodeBackup::run() {
     if (number == attempts_max)
       return failure(
           fmt::format("none of {} attempts gave a consistent copy; in the last, {}", attempts_max, ends.error().text));
-    copier_.timer.run_for(attempt_pause * number);
+    copier_.host.pause(attempt_pause * number);
   }
 }
 

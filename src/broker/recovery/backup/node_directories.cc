@@ -5,15 +5,14 @@
 #include <utility>
 
 #include "broker/engine/log/storage/file_names.h"
-#include "broker/recovery/backup/blocking_files.h"
 #include "common/foundation/base/try.h"
 
 namespace highwater::node::backup {
 
-NodeDirectories directories_of(const configs::BrokerSettings& settings) {
+NodeDirectories directories_of(io::Host& host, const configs::BrokerSettings& settings) {
   NodeDirectories all;
-  const auto number_of = [&all](const std::string& directory) {
-    std::string path = real_path(directory);
+  const auto number_of = [&](const std::string& directory) {
+    std::string path = host.real_path(directory);
     const auto number = static_cast<std::size_t>(std::ranges::find(all.paths, path) - all.paths.begin());
     if (number == all.paths.size()) all.paths.push_back(std::move(path));
     return number;
@@ -24,9 +23,9 @@ NodeDirectories directories_of(const configs::BrokerSettings& settings) {
   return all;
 }
 
-Result<bool> is_in_use(const std::string& directory) {
-  HW_ASSIGN(const auto lock, BlockingFile::open_to_read(engine::join_path(directory, lock_name)));
-  return lock.has_value() && lock->is_locked();
+Result<bool> is_in_use(io::Host& host, const std::string& directory) {
+  HW_ASSIGN(const auto lock, host.open_to_read(engine::join_path(directory, lock_name)));
+  return lock != nullptr && lock->is_locked();
 }
 
 bool is_content(std::string_view name) {

@@ -14,21 +14,17 @@
 #include <vector>
 
 #include "broker/engine/quorum/metadata_log/sound_prefix.h"
-#include "broker/machines/txn/state_log_records.h"
-#include "broker/recovery/backup/batch_reader.h"
+#include "broker/recovery/backup/transaction_states.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
-#include "common/io/linux/linux_reactor.h"
 #include "common/machines/configs/values.h"
 #include "common/protocol/api/internal_topics.h"
-#include "common/protocol/records/record_reader.h"
 
 namespace highwater::node::backup {
 
 namespace {
 
 constexpr std::size_t warned_names_max = 20;
-constexpr Duration image_time_max = Duration::from_seconds(86'400);
 
 using OpenTransactions = std::map<std::string, txn::Partitions>;  // by transactional id
 
@@ -38,20 +34,9 @@ std::string first_names(std::span<const std::string> names) {
   return printable(fmt::format("{}{}", fmt::join(shown, ", "), others > 0 ? fmt::format(" and {} more", others) : ""));
 }
 
-io::Task<void> store_metadata(io::Reactor& reactor, std::string folder,
-                              std::optional<Result<engine::SoundMetadata>>& outcome) {
-  outcome = co_await engine::read_sound_prefix(reactor, std::move(folder));
-}
-
 Result<std::vector<std::string>> find_untiered_topics(const StoredBackup& stored) {
-  const StoredFile folder{stored.manifest().layout.metadata_dir, std::string(metadata_folder_name), 0, {}, 0};
-  HW_ASSIGN(const auto reactor, io::make_linux_reactor({}));
-  std::optional<Result<engine::SoundMetadata>> read;
-  io::TaskGroup tasks(reactor->ready());
-  tasks.spawn(store_metadata(*reactor, stored.path_of(folder), read));
-  reactor->run_until([&read] { return read.has_value(); }, image_time_max);
-  if (!read.has_value()) return failure("reading the metadata log took longer than a day");
-  HW_ASSIGN(const engine::SoundMetadata found, std::move(*read));
+  io::Host& host = stored.host();
+  HW_ASSIGN(const auto found, host.wait(engine::read_sound_prefix(host.reactor(), stored.metadata_path())));
   std::vector<std::string> names;
   for (const auto& [name, id] : found.image->topic_names()) {
     configs::ConfigMap settings = found.image->configs(metadata::ResourceType::topic, name);
@@ -61,33 +46,20 @@ Result<std::vector<std::string>> find_untiered_topics(const StoredBackup& stored
   return names;
 }
 
-void replay_states(const records::BatchView& batch, OpenTransactions& open) {
-  records::RecordReader reader(batch);
-  for (auto next = reader.next(); next.has_value() && next->has_value(); next = reader.next()) {
-    const records::Record& record = **next;
-    if (!record.key.present || !record.value.present) continue;
-    auto read = txn::read_record({.key = record.key.bytes, .value = record.value.bytes});
-    if (!read.has_value()) continue;
-    open.erase(read->transactional_id);
-    if (read->transaction.has_value() && read->transaction->state == txn::State::ongoing)
-      open[read->transactional_id] = std::move(read->transaction->partitions);
-  }
-}
-
 Result<OpenTransactions> find_open_transactions(const StoredBackup& stored) {
   const std::string prefix = fmt::format("{}-", api::transaction_state_topic);
   std::map<std::string, std::uint64_t> segments;  // sizes, in the order of the offsets
   for (const StoredFile& file : stored.manifest().files)
     if (file.path.starts_with(prefix) && file.path.ends_with(".log")) segments[stored.path_of(file)] = file.size;
   OpenTransactions open;
+  const auto replay = [&open](const std::string& id, std::optional<txn::Transaction> state) {
+    open.erase(id);
+    if (state.has_value() && state->state == txn::State::ongoing) open[id] = std::move(state->partitions);
+  };
   for (const auto& [path, size] : segments) {
-    HW_ASSIGN(const auto file, BlockingFile::open_to_read(path));
-    if (!file.has_value()) return failure(path + " is missing");
-    for (BatchReader reader(*file, 0, size);;) {
-      HW_ASSIGN(const auto batch, reader.next());
-      if (!batch.has_value()) break;
-      if (batch->has_header() && batch->view().crc_ok()) replay_states(batch->view(), open);
-    }
+    HW_ASSIGN(const auto file, stored.host().open_to_read(path));
+    if (file == nullptr) return failure(path + " is missing");
+    HW_TRY(read_states(*file, size, replay));
   }
   return open;
 }

@@ -1,26 +1,22 @@
 // `highwater restore`: copies a backup into a folder inside each empty directory of the node, and moves the files up
 // only when all are checked and synced. meta.properties comes last, so no node starts on a part of a backup.
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include <algorithm>
-#include <cerrno>
 #include <cstddef>
+#include <cstdio>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include "broker/engine/log/storage/file_names.h"
-#include "broker/recovery/backup/command.h"
 #include "broker/recovery/backup/commands.h"
+#include "broker/recovery/backup/folder_copy.h"
 #include "broker/recovery/backup/node_directories.h"
 #include "broker/recovery/backup/partial_transactions.h"
-#include "broker/recovery/backup/restore_preview.h"
 #include "broker/recovery/backup/restored_state.h"
-#include "broker/recovery/backup/restoring_user.h"
 #include "broker/recovery/backup/stored_backup.h"
-#include "broker/recovery/offline/stopped_node.h"
 #include "common/foundation/base/try.h"
 #include "common/machines/configs/values.h"
 
@@ -38,8 +34,8 @@ std::string layout_text(const Layout& layout) {
                      layout.log_dirs == 1 ? "1 entry" : fmt::format("{} entries", layout.log_dirs), metadata);
 }
 
-Result<void> check_empty(const std::string& directory) {
-  HW_ASSIGN(const auto entries, list_folder(directory));
+Result<void> check_empty(io::Host& host, const std::string& directory) {
+  HW_ASSIGN(const auto entries, host.list(directory));
   for (const io::DirectoryEntry& entry : entries.value_or(std::vector<io::DirectoryEntry>{}))
     if (is_content(entry.name) && entry.name != staging_name)
       return failure(
@@ -62,33 +58,33 @@ class Restore {
   // Leaves the directories as they were, unless commit() has begun.
   ~Restore() {
     if (is_committing_) return;
-    for (const std::string& path : staging_) (void)remove_path(path);
-    for (const std::string& path : new_locks_) (void)remove_path(path);
-    for (const std::string& path : new_directories_) remove_if_empty(path);
+    for (const std::string& path : staging_) (void)host_.remove_tree(path);
+    for (const std::string& path : new_locks_) (void)host_.remove_tree(path);
+    for (const std::string& path : new_directories_) host_.remove_if_empty(path);
   }
 
-  Result<void> begin() {
+  Result<void> begin(UserCheck check_user) {
     for (const std::string& directory : directories_) {
-      HW_TRY(check_restoring_user(directory, stored_.manifest().owner));
-      HW_ASSIGN(const bool is_used, is_in_use(directory));
+      HW_TRY(check_user(host_, directory, stored_.manifest().owner));
+      HW_ASSIGN(const bool is_used, is_in_use(host_, directory));
       if (is_used) return in_use(directory);
-      HW_TRY(check_empty(directory));
+      HW_TRY(check_empty(host_, directory));
     }
     for (const std::string& directory : directories_) HW_TRY(take(directory));
     return {};
   }
 
   Result<void> copy() {
-    Progress progress("Restored");
+    Progress progress(host_, "Restored");
     for (const StoredFile& file : stored_.manifest().files) {
       const std::string path = engine::join_path(staging_[file.directory], file.path);
       if (std::string folder = parent_path(path); folder != last_folder_) {
-        HW_TRY(make_folders(folder));
+        HW_TRY(host_.make_directories(folder));
         last_folder_ = std::move(folder);
       }
-      HW_ASSIGN(BlockingFile target, BlockingFile::open_to_write(path));
-      HW_TRY(stored_.read(file, &target, progress));
-      HW_TRY(target.set_modified(file.modified_ns));
+      HW_ASSIGN(const auto target, host_.open_to_write(path));
+      HW_TRY(stored_.read(file, target.get(), progress));
+      HW_TRY(target->set_modified(file.modified_ns));
     }
     return {};
   }
@@ -97,14 +93,14 @@ class Restore {
     HW_TRY(sync_all());
     is_committing_ = true;
     for (std::size_t i = 0; i < directories_.size(); ++i) {
-      HW_ASSIGN(const auto entries, list_folder(staging_[i]));
+      HW_ASSIGN(const auto entries, host_.list(staging_[i]));
       for (const io::DirectoryEntry& entry : entries.value_or(std::vector<io::DirectoryEntry>{}))
         if (entry.name != meta_properties_name) HW_TRY(move_up(i, entry.name));
     }
     HW_TRY(sync_all());
     for (std::size_t i = 0; i < directories_.size(); ++i) {
       HW_TRY(move_up(i, meta_properties_name));
-      HW_TRY(remove_path(staging_[i]));
+      HW_TRY(host_.remove_tree(staging_[i]));
     }
     return sync_all();
   }
@@ -114,32 +110,33 @@ class Restore {
  private:
   Result<void> take(const std::string& directory) {
     const std::string lock_path = engine::join_path(directory, lock_name);
-    HW_ASSIGN(const auto old_directory, facts_at(directory));
-    HW_ASSIGN(const auto old_lock, facts_at(lock_path));
-    HW_TRY(make_folders(directory));
+    HW_ASSIGN(const auto old_directory, host_.status(directory));
+    HW_ASSIGN(const auto old_lock, host_.status(lock_path));
+    HW_TRY(host_.make_directories(directory));
     if (!old_directory.has_value()) new_directories_.push_back(directory);
-    HW_ASSIGN(BlockingFile lock, BlockingFile::open_to_write(lock_path));
-    if (!lock.try_lock()) return in_use(directory);
+    HW_ASSIGN(auto lock, host_.open_to_write(lock_path));
+    if (!lock->try_lock()) return in_use(directory);
     locks_.push_back(std::move(lock));
     if (!old_lock.has_value()) new_locks_.push_back(lock_path);
-    HW_TRY(check_empty(directory));
+    HW_TRY(check_empty(host_, directory));
     staging_.push_back(engine::join_path(directory, staging_name));
-    HW_TRY(remove_path(staging_.back()));
-    return make_folders(staging_.back());
+    HW_TRY(host_.remove_tree(staging_.back()));
+    return host_.make_directories(staging_.back());
   }
 
   Result<void> move_up(std::size_t number, std::string_view name) {
-    return rename_path(engine::join_path(staging_[number], name), engine::join_path(directories_[number], name));
+    return host_.rename(engine::join_path(staging_[number], name), engine::join_path(directories_[number], name));
   }
 
   Result<void> sync_all() {
-    for (const std::string& directory : directories_) HW_TRY(sync_file_system(directory));
+    for (const std::string& directory : directories_) HW_TRY(host_.sync_file_system(directory));
     return {};
   }
 
   StoredBackup& stored_;
+  io::Host& host_ = stored_.host();
   std::vector<std::string> directories_;
-  std::vector<BlockingFile> locks_;
+  std::vector<std::unique_ptr<io::BlockingFile>> locks_;
   std::vector<std::string> staging_;  // by number
   std::vector<std::string> new_locks_;
   std::vector<std::string> new_directories_;
@@ -178,15 +175,35 @@ bool may_use_remote_storage(const Manifest& manifest, const configs::BrokerSetti
          std::ranges::any_of(manifest.files, lists_objects);
 }
 
-Result<void> restore_backup(const RestoreArguments& arguments, const configs::BrokerSettings& settings,
-                            StoreOpener open_store) {
-  const std::string first = engine::join_path(arguments.directory, directory_name(0));
-  if (::access(first.c_str(), R_OK | X_OK) != 0 && errno == EACCES)
-    return failure(fmt::format("{} belongs to the user who took the backup. Hand it over with: sudo chown -R {} {}",
-                               first, ::geteuid(), arguments.directory));
-  HW_ASSIGN(StoredBackup stored, StoredBackup::open(arguments.directory));
+// Prints the recovery plan of each partition, and takes the steps of a restore without a target.
+Result<void> dry_run(StoredBackup& stored, const RestoreArguments& arguments, const configs::BrokerSettings& settings,
+                     StoreOpener open_store) {
+  io::Host& host = stored.host();
   const Manifest& manifest = stored.manifest();
-  NodeDirectories target = directories_of(settings);
+  HW_ASSIGN(const std::vector<FolderCopy> folders, describe_folders(stored));
+  LogPlanner planner(host.reactor(), settings.text, open_store);
+  for (const FolderCopy& one : folders) HW_TRY(host.wait(planner.print(one.folder, one.copy, one.copy.known_end)));
+  (void)std::fflush(stdout);
+  Progress progress(host, "Checked");
+  for (const StoredFile& file : manifest.files) HW_TRY(stored.read(file, nullptr, progress));
+  std::vector<std::string> directories;
+  for (std::size_t i = 0; i < manifest.layout.count(); ++i)
+    directories.push_back(engine::join_path(arguments.directory, directory_name(i)));
+  HW_TRY(prepare_restored(host, directories, manifest, settings, arguments));
+  fmt::print(
+      "This was a dry run of {}; nothing was changed. Other replicas may have later records; all others that came "
+      "after the backup are lost.\n",
+      describe(manifest));
+  return {};
+}
+
+}  // namespace
+
+Result<void> restore_backup(io::Host& host, const RestoreArguments& arguments, const configs::BrokerSettings& settings,
+                            StoreOpener open_store, UserCheck check_user) {
+  HW_ASSIGN(StoredBackup stored, StoredBackup::open(host, arguments.directory));
+  const Manifest& manifest = stored.manifest();
+  NodeDirectories target = directories_of(host, settings);
   if (manifest.node_id != settings.node_id)
     return failure(fmt::format("{} is {}, but {} has node.id={}", arguments.directory, describe(manifest),
                                arguments.config, settings.node_id));
@@ -200,7 +217,7 @@ Result<void> restore_backup(const RestoreArguments& arguments, const configs::Br
   };
   if (arguments.is_dry_run) {
     warn();
-    return preview_restore(stored, settings, open_store);
+    return dry_run(stored, arguments, settings, open_store);
   }
   if (!arguments.owns_remote_storage && may_use_remote_storage(manifest, settings))
     return failure(
@@ -208,9 +225,9 @@ Result<void> restore_backup(const RestoreArguments& arguments, const configs::Br
         "cluster still needs them, configure a copy of the store. To confirm that the configured store is this "
         "node's to change, add --own-remote-storage");
   Restore restore(stored, std::move(target.paths));
-  HW_TRY(restore.begin());
+  HW_TRY(restore.begin(check_user));
   HW_TRY(restore.copy());
-  HW_ASSIGN(const RestorePlan plan, prepare_restored(restore.staging(), manifest, settings, arguments));
+  HW_ASSIGN(const RestorePlan plan, prepare_restored(host, restore.staging(), manifest, settings, arguments));
   if (const Result<void> done = restore.commit(); !done.has_value())
     return failure(fmt::format("{}. Empty the log directories and restore again", done.error().text));
   fmt::print("Restored {}.\n", describe(manifest));
@@ -224,17 +241,4 @@ Result<void> restore_backup(const RestoreArguments& arguments, const configs::Br
   return {};
 }
 
-}  // namespace
-
 }  // namespace highwater::node::backup
-
-namespace highwater::node {
-
-ExitStatus run_restore(const RestoreArguments& arguments, StoreOpener open_store) {
-  if (arguments.directory.empty()) return refuse_with("highwater restore needs the directory of a backup");
-  const auto settings = backup::load_settings(arguments.config);
-  if (!settings.has_value()) return ExitStatus::bad_configuration;
-  return backup::exit_status_of(backup::restore_backup(arguments, *settings, open_store));
-}
-
-}  // namespace highwater::node

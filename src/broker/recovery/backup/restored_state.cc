@@ -15,16 +15,12 @@
 #include "broker/engine/log/storage/file_names.h"
 #include "broker/engine/quorum/metadata_log/meta_properties.h"
 #include "broker/engine/quorum/metadata_log/metadata_loss.h"
-#include "broker/recovery/backup/blocking_files.h"
 #include "common/foundation/base/try.h"
-#include "common/io/linux/linux_reactor.h"
 #include "common/protocol/api/internal_topics.h"
 
 namespace highwater::node::backup {
 
 namespace {
-
-constexpr Duration metadata_time_max = Duration::from_seconds(86'400);
 
 RestoredNode describe_node(const engine::SoundMetadata& metadata, const configs::BrokerSettings& settings) {
   RestoredNode node{.is_controller = settings.is_controller};
@@ -41,44 +37,38 @@ io::Task<Result<void>> forbid_votes(io::Reactor& reactor, engine::MetadataLoss::
   (void)co_await checkpoint.load(options.cluster_id, options.directory_id);  // there is none yet
   checkpoint.state() = {{epoch, no_node, std::nullopt}, raft::unknown_log_end, true, true};
   const auto saved = co_await checkpoint.save();
-  if (!saved.has_value()) co_return failure(fmt::format("{}: {}", checkpoint.path(), io::io_error_text(saved.error())));
-  co_return Result<void>{};
+  co_return io::with_path(checkpoint.path(), saved);
 }
 
-io::Task<Result<RestorePlan>> prepare_metadata(io::Reactor& reactor, engine::MetadataLoss::Options options,
-                                               const configs::BrokerSettings& settings, bool is_whole_cluster) {
+io::Task<Result<RestorePlan>> prepare_metadata(io::Host& host, engine::MetadataLoss::Options options,
+                                               const configs::BrokerSettings& settings,
+                                               const RestoreArguments& arguments) {
   using Metadata = RestorePlan::Metadata;
-  engine::MetadataLoss loss(reactor, options);
-  const auto finding = co_await loss.examine();
-  if (!finding.has_value()) co_return std::unexpected(finding.error());
+  engine::MetadataLoss loss(host.reactor(), options);
+  HW_CO_TRY(co_await loss.examine());
   RestoredNode node = describe_node(loss.best(), settings);
-  node.is_whole_cluster = is_whole_cluster;
+  node.is_whole_cluster = arguments.is_whole_cluster;
   RestorePlan plan = plan_restore(node);
   // A loss that the node had is left for its start to report.
   const bool is_usable = loss.best().end.offset >= loss.former_end() && loss.best().image->metadata_version() != 0;
   if (plan.metadata == Metadata::raise_numbers && !is_usable) plan.metadata = Metadata::keep;
-  Result<void> done;
+  if (arguments.is_dry_run) co_return plan;
   if (plan.metadata == Metadata::raise_numbers) {
-    const auto accepted = co_await loss.accept_older_copy();
-    done = accepted.has_value() ? remove_path(accepted->kept_in) : std::unexpected(accepted.error());
+    HW_CO_ASSIGN(const auto accepted, co_await loss.accept_older_copy());
+    HW_CO_TRY(host.remove_tree(accepted.kept_in));
   } else if (plan.metadata != Metadata::keep) {
-    done = remove_path(engine::join_path(options.parent_directory, metadata_folder_name));
+    HW_CO_TRY(host.remove_tree(engine::join_path(options.parent_directory, metadata_folder_name)));
   }
-  if (done.has_value() && plan.metadata == Metadata::fetch_before_voting)
-    done = co_await forbid_votes(reactor, options, loss.best().former_epoch);
-  if (!done.has_value()) co_return std::unexpected(done.error());
+  if (plan.metadata == Metadata::fetch_before_voting)
+    HW_CO_TRY(co_await forbid_votes(host.reactor(), options, loss.best().former_epoch));
   co_return plan;
-}
-
-io::Task<void> store_plan(io::Task<Result<RestorePlan>> task, std::optional<Result<RestorePlan>>& outcome) {
-  outcome = co_await std::move(task);
 }
 
 // The running cluster's groups may have committed offsets that came after the backup, and would skip new records below
 // them. Nothing shows how many those were, so `accept-loss` skips as many as `tiered restore` does.
-Result<std::string> unknown_end_line(const std::string& folder) {
+Result<std::string> unknown_end_line(io::Host& host, const std::string& folder) {
   constexpr Offset skipped_offsets = 1'000'000'000;
-  HW_ASSIGN(const auto entries, list_folder(folder));
+  HW_ASSIGN(const auto entries, host.list(folder));
   Offset last_base = 0;
   for (const io::DirectoryEntry& entry : entries.value_or(std::vector<io::DirectoryEntry>{}))
     if (const auto name = engine::parse_offset_file_name(entry.name)) last_base = std::max(last_base, name->offset);
@@ -87,62 +77,58 @@ Result<std::string> unknown_end_line(const std::string& folder) {
 
 // Broker epoch 0 makes the directory an older copy (docs/formats/log-directory.md), so that a replica which was
 // assigned to it after the backup counts as lost and not as new.
-Result<void> mark_as_older(const std::string& directory, const Manifest& manifest) {
+Result<void> mark_as_older(io::Host& host, const std::string& directory, const Manifest& manifest) {
   const std::string list_path = engine::join_path(directory, engine::replica_list_name);
-  HW_ASSIGN(const auto text, read_whole(list_path));
+  HW_ASSIGN(const auto text, host.read_file(list_path));
   engine::ReplicaList list = engine::parse_replica_list(text.value_or(""));
   list.broker_epoch = 0;
-  HW_TRY(write_whole(list_path, engine::replica_list_text(list)));
-  HW_TRY(write_whole(engine::join_path(directory, engine::clean_shutdown_name), engine::clean_shutdown_text(0)));
+  HW_TRY(host.write_file(list_path, engine::replica_list_text(list)));
+  HW_TRY(host.write_file(engine::join_path(directory, engine::clean_shutdown_name), engine::clean_shutdown_text(0)));
   const std::string reason = fmt::format("it was restored from {}\n", describe(manifest));
-  HW_ASSIGN(const auto entries, list_folder(directory));
+  HW_ASSIGN(const auto entries, host.list(directory));
   for (const io::DirectoryEntry& entry : entries.value_or(std::vector<io::DirectoryEntry>{})) {
     if (!entry.is_directory || entry.name == metadata_folder_name) continue;
     const std::string folder = engine::join_path(directory, entry.name);
-    HW_ASSIGN(const std::string end, entry.name.starts_with("__") ? std::string() : unknown_end_line(folder));
-    HW_TRY(write_whole(engine::join_path(folder, engine::suspect_marker_name), reason + end));
+    HW_ASSIGN(const std::string end, entry.name.starts_with("__") ? std::string() : unknown_end_line(host, folder));
+    HW_TRY(host.write_file(engine::join_path(folder, engine::suspect_marker_name), reason + end));
   }
   return {};
 }
 
 // The bucket may have later records. Also those of a topic that became tiered after the backup.
-Result<void> write_resume_notes(const std::string& directory) {
-  HW_TRY(write_whole(engine::join_path(directory, engine::restored_note_name), ""));
+Result<void> write_resume_notes(io::Host& host, const std::string& directory) {
+  HW_TRY(host.write_file(engine::join_path(directory, engine::restored_note_name), ""));
   const std::string path = engine::join_path(directory, engine::replica_list_name);
-  HW_ASSIGN(const auto text, read_whole(path));
+  HW_ASSIGN(const auto text, host.read_file(path));
   if (!text.has_value()) return {};  // a backup lists all its logs
   engine::DirectoryManifest manifest = engine::parse_directory_manifest(*text);
   for (const auto& [name, topic_id] : manifest.replicas.topic_ids)
     if (!topic_id.is_zero() && !api::is_internal_topic(name.first))
       manifest.replicas.resume_notes[{topic_id, name.second}].is_metadata_restored = true;
-  return write_whole(path, engine::directory_manifest_text(manifest.replicas, {}, {}, manifest.damaged));
+  return host.write_file(path, engine::directory_manifest_text(manifest.replicas, {}, {}, manifest.damaged));
 }
 
 }  // namespace
 
-Result<RestorePlan> prepare_restored(const std::vector<std::string>& directories, const Manifest& manifest,
-                                     const configs::BrokerSettings& settings, const RestoreArguments& arguments) {
+Result<RestorePlan> prepare_restored(io::Host& host, const std::vector<std::string>& directories,
+                                     const Manifest& manifest, const configs::BrokerSettings& settings,
+                                     const RestoreArguments& arguments) {
   const std::string& root = directories[manifest.layout.metadata_dir];
-  HW_ASSIGN(const auto text, read_whole(engine::join_path(root, meta_properties_name)));
+  HW_ASSIGN(const auto text, host.read_file(engine::join_path(root, meta_properties_name)));
   HW_ASSIGN(const engine::MetaProperties properties, engine::parse_meta_properties(text.value_or("")));
   const engine::MetadataLoss::Options options{root, properties.cluster_id.value_or(""),
                                               properties.directory_id.value_or(Uuid{}),
                                               settings.quorum.voters.size() > 1, std::nullopt};
-  HW_ASSIGN(const auto reactor, io::make_linux_reactor({}));
-  std::optional<Result<RestorePlan>> plan;
-  io::TaskGroup tasks(reactor->ready());
-  tasks.spawn(store_plan(prepare_metadata(*reactor, options, settings, arguments.is_whole_cluster), plan));
-  reactor->run_until([&plan] { return plan.has_value(); }, metadata_time_max);
-  if (!plan.has_value()) return failure("reading the metadata log took longer than a day");
-  if (!plan->has_value() || !settings.is_broker) return *plan;
+  HW_ASSIGN(const RestorePlan plan, host.wait(prepare_metadata(host, options, settings, arguments)));
+  if (arguments.is_dry_run || !settings.is_broker) return plan;
   for (std::size_t i = 0; i < manifest.layout.log_dirs; ++i) {
-    if ((*plan)->are_logs_suspect) {
-      HW_TRY(mark_as_older(directories[i], manifest));
+    if (plan.are_logs_suspect) {
+      HW_TRY(mark_as_older(host, directories[i], manifest));
     } else if (arguments.owns_remote_storage) {
-      HW_TRY(write_resume_notes(directories[i]));
+      HW_TRY(write_resume_notes(host, directories[i]));
     }
   }
-  return *plan;
+  return plan;
 }
 
 }  // namespace highwater::node::backup

@@ -12,8 +12,9 @@
 
 namespace highwater::node::backup {
 
-// `directories` hold the copies, by number. Returns the plan that was carried out.
-Result<RestorePlan> prepare_restored(const std::vector<std::string>& directories, const Manifest& manifest,
-                                     const configs::BrokerSettings& settings, const RestoreArguments& arguments);
+// `directories` hold the copies, by number. Returns the plan that was carried out; a dry run only makes it.
+Result<RestorePlan> prepare_restored(io::Host& host, const std::vector<std::string>& directories,
+                                     const Manifest& manifest, const configs::BrokerSettings& settings,
+                                     const RestoreArguments& arguments);
 
 }  // namespace highwater::node::backup

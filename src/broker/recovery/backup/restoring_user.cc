@@ -7,7 +7,7 @@
 #include <filesystem>
 #include <system_error>
 
-#include "broker/recovery/backup/blocking_files.h"
+#include "broker/recovery/backup/node_directories.h"
 #include "common/foundation/base/try.h"
 
 namespace highwater::node::backup {
@@ -23,14 +23,14 @@ bool is_writable_for_others(const std::string& directory) {
 
 // The owner of the directory, or of the nearest one above it, is the node's user. A mount point may instead belong to
 // root and be writable for the node's group, as with Kubernetes' fsGroup. Then only the backup tells who that user is.
-Result<void> check_restoring_user(const std::string& directory, std::uint32_t backup_owner) {
+Result<void> check_restoring_user(io::Host& host, const std::string& directory, std::uint32_t backup_owner) {
   std::string existing = directory;
-  HW_ASSIGN(auto facts, facts_at(existing));
+  HW_ASSIGN(auto facts, host.status(existing));
   while (!facts.has_value()) {
     if (std::error_code error; std::filesystem::is_symlink(existing, error))
       return failure(fmt::format("{} is a symbolic link whose target is missing. Create that directory", existing));
     existing = parent_path(existing);
-    HW_ASSIGN(facts, facts_at(existing));
+    HW_ASSIGN(facts, host.status(existing));
   }
   const uid_t user = ::geteuid();
   const bool exists = existing == directory;

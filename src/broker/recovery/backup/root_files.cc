@@ -4,7 +4,6 @@
 
 #include "broker/engine/log/dirs/directory_manifest.h"
 #include "broker/engine/log/storage/file_names.h"
-#include "broker/recovery/backup/blocking_files.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/crypto/crc32c.h"
 
@@ -23,14 +22,14 @@ Result<void> RootFiles::read_checkpoint(std::string_view name) {
   checkpoints_.erase(name);
   // A backup has these copies in files of their own, which every release reads.
   if (has_checksum(name)) {
-    HW_ASSIGN(const auto manifest, read_whole(engine::join_path(source_, engine::replica_list_name)));
+    HW_ASSIGN(const auto manifest, host_.read_file(engine::join_path(source_, engine::replica_list_name)));
     engine::OffsetCopies copies = engine::parse_directory_manifest(manifest.value_or("")).copies;
     if (auto& copy = name == engine::protected_starts_name ? copies.log_starts : copies.compacted; copy.has_value()) {
       checkpoints_[name] = std::move(*copy);
       return {};
     }
   }
-  HW_ASSIGN(const auto text, read_whole(engine::join_path(source_, name)));
+  HW_ASSIGN(const auto text, host_.read_file(engine::join_path(source_, name)));
   if (!text.has_value()) return {};
   auto offsets =
       has_checksum(name) ? engine::parse_protected_checkpoint(*text) : engine::parse_offset_checkpoint(*text);
@@ -47,7 +46,7 @@ Result<void> RootFiles::read_after_logs() {
   for (const std::string_view name : {engine::recovery_point_checkpoint_name, engine::high_watermark_checkpoint_name,
                                       engine::protected_starts_name, engine::log_start_checkpoint_name})
     HW_TRY(read_checkpoint(name));
-  HW_ASSIGN(const auto list, read_whole(engine::join_path(source_, engine::replica_list_name)));
+  HW_ASSIGN(const auto list, host_.read_file(engine::join_path(source_, engine::replica_list_name)));
   engine::DirectoryManifest manifest = engine::parse_directory_manifest(list.value_or(""));
   replicas_ = std::move(manifest.replicas);
   damaged_ = std::move(manifest.damaged);
@@ -78,7 +77,7 @@ Result<void> RootFiles::write(const std::string& target, std::size_t directory, 
   std::map<std::string_view, std::string> contents;
   for (const std::string_view name :
        {meta_properties_name, std::string_view("bootstrap.checkpoint"), engine::starting_note_name}) {
-    HW_ASSIGN(auto content, read_whole(engine::join_path(source_, name)));
+    HW_ASSIGN(auto content, host_.read_file(engine::join_path(source_, name)));
     if (content.has_value()) contents[name] = std::move(*content);
   }
   for (const auto& [name, offsets] : checkpoints_)
@@ -91,7 +90,7 @@ Result<void> RootFiles::write(const std::string& target, std::size_t directory, 
   if (!damaged_.empty())
     contents[engine::replica_list_name] = engine::directory_manifest_text(replicas_, {}, {}, damaged_);
   for (const auto& [name, content] : contents) {
-    HW_TRY(write_whole(engine::join_path(target, name), content));
+    HW_TRY(host_.write_file(engine::join_path(target, name), content));
     files.push_back({directory, std::string(name), content.size(), crypto::crc32c(as_bytes(content)), -1});
   }
   return {};

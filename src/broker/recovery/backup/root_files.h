@@ -14,6 +14,7 @@
 #include "broker/engine/log/storage/checkpoint_text.h"
 #include "broker/recovery/backup/manifest.h"
 #include "common/foundation/base/result.h"
+#include "common/io/host.h"
 
 namespace highwater::node::backup {
 
@@ -21,7 +22,7 @@ class RootFiles {
  public:
   using LogName = engine::OffsetsByName::key_type;
 
-  explicit RootFiles(std::string source) : source_(std::move(source)) {}
+  RootFiles(io::Host& host, std::string source) : host_(host), source_(std::move(source)) {}
 
   // The cleaner's offsets must not be newer than the copied segments, and the log starts not older.
   Result<void> read_before_logs();
@@ -39,6 +40,7 @@ class RootFiles {
  private:
   Result<void> read_checkpoint(std::string_view name);
 
+  io::Host& host_;
   std::string source_;
   std::map<std::string_view, engine::OffsetsByName> checkpoints_;  // by file name
   engine::ReplicaList replicas_;

@@ -1,7 +1,6 @@
 #include "broker/recovery/backup/segment_copy.h"
 
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <array>
@@ -10,7 +9,6 @@
 #include "common/foundation/base/check.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/crypto/crc32c.h"
-#include "common/io/linux/paths.h"
 #include "common/protocol/records/batch_view.h"
 
 namespace highwater::node::backup {
@@ -27,19 +25,18 @@ Result<void> Copier::add(std::uint64_t bytes) {
   progress.add(bytes);
   if (!shared_disk.has_value() || progress.bytes() < next_space_check) return {};
   next_space_check = progress.bytes() + copy_chunk_bytes;
-  const auto space = io::paths::space(*shared_disk);
-  if (!space.has_value()) return failure(fmt::format("{}: {}", *shared_disk, io::io_error_text(space.error())));
-  if (space->usable_bytes >= std::min(space->total_bytes / 8, spared_bytes_max)) return {};
+  HW_ASSIGN(const io::DiskSpace space, host.space(*shared_disk));
+  if (space.usable_bytes >= std::min(space.total_bytes / 8, spared_bytes_max)) return {};
   return failure(fmt::format("{} shares a disk with the node, which has only {} left. Choose another disk",
-                             *shared_disk, size_text(space->usable_bytes)));
+                             *shared_disk, size_text(space.usable_bytes)));
 }
 
-Result<bool> SegmentCopy::link(const FileFacts& facts) {
+Result<bool> SegmentCopy::link(const io::FileStatus& facts) {
   HW_CHECK(!exists_);
-  if (::link(source_.c_str(), target_.c_str()) != 0) return false;
-  HW_ASSIGN(const auto linked, facts_at(target_));
+  if (!host_.link(source_, target_)) return false;
+  HW_ASSIGN(const auto linked, host_.status(target_));
   if (linked != facts) {
-    HW_TRY(remove_path(target_));
+    HW_TRY(host_.remove_tree(target_));
     return false;
   }
   facts_ = facts;
@@ -63,7 +60,7 @@ void SegmentCopy::note_headers(ByteView appended) {
   }
 }
 
-Result<bool> SegmentCopy::is_prefix_of(const BlockingFile& source) const {
+Result<bool> SegmentCopy::is_prefix_of(const io::BlockingFile& source) const {
   std::array<std::uint8_t, identity_bytes> buffer{};
   for (const Header* header : {&last_, &next_}) {
     HW_ASSIGN(const ByteView found, source.read(header->position, MutableBytes(buffer).first(header->bytes.size())));
@@ -74,11 +71,11 @@ Result<bool> SegmentCopy::is_prefix_of(const BlockingFile& source) const {
 
 Result<bool> SegmentCopy::extend(Copier& copier) {
   HW_CHECK(!is_linked_ && crc_.has_value());
-  HW_ASSIGN(const auto source, BlockingFile::open_to_read(source_));
-  if (!source.has_value()) return false;
-  HW_ASSIGN(const FileFacts now, source->facts());
+  HW_ASSIGN(const auto source, host_.open_to_read(source_));
+  if (source == nullptr) return false;
+  HW_ASSIGN(const io::FileStatus now, source->status());
   if (exists_ && (now.inode != facts_.inode || now.size < facts_.size)) return false;
-  HW_ASSIGN(BlockingFile target, BlockingFile::open_to_write(target_));
+  HW_ASSIGN(const auto target, host_.open_to_write(target_));
   exists_ = true;
   facts_ = {now.inode, facts_.size, now.modified_ns, now.owner, now.device};
   copier.buffer.resize(2 * copy_chunk_bytes);
@@ -90,13 +87,13 @@ Result<bool> SegmentCopy::extend(Copier& copier) {
     HW_ASSIGN(const ByteView again, source->read(facts_.size, buffer.last(length)));
     HW_ASSIGN(const bool continues, is_prefix_of(*source));
     if (!continues || bytes.size() != length || as_text(bytes) != as_text(again)) return false;
-    HW_TRY(target.write(facts_.size, bytes));
+    HW_TRY(target->write(facts_.size, bytes));
     note_headers(bytes);
     crc_ = crypto::crc32c(bytes, *crc_);
     facts_.size += length;
     HW_TRY(copier.add(length));
   } while (facts_.size < now.size);
-  HW_TRY(target.set_modified(now.modified_ns));
+  HW_TRY(target->set_modified(now.modified_ns));
   return true;
 }
 
@@ -105,14 +102,19 @@ Result<void> SegmentCopy::truncate(std::uint64_t size) {
   if (size == facts_.size) return {};
   facts_.size = size;
   crc_.reset();
-  HW_ASSIGN(BlockingFile target, BlockingFile::open_to_write(target_));
-  return target.truncate(size);
+  HW_ASSIGN(const auto target, host_.open_to_write(target_));
+  return target->truncate(size);
+}
+
+Result<std::unique_ptr<io::BlockingFile>> SegmentCopy::open() const {
+  HW_ASSIGN(auto file, host_.open_to_read(target_));
+  if (file == nullptr) return failure(target_ + " was removed");
+  return file;
 }
 
 Result<std::uint32_t> SegmentCopy::checksum(Copier& copier) const {
   if (!is_linked_ && crc_.has_value()) return *crc_;
-  HW_ASSIGN(const auto target, BlockingFile::open_to_read(target_));
-  if (!target.has_value()) return failure(target_ + " was removed");
+  HW_ASSIGN(const auto target, open());
   copier.buffer.resize(2 * copy_chunk_bytes);
   std::uint32_t crc = 0;
   for (std::uint64_t position = 0; position < facts_.size; position += copier.buffer.size()) {

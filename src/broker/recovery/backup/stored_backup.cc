@@ -11,7 +11,6 @@
 #include "broker/recovery/backup/batch_reader.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/crypto/crc32c.h"
-#include "common/protocol/records/legacy.h"
 
 namespace highwater::node::backup {
 
@@ -19,40 +18,33 @@ namespace {
 
 constexpr std::size_t stored_chunk_bytes = std::size_t{1} << 20;
 
-bool has_right_checksum(const records::RawBatch& batch) {
-  if (batch.is_current()) return batch.view().crc_ok();
-  const records::LegacyView entry(batch.bytes);
-  return entry.well_formed() && entry.crc_ok();
-}
-
-struct CheckedBatches {
-  std::optional<std::uint64_t> invalid_at;
-  std::uint32_t crc = 0;  // of those before it, if the manifest has one
-};
-
-Result<CheckedBatches> check_each_batch(const StoredFile& file, const BlockingFile& source) {
+// A restore does not refuse a backup for a wrong leader epoch.
+engine::BatchRules rules_by_name(const StoredFile& file) {
   const auto name = engine::parse_offset_file_name(std::string_view(file.path).substr(file.path.find('/') + 1));
-  Offset last = name.has_value() ? name->offset - 1 : no_offset;
-  std::uint32_t crc = 0;
-  for (BatchReader reader(source, 0, file.size); reader.position() < file.size;) {
-    const std::uint64_t position = reader.position();
-    HW_ASSIGN(const auto batch, reader.next());
-    if (!batch.has_value() || !has_right_checksum(*batch) || batch->first_field() <= last)
-      return CheckedBatches{position, crc};
-    last = batch->is_current() ? batch->view().last_offset() : batch->first_field();
-    if (file.crc.has_value()) crc = crypto::crc32c(batch->bytes, crc);
-  }
-  return CheckedBatches{std::nullopt, crc};
+  return {.base = name.has_value() ? name->offset : 0, .checks_epochs = false};
 }
 
 }  // namespace
 
-Result<bool> may_have_wrong_offsets(const std::string& path, const StoredFile& file) {
+Result<ValidPrefix> read_valid_prefix(const io::ByteSource& source, const StoredFile& file,
+                                      const engine::BatchRules& rules) {
+  ValidPrefix valid{.end = rules.base};
+  for (BatchReader reader(source, 0, file.size); valid.bytes < file.size; valid.bytes = reader.position()) {
+    HW_ASSIGN(const auto batch, reader.next());
+    valid.fault = batch.has_value() ? fault_of(*batch, valid.end, rules) : engine::Fault::framing;
+    if (valid.fault.has_value()) break;
+    valid.end = (batch->is_current() ? batch->view().last_offset() : batch->first_field()) + 1;
+    if (file.crc.has_value()) valid.crc = crypto::crc32c(batch->bytes, valid.crc);
+  }
+  return valid;
+}
+
+Result<bool> may_have_wrong_offsets(io::Host& host, const std::string& path, const StoredFile& file) {
   if (!file.crc.has_value()) return false;
-  HW_ASSIGN(const auto source, BlockingFile::open_to_read(path));
-  if (!source.has_value()) return false;
-  HW_ASSIGN(const CheckedBatches checked, check_each_batch(file, *source));
-  return !checked.invalid_at.has_value() && checked.crc != *file.crc;
+  HW_ASSIGN(const auto source, host.open_to_read(path));
+  if (source == nullptr) return false;
+  HW_ASSIGN(const ValidPrefix checked, read_valid_prefix(*source, file, rules_by_name(file)));
+  return !checked.fault.has_value() && checked.crc != *file.crc;
 }
 
 std::string wrong_offsets_note(const std::string& path) {
@@ -65,25 +57,30 @@ std::string StoredBackup::path_of(const StoredFile& file) const {
   return fmt::format("{}/{}/{}", path_, directory_name(file.directory), file.path);
 }
 
+Result<std::string> StoredBackup::text_of(const StoredFile& file) const {
+  HW_ASSIGN(auto text, host_.read_file(path_of(file)));
+  return std::move(text).value_or("");
+}
+
 std::unexpected<Failure> StoredBackup::damaged(const StoredFile& file, const std::string& how) const {
   return failure(fmt::format("The backup is damaged: {} {}. Use another backup", path_of(file), how));
 }
 
-Result<StoredBackup> StoredBackup::open_manifest(std::string path) {
+Result<StoredBackup> StoredBackup::open_manifest(io::Host& host, std::string path) {
   const std::string manifest_path = engine::join_path(path, manifest_name);
-  HW_ASSIGN(const auto text, read_whole(manifest_path));
+  HW_ASSIGN(const auto text, host.read_file(manifest_path));
   if (!text.has_value())
     return failure(fmt::format("{} is no backup, or one that was interrupted: {} is missing", path, manifest_path));
   auto manifest = parse_manifest(*text);
   if (!manifest.has_value())
     return failure(fmt::format("{} cannot be used: {}. Use another backup", manifest_path, manifest.error().text));
-  return StoredBackup(std::move(path), std::move(*manifest));
+  return StoredBackup(host, std::move(path), std::move(*manifest));
 }
 
-Result<StoredBackup> StoredBackup::open(std::string path) {
-  HW_ASSIGN(StoredBackup stored, open_manifest(std::move(path)));
+Result<StoredBackup> StoredBackup::open(io::Host& host, std::string path) {
+  HW_ASSIGN(StoredBackup stored, open_manifest(host, std::move(path)));
   for (const StoredFile& file : stored.manifest_.files) {
-    HW_ASSIGN(const auto facts, facts_at(stored.path_of(file)));
+    HW_ASSIGN(const auto facts, host.status(stored.path_of(file)));
     if (!facts.has_value()) return stored.damaged(file, "is missing");
     // A follower appends to a linked segment if it was truncated exactly to that segment's end.
     if (facts->size < file.size || (facts->size > file.size && !file.path.ends_with(engine::suffix::log)))
@@ -92,21 +89,21 @@ Result<StoredBackup> StoredBackup::open(std::string path) {
   return stored;
 }
 
-Result<void> StoredBackup::check_batches(const StoredFile& file, const BlockingFile& source) const {
-  HW_ASSIGN(const CheckedBatches checked, check_each_batch(file, source));
-  if (!checked.invalid_at.has_value()) return {};
-  return damaged(file, fmt::format("has no valid batch at byte {}", *checked.invalid_at));
+Result<void> StoredBackup::check_batches(const StoredFile& file, const io::BlockingFile& source) const {
+  HW_ASSIGN(const ValidPrefix checked, read_valid_prefix(source, file, rules_by_name(file)));
+  if (!checked.fault.has_value()) return {};
+  return damaged(file, fmt::format("has no valid batch at byte {}", checked.bytes));
 }
 
 Result<void> StoredBackup::check_batches(const StoredFile& file) const {
-  HW_ASSIGN(const auto source, BlockingFile::open_to_read(path_of(file)));
-  if (!source.has_value()) return damaged(file, "is missing");
+  HW_ASSIGN(const auto source, host_.open_to_read(path_of(file)));
+  if (source == nullptr) return damaged(file, "is missing");
   return check_batches(file, *source);
 }
 
-Result<void> StoredBackup::read(const StoredFile& file, BlockingFile* copy, Progress& progress) {
-  HW_ASSIGN(const auto source, BlockingFile::open_to_read(path_of(file)));
-  if (!source.has_value()) return damaged(file, "is missing");
+Result<void> StoredBackup::read(const StoredFile& file, io::BlockingFile* copy, Progress& progress) {
+  HW_ASSIGN(const auto source, host_.open_to_read(path_of(file)));
+  if (source == nullptr) return damaged(file, "is missing");
   buffer_.resize(stored_chunk_bytes);
   std::uint32_t crc = 0;
   for (std::uint64_t position = 0; position < file.size;) {

@@ -13,38 +13,28 @@
 
 namespace highwater::node::backup {
 
-namespace {
-
-void note_states(const records::BatchView& batch, const std::set<ProducerId>& producers, Transactions& found) {
-  records::RecordReader reader(batch);
-  for (auto next = reader.next(); next.has_value() && next->has_value(); next = reader.next()) {
-    const records::Record& record = **next;
-    if (!record.key.present || !record.value.present) continue;
-    auto read = txn::read_record({.key = record.key.bytes, .value = record.value.bytes});
-    if (!read.has_value() || !read->transaction.has_value()) continue;
-    const ProducerId producer = read->transaction->producer.id;
-    if (producers.contains(producer)) found[producer] = std::move(*read->transaction);
-  }
-}
-
-Result<void> read_states(const SegmentCopy& segment, std::uint64_t end, const std::set<ProducerId>& producers,
-                         Transactions& found) {
-  HW_ASSIGN(const auto file, BlockingFile::open_to_read(segment.target()));
-  if (!file.has_value()) return failure(segment.target() + " was removed");
-  BatchReader reader(*file, 0, end);
-  for (;;) {
-    HW_ASSIGN(const auto batch, reader.next());
+Result<void> read_states(const io::ByteSource& segment, std::uint64_t end, const StateVisitor& visit) {
+  for (BatchReader batches(segment, 0, end);;) {
+    HW_ASSIGN(const auto batch, batches.next());
     if (!batch.has_value()) return {};
-    if (batch->has_header() && batch->view().crc_ok()) note_states(batch->view(), producers, found);
+    if (!batch->is_current() || !engine::is_intact(*batch)) continue;
+    records::RecordReader reader(batch->view());
+    for (auto next = reader.next(); next.has_value() && next->has_value(); next = reader.next()) {
+      const records::Record& record = **next;
+      if (!record.key.present || !record.value.present) continue;
+      auto read = txn::read_record({.key = record.key.bytes, .value = record.value.bytes});
+      if (read.has_value()) visit(read->transactional_id, std::move(read->transaction));
+    }
   }
 }
-
-}  // namespace
 
 Result<Transactions> read_transactions(const std::vector<TransactionLog>& logs, std::set<ProducerId> producers) {
   std::vector<std::map<Offset, SegmentCopy>::const_iterator> unread;  // behind the next segment of each log
   for (const TransactionLog& one : logs) unread.push_back(one.log->segments().upper_bound(one.end.segment));
   Transactions found;
+  const auto keep = [&](const std::string& /*id*/, const std::optional<txn::Transaction>& state) {
+    if (state.has_value() && producers.contains(state->producer.id)) found[state->producer.id] = *state;
+  };
   for (bool has_more = true; has_more && !producers.empty();) {
     has_more = false;
     for (std::size_t i = 0; i < logs.size() && !producers.empty(); ++i) {
@@ -53,7 +43,8 @@ Result<Transactions> read_transactions(const std::vector<TransactionLog>& logs, 
       const auto& [base, segment] = *--unread[i];
       const std::uint64_t size = segment.facts().size;
       const std::uint64_t end = base == logs[i].end.segment ? std::min(logs[i].end.position, size) : size;
-      HW_TRY(read_states(segment, end, producers, found));
+      HW_ASSIGN(const auto file, segment.open());
+      HW_TRY(read_states(*file, end, keep));
       std::erase_if(producers, [&found](ProducerId producer) { return found.contains(producer); });
     }
   }

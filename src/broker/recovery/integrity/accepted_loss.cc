@@ -81,17 +81,13 @@ class MarkerObserver final : public ScanObserver {
 class Acceptance {
  public:
   Acceptance(io::Reactor& reactor, DamagedLog log)
-      : reactor_(reactor),
-        files_(reactor, open_files_max),
-        folder_(std::move(log.folder)),
-        is_compacted_(log.is_compacted),
-        was_refused_(log.was_refused),
-        is_dry_run_(log.is_dry_run),
-        extents_(std::move(log.extents)) {}
+      : reactor_(reactor), files_(reactor, open_files_max), log_(std::move(log)) {}
 
   io::Task<Result<AcceptedLoss>> run() {
-    auto listed = co_await files_.list(folder_);
-    if (!listed.has_value()) co_return failure(fmt::format("{}: {}", folder_, io::io_error_text(listed.error())));
+    io::IoResult<std::vector<io::DirectoryEntry>> listed;
+    for (const auto& [name, size] : log_.only_files) listed->push_back({name, false});
+    if (listed->empty()) listed = co_await files_.list(log_.folder);
+    if (!listed.has_value()) co_return failure(fmt::format("{}: {}", log_.folder, io::io_error_text(listed.error())));
     for (const io::DirectoryEntry& entry : *listed) {  // ascending, like the names
       const auto name = parse_offset_file_name(entry.name);
       if (name.has_value() && name->suffix == suffix::snapshot) snapshots_.push_back(name->offset);
@@ -104,10 +100,7 @@ class Acceptance {
       const auto examined = co_await examine(part);
       if (!examined.has_value()) co_return broken(part, examined.error());
     }
-    if (aborts_.has_transactions && !lost_.empty()) {
-      auto found = co_await find_markers();
-      if (!found.has_value()) co_return std::unexpected(std::move(found.error()));
-    }
+    if (aborts_.has_transactions && !lost_.empty()) HW_CO_TRY(co_await find_markers());
     for (Part& part : parts_) {
       const auto rewritten = co_await rewrite(part);
       if (!rewritten.has_value()) co_return broken(part, rewritten.error());
@@ -115,10 +108,10 @@ class Acceptance {
     // A start would again take that gap for a damaged base offset.
     const auto [base, end] = aborts_.behind_gap;
     const bool is_filled = std::ranges::find(result_.lost, base, &AcceptedLoss::Range::past) != result_.lost.end();
-    if (was_refused_ && !is_filled && end == result_.end && end > parts_.back().base) {
+    if (log_.was_refused && !is_filled && end == result_.end && end > parts_.back().base) {
       const Part next{.base = result_.end};
       io::IoStatus created;
-      if (!is_dry_run_) created = co_await files_.replace_file(path_of(next.base, suffix::log), Slice());
+      if (!log_.is_dry_run) created = co_await files_.replace_file(path_of(next.base, suffix::log), Slice());
       if (!created.has_value()) co_return broken(next, created.error());
       result_.has_confirmed_end = true;
     }
@@ -136,28 +129,36 @@ class Acceptance {
   };
 
   std::string path_of(Offset base, std::string_view kind) const {
-    return join_path(folder_, offset_file_name(base, kind));
+    return join_path(log_.folder, offset_file_name(base, kind));
   }
 
   std::unexpected<Failure> broken(const Part& part, io::IoError error) const {
     return failure(fmt::format("{}: {}", path_of(part.base, suffix::log), io::io_error_text(error)));
   }
 
+  io::Task<io::IoResult<Slice>> read_side_file(Offset base, std::string_view kind) {
+    if (!log_.only_files.empty() && !log_.only_files.contains(offset_file_name(base, kind)))
+      co_return std::unexpected(io::IoError::not_found);
+    co_return co_await files_.read_file(path_of(base, kind), side_file_bytes_max);
+  }
+
   io::Task<io::IoResult<ScanReport>> scan(Part& part, ScanObserver& observer) {
     PooledFile file(files_, path_of(part.base, suffix::log));
-    auto use = co_await file.use();
-    if (!use.has_value()) co_return std::unexpected(use.error());
-    const auto size = co_await (*use)->size();
-    if (!size.has_value()) co_return std::unexpected(size.error());
-    part.size = *size;
-    BatchRules rules{.base = part.base, .limit = index_limit(part.base), .is_compacted = is_compacted_};
+    const auto use = co_await file.use(io::OpenMode::read);
+    if (log_.only_files.empty()) {
+      if (!use.has_value()) co_return std::unexpected(use.error());
+      HW_CO_ASSIGN(part.size, co_await (*use)->size());
+    } else {
+      part.size = log_.only_files.at(offset_file_name(part.base, suffix::log));
+    }
+    BatchRules rules{.base = part.base, .limit = index_limit(part.base), .is_compacted = log_.is_compacted};
     if (part.next != no_offset) rules.limit = std::min(rules.limit, part.next);
-    if (part.next != no_offset && !is_compacted_) rules.gaps = Gaps::none;
+    if (part.next != no_offset && !log_.is_compacted) rules.gaps = Gaps::none;
     const bool is_own = co_await has_own_records(part);
-    if (!is_own) co_return ScanReport{{{0, *size, part.base, rules.limit, no_epoch, Fault::foreign}}, part.base};
-    const ScanExtent extent{.end = *size};
-    auto report = co_await scan_segment(reactor_, file, extent, rules, observer);
-    co_return report;
+    if (!is_own || (!use.has_value() && part.size > 0))
+      co_return ScanReport{{{0, part.size, part.base, rules.limit}}, part.base};
+    const ScanExtent extent{.end = part.size};
+    co_return co_await scan_segment(reactor_, file, extent, rules, observer);
   }
 
   io::Task<bool> has_own_records(const Part& part) {
@@ -167,20 +168,20 @@ class Acceptance {
       const bool may_be_outdated = co_await has_held(part, snapshot);
       if (may_be_outdated) co_return true;
     }
-    const auto offsets = co_await files_.read_file(path_of(part.base, suffix::index), side_file_bytes_max);
-    const auto times = co_await files_.read_file(path_of(part.base, suffix::time_index), side_file_bytes_max);
+    const auto offsets = co_await read_side_file(part.base, suffix::index);
+    const auto times = co_await read_side_file(part.base, suffix::time_index);
     IndexMemory memory(0);
-    Segment segment({files_, memory}, folder_, part.base, {});
+    Segment segment({files_, memory}, log_.folder, part.base, {});
     segment.written = part.size;
-    SegmentWitnesses witnesses{folder_, offsets.value_or(Slice()), times.value_or(Slice()), is_compacted_};
+    SegmentWitnesses witnesses{log_.folder, offsets.value_or(Slice()), times.value_or(Slice()), log_.is_compacted};
     const bool is_foreign = co_await is_foreign_segment(reactor_, files_, segment, std::move(witnesses));
     co_return !is_foreign;
   }
 
   // Only the extents tell a gap that compaction has left from a lost segment or a lost end of one.
   void add_recorded_loss(Part& part, Offset end) const {
-    const auto entry = extents_.find(part.base);
-    if (part.next == no_offset || entry == extents_.end() || entry->second.next == no_offset) return;
+    const auto entry = log_.extents.find(part.base);
+    if (part.next == no_offset || entry == log_.extents.end() || entry->second.next == no_offset) return;
     const Offset first = part.size < entry->second.size ? end : std::max(end, entry->second.next);
     const Offset past = part.base + std::min<Offset>(part.next - part.base, log::relative_offset_max);
     if (first < past)
@@ -193,10 +194,10 @@ class Acceptance {
     if (!report.has_value()) co_return std::unexpected(report.error());
     part.damage = std::move(report->damage);
     const bool ends_in_damage = !part.damage.empty() && part.damage.back().end == part.size;
-    if (is_compacted_ && !ends_in_damage) add_recorded_loss(part, report->next_offset);
+    if (log_.is_compacted && !ends_in_damage) add_recorded_loss(part, report->next_offset);
     result_.end = ends_in_damage ? part.damage.back().first : report->next_offset;
 
-    const auto index = co_await files_.read_file(path_of(part.base, suffix::txn_index), side_file_bytes_max);
+    const auto index = co_await read_side_file(part.base, suffix::txn_index);
     bool is_whole = index.has_value() ? part.aborted.decode(index->view()) : index.error() == io::IoError::not_found;
     if (!is_whole) part.aborted.clear();
     for (const AbortedTxn& txn : part.aborted.entries()) aborts_.aborts.erase(txn.last_offset);
@@ -224,7 +225,7 @@ class Acceptance {
 
   // By the last entry of the segment's time index.
   io::Task<bool> has_held(const Part& part, Offset offset) {
-    const auto index = co_await files_.read_file(path_of(part.base, suffix::time_index), side_file_bytes_max);
+    const auto index = co_await read_side_file(part.base, suffix::time_index);
     if (!index.has_value() || index->size() < sizeof(std::int32_t)) co_return false;
     const auto relative = records::load_be<std::int32_t>(index->data() + index->size() - sizeof(std::int32_t));
     co_return relative >= offset - part.base;
@@ -235,7 +236,7 @@ class Acceptance {
     for (const Part& part : parts_)
       for (const AbortedTxn& txn : part.aborted.entries()) markers.add_aborted(txn);
     for (const Offset offset : snapshots_) {
-      const auto content = co_await files_.read_file(path_of(offset, suffix::snapshot), side_file_bytes_max);
+      const auto content = co_await read_side_file(offset, suffix::snapshot);
       log::ProducerTable producers;
       if (!content.has_value() || !log::load_snapshot(content->view(), offset, {}, 0, producers).has_value()) continue;
       LostMarkers::OpenTransactions open;
@@ -274,25 +275,21 @@ class Acceptance {
       return range.past == no_offset && range.begin == range.end && placeholders(range).empty();
     });
     const std::string path = path_of(part.base, suffix::log);
-    const std::string kept_as = is_dry_run_ ? "" : fmt::format("{}.{}.damaged", path, reactor_.wall_now().ms);
+    const std::string kept_as = log_.is_dry_run ? "" : fmt::format("{}.{}.damaged", path, reactor_.wall_now().ms);
     std::vector<SegmentPart> content;
     std::uint64_t position = 0;
     for (const DamagedRange& range : part.damage) {
       result_.lost.push_back({path, kept_as, range.first, range.past, range.begin, range.end, part.size});
       content.push_back({path, std::exchange(position, range.end), range.begin, placeholders(range)});
     }
-    if (content.empty() || is_dry_run_) co_return io::IoStatus{};
+    if (content.empty() || log_.is_dry_run) co_return io::IoStatus{};
     content.push_back({path, position, part.size});
     co_return co_await rewrite_segment(files_, path, std::move(content), kept_as);
   }
 
   io::Reactor& reactor_;
   OpenFiles files_;
-  std::string folder_;
-  bool is_compacted_;
-  bool was_refused_;
-  bool is_dry_run_;
-  SegmentExtents::Entries extents_;
+  const DamagedLog log_;
   std::vector<Part> parts_;
   std::vector<Offset> snapshots_;
   AbortObserver aborts_;

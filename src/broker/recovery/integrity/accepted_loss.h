@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -42,6 +43,8 @@ struct DamagedLog {
   bool was_refused = false;   // by the last start
   bool is_dry_run = false;    // no file is changed, and `kept_as` stays empty
   SegmentExtents::Entries extents = {};
+  // For a dry run on a backup's folder, by name: only these files count, and segments have these sizes.
+  std::map<std::string, std::uint64_t> only_files = {};
 };
 
 // An error names the file.

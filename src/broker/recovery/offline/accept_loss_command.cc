@@ -27,6 +27,7 @@
 #include "broker/recovery/offline/journal_command.h"
 #include "broker/recovery/offline/log_files.h"
 #include "broker/recovery/offline/stopped_node.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::node {
 namespace {
@@ -52,6 +53,8 @@ struct Log {
   bool is_damaged = false;  // as the broker has found while it ran
   TopicPartition id = {};
   Offset marked_end = 0;  // of a missing folder, as its suspect marker has it
+  engine::DamagedLog files = {};
+  std::vector<restore::Extent> unwritten = {};  // what a dry run would have added to those files
 };
 
 class AcceptLoss {
@@ -167,8 +170,7 @@ class AcceptLoss {
   io::Task<Result<void>> write_checkpoint(std::string path, engine::OffsetsByName offsets) {
     Slice text = Slice::copy_of(as_bytes(engine::offset_checkpoint_text(offsets)));
     const auto written = co_await files_.replace_file(path, std::move(text));
-    if (!written.has_value()) co_return std::unexpected(broken(path, written.error()));
-    co_return Result<void>{};
+    co_return io::with_path(path, written);
   }
 
   // Empty if it cannot be read.
@@ -191,15 +193,19 @@ class AcceptLoss {
     co_return ends.empty() ? end : std::ranges::max(ends);
   }
 
+  io::Task<std::string> read_text(const Log& log, std::string_view name) {
+    const bool is_previewed = log.files.only_files.contains(std::string(name));
+    return read_text(is_previewed ? log.files.folder : engine::join_path(log.root, log.name), name);
+  }
+
   io::Task<restore::Copy> read_copy(const Log& log, const engine::AcceptedLoss& loss) {
-    const std::string folder = engine::join_path(log.root, log.name);
     const auto name = engine::parse_partition_directory(log.name);
     engine::OffsetsByName starts =
         co_await read_checkpoint(engine::join_path(log.root, engine::log_start_checkpoint_name));
     LogFiles files{loss.bases, loss.end, std::min(starts[{name->topic, name->index}], loss.end)};
-    files.partition_metadata = co_await read_text(folder, engine::partition_metadata_name);
-    files.epochs = co_await read_text(folder, engine::epoch_checkpoint_name);
-    files.local_start = co_await read_text(folder, engine::local_start_name);
+    files.partition_metadata = co_await read_text(log, engine::partition_metadata_name);
+    files.epochs = co_await read_text(log, engine::epoch_checkpoint_name);
+    files.local_start = co_await read_text(log, engine::local_start_name);
     restore::Copy copy = copy_of(files);
     copy.name = "this replica";
     // The lost ranges take the place of the segments' borders.
@@ -212,35 +218,52 @@ class AcceptLoss {
   }
 
   // Returns the offsets that have come back, or in a dry run would.
-  io::Task<Result<std::vector<restore::Extent>>> refill(const Log& log, engine::DamagedLog damaged) {
+  io::Task<Result<std::vector<restore::Extent>>> refill(Log& log) {
+    engine::DamagedLog damaged = log.files;
     damaged.is_dry_run = true;
-    auto found = co_await engine::accept_loss(reactor_, damaged);
-    if (!found.has_value()) co_return std::unexpected(found.error());
-    restore::Copy copy = co_await read_copy(log, *found);
-    const auto refilled = refill_->plan({log.root, log.name, *found, std::move(copy), damaged.is_compacted});
-    if (!refilled.has_value() || refilled->empty() || arguments_.is_dry_run) co_return refilled;
-    // The next start makes the indexes, snapshots and epochs of what lies above the recovery point.
+    HW_CO_ASSIGN(const auto found, co_await engine::accept_loss(reactor_, damaged));
+    restore::Copy copy = co_await read_copy(log, found);
+    HW_CO_ASSIGN(const auto refilled,
+                 refill_->plan({log.root, log.name, found, std::move(copy), damaged.is_compacted}));
+    if (refilled.empty()) co_return refilled;
     const auto name = engine::parse_partition_directory(log.name);
     const std::pair key{name->topic, name->index};
-    const Offset former_end = co_await find_former_end(log, key, found->end);
-    Result<void> done = co_await write_resume_note(log, former_end);
-    if (done.has_value()) done = co_await void_clean_stop(log.root);
-    if (done.has_value() && refill_->brings_gaps()) done = co_await note_compacted(log.root, key);
-    if (!done.has_value()) co_return std::unexpected(done.error());
-    const auto lowered = co_await lower_checkpoints(log.root, key, std::min(refilled->front().begin, found->end));
-    done = lowered.has_value() ? refill_->put_back() : std::unexpected(lowered.error());
-    if (!done.has_value()) co_return std::unexpected(done.error());
+    const Offset former_end = co_await find_former_end(log, key, found.end);
+    HW_CO_TRY(co_await write_resume_note(log, former_end));
+    if (arguments_.is_dry_run) {
+      if (!refill_->preview_folder(log.files)) log.unwritten = refilled;
+      co_return refilled;
+    }
+    // The next start makes the indexes, snapshots and epochs of what lies above the recovery point.
+    HW_CO_TRY(co_await void_clean_stop(log.root));
+    if (refill_->brings_gaps()) HW_CO_TRY(co_await note_compacted(log.root, key));
+    HW_CO_TRY(co_await lower_checkpoints(log.root, key, std::min(refilled.front().begin, found.end)));
+    HW_CO_TRY(co_await refill_->put_back());
     co_return refilled;
+  }
+
+  // A segment that has only its `.swap` file would count as lost.
+  io::Task<Result<void>> check_no_swap(std::string folder) {
+    HW_CO_ASSIGN(const auto entries, io::with_path(folder, co_await files_.list(folder)));
+    for (const io::DirectoryEntry& entry : entries) {
+      const auto name = engine::parse_offset_file_name(entry.name);
+      const std::string segment = engine::offset_file_name(name ? name->offset : 0, engine::suffix::log);
+      if (entry.name == segment + std::string(engine::suffix::swap) &&
+          std::ranges::count(entries, segment, &io::DirectoryEntry::name) == 0)
+        co_return failure(
+            fmt::format("The replacement of {}/{} was interrupted. Start the broker once, and repeat the command",
+                        folder, segment));
+    }
+    co_return Result<void>{};
   }
 
   // Before the other evidence of the former end goes.
   io::Task<Result<void>> write_resume_note(const Log& log, Offset former_end) {
     engine::ResumeNote& note = resume_notes_[log.id];
     note.next_offset = former_end;
+    if (arguments_.is_dry_run) co_return Result<void>{};
     const auto written = co_await engine::append_to_replica_list(files_, log.root, engine::resume_line(log.id, note));
-    if (!written.has_value())
-      co_return std::unexpected(broken(engine::join_path(log.root, engine::replica_list_name), written.error()));
-    co_return Result<void>{};
+    co_return io::with_path(engine::join_path(log.root, engine::replica_list_name), written);
   }
 
   io::Task<Result<void>> print_plan(const Log& log, const engine::AcceptedLoss& loss, Offset former_end,
@@ -248,10 +271,10 @@ class AcceptLoss {
     restore::Copy copy = co_await read_copy(log, loss);
     copy.known_end = former_end;
     if (!refilled.empty()) copy.name += " once it is refilled";
-    if (arguments_.is_dry_run) copy.extents.insert(copy.extents.end(), refilled.begin(), refilled.end());
-    const Offset end = std::max(loss.end, refilled.empty() ? 0 : refilled.back().end);
-    auto printed = co_await planner_.print(log.name, std::move(copy), end);
-    co_return printed;
+    copy.extents.insert(copy.extents.end(), log.unwritten.begin(), log.unwritten.end());
+    Offset end = std::max(loss.end, refilled.empty() ? 0 : refilled.back().end);
+    if (!log.unwritten.empty()) end = std::max(end, log.unwritten.back().end);
+    co_return co_await planner_.print(log.name, std::move(copy), end);
   }
 
   // Returns whether one was above `end`.
@@ -275,8 +298,7 @@ class AcceptLoss {
     const std::string path = engine::join_path(root, engine::compacted_checkpoint_name);
     engine::OffsetsByName offsets = co_await read_checkpoint(path);
     offsets[key] = 0;
-    auto written = co_await write_checkpoint(path, std::move(offsets));
-    co_return written;
+    co_return co_await write_checkpoint(path, std::move(offsets));
   }
 
   // Recovery then rebuilds what the indexes and snapshots say about the lost end.
@@ -291,8 +313,7 @@ class AcceptLoss {
     if (!text.has_value() || !engine::parse_replica_list(as_text(text->view())).stop.has_value())
       co_return Result<void>{};
     done = co_await engine::append_to_replica_list(files_, root, engine::stop_line(std::nullopt));
-    if (!done.has_value()) co_return std::unexpected(broken(list, done.error()));
-    co_return Result<void>{};
+    co_return io::with_path(list, done);
   }
 
   // Otherwise the next start takes the folder for another copy. Returns whether there was a note.
@@ -328,6 +349,7 @@ class AcceptLoss {
     const std::string folder = engine::join_path(log.root, log.name);
     const auto name = engine::parse_partition_directory(log.name);
     const std::pair key{name->topic, name->index};
+    HW_CO_TRY(co_await check_no_swap(folder));
     const auto compacted = co_await read_checkpoint(engine::join_path(log.root, engine::compacted_checkpoint_name));
     // The recorded sizes of compacted segments are the evidence of a loss there.
     const std::string extents = engine::join_path(folder, engine::extents_name);
@@ -336,49 +358,41 @@ class AcceptLoss {
     if (!arguments_.is_dry_run) forgotten = co_await files_.remove(extents);
     if (!forgotten.has_value() && forgotten.error() != io::IoError::not_found)
       co_return std::unexpected(broken(extents, forgotten.error()));
-    engine::DamagedLog damaged{folder, compacted.contains(key), log.was_refused, arguments_.is_dry_run,
-                               engine::SegmentExtents::decode(as_bytes(recorded))};
-    Result<std::vector<restore::Extent>> refilled;
-    if (refill_ != nullptr) refilled = co_await refill(log, damaged);
-    if (refill_ != nullptr && refill_->brings_gaps()) damaged.is_compacted = true;
-    // A backup's segments may have been compacted at another time.
-    if (refilled.has_value() && !refilled->empty())
-      std::erase_if(damaged.extents, [&](const auto& entry) { return entry.second.next > refilled->front().begin; });
-    // A whole folder may bring damage along that another backup lacks.
-    if (refilled.has_value() && !refilled->empty() && !arguments_.is_dry_run && arguments_.backups.size() > 1) {
-      const auto again = co_await refill(log, damaged);
-      if (!again.has_value()) refilled = again;
+    log.files = {folder, compacted.contains(key), log.was_refused, arguments_.is_dry_run,
+                 engine::SegmentExtents::decode(as_bytes(recorded))};
+    std::vector<restore::Extent> refilled;
+    if (refill_ != nullptr) {
+      HW_CO_ASSIGN(refilled, co_await refill(log));
+      if (refill_->brings_gaps()) log.files.is_compacted = true;
     }
-    if (!refilled.has_value()) co_return std::unexpected(refilled.error());
-    const auto loss = co_await engine::accept_loss(reactor_, damaged);
-    if (!loss.has_value()) co_return std::unexpected(loss.error());
-    print_damage(log.name, *loss);
-    const Offset former_end = co_await find_former_end(log, key, loss->end);
+    if (!refilled.empty()) {
+      // A backup's segments may have been compacted at another time.
+      std::erase_if(log.files.extents, [&](const auto& entry) { return entry.second.next > refilled.front().begin; });
+      // A whole folder may bring damage along that another backup lacks.
+      if (log.unwritten.empty() && arguments_.backups.size() > 1) HW_CO_TRY(co_await refill(log));
+    }
+    HW_CO_ASSIGN(const auto loss, co_await engine::accept_loss(reactor_, log.files));
+    print_damage(log.name, loss);
+    const Offset former_end = co_await find_former_end(log, key, loss.end);
     const bool has_loss =
-        log.is_marked || log.was_refused || !loss->lost.empty() || former_end > loss->end || !refilled->empty();
+        log.is_marked || log.was_refused || !loss.lost.empty() || former_end > loss.end || !refilled.empty();
     if (has_loss || arguments_.is_dry_run) {
-      Result<void> done = co_await print_plan(log, *loss, former_end, *refilled);
-      if (log.is_marked && log.marked_end <= 0 && former_end <= loss->end && !log.name.starts_with("__"))
+      Result<void> done = co_await print_plan(log, loss, former_end, refilled);
+      if (log.is_marked && log.marked_end <= 0 && former_end <= loss.end && !log.name.starts_with("__"))
         fmt::print(
             "{}: nothing shows how far it reached, so later offsets may be given out again. A group that has committed "
             "one would skip new records: reset it with kafka-consumer-groups before producers write\n",
             log.name);
-      if (done.has_value() && !arguments_.is_dry_run) done = co_await write_resume_note(log, former_end);
+      if (done.has_value()) done = co_await write_resume_note(log, former_end);
       if (!done.has_value() || arguments_.is_dry_run) co_return done;
     }
     // The other logs of such a stop stay closed cleanly. It is void only while the checkpoints change.
     const bool keeps_stop = co_await engine::was_left_unopened(files_, log.root, log.name);
-    if (keeps_stop) {
-      const auto voided = co_await void_clean_stop(log.root);
-      if (!voided.has_value()) co_return voided;
-    }
-    const auto lowered = co_await lower_checkpoints(log.root, key, loss->end);
+    if (keeps_stop) HW_CO_TRY(co_await void_clean_stop(log.root));
+    const auto lowered = co_await lower_checkpoints(log.root, key, loss.end);
     if (!lowered.has_value()) co_return std::unexpected(lowered.error());
-    const bool has_changed = !loss->lost.empty() || loss->has_confirmed_end || *lowered;
-    if (has_changed) {
-      const auto voided = co_await void_clean_stop(log.root);
-      if (!voided.has_value()) co_return voided;
-    }
+    const bool has_changed = !loss.lost.empty() || loss.has_confirmed_end || *lowered;
+    if (has_changed) HW_CO_TRY(co_await void_clean_stop(log.root));
     if (keeps_stop) (void)co_await engine::restate_stop(files_, log.root);  // otherwise all logs are recovered
     // A note that stays is removed by the next start.
     if (log.was_refused) (void)co_await files_.remove(engine::join_path(folder, engine::refusal_note_name));
@@ -386,10 +400,10 @@ class AcceptLoss {
     if (!had_origin.has_value()) co_return std::unexpected(had_origin.error());
     const auto cleared = co_await engine::remove_suspect_marker(files_, folder);
     if (!cleared.has_value()) co_return std::unexpected(broken(folder, cleared.error()));
-    if (!refilled->empty() && loss->lost.empty() && former_end <= loss->end && !log.is_marked) {
-      fmt::print("{}: it is repaired; the log ends at offset {}\n", log.name, loss->end);
+    if (!refilled.empty() && loss.lost.empty() && former_end <= loss.end && !log.is_marked) {
+      fmt::print("{}: it is repaired; the log ends at offset {}\n", log.name, loss.end);
     } else if (has_changed || has_loss || *had_origin) {
-      fmt::print("{}: the loss is accepted; the log ends at offset {}\n", log.name, loss->end);
+      fmt::print("{}: the loss is accepted; the log ends at offset {}\n", log.name, loss.end);
     } else if (forgotten.has_value()) {
       fmt::print("{}: its compacted segments are accepted as they are\n", log.name);
     } else {
@@ -410,18 +424,18 @@ class AcceptLoss {
   std::set<std::string> short_folders_;  // for which the journal has lost entries
 };
 
+}  // namespace
+
 io::Task<Result<void>> accept_losses(io::Reactor& reactor, const AcceptLossArguments& arguments,
                                      const configs::BrokerSettings& settings, StoreOpener open_store,
                                      LogRefill* refill) {
   LogPlanner planner(reactor, settings.text, open_store);
   AcceptLoss command(reactor, arguments, settings.log_dirs, planner, refill);
-  auto done = co_await command.run();
-  co_return done;
+  co_return co_await command.run();
 }
 
-}  // namespace
-
-ExitStatus run_accept_loss(const AcceptLossArguments& given, StoreOpener open_store, LogRefill* refill) {
+ExitStatus run_accept_loss(io::Host& host, const AcceptLossArguments& given, StoreOpener open_store,
+                           LogRefill* refill) {
   AcceptLossArguments arguments = given;
   // A shell completes the name of a folder with a slash.
   for (std::string& name : arguments.partitions)
@@ -448,10 +462,8 @@ ExitStatus run_accept_loss(const AcceptLossArguments& given, StoreOpener open_st
   const std::vector<std::string> roots =
       is_metadata ? std::vector{loaded->settings.metadata_log_dir} : loaded->settings.log_dirs;
   if (const auto allowed = check_broker_user(roots); !allowed) return refuse_with(allowed.error().text);
-  return run_offline([&](io::Reactor& reactor) {
-    return is_metadata ? accept_metadata_loss(reactor, loaded->settings, arguments)
-                       : accept_losses(reactor, arguments, loaded->settings, open_store, refill);
-  });
+  if (is_metadata) return exit_status_of(host.wait(accept_metadata_loss(host.reactor(), loaded->settings, arguments)));
+  return exit_status_of(host.wait(accept_losses(host.reactor(), arguments, loaded->settings, open_store, refill)));
 }
 
 }  // namespace highwater::node

@@ -9,6 +9,8 @@
 #include "broker/node/exit_status.h"
 #include "broker/recovery/integrity/accepted_loss.h"
 #include "broker/recovery/offline/log_planner.h"
+#include "common/io/host.h"
+#include "common/machines/configs/broker_settings.h"
 
 namespace highwater::node {
 
@@ -40,13 +42,18 @@ class LogRefill {
   // For the log of the last plan(): whether put_back() brings a whole log whose gaps are no loss.
   virtual bool brings_gaps() const = 0;
   // For the log of the last plan(). The segments have no indexes afterwards.
-  virtual Result<void> put_back() = 0;
-
- protected:
-  ~LogRefill() = default;
+  virtual io::Task<Result<void>> put_back() = 0;
+  // Instead, in a dry run: if put_back() would copy a whole folder, points `log` at those files and returns true.
+  virtual bool preview_folder(engine::DamagedLog& log) const = 0;
+  virtual ~LogRefill() = default;
 };
 
 // `refill` is null without backups.
-ExitStatus run_accept_loss(const AcceptLossArguments& arguments, StoreOpener open_store, LogRefill* refill);
+io::Task<Result<void>> accept_losses(io::Reactor& reactor, const AcceptLossArguments& arguments,
+                                     const configs::BrokerSettings& settings, StoreOpener open_store,
+                                     LogRefill* refill);
+// Checks the arguments and the user, and loads the configuration first.
+ExitStatus run_accept_loss(io::Host& host, const AcceptLossArguments& arguments, StoreOpener open_store,
+                           LogRefill* refill);
 
 }  // namespace highwater::node

@@ -117,7 +117,8 @@ ExitStatus run_journal_replay(const JournalReplayArguments& arguments) {
     roots = loaded->settings.log_dirs;
   }
   if (const auto allowed = check_broker_user(roots); !allowed) return refuse_with(allowed.error().text);
-  return run_offline([&](io::Reactor& reactor) { return replay_all(reactor, arguments, roots); });
+  return run_offline(
+      [&](io::Host& host) { return exit_status_of(host.wait(replay_all(host.reactor(), arguments, roots))); });
 }
 
 }  // namespace highwater::node

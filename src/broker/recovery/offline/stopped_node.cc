@@ -13,16 +13,10 @@
 #include "broker/engine/log/dirs/replica_list.h"
 #include "broker/engine/log/storage/checkpoint_text.h"
 #include "broker/engine/log/storage/file_names.h"
-#include "common/io/linux/linux_reactor.h"
+#include "common/io/linux/linux_host.h"
 
 namespace highwater::node {
 namespace {
-
-constexpr Duration time_max = Duration::from_seconds(7 * 86'400);
-
-io::Task<void> run_into(io::Task<Result<void>> command, std::optional<Result<void>>& outcome) {
-  outcome = co_await std::move(command);
-}
 
 // By a file that a running node writes anew. The directory itself may belong to root and be writable by a group.
 std::optional<uid_t> broker_user_of(const std::string& root) {
@@ -58,18 +52,18 @@ Result<void> check_broker_user(const std::vector<std::string>& roots) {
   return {};
 }
 
-ExitStatus refuse_with(std::string_view sentence) {
+ExitStatus refuse_with(std::string_view sentence, ExitStatus status) {
   fmt::print(stderr, "{}\n", sentence);
-  return ExitStatus::error;
+  return status;
 }
 
-ExitStatus run_to_end(io::LinuxReactor& reactor, io::Task<Result<void>> task) {
-  std::optional<Result<void>> outcome;
-  io::TaskGroup tasks(reactor.ready());
-  tasks.spawn(run_into(std::move(task), outcome));
-  reactor.run_until([&outcome] { return outcome.has_value(); }, time_max);
-  if (!outcome) return refuse_with("reading the logs took longer than a week");
-  return *outcome ? ExitStatus::clean : refuse_with(outcome->error().text);
+ExitStatus exit_status_of(const Result<void>& done) {
+  return done ? ExitStatus::clean : refuse_with(done.error().text);
+}
+
+ExitStatus run_offline(const std::function<ExitStatus(io::Host&)>& command) {
+  const auto host = io::make_linux_host();
+  return host ? command(**host) : refuse_with(host.error().text);
 }
 
 io::Task<Result<std::vector<std::string>>> lock_log_directories(io::FileSystem& files, DirectoryLocks& locks,

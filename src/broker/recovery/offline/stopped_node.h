@@ -1,6 +1,7 @@
 // What the commands that change the log directories of a stopped node share.
 #pragma once
 
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -8,25 +9,17 @@
 #include "broker/node/directory_locks.h"
 #include "broker/node/exit_status.h"
 #include "common/foundation/base/result.h"
-#include "common/io/linux/linux_reactor.h"
-#include "common/io/reactor.h"
-#include "common/io/task.h"
+#include "common/io/host.h"
 
 namespace highwater::node {
 
 // Prints the sentence to standard error.
-ExitStatus refuse_with(std::string_view sentence);
+ExitStatus refuse_with(std::string_view sentence, ExitStatus status = ExitStatus::error);
 
-// Runs the task, and prints its failure.
-ExitStatus run_to_end(io::LinuxReactor& reactor, io::Task<Result<void>> task);
-
-// The same for the task that `command` makes on a new reactor.
-template <class Command>
-ExitStatus run_offline(Command command) {
-  auto reactor = io::make_linux_reactor({});
-  if (!reactor) return refuse_with(reactor.error().text);
-  return run_to_end(**reactor, command(**reactor));
-}
+// Prints a failure.
+ExitStatus exit_status_of(const Result<void>& done);
+// Runs the command on this machine.
+ExitStatus run_offline(const std::function<ExitStatus(io::Host&)>& command);
 
 // Fails unless this process has the user of the broker that last ran on the `roots`, which could not write to the files
 // of another one. Call it before anything is written, also a lock.

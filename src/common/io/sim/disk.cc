@@ -211,6 +211,14 @@ IoStatus Disk::rename(std::string_view from, std::string_view to) {
   return {};
 }
 
+bool Disk::link(std::string_view from, std::string_view to) {
+  const auto source = open(from, OpenMode::read);
+  const auto target = resolve(to);
+  if (!source.has_value() || !target.has_value() || target->inode != nullptr) return false;
+  change_names({{target->folder, target->name, *source}});
+  return true;
+}
+
 IoStatus Disk::remove(std::string_view path) {
   const auto place = resolve(path);
   if (!place.has_value()) return std::unexpected(place.error());

@@ -61,6 +61,7 @@ class Disk {
   IoResult<std::vector<DirectoryEntry>> list(std::string_view path);
   IoStatus make_directories(std::string_view path);
   IoStatus rename(std::string_view from, std::string_view to);
+  bool link(std::string_view from, std::string_view to);
   IoStatus remove(std::string_view path);
   IoStatus sync_directory(std::string_view path);
   DiskSpace space(std::string_view path = "/");

@@ -72,7 +72,7 @@ std::optional<Fault> fault_of(const records::RawBatch& batch, Offset next, const
   if (fault != BatchFault::none) return Fault::checksum;
   const log::BatchFacts facts = log::facts_of(batch);
   if (log::jumps_over({rules.recovery_point, rules.is_compacted}, facts, next)) return Fault::offset_too_high;
-  if (!has_expected_epoch(facts, rules)) return Fault::leader_epoch;
+  if (rules.checks_epochs && !has_expected_epoch(facts, rules)) return Fault::leader_epoch;
   return std::nullopt;
 }
 

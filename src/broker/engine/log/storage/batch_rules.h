@@ -43,6 +43,7 @@ struct BatchRules {
   Offset recovery_point = 0;  // only for a log that is not open, whose end is unknown
   Gaps gaps = Gaps::anywhere;
   Offset log_start = 0;  // offsets below it are never missing
+  bool checks_epochs = true;
 
   bool misses_offsets(Offset next, const log::BatchFacts& batch) const {
     return gaps == Gaps::none && batch.magic == records::current_magic && batch.base_offset > std::max(next, log_start);
