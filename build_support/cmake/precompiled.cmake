@@ -33,7 +33,7 @@ if(HIGHWATER_UNITY)
     highwater/admin.h highwater/client.h highwater/runtime.h ${instances}/service_instances.h)
   highwater_header_group(system "^cli_main$" ${containers} ${instances}/standard_instances.h)
   highwater_header_group(machines "^(common|broker)_machines_|^common_(protocol_messages|link)" ${metadata})
-  highwater_header_group(broker "^broker_(engine_|server_|node|test$)" ${metadata} common/io/file.h common/io/on_worker.h
+  highwater_header_group(broker "^broker_(engine_|recovery_|server_|node|test$)" ${metadata} common/io/file.h common/io/on_worker.h
     common/link/call.h broker/engine/routing/cores.h broker/engine/log/storage/log_store.h
     broker/engine/replication/partition/partition.h broker/engine/quorum/metadata_log/metadata_publisher.h)
   highwater_header_group(connect "^(connect|mirror)_" ${services} connect/api/connector.h)
