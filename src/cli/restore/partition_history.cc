@@ -10,6 +10,7 @@
 #include <optional>
 #include <utility>
 
+#include "broker/engine/log/storage/batch_sequence.h"
 #include "broker/machines/log/batch_facts.h"
 #include "broker/recovery/backup/batch_reader.h"
 #include "common/foundation/base/try.h"
@@ -69,7 +70,7 @@ struct BatchMark {
 // Nothing unless the batch with that offset is sound, and as its producer wrote it.
 Result<std::optional<BatchMark>> mark_at(const StoredSegment& segment, Offset offset) {
   for (auto batches = batches_of(segment);;) {
-    HW_ASSIGN(const auto batch, batches.next());
+    HW_ASSIGN(const auto batch, batches.next(0));
     if (!batch.has_value()) return std::nullopt;
     if (!batch->has_header() || batch->view().last_offset() < offset) continue;
     const records::BatchView view = batch->view();
@@ -91,13 +92,13 @@ class PartitionHistory::PieceReading {
   Result<bool> read(const restore::Piece& piece) {
     piece_ = piece;
     source_ = &history_.sources_[history_.source_of_[piece.copy][piece.extent]];
-    next_ = source_->segment.base;
-    unconfirmed_.reset();
+    rules_ = {.base = source_->segment.base, .limit = source_->segment.end, .checks_epochs = false};
+    checker_ = engine::BatchSequence(rules_);
     is_behind_damage_ = has_gaps_ = false;
     auto batches = batches_of(source_->segment);
-    for (bool is_within = true; next_ < piece.end || (is_within && unconfirmed_.has_value());) {
-      is_within = next_ < piece.end;  // otherwise the batch only confirms the one before it
-      HW_ASSIGN(const auto batch, batches.next());
+    for (bool is_within = true; checker_.next() < piece.end || (is_within && checker_.is_in_doubt());) {
+      is_within = checker_.next() < piece.end;  // otherwise the batch only confirms the one before it
+      HW_ASSIGN(const auto batch, batches.next(0));
       if (!batch.has_value()) break;
       if (!admit(*batch) || !is_within) continue;
       if (has_gaps_ || history_.is_compacted_) HW_TRY(check_offsets());
@@ -106,7 +107,8 @@ class PartitionHistory::PieceReading {
     }
     // A segment with gaps was compacted once, whatever the topic's policy is now.
     const bool may_end_early = history_.is_compacted_ || has_gaps_;
-    if (is_behind_damage_ || batches.position() != source_->segment.bytes || !may_end_early) add_hole(next_, piece.end);
+    if (is_behind_damage_ || batches.position() != source_->segment.bytes || !may_end_early)
+      add_hole(checker_.next(), piece.end);
     return true;
   }
 
@@ -114,12 +116,6 @@ class PartitionHistory::PieceReading {
   bool has_passed_misplaced = false;  // its true offsets may be outside the piece, and then leave no hole
 
  private:
-  // The checksum leaves out the base offset. One that has moved up shows when the next batch overlaps it.
-  struct Unconfirmed {
-    std::uint64_t position = 0;
-    Offset next_before = 0;
-  };
-
   // A batch that has moved within a gap overlaps no other.
   Result<void> check_offsets() {
     if (std::exchange(source_->are_offsets_checked, true)) return {};
@@ -129,36 +125,31 @@ class PartitionHistory::PieceReading {
   }
 
   bool admit(const records::RawBatch& batch) {
-    const StoredSegment& segment = source_->segment;
-    const Offset lowest = unconfirmed_.has_value() ? unconfirmed_->next_before : next_;
-    if (source_->misplaced.contains(batch.position) || !engine::is_sound_within(batch, lowest, segment.end)) {
-      is_behind_damage_ = true;
-      return false;
-    }
-    const log::BatchFacts facts = log::facts_of(batch);
-    if (facts.base_offset < next_) {
-      source_->misplaced.insert(unconfirmed_->position);
+    std::optional fault = engine::Fault::offset_too_high;
+    if (!source_->misplaced.contains(batch.position)) fault = checker_.add(batch, batch.position);
+    is_behind_damage_ = is_behind_damage_ || fault.has_value();
+    if (fault == engine::Fault::offset_too_low && checker_.is_in_doubt() &&
+        engine::is_sound_within(batch, checker_.last()->next_before, rules_.limit)) {
+      source_->misplaced.insert(checker_.retract());
       has_passed_misplaced = true;
-      next_ = lowest;
-      is_behind_damage_ = true;
+      fault = checker_.add(batch, batch.position);
     }
+    if (fault.has_value()) return false;
+    const log::BatchFacts& facts = checker_.last()->facts;
     if (std::exchange(is_behind_damage_, false)) {
-      add_hole(next_, facts.base_offset);
-    } else if (facts.base_offset > next_) {
+      add_hole(checker_.last()->next_before, facts.base_offset);
+    } else if (checker_.is_in_doubt()) {
       has_gaps_ = true;
     }
-    unconfirmed_.reset();
-    if (facts.base_offset > next_) unconfirmed_ = Unconfirmed{batch.position, next_};
-    next_ = facts.last_offset + 1;
-    if (is_given_up(batch) && history_.is_held_elsewhere(piece_.copy, facts.base_offset, next_))
-      add_hole(facts.base_offset, next_, false);
+    if (is_given_up(batch) && history_.is_held_elsewhere(piece_.copy, facts.base_offset, checker_.next()))
+      add_hole(facts.base_offset, checker_.next(), false);
     return true;
   }
 
   Result<bool> pass(const records::RawBatch& batch) {
     const bool begins_later = batch.is_current() && batch.view().base_offset() >= piece_.end;
-    if (!holes.empty() || begins_later || next_ <= std::max(piece_.begin, passed_end_)) return true;
-    passed_end_ = next_;
+    if (!holes.empty() || begins_later || checker_.next() <= std::max(piece_.begin, passed_end_)) return true;
+    passed_end_ = checker_.next();
     return reader_.on_batch(batch);
   }
 
@@ -172,8 +163,8 @@ class PartitionHistory::PieceReading {
   Offset passed_end_;
   restore::Piece piece_;
   Source* source_ = nullptr;
-  Offset next_ = 0;  // behind the last sound batch
-  std::optional<Unconfirmed> unconfirmed_;
+  engine::BatchRules rules_;
+  engine::BatchSequence checker_{rules_};
   bool is_behind_damage_ = false;
   bool has_gaps_ = false;
 };

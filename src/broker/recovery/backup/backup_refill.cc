@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/engine/log/storage/batch_rules.h"
+#include "broker/engine/log/storage/batch_sequence.h"
 #include "broker/engine/log/storage/checkpoint_text.h"
 #include "broker/engine/log/storage/file_names.h"
 #include "broker/engine/log/storage/segment_extents.h"
@@ -77,7 +77,7 @@ class BackupRefill final : public LogRefill {
   }
 
   io::Task<Result<void>> put_back() override {
-    if (whole_.has_value()) co_return copy_folder(backups_[sources_[*whole_].backup]);
+    if (whole_.has_value()) co_return co_await copy_folder(backups_[sources_[*whole_].backup]);
     for (std::span<const Patch> rest = patches_; !rest.empty();) {
       const auto is_other = [&rest](const Patch& one) { return one.range.segment != rest.front().range.segment; };
       const auto count = static_cast<std::size_t>(std::ranges::find_if(rest, is_other) - rest.begin());
@@ -287,7 +287,7 @@ class BackupRefill final : public LogRefill {
     if (former.has_value() && former->size > 0)
       kept_as = fmt::format("{}.{}.damaged", path, former->modified_ns / 1'000'000);
     engine::OpenFiles files(host_.reactor(), 2);
-    co_return io::with_path(path, co_await engine::rewrite_segment(files, path, std::move(parts), kept_as));
+    co_return io::with_path(path, co_await engine::rewrite_segment(files, path, std::move(parts), kept_as, &host_));
   }
 
   // Fails unless its batches are sound.
@@ -300,25 +300,25 @@ class BackupRefill final : public LogRefill {
     const engine::BatchRules rules{.base = found.copy.extents[piece.extent].begin,
                                    .limit = found.copy.extents[piece.extent].end};
     engine::SegmentPart part{path};
-    Offset next = rules.base;
+    engine::BatchSequence checker(rules);
     bool follows_gap = false;  // it may be a damaged base offset, which shows when the next batch overlaps
-    for (BatchReader reader(*file, 0, size); reader.position() < size && (next < piece.end || follows_gap);) {
+    for (BatchReader reader(*file, 0, size); reader.position() < size && (checker.next() < piece.end || follows_gap);) {
       const std::uint64_t position = reader.position();
       HW_ASSIGN(const auto batch, reader.next());
+      const Offset next = checker.next();
       if (next >= piece.end && (!batch.has_value() || batch->first_field() >= next)) break;
-      const bool is_needed = batch.has_value() && (next >= piece.begin || batch->first_field() >= piece.begin);
-      if (!batch.has_value() || (is_needed && fault_of(*batch, next, rules).has_value()))
+      const bool is_needed = !batch.has_value() || next >= piece.begin || batch->first_field() >= piece.begin;
+      if (is_needed && checker.add(batch, position).has_value())
         return failure(fmt::format("{} is damaged at byte {}", path, position));
       if (!is_needed) part.begin = reader.position();
       if (batch->first_field() < piece.end) part.end = reader.position();
       follows_gap = batch->first_field() != next;
-      next = log::facts_of(*batch).last_offset + 1;
+      if (!is_needed) checker.resume_at(log::facts_of(*batch).last_offset + 1);
     }
     return part;
   }
 
-  // The segments come last and in order, so an interrupted copy leaves a log that the next run continues. Their damage
-  // is copied too, and then treated like that of any log. The other files can be made again.
+  // The damage of segments is copied too, and then treated like that of any log. The other files can be made again.
   void choose_files(const Source& source) {
     StoredBackup& stored = backups_[source.backup];
     const std::string prefix = source.found.folder + "/";
@@ -339,27 +339,37 @@ class BackupRefill final : public LogRefill {
     return &file == &whole_files_.back() ? sources_[*whole_].found.misplaced_at.value_or(file.size) : file.size;
   }
 
-  Result<void> copy_folder(StoredBackup& stored) {
-    HW_ASSIGN(const auto entries, host_.list(folder_));
+  // The segments come in order, so an interrupted copy leaves a log that the next run continues. Only their indexes
+  // come later, because installing a segment removes those.
+  io::Task<Result<void>> copy_folder(const StoredBackup& stored) {
+    HW_CO_ASSIGN(const auto entries, host_.list(folder_));
     for (const io::DirectoryEntry& entry : entries.value_or(std::vector<io::DirectoryEntry>{}))
       if (engine::parse_offset_file_name(entry.name).has_value() && !entry.name.ends_with(".damaged"))
-        HW_TRY(host_.remove_tree(engine::join_path(folder_, entry.name)));
-    for (const StoredFile& file : whole_files_) {
-      const std::string unfinished = engine::join_path(folder_, name_of(file)).append(engine::suffix::cleaned);
-      HW_TRY(host_.remove_tree(unfinished));
-      HW_ASSIGN(const auto target, host_.open_to_write(unfinished));
-      const Result<void> copied = stored.read(file, target.get(), progress_);
-      if (!copied && (!file.path.ends_with(engine::suffix::log) || stored.read(file, nullptr, progress_)))
-        return copied;
-      HW_TRY(target->truncate(kept_size(file)));
-      HW_TRY(target->set_modified(file.modified_ns));
+        HW_CO_TRY(host_.remove_tree(engine::join_path(folder_, entry.name)));
+    for (const StoredFile& file : whole_files_)
+      if (!is_index(file)) HW_CO_TRY(co_await copy_file(stored, file));
+    for (const StoredFile& file : whole_files_)
+      if (is_index(file)) HW_CO_TRY(co_await copy_file(stored, file));
+    co_return host_.sync_file_system(folder_);
+  }
+
+  static bool is_index(const StoredFile& file) {
+    return file.path.ends_with(engine::suffix::index) || file.path.ends_with(engine::suffix::time_index);
+  }
+
+  io::Task<Result<void>> copy_file(const StoredBackup& stored, const StoredFile& file) {
+    const std::string path = engine::join_path(folder_, name_of(file));
+    if (path.ends_with(engine::suffix::log)) {
+      const engine::SegmentPart whole{.path = stored.path_of(file), .end = kept_size(file), .may_be_damaged = true};
+      HW_CO_TRY(co_await write_segment(path, std::vector(1, whole)));
+    } else {
+      HW_CO_ASSIGN(const std::string text, stored.text_of(file));
+      const Slice content = Slice::copy_of(as_bytes(text.substr(0, file.size)));
+      HW_CO_TRY(io::with_path(path, co_await host_.reactor().files().replace_file(path, content)));
     }
-    HW_TRY(host_.sync_file_system(folder_));
-    for (const StoredFile& file : whole_files_) {
-      const std::string path = engine::join_path(folder_, name_of(file));
-      HW_TRY(host_.rename(path + std::string(engine::suffix::cleaned), path));
-    }
-    return host_.sync_file_system(folder_);
+    progress_.add(file.size);
+    HW_CO_ASSIGN(const auto target, host_.open_to_write(path));
+    co_return target->set_modified(file.modified_ns);
   }
 
   std::vector<StoredBackup> backups_;

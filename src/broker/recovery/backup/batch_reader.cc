@@ -21,13 +21,13 @@ Result<void> BatchReader::load(std::uint64_t bytes) {
   return {};
 }
 
-Result<std::optional<records::RawBatch>> BatchReader::next() {
+Result<std::optional<records::RawBatch>> BatchReader::next(std::size_t header_bytes) {
   HW_TRY(load(records::log_overhead));
   if (rest_.size() < records::log_overhead) return std::nullopt;
   const auto length = records::load_be<std::uint32_t>(rest_.data() + records::header::length);
   HW_TRY(load(records::log_overhead + length));
   auto batch = records::BatchScanner(rest_).next();
-  if (!batch.has_value() || (batch->is_current() && !batch->has_header())) return std::nullopt;
+  if (!batch.has_value() || (batch->is_current() && batch->bytes.size() < header_bytes)) return std::nullopt;
   rest_ = rest_.subspan(batch->bytes.size());
   batch->position = std::exchange(position_, position_ + batch->bytes.size());
   return batch;

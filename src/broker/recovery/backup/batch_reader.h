@@ -21,7 +21,8 @@ class BatchReader {
       : source_(source), position_(position), end_(end), read_bytes_(read_bytes) {}
 
   // Valid until the next call, with its position in the source. Nothing at the end, and where no whole batch begins.
-  Result<std::optional<records::RawBatch>> next();
+  // One of format 2 needs `header_bytes`.
+  Result<std::optional<records::RawBatch>> next(std::size_t header_bytes = records::batch_header_size);
   // Behind the last batch that was returned.
   std::uint64_t position() const { return position_; }
 

@@ -86,14 +86,14 @@ io::Task<void> write_random_log(engine::StoreProgram& p) {
   REQUIRE(closed.has_value());
 }
 
-io::Task<Result<Offset>> open_and_close(io::Reactor& reactor, Offset recovery_point) {
+io::Task<Result<Offset>> open_and_close(io::Reactor& reactor) {
   engine::StoreShared shared(reactor, 16, 1 << 20, 1 << 20);
   engine::StoreCounters counters;
   engine::KeptErrors errors;
   engine::Listener listener;
   const configs::TopicSettings settings = engine::small_segments();
   engine::LogStore store({reactor, shared, counters, Logger(errors, "test")}, node_log, settings, listener);
-  HW_CO_TRY(co_await open_log(store, engine::unclean(recovery_point)));
+  HW_CO_TRY(co_await open_log(store, engine::unclean(0)));
   (void)co_await store.close();
   co_return store.end();
 }
@@ -151,12 +151,12 @@ struct SimulatedNode : engine::Box {
     const AcceptLossArguments arguments{"", {"orders-0"}, false, is_dry_run, backups, {}};
     return run([&](io::Host& host) {
       const auto refill = open_refill(host, backups).value();
-      return exit_status_of(host.wait(accept_losses(host.reactor(), arguments, settings, nullptr, refill.get())));
+      return exit_status_of(host.wait(accept_losses(host, arguments, settings, nullptr, refill.get())));
     });
   }
-  Result<Offset> start(Offset recovery_point = 0) {
+  Result<Offset> start() {
     io::sim::SimHost host(machine);
-    return host.wait(open_and_close(host.reactor(), recovery_point));
+    return host.wait(open_and_close(host.reactor()));
   }
 
   // Returns the plan.
@@ -299,6 +299,30 @@ TEST_CASE("each dry run on a damaged backup equals its run, and a sound backup i
   }
 }
 
+TEST_CASE("accept-loss leaves an unfinished compaction to the start") {
+  SimulatedNode node(1);
+  const std::string path = std::next(node.segments(node_log).begin())->first;
+  REQUIRE(node.disk.rename(path, path + ".swap").has_value());
+  CHECK(node.accept({}).errors.contains("Start the broker once"));
+  node.check_starts_without({});
+}
+
+TEST_CASE("a full disk is not taken for damage of the backup") {
+  for (std::uint64_t seed = 1; seed <= 40; ++seed) {
+    CAPTURE(seed);
+    SimulatedNode node(seed);
+    REQUIRE(node.take("/monday").is_ok);
+    const LostOffsets lost = node.damage(monday_log);
+    node.empty_log();
+    const std::uint64_t capacity = std::exchange(node.disk.conditions().capacity, node.disk.used() + seed * 80);
+    CHECK(node.accept({"/monday"}).errors.contains(io::io_error_text(io::IoError::no_space)));
+    node.disk.conditions().capacity = capacity;
+    node.empty_log();
+    REQUIRE(node.accept({"/monday"}).is_ok);
+    node.check_starts_without(lost);
+  }
+}
+
 TEST_CASE("a power cut at any step of accept-loss loses no further record") {
   for (std::uint64_t seed = 1; seed <= 12; ++seed) {
     bool was_cut = true;
@@ -310,13 +334,10 @@ TEST_CASE("a power cut at any step of accept-loss loses no further record") {
       if (!backups.empty()) REQUIRE(node.take("/monday").is_ok);
       const LostOffsets lost = node.damage(node_log);
       if (seed % 6 == 1) node.empty_log();
+      node.disk.put(node_log + "/" + engine::offset_file_name(0, ".index.cleaned"), "");
       node.steps = steps;
       was_cut = node.accept(backups).was_cut;
-      if (const Printed again = node.accept(backups); !again.is_ok) {
-        REQUIRE_MESSAGE(again.errors.contains("Start the broker once"), again.errors);
-        (void)node.start(SimulatedNode::log_end);  // it finishes the swap even if it then refuses the log
-        REQUIRE(node.accept(backups).is_ok);
-      }
+      REQUIRE(node.accept(backups).is_ok);
       node.check_starts_without(backups.empty() ? lost : LostOffsets());
     }
   }

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string_view>
 
+#include "broker/engine/log/storage/batch_sequence.h"
 #include "broker/engine/log/storage/file_names.h"
 #include "broker/recovery/backup/batch_reader.h"
 #include "common/foundation/base/try.h"
@@ -29,11 +30,12 @@ engine::BatchRules rules_by_name(const StoredFile& file) {
 Result<ValidPrefix> read_valid_prefix(const io::ByteSource& source, const StoredFile& file,
                                       const engine::BatchRules& rules) {
   ValidPrefix valid{.end = rules.base};
+  engine::BatchSequence checker(rules);
   for (BatchReader reader(source, 0, file.size); valid.bytes < file.size; valid.bytes = reader.position()) {
     HW_ASSIGN(const auto batch, reader.next());
-    valid.fault = batch.has_value() ? fault_of(*batch, valid.end, rules) : engine::Fault::framing;
+    valid.fault = checker.add(batch, valid.bytes);
     if (valid.fault.has_value()) break;
-    valid.end = (batch->is_current() ? batch->view().last_offset() : batch->first_field()) + 1;
+    valid.end = checker.next();
     if (file.crc.has_value()) valid.crc = crypto::crc32c(batch->bytes, valid.crc);
   }
   return valid;

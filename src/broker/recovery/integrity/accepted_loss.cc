@@ -284,7 +284,7 @@ class Acceptance {
     }
     if (content.empty() || log_.is_dry_run) co_return io::IoStatus{};
     content.push_back({path, position, part.size});
-    co_return co_await rewrite_segment(files_, path, std::move(content), kept_as);
+    co_return co_await rewrite_segment(files_, path, std::move(content), kept_as, log_.host);
   }
 
   io::Reactor& reactor_;

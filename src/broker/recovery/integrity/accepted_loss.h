@@ -13,7 +13,7 @@
 #include "broker/recovery/integrity/lost_markers.h"
 #include "common/foundation/base/ids.h"
 #include "common/foundation/base/result.h"
-#include "common/io/reactor.h"
+#include "common/io/host.h"
 #include "common/io/task.h"
 
 namespace highwater::engine {
@@ -43,6 +43,7 @@ struct DamagedLog {
   bool was_refused = false;   // by the last start
   bool is_dry_run = false;    // no file is changed, and `kept_as` stays empty
   SegmentExtents::Entries extents = {};
+  io::Host* host = nullptr;  // for hard links
   // For a dry run on a backup's folder, by name: only these files count, and segments have these sizes.
   std::map<std::string, std::uint64_t> only_files = {};
 };

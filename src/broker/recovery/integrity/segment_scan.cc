@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/engine/log/storage/batch_sequence.h"
 #include "broker/engine/log/storage/segment_scanner.h"
 
 namespace highwater::engine {
@@ -26,7 +27,7 @@ class Scan {
         rules_(rules),
         observer_(observer),
         position_(extent.begin),
-        next_(rules.base),
+        checker_(rules),
         search_budget_(search_budget_factor * extent.end) {}
 
   io::Task<io::IoResult<ScanReport>> run() {
@@ -35,21 +36,15 @@ class Scan {
       if (fault.has_value()) co_await skip_damage(*fault);
     }
     if (error_.has_value()) co_return std::unexpected(*error_);
-    confirm_last();
+    confirm(checker_.last());
     const bool ends_in_damage = !damage_.empty() && damage_.back().end == extent_.end;
-    const bool ends_early = rules_.gaps != Gaps::anywhere && std::max(next_, rules_.log_start) < rules_.limit;
-    if (position_ == extent_.end && ends_early && !ends_in_damage) add_missing(position_, next_, rules_.limit, epoch_);
-    co_return ScanReport{std::move(damage_), next_, epoch_};
+    const bool ends_early = rules_.gaps != Gaps::anywhere && std::max(checker_.next(), rules_.log_start) < rules_.limit;
+    if (position_ == extent_.end && ends_early && !ends_in_damage)
+      add_missing(position_, checker_.next(), rules_.limit, checker_.epoch());
+    co_return ScanReport{std::move(damage_), checker_.next(), checker_.epoch()};
   }
 
  private:
-  // The batch before position_. An overlap with the next one may still show that its base offset is wrong.
-  struct Unconfirmed {
-    log::BatchFacts facts;
-    std::uint64_t position = 0;
-    Offset next_before = 0;
-    Epoch epoch_before = no_epoch;
-  };
   struct Anchor {
     std::uint64_t position = 0;
     Offset offset = 0;
@@ -61,13 +56,12 @@ class Scan {
     is_stopped_ = true;
   }
 
-  void confirm_last() {
-    if (!last_.has_value()) return;
-    const bool knows_previous = last_->position != extent_.begin || extent_.begin == 0;
-    if (knows_previous && rules_.misses_offsets(last_->next_before, last_->facts))
-      add_missing(last_->position, last_->next_before, last_->facts.base_offset, last_->epoch_before);
-    observer_.on_sound_batch(last_->facts, last_->position);
-    last_.reset();
+  void confirm(const std::optional<BatchSequence::Accepted>& batch) {
+    if (!batch.has_value()) return;
+    const bool knows_previous = batch->position != extent_.begin || extent_.begin == 0;
+    if (knows_previous && rules_.misses_offsets(batch->next_before, batch->facts))
+      add_missing(batch->position, batch->next_before, batch->facts.base_offset, batch->epoch_before);
+    observer_.on_sound_batch(batch->facts, batch->position);
   }
 
   void add_missing(std::uint64_t position, Offset first, Offset past, Epoch epoch_before) {
@@ -76,11 +70,9 @@ class Scan {
 
   std::optional<Fault> check_window(SegmentScanner& scanner) {
     while (const auto batch = scanner.next()) {
-      if (const auto fault = fault_of(*batch, next_, rules_)) return fault;
-      confirm_last();
-      last_ = Unconfirmed{log::facts_of(*batch), position_, next_, epoch_};
-      next_ = last_->facts.last_offset + 1;
-      epoch_ = last_->facts.leader_epoch;
+      const auto previous = checker_.last();
+      if (const auto fault = checker_.add(batch, position_)) return fault;
+      confirm(previous);
       position_ = scanner.position();
     }
     return std::nullopt;
@@ -136,7 +128,7 @@ class Scan {
     const Slice bytes = co_await read(position, *end - position);
     const auto batch = records::BatchScanner(bytes.view()).next();
     // The damage hides offsets, so a gap is expected here.
-    const bool is_sound = batch.has_value() && batch->first_field() >= next_ &&
+    const bool is_sound = batch.has_value() && batch->first_field() >= checker_.next() &&
                           !fault_of(*batch, batch->first_field(), rules_).has_value();
     if (is_sound) co_return Anchor{position, batch->first_field(), log::facts_of(*batch).leader_epoch};
     search_budget_ -= bytes.size();
@@ -146,7 +138,7 @@ class Scan {
   bool may_begin_batch(const std::uint8_t* header) const {
     if (header[records::header::magic] != records::current_magic) return false;
     const auto base = records::load_be<std::int64_t>(header);
-    return base >= next_ && base < rules_.limit;
+    return base >= checker_.next() && base < rules_.limit;
   }
 
   // The first sound batch that begins in [from, until).
@@ -166,16 +158,10 @@ class Scan {
 
   DamagedRange begin_range(Fault fault) {
     DamagedRange range{.begin = position_, .fault = fault};
-    const bool follows_gap = last_.has_value() && last_->facts.base_offset > last_->next_before;
-    if (fault == Fault::offset_too_low && follows_gap) {
-      range.begin = last_->position;
-      next_ = last_->next_before;
-      epoch_ = last_->epoch_before;
-      last_.reset();
-    }
-    confirm_last();
-    range.first = next_;
-    range.epoch_before = epoch_;
+    if (fault == Fault::offset_too_low && checker_.is_in_doubt()) range.begin = checker_.retract();
+    confirm(checker_.last());
+    range.first = checker_.next();
+    range.epoch_before = checker_.epoch();
     return range;
   }
 
@@ -207,7 +193,7 @@ class Scan {
     add(range);
     distrusted_end_ = by_length.has_value() ? 0 : resume.position + distrusted_bytes;
     position_ = resume.position;
-    if (position_ < extent_.end) next_ = resume.offset;
+    checker_.resume_at(position_ < extent_.end ? resume.offset : checker_.next());
   }
 
   void add(const DamagedRange& range) {
@@ -223,9 +209,7 @@ class Scan {
   const BatchRules& rules_;
   ScanObserver& observer_;
   std::uint64_t position_;
-  Offset next_;
-  Epoch epoch_ = no_epoch;
-  std::optional<Unconfirmed> last_;
+  BatchSequence checker_;
   std::uint64_t search_budget_;
   std::uint64_t distrusted_end_ = 0;
   std::uint64_t first_unreadable_ = UINT64_MAX;

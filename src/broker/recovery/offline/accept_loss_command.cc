@@ -53,16 +53,22 @@ struct Log {
   bool is_damaged = false;  // as the broker has found while it ran
   TopicPartition id = {};
   Offset marked_end = 0;  // of a missing folder, as its suspect marker has it
+  bool had_extents = false;
   engine::DamagedLog files = {};
   std::vector<restore::Extent> unwritten = {};  // what a dry run would have added to those files
+
+  Offset end_after(const engine::AcceptedLoss& loss) const {
+    return std::max(loss.end, unwritten.empty() ? 0 : unwritten.back().end);
+  }
 };
 
 class AcceptLoss {
  public:
-  AcceptLoss(io::Reactor& reactor, const AcceptLossArguments& arguments, std::vector<std::string> roots,
-             LogPlanner& planner, LogRefill* refill)
-      : reactor_(reactor),
-        files_(reactor.files()),
+  AcceptLoss(io::Host& host, const AcceptLossArguments& arguments, std::vector<std::string> roots, LogPlanner& planner,
+             LogRefill* refill)
+      : host_(host),
+        reactor_(host.reactor()),
+        files_(reactor_.files()),
         arguments_(arguments),
         planner_(planner),
         refill_(refill),
@@ -238,21 +244,29 @@ class AcceptLoss {
     HW_CO_TRY(co_await void_clean_stop(log.root));
     if (refill_->brings_gaps()) HW_CO_TRY(co_await note_compacted(log.root, key));
     HW_CO_TRY(co_await lower_checkpoints(log.root, key, std::min(refilled.front().begin, found.end)));
+    HW_CO_TRY(co_await remove_extents(log));
     HW_CO_TRY(co_await refill_->put_back());
     co_return refilled;
   }
 
-  // A segment that has only its `.swap` file would count as lost.
+  // The recorded sizes of compacted segments are the evidence of a loss there, so they stay until the log changes.
+  io::Task<Result<void>> remove_extents(Log& log) {
+    const std::string path = engine::join_path(log.files.folder, engine::extents_name);
+    const auto removed = co_await files_.remove(path);
+    if (removed == std::unexpected(io::IoError::not_found)) co_return Result<void>{};
+    log.had_extents = true;
+    co_return io::with_path(path, removed);
+  }
+
+  // Such a segment would count as lost, or the next start would replace the repaired one.
   io::Task<Result<void>> check_no_swap(std::string folder) {
     HW_CO_ASSIGN(const auto entries, io::with_path(folder, co_await files_.list(folder)));
     for (const io::DirectoryEntry& entry : entries) {
       const auto name = engine::parse_offset_file_name(entry.name);
-      const std::string segment = engine::offset_file_name(name ? name->offset : 0, engine::suffix::log);
-      if (entry.name == segment + std::string(engine::suffix::swap) &&
-          std::ranges::count(entries, segment, &io::DirectoryEntry::name) == 0)
+      if (name.has_value() && (name->suffix == ".log.swap" || name->suffix == ".index.swap" ||
+                               name->suffix == ".timeindex.swap" || name->suffix == ".txnindex.swap"))
         co_return failure(
-            fmt::format("The replacement of {}/{} was interrupted. Start the broker once, and repeat the command",
-                        folder, segment));
+            fmt::format("{} holds an unfinished compaction. Start the broker once, and repeat the command", folder));
     }
     co_return Result<void>{};
   }
@@ -272,8 +286,7 @@ class AcceptLoss {
     copy.known_end = former_end;
     if (!refilled.empty()) copy.name += " once it is refilled";
     copy.extents.insert(copy.extents.end(), log.unwritten.begin(), log.unwritten.end());
-    Offset end = std::max(loss.end, refilled.empty() ? 0 : refilled.back().end);
-    if (!log.unwritten.empty()) end = std::max(end, log.unwritten.back().end);
+    const Offset end = std::max(log.end_after(loss), refilled.empty() ? 0 : refilled.back().end);
     co_return co_await planner_.print(log.name, std::move(copy), end);
   }
 
@@ -351,15 +364,13 @@ class AcceptLoss {
     const std::pair key{name->topic, name->index};
     HW_CO_TRY(co_await check_no_swap(folder));
     const auto compacted = co_await read_checkpoint(engine::join_path(log.root, engine::compacted_checkpoint_name));
-    // The recorded sizes of compacted segments are the evidence of a loss there.
-    const std::string extents = engine::join_path(folder, engine::extents_name);
     const std::string recorded = co_await read_text(folder, engine::extents_name);
-    io::IoStatus forgotten = std::unexpected(io::IoError::not_found);
-    if (!arguments_.is_dry_run) forgotten = co_await files_.remove(extents);
-    if (!forgotten.has_value() && forgotten.error() != io::IoError::not_found)
-      co_return std::unexpected(broken(extents, forgotten.error()));
-    log.files = {folder, compacted.contains(key), log.was_refused, arguments_.is_dry_run,
-                 engine::SegmentExtents::decode(as_bytes(recorded))};
+    log.files = {folder,
+                 compacted.contains(key),
+                 log.was_refused,
+                 arguments_.is_dry_run,
+                 engine::SegmentExtents::decode(as_bytes(recorded)),
+                 &host_};
     std::vector<restore::Extent> refilled;
     if (refill_ != nullptr) {
       HW_CO_ASSIGN(refilled, co_await refill(log));
@@ -371,6 +382,7 @@ class AcceptLoss {
       // A whole folder may bring damage along that another backup lacks.
       if (log.unwritten.empty() && arguments_.backups.size() > 1) HW_CO_TRY(co_await refill(log));
     }
+    if (!arguments_.is_dry_run) HW_CO_TRY(co_await remove_extents(log));
     HW_CO_ASSIGN(const auto loss, co_await engine::accept_loss(reactor_, log.files));
     print_damage(log.name, loss);
     const Offset former_end = co_await find_former_end(log, key, loss.end);
@@ -378,7 +390,7 @@ class AcceptLoss {
         log.is_marked || log.was_refused || !loss.lost.empty() || former_end > loss.end || !refilled.empty();
     if (has_loss || arguments_.is_dry_run) {
       Result<void> done = co_await print_plan(log, loss, former_end, refilled);
-      if (log.is_marked && log.marked_end <= 0 && former_end <= loss.end && !log.name.starts_with("__"))
+      if (log.is_marked && log.marked_end <= 0 && former_end <= log.end_after(loss) && !log.name.starts_with("__"))
         fmt::print(
             "{}: nothing shows how far it reached, so later offsets may be given out again. A group that has committed "
             "one would skip new records: reset it with kafka-consumer-groups before producers write\n",
@@ -404,7 +416,7 @@ class AcceptLoss {
       fmt::print("{}: it is repaired; the log ends at offset {}\n", log.name, loss.end);
     } else if (has_changed || has_loss || *had_origin) {
       fmt::print("{}: the loss is accepted; the log ends at offset {}\n", log.name, loss.end);
-    } else if (forgotten.has_value()) {
+    } else if (log.had_extents) {
       fmt::print("{}: its compacted segments are accepted as they are\n", log.name);
     } else {
       fmt::print("{}: no loss was found; nothing was changed\n", log.name);
@@ -412,6 +424,7 @@ class AcceptLoss {
     co_return Result<void>{};
   }
 
+  io::Host& host_;
   io::Reactor& reactor_;
   io::FileSystem& files_;
   const AcceptLossArguments& arguments_;
@@ -426,11 +439,11 @@ class AcceptLoss {
 
 }  // namespace
 
-io::Task<Result<void>> accept_losses(io::Reactor& reactor, const AcceptLossArguments& arguments,
+io::Task<Result<void>> accept_losses(io::Host& host, const AcceptLossArguments& arguments,
                                      const configs::BrokerSettings& settings, StoreOpener open_store,
                                      LogRefill* refill) {
-  LogPlanner planner(reactor, settings.text, open_store);
-  AcceptLoss command(reactor, arguments, settings.log_dirs, planner, refill);
+  LogPlanner planner(host.reactor(), settings.text, open_store);
+  AcceptLoss command(host, arguments, settings.log_dirs, planner, refill);
   co_return co_await command.run();
 }
 
@@ -463,7 +476,7 @@ ExitStatus run_accept_loss(io::Host& host, const AcceptLossArguments& given, Sto
       is_metadata ? std::vector{loaded->settings.metadata_log_dir} : loaded->settings.log_dirs;
   if (const auto allowed = check_broker_user(roots); !allowed) return refuse_with(allowed.error().text);
   if (is_metadata) return exit_status_of(host.wait(accept_metadata_loss(host.reactor(), loaded->settings, arguments)));
-  return exit_status_of(host.wait(accept_losses(host.reactor(), arguments, loaded->settings, open_store, refill)));
+  return exit_status_of(host.wait(accept_losses(host, arguments, loaded->settings, open_store, refill)));
 }
 
 }  // namespace highwater::node

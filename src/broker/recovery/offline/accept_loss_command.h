@@ -49,7 +49,7 @@ class LogRefill {
 };
 
 // `refill` is null without backups.
-io::Task<Result<void>> accept_losses(io::Reactor& reactor, const AcceptLossArguments& arguments,
+io::Task<Result<void>> accept_losses(io::Host& host, const AcceptLossArguments& arguments,
                                      const configs::BrokerSettings& settings, StoreOpener open_store,
                                      LogRefill* refill);
 // Checks the arguments and the user, and loads the configuration first.
