@@ -70,9 +70,9 @@ class Scan {
 
   std::optional<Fault> check_window(SegmentScanner& scanner) {
     while (const auto batch = scanner.next()) {
-      const auto previous = checker_.last();
-      if (const auto fault = checker_.add(batch, position_)) return fault;
-      confirm(previous);
+      if (const auto fault = fault_of(*batch, checker_.next(), rules_)) return fault;
+      confirm(checker_.last());
+      checker_.accept(*batch, position_);
       position_ = scanner.position();
     }
     return std::nullopt;

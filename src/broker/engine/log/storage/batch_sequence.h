@@ -25,10 +25,14 @@ class BatchSequence {
   std::optional<Fault> add(const std::optional<records::RawBatch>& batch, std::uint64_t position) {
     if (!batch.has_value()) return Fault::framing;
     if (const auto fault = fault_of(*batch, next_, *rules_)) return fault;
-    last_ = Accepted{log::facts_of(*batch), position, next_, epoch_};
+    accept(*batch, position);
+    return std::nullopt;
+  }
+  // For a batch that has passed fault_of().
+  void accept(const records::RawBatch& batch, std::uint64_t position) {
+    last_ = Accepted{log::facts_of(batch), position, next_, epoch_};
     next_ = last_->facts.last_offset + 1;
     epoch_ = last_->facts.leader_epoch;
-    return std::nullopt;
   }
 
   // The last batch follows a gap. Its base offset may have been damaged upwards, which shows if the next one overlaps
