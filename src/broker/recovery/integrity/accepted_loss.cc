@@ -302,8 +302,7 @@ class Acceptance {
 
 io::Task<Result<AcceptedLoss>> accept_loss(io::Reactor& reactor, DamagedLog log) {
   Acceptance acceptance(reactor, std::move(log));
-  auto result = co_await acceptance.run();
-  co_return result;
+  co_return co_await acceptance.run();
 }
 
 }  // namespace highwater::engine

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/engine/log/storage/segment_writer.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::engine {
 
@@ -94,8 +95,7 @@ io::Task<io::IoStatus> SegmentAccess::swap_in(Rewritten& fresh) {
 
   while (old.readers != 0 || old.log.in_use()) co_await store_.reactor_.sleep_until(store_.reactor_.now() + pause);
   store_.replaced_.clear();
-  const auto installed = co_await install_segment(store_.shared_.files, fresh.path, segment.log.path());
-  if (!installed.has_value()) co_return installed;
+  HW_CO_TRY(co_await install_segment(store_.shared_.files, fresh.path, segment.log.path()));
   // Indexes that cannot be written stay in memory.
   const auto indexed = co_await store_.write_indexes(segment);
   if (indexed.has_value()) segment.indexes_are_loaded(Segment::Eviction::allowed);

@@ -223,8 +223,7 @@ class Scan {
 io::Task<io::IoResult<ScanReport>> scan_segment(io::Reactor& reactor, PooledFile& file, ScanExtent extent,
                                                 const BatchRules& rules, ScanObserver& observer) {
   Scan scan(reactor, file, extent, rules, observer);
-  auto report = co_await scan.run();
-  co_return report;
+  co_return co_await scan.run();
 }
 
 }  // namespace highwater::engine

@@ -300,8 +300,7 @@ class AcceptLoss {
       if (found == offsets.end() || found->second <= end) continue;
       was_above = true;
       found->second = end;
-      const auto written = co_await write_checkpoint(path, std::move(offsets));
-      if (!written.has_value()) co_return std::unexpected(written.error());
+      HW_CO_TRY(co_await write_checkpoint(path, std::move(offsets)));
     }
     co_return was_above;
   }

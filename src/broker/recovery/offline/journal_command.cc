@@ -16,6 +16,7 @@
 #include "broker/node/directory_locks.h"
 #include "broker/recovery/offline/stopped_node.h"
 #include "common/foundation/base/log.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::node {
 namespace {
@@ -50,14 +51,12 @@ io::Task<io::IoStatus> note_replay(io::FileSystem& files, std::string root, std:
       notes.push_back(engine::replay_note(folder, *id));
   }
   if (notes.empty()) co_return io::IoStatus{};
-  auto written = co_await files.replace_files(std::move(notes));
-  co_return written;
+  co_return co_await files.replace_files(std::move(notes));
 }
 
 io::Task<Result<void>> replay_all(io::Reactor& reactor, JournalReplayArguments arguments,
                                   std::vector<std::string> roots) {
-  const auto checked = co_await check_formatted(reactor.files(), arguments.directories);
-  if (!checked.has_value()) co_return checked;
+  HW_CO_TRY(co_await check_formatted(reactor.files(), arguments.directories));
   DirectoryLocks locks;
   const auto existing = co_await lock_log_directories(reactor.files(), locks, roots);
   if (!existing.has_value()) co_return std::unexpected(existing.error());

@@ -41,8 +41,7 @@ io::Task<Result<restore::Copy>> LogPlanner::read_bucket(tiering::NamedPartition 
   if (!listing) co_return std::unexpected(listing.error());
   const auto segments = co_await stored.describe(*listing);
   if (!segments) co_return std::unexpected(segments.error());
-  auto copy = co_await stored.read_copy(*segments);
-  co_return copy;
+  co_return co_await stored.read_copy(*segments);
 }
 
 io::Task<Result<void>> LogPlanner::print(std::string folder, restore::Copy log, Offset log_end) {

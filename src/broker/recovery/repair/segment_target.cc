@@ -102,8 +102,7 @@ io::Task<io::IoResult<SegmentTarget>> SegmentTargets::of_refused_log(HostedParti
     if (text.has_value())
       target.remote_epochs = log::EpochCache::from_checkpoint_text(as_text(text->view())).value_or(log::EpochCache());
   }
-  auto segment = co_await of_refused_segment(std::move(target), *bases, number);
-  co_return segment;
+  co_return co_await of_refused_segment(std::move(target), *bases, number);
 }
 
 io::Task<io::IoResult<SegmentTarget>> SegmentTargets::of_refused_segment(SegmentTarget other, std::vector<Offset> bases,

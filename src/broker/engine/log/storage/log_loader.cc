@@ -12,6 +12,7 @@
 #include "broker/engine/log/storage/segment_scanner.h"
 #include "broker/engine/log/storage/time_index_note.h"
 #include "common/foundation/base/check.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::engine {
 
@@ -64,8 +65,7 @@ io::Task<std::optional<BadBlock>> find_bad_block(io::Reactor& reactor, Segment& 
 
 io::Task<Loaded<OpenReport>> open_log(LogStore& store, OpenPlan plan) {
   LogLoader loader(store, plan);
-  auto report = co_await loader.open();
-  co_return report;
+  co_return co_await loader.open();
 }
 
 // A running broker writes the index of a segment only when it rolls. An empty segment may have no snapshot.
@@ -179,8 +179,7 @@ io::Task<Loaded<OpenReport>> LogLoader::load() {
     if (note.has_value()) time_index_note_ = as_text(note->view());
   }
   is_folder_changed_ = false;
-  auto cleaned = co_await clean_up(*listed);
-  if (!cleaned.has_value()) co_return std::unexpected(cleaned.error());
+  HW_CO_TRY(co_await clean_up(*listed));
 
   if (is_folder_changed_) listed = co_await files.list(store_.directory_);
   if (!listed.has_value()) co_return std::unexpected(broken(store_.directory_, listed.error()));
@@ -196,20 +195,17 @@ io::Task<Loaded<OpenReport>> LogLoader::load() {
     if (entry.name == local_start_name) store_.has_local_start_file_ = true;
   }
   if (store_.has_local_start_file_) {
-    auto loaded = co_await load_local_start(bases);
-    if (!loaded.has_value()) co_return std::unexpected(loaded.error());
+    HW_CO_TRY(co_await load_local_start(bases));
   }
   if (bases.empty()) {
-    auto made = co_await make_new();
-    if (!made.has_value()) co_return std::unexpected(made.error());
+    HW_CO_TRY(co_await make_new());
     co_return report_;
   }
   auto opened = co_await open_segments(std::move(bases));
   if (opened.has_value()) opened = co_await find_overlong();
   if (!opened.has_value()) co_return std::unexpected(opened.error());
   if (is_overlong()) co_return report_;
-  auto started = co_await load_start();
-  if (!started.has_value()) co_return std::unexpected(started.error());
+  HW_CO_TRY(co_await load_start());
   const Offset log_start = store_.start();
 
   Loaded<Offset> end = plan().log_start;
@@ -224,8 +220,7 @@ io::Task<Loaded<OpenReport>> LogLoader::load() {
   if (!end.has_value()) co_return std::unexpected(end.error());
   if (must_reload()) co_return report_;
   if (store_.segments_.back()->log.is_write_protected()) {
-    auto copied = co_await make_writable(*store_.segments_.back());
-    if (!copied.has_value()) co_return std::unexpected(copied.error());
+    HW_CO_TRY(co_await make_writable(*store_.segments_.back()));
   }
   if (*end < std::max(log_start, store_.local_floor_)) {
     end = co_await restart_above_end(log_start, *end);
@@ -304,14 +299,12 @@ io::Task<Loaded<void>> LogLoader::create_first_segment(Offset base) {
   std::vector<Offset> bases{base};
   for (const auto& segment : store_.segments_) bases.push_back(segment->base);
   store_.segments_.clear();
-  auto opened = co_await open_segments(std::move(bases));
-  co_return opened;
+  co_return co_await open_segments(std::move(bases));
 }
 
 io::Task<Loaded<void>> LogLoader::remove_orphans() {
   for (const std::string& orphan : std::exchange(first_orphans_, {})) {
-    auto removed = co_await remove(join_path(store_.directory_, orphan));
-    if (!removed.has_value()) co_return removed;
+    HW_CO_TRY(co_await remove(join_path(store_.directory_, orphan)));
   }
   co_return Loaded<void>{};
 }
@@ -342,20 +335,17 @@ io::Task<void> LogLoader::fit_epochs(Offset start, Offset end) {
 // A log whose name a power cut takes away was never there, whatever was synced inside.
 io::Task<io::IoStatus> LogLoader::make_directory() {
   OpenFiles& files = store_.shared_.files;
-  auto made = co_await files.file_system().make_directories(store_.directory_);
-  if (!made.has_value()) co_return made;
+  HW_CO_TRY(co_await files.file_system().make_directories(store_.directory_));
   const std::size_t slash = store_.directory_.rfind('/');
   std::string parent = slash == 0 || slash == std::string::npos ? "/" : store_.directory_.substr(0, slash);
   if (slash == std::string::npos) parent = ".";
-  auto synced = co_await files.sync_directory(std::move(parent));
-  co_return synced;
+  co_return co_await files.sync_directory(std::move(parent));
 }
 
 io::Task<Loaded<void>> LogLoader::make_new() {
   evidence_.start = recovery::StartEvidence{};
   const recovery::Verdict verdict = recovery::decide(evidence_);
-  auto done = co_await carry_out(verdict, nullptr);
-  if (!done.has_value()) co_return done;
+  HW_CO_TRY(co_await carry_out(verdict, nullptr));
   const Offset start = verdict.local_start;
   store_.admission_ = log::Admission(start, start);
   store_.written_end_ = store_.durable_end_ = start;
@@ -419,8 +409,7 @@ io::Task<Loaded<void>> LogLoader::load_epochs() {
   store_.logger_.warn("{} cannot be used: {}; making it anew from the log", path, epochs.error().text);
   epochs_are_new_ = true;
   for (std::size_t i = 0; i < store_.segments_.size(); ++i) {
-    auto read = co_await read_epochs(i);
-    if (!read.has_value()) co_return read;
+    HW_CO_TRY(co_await read_epochs(i));
   }
   co_return Loaded<void>{};
 }
@@ -475,8 +464,7 @@ io::Task<Loaded<void>> LogLoader::load_aborted(std::size_t segments) {
                                      [&segment](const AbortedTxn& txn) { return txn.last_offset < segment.base; }))
       continue;
     store_.logger_.warn("{} is no index of aborted transactions of this segment; making it anew", path);
-    auto rebuilt = co_await rebuild_aborted(i);
-    if (!rebuilt.has_value()) co_return rebuilt;
+    HW_CO_TRY(co_await rebuild_aborted(i));
   }
   co_return Loaded<void>{};
 }

@@ -7,6 +7,7 @@
 #include "broker/engine/log/storage/segment_scanner.h"
 #include "broker/engine/log/storage/time_index_note.h"
 #include "broker/machines/log/offset_jump.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::engine {
 
@@ -65,8 +66,7 @@ io::Task<bool> outvotes_epochs(io::Reactor& reactor, Segment& segment, const log
 }  // namespace
 
 io::Task<Loaded<Offset>> LogLoader::load_cleanly() {
-  auto aborted = co_await load_aborted(store_.segments_.size());
-  if (!aborted.has_value()) co_return std::unexpected(aborted.error());
+  HW_CO_TRY(co_await load_aborted(store_.segments_.size()));
   Segment& active = *store_.segments_.back();
   active.forget_indexes();
   auto loaded = co_await store_.load_indexes(active);
@@ -77,13 +77,11 @@ io::Task<Loaded<Offset>> LogLoader::load_cleanly() {
   }
   if (!loaded.has_value()) co_return std::unexpected(broken(active, loaded.error()));
   if (!active.are_indexes_saved() && recovery::finds_losses(plan())) {
-    auto own = co_await refuse_foreign(active);
-    if (!own.has_value()) co_return std::unexpected(own.error());
+    HW_CO_TRY(co_await refuse_foreign(active));
   }
   active.largest = active.times.last();
   recovery::SegmentEvidence found{.base = active.base, .end = active.base};
-  auto read = co_await read_to_end(active, found);
-  if (!read.has_value()) co_return std::unexpected(read.error());
+  HW_CO_TRY(co_await read_to_end(active, found));
   active.largest_is_counted = true;
   const Offset end = found.end;
   if (found.fault == recovery::BatchFault::none && end > plan().recovery_point) {  // unusual after a clean stop
@@ -94,8 +92,7 @@ io::Task<Loaded<Offset>> LogLoader::load_cleanly() {
   }
   evidence_.segment = found;
   const recovery::Verdict verdict = recovery::decide(evidence_);
-  auto done = co_await carry_out(verdict, &active);
-  if (!done.has_value()) co_return std::unexpected(done.error());
+  HW_CO_TRY(co_await carry_out(verdict, &active));
   if (end - 1 - active.base > log::relative_offset_max) {
     auto pieces = co_await plan_pieces(active, INT64_MAX);
     if (!pieces.has_value()) co_return std::unexpected(pieces.error());
@@ -192,8 +189,7 @@ io::Task<Loaded<void>> LogLoader::read_to_end(Segment& segment, recovery::Segmen
     store_.admission_.mutable_epochs() = log::EpochCache();
     store_.epochs_dirty_ = epochs_are_new_ = true;
     for (std::size_t i = 0; i < store_.segments_.size(); ++i) {
-      auto read = co_await read_epochs(i);
-      if (!read.has_value()) co_return read;
+      HW_CO_TRY(co_await read_epochs(i));
     }
   }
   if (last.position == 0) co_return Loaded<void>{};

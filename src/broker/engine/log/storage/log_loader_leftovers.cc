@@ -8,6 +8,7 @@
 #include "broker/engine/log/storage/log_loader.h"
 #include "broker/engine/log/storage/segment_scanner.h"
 #include "common/foundation/base/planted.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::engine {
 
@@ -58,8 +59,7 @@ io::Task<Loaded<void>> LogLoader::clean_up(const std::vector<io::DirectoryEntry>
     return true;
   });
   for (const std::string& name : unfinished) {
-    auto removed = co_await remove(join_path(store_.directory_, name));
-    if (!removed.has_value()) co_return removed;
+    HW_CO_TRY(co_await remove(join_path(store_.directory_, name)));
   }
   if (!unfinished.empty()) {
     // A .swap without a .cleaned beside it counts as finished. So these must be gone from the disk before a .cleaned
@@ -81,13 +81,11 @@ io::Task<Loaded<void>> LogLoader::clean_up(const std::vector<io::DirectoryEntry>
     std::ranges::reverse(doomed);
   }
   for (const std::string& name : doomed) {
-    auto removed = co_await remove(join_path(store_.directory_, name));
-    if (!removed.has_value()) co_return removed;
+    HW_CO_TRY(co_await remove(join_path(store_.directory_, name)));
   }
   if (swaps.empty()) co_return Loaded<void>{};
   is_folder_changed_ = true;
-  auto finished = co_await finish_swaps(std::move(swaps), std::move(others));
-  co_return finished;
+  co_return co_await finish_swaps(std::move(swaps), std::move(others));
 }
 
 // Removes the segments that the .swap files replace, then renames the .swap files. When several of them replace one
@@ -125,8 +123,7 @@ io::Task<Loaded<void>> LogLoader::finish_swaps(std::vector<std::string> swaps, s
     const bool is_replaced = std::ranges::any_of(
         replaced, [&name](const auto& one) { return name->offset >= one.first && name->offset < one.second; });
     if (!is_replaced || HW_PLANTED("exchange_half_finished")) continue;
-    auto removed = co_await remove(join_path(store_.directory_, other));
-    if (!removed.has_value()) co_return removed;
+    HW_CO_TRY(co_await remove(join_path(store_.directory_, other)));
   }
   // Two segments with the same offsets would be damage, whichever names a power cut leaves.
   auto removed_durably = co_await files.sync_directory(store_.directory_);

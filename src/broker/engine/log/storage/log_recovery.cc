@@ -11,6 +11,7 @@
 #include "broker/engine/log/storage/torn_write.h"
 #include "broker/engine/log/storage/truncate_segment.h"
 #include "broker/machines/log/offset_jump.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::engine {
 
@@ -28,8 +29,7 @@ io::Task<Loaded<Offset>> LogLoader::recover() {
   std::size_t from = segments.size() - 1;
   while (from > 0 && segments[from]->base > plan().recovery_point) --from;
   // Of the others they are made anew; what a crash left of their files counts for nothing.
-  auto aborted = co_await load_aborted(from);
-  if (!aborted.has_value()) co_return std::unexpected(aborted.error());
+  HW_CO_TRY(co_await load_aborted(from));
   log::EpochCache epochs = store_.admission_.epochs();
   epochs.truncate_from_end(segments[from]->base);
   store_.admission_ =
@@ -62,8 +62,7 @@ io::Task<Loaded<Offset>> LogLoader::recover() {
     if (is_overlong()) co_return store_.end();
     evidence_.segment = *found;
     const recovery::Verdict verdict = recovery::decide(evidence_);
-    auto done = co_await carry_out(verdict, &segment);
-    if (!done.has_value()) co_return std::unexpected(done.error());
+    HW_CO_TRY(co_await carry_out(verdict, &segment));
     if (must_reload()) co_return store_.end();
     // Not before the first is read: it is the one that can be damaged below the recovery point.
     auto removed = co_await rebuild.remove_useless();
@@ -85,8 +84,7 @@ io::Task<Loaded<Offset>> LogLoader::load_bare() {
   if (is_overlong()) co_return store_.end();
   evidence_.segment = *found;
   const recovery::Verdict verdict = recovery::decide(evidence_);
-  auto done = co_await carry_out(verdict, &segment);
-  if (!done.has_value()) co_return std::unexpected(done.error());
+  HW_CO_TRY(co_await carry_out(verdict, &segment));
   co_return store_.end();
 }
 
@@ -184,8 +182,7 @@ io::Task<Loaded<void>> LogLoader::persist(Segment& segment) {
 io::Task<Loaded<void>> LogLoader::write_again(Segment& segment) {
   if (store_.end() <= plan().recovery_point) co_return Loaded<void>{};
   if (segment.log.is_write_protected()) {
-    auto copied = co_await make_writable(segment);
-    co_return copied;
+    co_return co_await make_writable(segment);
   }
   std::uint64_t position = 0;
   if (segment.base < plan().recovery_point) position = segment.offsets.lookup(plan().recovery_point).position;
@@ -224,8 +221,7 @@ io::Task<Loaded<void>> LogLoader::cut_at(Segment& segment, std::uint64_t positio
     segments.pop_back();
   }
   for (std::string& path : paths) {
-    auto removed = co_await remove(std::move(path));
-    if (!removed.has_value()) co_return removed;
+    HW_CO_TRY(co_await remove(std::move(path)));
   }
   auto synced = co_await store_.shared_.files.sync_directory(store_.directory_);
   if (!synced.has_value()) co_return std::unexpected(broken(store_.directory_, synced.error()));
@@ -252,8 +248,7 @@ io::Task<Loaded<Offset>> LogLoader::drop_empty_segments(Offset end) {
   auto loaded = co_await store_.load_indexes(*segments[active]);
   if (!loaded.has_value()) co_return std::unexpected(broken(*segments[active], loaded.error()));
   segments[active]->indexes_are_loaded(Segment::Eviction::never);
-  auto cut = co_await cut_at(*segments[active], segments[active]->written);
-  if (!cut.has_value()) co_return std::unexpected(cut.error());
+  HW_CO_TRY(co_await cut_at(*segments[active], segments[active]->written));
   co_return end;
 }
 

@@ -14,6 +14,7 @@
 #include "broker/engine/log/storage/log_loader.h"
 #include "broker/engine/log/storage/producer_rebuild.h"
 #include "broker/engine/log/storage/segment_scanner.h"
+#include "common/foundation/base/try.h"
 #include "common/protocol/records/legacy.h"
 
 namespace highwater::engine {
@@ -142,8 +143,7 @@ io::Task<Loaded<void>> LogLoader::write_pieces(Segment& segment, const std::vect
     const auto path = [&](std::string_view kind) {
       return with(join_path(store_.directory_, offset_file_name(pieces[i].base, kind)), suffix::cleaned);
     };
-    auto copied = co_await copy_piece(segment, pieces[i].position, end, path(suffix::log));
-    if (!copied.has_value()) co_return copied;
+    HW_CO_TRY(co_await copy_piece(segment, pieces[i].position, end, path(suffix::log)));
     if (!aborted.has_value()) continue;
     TxnIndex part;
     for (const AbortedTxn& txn : index.entries())
