@@ -3,7 +3,6 @@
 import os
 import select
 import tempfile
-import time
 import unittest
 from contextlib import ExitStack, contextmanager
 
@@ -88,7 +87,7 @@ class DiskCase(unittest.TestCase):
         with self.running(host, 1):
             for block, release in ((self.disk.hang, self.disk.resume), (self.disk.freeze, self.disk.thaw)):
                 with self.blocked_write(block, release):
-                    time.sleep(5)  # longer than highwater.disk.stall.max.ms
+                    wait_for_status(self.node.bootstrap, lambda found: "log_dirs_stalled" in found)
                 self.ledger.wait_writable(self.client)
 
     def check_failure(self, host):

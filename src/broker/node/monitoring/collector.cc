@@ -217,6 +217,9 @@ std::optional<Snapshot> Collector::collect() {
     if (settings_.is_broker && !copy_replicas(core, out)) return std::nullopt;
   }
   if (!caller_.call(first_core(), [&] { copy_node(out); })) return std::nullopt;
+  // A counter must not fall while a standby thread runs the loop.
+  std::ranges::transform(out.core_cpu_seconds, core_cpu_seconds_, core_cpu_seconds_.begin(), std::ranges::max);
+  out.core_cpu_seconds = core_cpu_seconds_;
   // A counter that starts at zero lets rate() see the first records of a topic.
   for (const ReplicaSample& replica : out.replicas) out.topics.try_emplace(replica.id.topic_id);
   out.end_offsets = end_offsets_.read(out);

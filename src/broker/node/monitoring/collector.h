@@ -35,6 +35,7 @@ class Collector final : private engine::MetadataListener {
   CoreCaller caller_;
   EndOffsetReader end_offsets_;
   PartitionChanges changes_;  // on core 0
+  std::vector<double> core_cpu_seconds_ = std::vector<double>(node_.cores.size());
 };
 
 }  // namespace highwater::node::monitoring

@@ -115,6 +115,7 @@ class NodeProcess final : public program::SignalListener {
     if (manner.services != nullptr && !stop_asked_) run_services(manner);
     if (manner.addresses != nullptr && manner.addresses->is_pending() && !stop_asked_ && failure_.empty())
       failure_ = manner.addresses->failure_text();
+    may_stop_ = true;
     while (!stop_asked_ && failure_.empty())
       reactor_.run_until([this] { return !failure_.empty() || stop_asked_; }, forever);
     if (!failure_.empty()) fmt::print(stderr, "highwater: {}\n", failure_);
@@ -128,6 +129,7 @@ class NodeProcess final : public program::SignalListener {
       stop_signal_ = number;
       log_.info("Received a request to stop; shutting down");
       if (!started_) node_.give_up_start();
+      if (may_stop_) begin_stop();
     });
   }
   void on_quit() override { log_.info("SIGQUIT ignored: there is no JVM thread dump"); }
@@ -177,6 +179,7 @@ class NodeProcess final : public program::SignalListener {
   io::Task<void> watch() {
     auto failed = co_await node_.failed();
     failure_ = std::move(failed);
+    if (may_stop_) begin_stop();
   }
 
   // A core that has not turned since it was asked keeps this silent: then the supervisor starts the node anew.
@@ -198,12 +201,18 @@ class NodeProcess final : public program::SignalListener {
     stopped_.emplace(std::move(outcome));
   }
 
-  bool stop() {
+  // Also called within the loop, because the main thread may be in a write to a hung disk (io::StandbyThread).
+  void begin_stop() {
+    if (std::exchange(is_stopping_, true)) return;
     supervisor_.tell_stopping();
     peer_names_.stop_following();
     if (monitoring_ != nullptr) monitoring_->on_stopping();
     reporter_.on_stopping();
     tasks_.spawn(shut_down());
+  }
+
+  bool stop() {
+    begin_stop();
     while (!stopped_) reactor_.run_until([this] { return stopped_.has_value(); }, forever);
     if (!*stopped_) log_.error("The shutdown was not clean: {}", stopped_->error().text);
     log_.info("shut down completed");
@@ -263,6 +272,8 @@ class NodeProcess final : public program::SignalListener {
   std::optional<Result<void>> stopped_;
   std::string failure_;
   bool stop_asked_ = false;
+  bool may_stop_ = false;  // the node has started, and no service of `dev` runs
+  bool is_stopping_ = false;
   int stop_signal_ = 0;
   io::TaskGroup tasks_;  // last: its frames go first
 };

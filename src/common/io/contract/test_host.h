@@ -96,9 +96,10 @@ class SimulatedTestHost final : public TestHost {
 class LinuxTestHost final : public TestHost {
  public:
   explicit LinuxTestHost(FileEngineKind engine) { options_.file_engine = engine; }
-  // As on a node with several disks. Call it before the first use.
-  void add_second_volume() {
-    options_.volume_table = std::make_shared<VolumeTable>(std::vector<std::string>{folder_.path(), "/proc"});
+  // As on a node, with further log directories. Call it before the first use.
+  void use_volumes(std::vector<std::string> directories) {
+    directories.insert(directories.begin(), folder_.path());
+    options_.volume_table = std::make_shared<VolumeTable>(directories);
   }
 
   LinuxReactor& reactor() override {
@@ -133,7 +134,12 @@ inline void on_each_host(void (*test)(TestHost&)) {
   }
   SUBCASE("several volumes") {
     LinuxTestHost host(FileEngineKind::automatic);
-    host.add_second_volume();
+    host.use_volumes({"/proc"});
+    test(host);
+  }
+  SUBCASE("one volume") {
+    LinuxTestHost host(FileEngineKind::automatic);
+    host.use_volumes({});
     test(host);
   }
   SUBCASE("threads") {

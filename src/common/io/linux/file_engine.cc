@@ -15,20 +15,6 @@ constexpr std::size_t write_backs_max = 32;
 constexpr std::size_t pool_threads_max = 16;
 constexpr std::size_t durable_threads_max = 2;  // a journal writes one file and prepares the next
 
-class WriteBatch final : public Job {
- public:
-  explicit WriteBatch(std::vector<std::unique_ptr<WriteOperation>> writes) : writes_(std::move(writes)) {}
-  void run() override {
-    for (const auto& write : writes_) write->run();
-  }
-  void finish() override {
-    for (const auto& write : writes_) write->finish();
-  }
-
- private:
-  std::vector<std::unique_ptr<WriteOperation>> writes_;
-};
-
 class WriteBackJob final : public Job {
  public:
   WriteBackJob(std::shared_ptr<OpenFile> file, std::uint64_t end) : file_(std::move(file)), end_(end) {}
@@ -59,27 +45,27 @@ class FileEngine::CachedFirst final : public Job {
   bool is_done_ = false;
 };
 
-FileEngine::FileEngine(Poller& poller, Inbox& inbox, ReadyQueue& ready, Background& worker, const LinuxOptions& options,
-                       LoopAccess access)
-    : ready_(&ready),
+FileEngine::FileEngine(const Deps& deps, const LinuxOptions& options, LoopAccess access)
+    : ready_(&deps.reactor.ready()),
       limit_(options.file_queue_limit),
       access_(access),
-      thread_(inbox, "hw-files", options.file_queue_limit),
-      pool_(inbox, "hw-disk", pool_threads_max),
-      write_pool_(inbox, "hw-writes", 1),
-      durable_pool_(inbox, "hw-journal", is_isolated() ? durable_threads_max : 1),
-      write_back_thread_(inbox, "hw-write-back", write_backs_max),
-      worker_(&worker),
+      is_isolated_(options.volume_table->access().size() > 1),
+      thread_(deps.inbox, "hw-files", options.file_queue_limit),
+      pool_(deps.inbox, "hw-disk", pool_threads_max),
+      small_writes_(deps.reactor, deps.inbox, access == LoopAccess::guarded ? &deps.standby : nullptr),
+      durable_pool_(deps.inbox, "hw-journal", is_isolated_ ? durable_threads_max : 1),
+      write_back_thread_(deps.inbox, "hw-write-back", write_backs_max),
+      worker_(&deps.worker),
       volumes_(options.volume_table),
-      syncs_(inbox, [this](std::unique_ptr<FileOperation> operation) { carry_out(std::move(operation)); }),
-      groups_(inbox, [this](std::unique_ptr<FileOperation> operation) { carry_out(std::move(operation)); }) {
-  if (options.file_engine == FileEngineKind::thread || is_isolated()) return;
-  ring_ = Ring::probe(poller, [this](std::unique_ptr<FileOperation> operation) { pool_.submit(std::move(operation)); });
+      syncs_(deps.inbox, [this](std::unique_ptr<FileOperation> operation) { carry_out(std::move(operation)); }),
+      groups_(deps.inbox, [this](std::unique_ptr<FileOperation> operation) { carry_out(std::move(operation)); }) {
+  if (options.file_engine == FileEngineKind::thread || is_isolated_) return;
+  ring_ = Ring::probe(deps.poller,
+                      [this](std::unique_ptr<FileOperation> operation) { pool_.submit(std::move(operation)); });
 }
 
 bool FileEngine::is_full() {
-  const std::size_t queued =
-      syncs_.waiting() + pool_.under_way() + durable_pool_.under_way() + write_pool_.under_way() + small_writes_.size();
+  const std::size_t queued = syncs_.waiting() + pool_.under_way() + durable_pool_.under_way();
   const bool full = ring_ != nullptr ? ring_->under_way() + queued >= limit_ : thread_.full() || queued >= limit_;
   if (full) ++refused_;
   return full;
@@ -89,16 +75,6 @@ bool FileEngine::start(std::unique_ptr<FileOperation> operation) {
   if (is_full()) return false;
   carry_out(std::move(operation));
   return true;
-}
-
-bool FileEngine::write_small(std::unique_ptr<WriteOperation> operation) {
-  if (is_full()) return false;
-  small_writes_.push_back(std::move(operation));
-  return true;
-}
-
-void FileEngine::submit_small_writes() {
-  if (!small_writes_.empty()) write_pool_.submit(std::make_unique<WriteBatch>(std::exchange(small_writes_, {})));
 }
 
 bool FileEngine::sync(std::unique_ptr<SyncOperation> operation) {
@@ -116,7 +92,7 @@ void FileEngine::start_write_back(std::shared_ptr<OpenFile> file, std::uint64_t 
 }
 
 bool FileEngine::read_on_worker(std::unique_ptr<ReadOperation> operation) {
-  if (is_isolated() || worker_->full()) return start(std::move(operation));
+  if (is_isolated_ || worker_->full()) return start(std::move(operation));
   if (is_full()) return false;
   worker_->submit(std::make_unique<CachedFirst>(*this, std::move(operation)));
   return true;
@@ -127,7 +103,7 @@ void FileEngine::carry_out(std::unique_ptr<FileOperation> operation) {
     ring_->start(std::move(operation));
   } else if (operation->is_durable_write()) {
     durable_pool_.submit(std::move(operation));
-  } else if (is_isolated()) {
+  } else if (is_isolated_) {
     pool_.submit(std::move(operation));
   } else {
     thread_.submit(std::move(operation));

@@ -5,7 +5,6 @@
 #pragma once
 
 #include <memory>
-#include <vector>
 
 #include "common/io/linux/background.h"
 #include "common/io/linux/file_operation.h"
@@ -15,18 +14,24 @@
 #include "common/io/linux/page_watch.h"
 #include "common/io/linux/ring.h"
 #include "common/io/linux/shared_syncs.h"
+#include "common/io/linux/small_writes.h"
 #include "common/io/linux/volumes.h"
 
 namespace highwater::io {
 
 class FileEngine {
  public:
+  struct Deps {
+    Reactor& reactor;
+    Poller& poller;
+    Inbox& inbox;
+    Background& worker;
+    StandbyThread& standby;
+  };
   // `options` must have a volume table.
-  FileEngine(Poller& poller, Inbox& inbox, ReadyQueue& ready, Background& worker, const LinuxOptions& options,
-             LoopAccess access);
+  FileEngine(const Deps& deps, const LinuxOptions& options, LoopAccess access);
 
   LoopAccess access() const { return access_; }
-  bool is_isolated() const { return access_ != LoopAccess::reads_and_writes; }
   FileEngineKind kind() const { return ring_ != nullptr ? FileEngineKind::io_uring : FileEngineKind::thread; }
   ReadyQueue& ready() { return *ready_; }
   Background& thread() { return thread_; }
@@ -34,8 +39,7 @@ class FileEngine {
 
   // False, and the operation gone, when there are too many under way.
   bool start(std::unique_ptr<FileOperation> operation);
-  // The small writes of a turn share one hand-over to a thread.
-  bool write_small(std::unique_ptr<WriteOperation> operation);
+  void write_small(std::unique_ptr<WriteOperation> operation) { small_writes_.add(std::move(operation)); }
   bool sync(std::unique_ptr<SyncOperation> operation);
   void sync_in_group(std::unique_ptr<SyncOperation> operation, SyncKind kind) {
     groups_.add(std::move(operation), kind);
@@ -51,19 +55,17 @@ class FileEngine {
   }
   // To be called at the end of a turn; false when it has to be called again soon.
   bool submit() {
-    submit_small_writes();
     syncs_.begin();
     groups_.begin();
     return ring_ == nullptr || ring_->submit();
   }
   // Finishes everything; what is closed later is closed on the spot.
   void stop() {
-    submit_small_writes();
+    small_writes_.stop();
     syncs_.stop();
     groups_.stop();
     ring_.reset();
     pool_.stop();
-    write_pool_.stop();
     durable_pool_.stop();
     write_back_thread_.stop();
     thread_.stop();
@@ -80,16 +82,15 @@ class FileEngine {
   class CachedFirst;
 
   bool is_full();
-  void submit_small_writes();
   void carry_out(std::unique_ptr<FileOperation> operation);
 
   ReadyQueue* ready_;
   std::size_t limit_;
   LoopAccess access_;
+  bool is_isolated_;
   Background thread_;
   JobPool pool_;
-  JobPool write_pool_;  // for small_writes_
-  std::vector<std::unique_ptr<WriteOperation>> small_writes_;
+  SmallWrites small_writes_;
   JobPool durable_pool_;  // without a ring, so that durable writes do not wait for checkpoints and other syncs
   Background write_back_thread_;
   Background* worker_;

@@ -60,7 +60,8 @@ IoResult<std::optional<Slice>> LinuxFile::try_read(std::uint64_t offset, std::si
   if (*there == 0) return Slice();
   if (!has_nowait_) return std::optional<Slice>();
   // Even with RWF_NOWAIT, a missing page may start a read-ahead, which waits for room in the disk's queue.
-  if (engine_->is_isolated() && cached(offset, *there) != Cached::all) return std::optional<Slice>();
+  if (engine_->access() != LoopAccess::unguarded && cached(offset, *there) != Cached::all)
+    return std::optional<Slice>();
   Slice buffer = read_buffer(offset, *there);
   std::size_t got = 0;
   while (got < *there) {
@@ -95,11 +96,12 @@ bool LinuxFile::has_all_pages(std::uint64_t offset, std::size_t length) {
 
 std::optional<FilePart> LinuxFile::part(std::uint64_t offset, std::size_t length) const {
   // sendfile would wait for pages that are being read, and on XFS for a write that holds the file's lock.
-  if (engine_->is_isolated() && length > 0) {
+  if (engine_->access() != LoopAccess::unguarded && length > 0) {
     std::uint8_t last = 0;
     const iovec vector{&last, 1};
-    if (::preadv2(file_->fd(), &vector, 1, static_cast<off_t>(offset + length - 1), RWF_NOWAIT) != 1)
-      return std::nullopt;
+    const ssize_t got = ::preadv2(file_->fd(), &vector, 1, static_cast<off_t>(offset + length - 1), RWF_NOWAIT);
+    const bool is_unknown = got < 0 && errno == EOPNOTSUPP;
+    if (got != 1 && !is_unknown) return std::nullopt;
   }
   Descriptor own(::fcntl(file_->fd(), F_DUPFD_CLOEXEC, 0));
   if (!own.valid()) return std::nullopt;
@@ -182,14 +184,17 @@ Future<IoStatus> LinuxFile::write(std::uint64_t offset, std::vector<Slice> slice
   auto operation = std::make_unique<WriteOperation>(file_, offset, std::move(slices), call_max);
   if (auto changes = changes_.lock()) operation->announce(std::move(changes));
   const bool is_small = operation->length() <= most_on_the_loop && !is_direct_;
-  if (is_small && !engine_->is_isolated()) {
+  if (is_small && engine_->access() == LoopAccess::unguarded) {
     if (operation->length() > 0) operation->run();
     return Future<IoStatus>::ready(operation->outcome());
   }
   auto [promise, future] = make_future<IoStatus>(engine_->ready());
   operation->set_promise(std::move(promise));
-  const bool is_started = is_small ? engine_->write_small(std::move(operation)) : engine_->start(std::move(operation));
-  if (!is_started) return Future<IoStatus>::ready(std::unexpected(IoError::other));
+  if (is_small) {
+    engine_->write_small(std::move(operation));
+  } else if (!engine_->start(std::move(operation))) {
+    return Future<IoStatus>::ready(std::unexpected(IoError::other));
+  }
   return std::move(future);
 }
 

@@ -56,7 +56,7 @@ class OpenJob final : public Job {
     if (!mode_.has_value()) path_ += '/';  // a file is refused, and the volume is that of the directory itself
     fd_ = paths::open(path_, mode_.value_or(OpenMode::read));
     // A read on the loop must not update the access time, which may wait for the disk. Only the owner may ask that.
-    if (fd_ && engine_->access() == LoopAccess::cached_reads) ::fcntl(fd_->get(), F_SETFL, O_NOATIME);
+    if (fd_ && engine_->access() == LoopAccess::guarded) ::fcntl(fd_->get(), F_SETFL, O_NOATIME);
     if (!fd_ || mode_ == OpenMode::read) return;
     volume_ = engine_->volumes().volume_of(fd_->get(), path_);
     if (volume_ != nullptr && volume_->traits().preallocates) volume_->state().add_file(fd_->get());

@@ -50,7 +50,8 @@ class Body final : public LinuxReactor {
         expiry_clock_(now_, read_wall(), options.doubted_ms),
         random_(options.seed != 0 ? options.seed : kernel_seed()),
         worker_(inbox_, "hw-worker", options.worker_queue_limit),
-        files_(poller_, inbox_, ready(), worker_, options),
+        standby_(inbox_, [this] { collect(run_turn(), Instant::never()); }),
+        files_({*this, poller_, inbox_, worker_, standby_}, options),
         network_(*this, poller_, inbox_, options.port_sharing) {}
 
   ~Body() override {
@@ -92,6 +93,9 @@ class Body final : public LinuxReactor {
 
  private:
   bool run_loop(std::move_only_function<bool()> condition, Instant limit);
+  // False if work is left for the next turn.
+  bool run_turn();
+  void collect(bool drained, Instant limit);
   void wait(bool drained, Instant limit);
   void look_at_clocks() {
     now_ = read_monotonic();
@@ -109,6 +113,7 @@ class Body final : public LinuxReactor {
   Timers timers_;
   Inbox inbox_;
   Background worker_;
+  StandbyThread standby_;
   VolumeRouter files_;
   LinuxNetwork network_;
 };
@@ -116,15 +121,23 @@ class Body final : public LinuxReactor {
 bool Body::run_loop(std::move_only_function<bool()> condition, Instant limit) {
   look_at_clocks();
   for (;;) {
-    ++counters_.turns;
-    const bool drained = run_ready(options_.resume_limit);
-    const bool handed_over = files_.submit();
+    const bool drained = run_turn();
     if (condition && condition()) return true;
     if (stop_.exchange(false, std::memory_order_acquire) || now_ >= limit) return false;
-    wait(drained && handed_over, limit);
-    timers_.fire(now_);
-    counters_.posted += inbox_.run();
+    collect(drained, limit);
   }
+}
+
+bool Body::run_turn() {
+  ++counters_.turns;
+  const bool drained = run_ready(options_.resume_limit);
+  return files_.submit() && drained;
+}
+
+void Body::collect(bool drained, Instant limit) {
+  wait(drained, limit);
+  timers_.fire(now_);
+  counters_.posted += inbox_.run();
 }
 
 void Body::wait(bool drained, Instant limit) {

@@ -16,7 +16,7 @@ namespace highwater::io {
 
 class VolumeRouter final : public FileSystem {
  public:
-  VolumeRouter(Poller& poller, Inbox& inbox, ReadyQueue& ready, Background& worker, LinuxOptions options);
+  VolumeRouter(const FileEngine::Deps& deps, LinuxOptions options);
 
   Future<IoResult<std::unique_ptr<File>>> open(std::string path, OpenMode mode) override {
     return files_of(path).open(std::move(path), mode);

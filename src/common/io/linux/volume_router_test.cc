@@ -26,7 +26,7 @@ std::shared_ptr<VolumeTable> table_of(const std::vector<std::string>& directorie
 
 TEST_CASE("directories share queues exactly if they are on one file system") {
   const TemporaryFolder folder;
-  CHECK(table_of({folder / "a", folder / "not/yet"})->access() == std::vector{LoopAccess::reads_and_writes});
+  CHECK(table_of({folder / "a", folder / "not/yet"})->access() == std::vector{LoopAccess::guarded});
   REQUIRE(::symlink("/proc", (folder / "nested").c_str()) == 0);
   const auto table = table_of({folder / "", folder / "nested", "/proc/self"});
   CHECK(table->access().size() == 3);

@@ -48,11 +48,11 @@ VolumeTable::VolumeTable(const std::vector<std::string>& directories) : access_{
     struct statfs kind{};
     const bool is_local =
         ::statfs(existing.c_str(), &kind) == 0 && (kind.f_type == EXT4_SUPER_MAGIC || kind.f_type == XFS_SUPER_MAGIC);
-    access_.push_back(is_local ? LoopAccess::cached_reads : LoopAccess::none);
+    access_.push_back(is_local ? LoopAccess::guarded : LoopAccess::none);
   }
   if (numbers.size() <= 1) {
     roots_.clear();
-    access_ = {LoopAccess::reads_and_writes};
+    access_ = {directories.empty() ? LoopAccess::unguarded : LoopAccess::guarded};
   }
   std::ranges::sort(roots_, std::greater(), [](const Root& root) { return root.path.size(); });
 }

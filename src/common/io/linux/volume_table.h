@@ -19,9 +19,9 @@ namespace highwater::io {
 
 // Which calls on a volume's files the event loop makes itself (docs/decisions/0002).
 enum class LoopAccess : std::uint8_t {
-  reads_and_writes,  // the only volume
-  cached_reads,      // ext4 or XFS beside other volumes
-  none,              // even fstat may wait for a server
+  unguarded,  // not a node: small reads and writes, even if they block
+  guarded,    // reads that need no disk; and small writes, during which the standby thread can take the loop
+  none,       // not ext4 or XFS, beside other volumes: even fstat may wait for a server
 };
 
 class VolumeState {

@@ -271,6 +271,9 @@ io::Task<void> Journal::write_block() {
     ++counters_.blocks;
     counters_.entries += block.entries.size();
     counters_.bytes += bytes;
+    // Before any acknowledgement, so that the file names all acknowledged blocks after the process is killed.
+    const JournalEnd end{file.header, block.id.sequence};
+    co_await write_end(end);
   } else if (lacks_space) {
     no_space_until_ = reactor_.now() + no_space_pause;
   } else {
@@ -290,8 +293,6 @@ io::Task<void> Journal::write_block() {
   }
   in_flight_.clear();
   request_syncs();
-  const JournalEnd end{file.header, block.id.sequence};
-  if (done.has_value()) co_await write_end(end);
 }
 
 // Adds the entries of in_flight_ to the block. The checksums are computed from the copy, which is in the CPU's cache.

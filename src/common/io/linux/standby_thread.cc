@@ -1,0 +1,90 @@
+#include "common/io/linux/standby_thread.h"
+
+#include <chrono>
+
+#include "common/io/linux/start_thread.h"
+
+namespace highwater::io {
+
+namespace {
+
+// A call that blocks pauses the loop for one to two intervals.
+constexpr std::chrono::milliseconds standby_interval(25);
+
+}  // namespace
+
+StandbyThread::~StandbyThread() {
+  MutexLock lock(mutex_);
+  state_ = State::stopping;
+  lock.unlock();
+  changed_.notify_all();
+  if (thread_.has_value()) pthread_join(*thread_, nullptr);
+}
+
+bool StandbyThread::run_outside_loop(Job& job) {
+  if (!begin_call()) return false;
+  job.run();
+  end_call();
+  return true;
+}
+
+bool StandbyThread::begin_call() {
+  if (!thread_.has_value()) {
+    pthread_t started{};
+    if (!start_thread(started, &StandbyThread::enter, this)) return false;
+    thread_ = started;
+  }
+  MutexLock lock(mutex_);
+  if (state_ != State::in_loop) return false;
+  state_ = State::in_call;
+  ++calls_;
+  const bool was_asleep = std::exchange(is_asleep_, false);
+  lock.unlock();
+  if (was_asleep) changed_.notify_all();
+  return true;
+}
+
+void StandbyThread::end_call() {
+  MutexLock lock(mutex_);
+  if (state_ == State::in_call) {
+    state_ = State::in_loop;
+    return;
+  }
+  state_ = State::returning;
+  inbox_->wake();
+  while (state_ == State::returning) lock.wait(changed_);
+}
+
+void* StandbyThread::enter(void* self) {
+  pthread_setname_np(pthread_self(), "hw-standby");
+  auto& standby = *static_cast<StandbyThread*>(self);
+  while (standby.take_over())
+    while (!standby.hand_back()) standby.turn_();
+  return nullptr;
+}
+
+bool StandbyThread::take_over() {
+  MutexLock lock(mutex_);
+  while (state_ != State::stopping) {
+    const std::uint64_t seen = calls_;
+    const bool is_woken = lock.wait_until(changed_, std::chrono::steady_clock::now() + standby_interval);
+    if (is_woken || calls_ != seen) continue;
+    if (state_ == State::in_call) {
+      state_ = State::taken_over;
+      return true;
+    }
+    is_asleep_ = true;
+    while (is_asleep_ && state_ != State::stopping) lock.wait(changed_);
+  }
+  return false;
+}
+
+bool StandbyThread::hand_back() {
+  const MutexLock lock(mutex_);
+  if (state_ != State::returning) return false;
+  state_ = State::in_loop;
+  changed_.notify_all();
+  return true;
+}
+
+}  // namespace highwater::io
