@@ -1,6 +1,7 @@
-// Limits how many logs of a core write or sync their files at once. Each holds descriptors that cannot be closed for
-// others, so one request for more partitions than descriptors would otherwise fail. First come, first served; a log
-// waits at most once at a time. Syncs in the background are slow, so they take no slot and have their own share.
+// Limits how many logs of a core and directory write or sync their files at once. Each holds descriptors that cannot be
+// closed for others, so one request for more partitions than descriptors would otherwise fail. First come, first
+// served; a log waits at most once at a time. Syncs in the background are slow, so they take no slot and have their own
+// share.
 #pragma once
 
 #include <algorithm>
@@ -14,7 +15,7 @@ namespace highwater::engine {
 
 class CommitSlots {
  public:
-  // `open_files` is this core's share of the descriptors.
+  // `open_files` is their share of the descriptors.
   CommitSlots(io::Reactor& reactor, std::size_t open_files)
       : reactor_(reactor),
         free_(std::max((open_files - (open_files / background_share)) / files_per_commit, slots_min)) {}

@@ -92,7 +92,6 @@ void LogStore::at_turn_end() {
 }
 
 io::Task<void> LogStore::commit_loop() {
-  CommitSlots& slots = shared_.commits;
   while (wants_commit()) {
     commit_began_ = reactor_.now();
     if (!may_sync_in_background() && needs_round()) {
@@ -105,15 +104,15 @@ io::Task<void> LogStore::commit_loop() {
       }
       if (!wants_commit()) break;
     }
-    if (!slots.try_take()) {
-      co_await slots.wait();
+    if (!slots_.try_take()) {
+      co_await slots_.wait();
       if (!wants_commit()) {
-        slots.release();
+        slots_.release();
         break;
       }
     }
     if (ticket_ == nullptr && may_sync_in_background()) {
-      slots.release();
+      slots_.release();
       is_sync_requested_ = false;
       is_syncing_in_background_ = true;
       tasks_.spawn(sync_in_background(durable_end_));
@@ -124,7 +123,7 @@ io::Task<void> LogStore::commit_loop() {
     std::optional<JournalWrite> small = plan_journal_write();
     std::vector<Staged> group = std::exchange(staged_, {});
     auto written = co_await write_group(std::move(group));
-    slots.release();
+    slots_.release();
     if (written.has_value() && sync && state_ == State::ready) {
       listener_.on_progress();  // the disks of leader and followers work at the same time
       bool is_committed = false;
@@ -136,9 +135,9 @@ io::Task<void> LogStore::commit_loop() {
         end = written_end_;
       }
       if (!is_committed && written.has_value()) {
-        if (!slots.try_take()) co_await slots.wait();
+        if (!slots_.try_take()) co_await slots_.wait();
         if (state_ == State::ready) written = co_await sync_written(end);
-        slots.release();
+        slots_.release();
       }
     }
     leave_round();

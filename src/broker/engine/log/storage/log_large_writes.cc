@@ -42,12 +42,12 @@ io::Task<void> LogStore::write_ahead() {
   while (may_write_ahead()) {
     // A log that syncs has a slot already.
     const bool is_small = ahead_.is_small;
-    if (is_small && !shared_.commits.try_take()) break;
+    if (is_small && !slots_.try_take()) break;
     ahead_.is_running = true;
     const std::vector<Staged> run = std::exchange(staged_, {});
     if (is_small) ahead_.small.insert(ahead_.small.end(), run.begin(), run.end());
     ahead_.status = co_await write_run(run);
-    if (is_small) shared_.commits.release();
+    if (is_small) slots_.release();
     ahead_.is_running = false;
     if (ahead_.status.has_value() && state_ == State::ready) listener_.on_progress();
   }

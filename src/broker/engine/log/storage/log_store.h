@@ -56,13 +56,14 @@ namespace highwater::engine {
 struct StoreShared {
   StoreShared(io::Reactor& reactor, std::size_t open_files, std::size_t tail_bytes, std::size_t index_bytes)
       : files(reactor, open_files),
-        commits(reactor, open_files),
+        files_per_directory(open_files),
         leaving(reactor),
         tails(tail_bytes, std::size_t{1} << 20),
         indexes(index_bytes) {}
 
   OpenFiles files;
-  CommitSlots commits;
+  std::size_t files_per_directory;
+  std::map<const DiskActivity*, CommitSlots> commits;  // a directory that hangs keeps only its own slots
   LeavingFiles leaving;
   TailMemory tails;
   IndexMemory indexes;
@@ -508,6 +509,7 @@ class LogStore final : private io::TurnEndHook {
   Logger logger_;
   std::string directory_;
   DiskActivity& disk_ = shared_.disks[directory_.substr(0, directory_.rfind('/'))];
+  CommitSlots& slots_ = shared_.commits.try_emplace(&disk_, reactor_, shared_.files_per_directory).first->second;
   configs::TopicSettings settings_;
   StoreListener& listener_;
   State state_ = State::closed;

@@ -78,6 +78,7 @@ struct ReplicaManager::Impl final : PartitionEvents, ReplicaRemover::Listener {
         mirror_truncator({deps.cores, deps.self, partitions, set_aside, truncator, cleaner}) {
     tasks.spawn(close_idle_files());
     store.producer_expiration_ms = options.producer_expiration_ms;
+    store.files_per_directory /= std::max<std::size_t>(options.directories.size(), 1);
     store.large_write_bytes = options.large_write_bytes;
     for (std::size_t i = 0; i < options.directories.size(); ++i) add_journal(deps, i);
   }
