@@ -54,4 +54,32 @@ server::ServerOptions server_options(const configs::BrokerSettings& settings, co
   return options;
 }
 
+void add_bound_listeners(std::vector<BoundListener>& listeners, const configs::BrokerSettings& settings,
+                         const std::vector<server::Server::Bound>& bound) {
+  for (const server::Server::Bound& one : bound) {
+    const auto named = [&](const auto& listener) { return listener.name == one.listener; };
+    const configs::Endpoint& endpoint = *std::ranges::find_if(settings.listeners, named);
+    BoundListener listener{one.listener, one.address, {endpoint.host, one.address.port}, endpoint.protocol};
+    const auto advertised = std::ranges::find_if(settings.advertised_listeners, named);
+    if (advertised != settings.advertised_listeners.end())
+      listener.advertised = {advertised->host, advertised->port == 0 ? one.address.port : advertised->port};
+    listeners.push_back(std::move(listener));
+  }
+  const auto place = [&](const BoundListener& listener) {
+    return std::ranges::find(settings.listeners, listener.name, &configs::Endpoint::name);
+  };
+  std::ranges::sort(listeners, {}, place);
+}
+
+std::vector<metadata::ListenerImage> broker_listeners(const configs::BrokerSettings& settings,
+                                                      const std::vector<BoundListener>& bound) {
+  std::vector<metadata::ListenerImage> images;
+  for (const BoundListener& listener : bound)
+    if (!settings.is_controller_listener(listener.name))
+      images.push_back({listener.name, listener.advertised.host, listener.advertised.port,
+                        static_cast<std::int16_t>(listener.protocol)});
+  std::ranges::sort(images, {}, &metadata::ListenerImage::name);
+  return images;
+}
+
 }  // namespace highwater::node

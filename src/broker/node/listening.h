@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "broker/node/connection_feed.h"
+#include "broker/node/node.h"
 #include "broker/node/security.h"
 #include "broker/server/network/server.h"
 #include "common/machines/configs/broker_settings.h"
@@ -18,5 +19,13 @@ std::vector<configs::Endpoint> endpoints_of(const configs::BrokerSettings& setti
 server::ServerOptions server_options(const configs::BrokerSettings& settings, const NodeSecurity& security,
                                      ConnectionFeed& connections, const std::vector<configs::Endpoint>& endpoints,
                                      std::size_t cores);
+
+// Keeps the order of the settings, whichever is bound first.
+void add_bound_listeners(std::vector<BoundListener>& listeners, const configs::BrokerSettings& settings,
+                         const std::vector<server::Server::Bound>& bound);
+
+// As the broker registers them.
+std::vector<metadata::ListenerImage> broker_listeners(const configs::BrokerSettings& settings,
+                                                      const std::vector<BoundListener>& bound);
 
 }  // namespace highwater::node

@@ -38,6 +38,7 @@
 #include "broker/node/liveness_settings.h"
 #include "broker/node/node_log.h"
 #include "broker/node/partition_alerts.h"
+#include "broker/node/quorum_options.h"
 #include "broker/node/tiered_topics.h"
 #include "broker/server/handlers/served_handlers.h"
 #include "common/machines/configs/authorizer_settings.h"
@@ -47,18 +48,6 @@
 namespace highwater::node {
 namespace {
 
-std::vector<metadata::ListenerImage> broker_listeners(const configs::BrokerSettings& settings,
-                                                      const std::vector<BoundListener>& bound) {
-  std::vector<metadata::ListenerImage> images;
-  for (const BoundListener& listener : bound)
-    if (!settings.is_controller_listener(listener.name))
-      images.push_back({listener.name, listener.advertised.host, listener.advertised.port,
-                        static_cast<std::int16_t>(listener.protocol)});
-  std::ranges::sort(images, {}, &metadata::ListenerImage::name);
-  return images;
-}
-
-// A fresh identity of this process (KIP-631); version 4.
 io::Task<std::vector<std::string>> absent_starting_notes(io::FileSystem& files, const engine::LogDirs& directories) {
   std::vector<std::string> absent;
   for (const engine::LogDirs::Directory& directory : directories.all()) {
@@ -71,6 +60,7 @@ io::Task<std::vector<std::string>> absent_starting_notes(io::FileSystem& files, 
   co_return absent;
 }
 
+// A fresh identity of this process (KIP-631); version 4.
 Uuid random_incarnation(Random& random) {
   const std::uint64_t high = (random.next() & 0xFFFFFFFFFFFF0FFFull) | 0x4000;
   const std::uint64_t low = (random.next() & 0x3FFFFFFFFFFFFFFFull) | 0x8000000000000000ull;
@@ -81,64 +71,6 @@ std::vector<std::string> all_directories(const configs::BrokerSettings& settings
   std::set<std::string> all(settings.log_dirs.begin(), settings.log_dirs.end());
   all.insert(settings.metadata_log_dir);
   return {all.begin(), all.end()};
-}
-
-controller::ControllerSettings controller_settings(const configs::BrokerSettings& settings,
-                                                   const std::string& cluster_id) {
-  controller::ControllerSettings result;
-  result.node = settings.node_id;
-  result.cluster_id = cluster_id;
-  result.session_timeout = settings.lifecycle.session_timeout;
-  result.lost_connection_grace = settings.lifecycle.lost_connection_grace;
-  result.balance_interval = settings.elections.balance_interval;
-  result.rescue_interval = settings.elections.rescue_interval;
-  result.default_partitions = settings.topics.num_partitions;
-  result.default_replication_factor = settings.topics.default_replication_factor;
-  result.topic_deletion = settings.topics.delete_enabled;
-  result.topic_defaults = settings.topic_defaults;
-  result.broker_configs = settings.text;
-  return result;
-}
-
-// Of controller.quorum.voters by its id, of controller.quorum.bootstrap.servers by where it listens.
-bool is_own(const configs::BrokerSettings& settings, const configs::QuorumVoter& controller) {
-  if (!settings.is_controller) return false;
-  if (controller.id != no_node) return controller.id == settings.node_id;
-  return std::ranges::any_of(settings.advertised_listeners, [&](const configs::Endpoint& endpoint) {
-    return settings.is_controller_listener(endpoint.name) && endpoint.port == controller.port &&
-           endpoint.host == controller.host;
-  });
-}
-
-// Longer than 24 days is as good as never.
-Duration duration_of(const configs::BrokerSettings& settings, std::string_view key) {
-  const configs::ConfigReader config(configs::Scope::broker, settings.text);
-  return Duration::from_ms(std::clamp<std::int64_t>(config.integer(key), 0, INT32_MAX));
-}
-
-engine::BrokerTimes broker_times(const configs::BrokerSettings& settings) {
-  const configs::LifecycleSettings& lifecycle = settings.lifecycle;
-  engine::BrokerTimes times{lifecycle.heartbeat_interval, lifecycle.session_timeout,
-                            lifecycle.initial_registration_timeout};
-  if (!lifecycle.controlled_shutdown) times.shutdown_timeout = {};
-  times.directory_failure_timeout = duration_of(settings, "log.dir.failure.timeout.ms");
-  return times;
-}
-
-// Where this node finds other controllers; the first answer says who of them is active.
-engine::ControllerLinkOptions controller_link(const configs::BrokerSettings& settings) {
-  engine::ControllerLinkOptions options;
-  options.client_id = std::to_string(settings.node_id);
-  options.request_timeout = settings.quorum.request_timeout;
-  options.retry_backoff = settings.quorum.retry_backoff;
-  options.own_timeout = Duration{settings.lifecycle.session_timeout.nanoseconds / 2};
-  const configs::ConfigReader config(configs::Scope::broker, settings.text);
-  options.fetch_bytes_max = config.int32("controller.quorum.fetch.max.bytes");
-  options.snapshot_fetch_bytes_max = config.int32("controller.quorum.fetch.snapshot.max.bytes");
-  const bool is_static = !settings.quorum.voters.empty();
-  for (const auto& each : is_static ? settings.quorum.voters : settings.quorum.bootstrap_servers)
-    if (!is_own(settings, each)) options.controllers.push_back({each.id, {each.host, each.port}});
-  return options;
 }
 
 }  // namespace
@@ -282,8 +214,6 @@ struct Node::Body {
   io::Task<void> stop_serving();
   io::Task<Result<void>> close_partitions(BrokerEpoch epoch);
   io::Task<void> destroy_rooms();
-
-  void note_bound(const std::vector<server::Server::Bound>& bound);
 };
 
 Result<void> Node::Body::prepare_security() {
@@ -409,34 +339,10 @@ io::Task<Result<void>> Node::Body::make_rooms() {
 }
 
 void Node::Body::make_quorum() {
-  engine::QuorumOptions options;
-  options.metadata_directory = settings.metadata_log_dir;
+  engine::QuorumOptions options = quorum_options(settings, identity.cluster_id);
   options.directory_id = metadata_directory_id();
   options.incarnation = incarnation;
   options.precise_clock = metrics_clock;
-  for (const auto& each : settings.quorum.voters) options.static_voters.push_back({each.id, {each.host, each.port}});
-  options.times = {settings.quorum.election_timeout, settings.quorum.election_backoff_max,
-                   settings.quorum.fetch_timeout};
-  for (const configs::Endpoint& endpoint : settings.advertised_listeners)
-    if (settings.is_controller_listener(endpoint.name))
-      options.controller_listeners.push_back(
-          {endpoint.name, endpoint.host, endpoint.port, static_cast<std::int16_t>(endpoint.protocol)});
-  options.idle_interval = settings.metadata_log.max_idle_interval;
-  options.segment_bytes = settings.metadata_log.segment_bytes;
-  options.segment_ms = settings.metadata_log.segment_ms;
-  options.snapshots.max_new_bytes = settings.metadata_log.max_record_bytes_between_snapshots;
-  options.snapshots.max_interval = Duration::from_ms(settings.metadata_log.max_snapshot_interval_ms);
-  options.snapshots.retention_bytes = settings.metadata_log.max_retention_bytes;
-  options.snapshots.retention_ms = settings.metadata_log.max_retention_ms;
-  options.snapshot_deletion_delay = duration_of(settings, "internal.metadata.delete.delay.millis");
-  options.unstable_features = settings.unstable_feature_versions;
-  options.controller = controller_settings(settings, identity.cluster_id);
-  options.controller.compares_logs = true;
-  options.is_controller = settings.is_controller;
-  options.joins_by_itself = settings.quorum.auto_join;
-  // A controller waits on, since the others may need its vote.
-  if (!settings.is_controller) options.start_timeout = settings.lifecycle.initial_registration_timeout;
-  options.controllers = controller_link(settings);
   options.controllers.security = security->controller();
   options.liveness = liveness_options(settings);
   options.liveness.broker_security = security->inter_broker();
@@ -483,25 +389,8 @@ Result<void> Node::Body::serve_controllers() {
                                                          *connections, publisher(), *quorum, log_sink.levels(),
                                                          diagnostics, identity.cluster_id, log, metrics_clock});
   auto serving = controller_listeners->start();
-  if (serving) note_bound(controller_listeners->bound());
+  if (serving) add_bound_listeners(listeners, settings, controller_listeners->bound());
   return serving;
-}
-
-// In the order of the settings, whoever is bound first.
-void Node::Body::note_bound(const std::vector<server::Server::Bound>& bound) {
-  for (const server::Server::Bound& one : bound) {
-    const auto named = [&](const auto& listener) { return listener.name == one.listener; };
-    const configs::Endpoint& endpoint = *std::ranges::find_if(settings.listeners, named);
-    BoundListener listener{one.listener, one.address, {endpoint.host, one.address.port}, endpoint.protocol};
-    const auto advertised = std::ranges::find_if(settings.advertised_listeners, named);
-    if (advertised != settings.advertised_listeners.end())
-      listener.advertised = {advertised->host, advertised->port == 0 ? one.address.port : advertised->port};
-    listeners.push_back(std::move(listener));
-  }
-  const auto place = [this](const BoundListener& listener) {
-    return std::ranges::find(settings.listeners, listener.name, &configs::Endpoint::name);
-  };
-  std::ranges::sort(listeners, {}, place);
 }
 
 // Ports are bound before the broker registers, because registration tells them; nobody is served before the end.
@@ -529,7 +418,7 @@ io::Task<Result<void>> Node::Body::prepare_listeners() {
                std::ranges::none_of(configured, [](const auto& one) { return one.address.port == 0; });
   Result<void> outcome;
   if (binds_late) {
-    note_bound(configured);
+    add_bound_listeners(listeners, settings, configured);
   } else {
     outcome = co_await listen();
   }
@@ -548,7 +437,7 @@ io::Task<Result<void>> Node::Body::listen() {
     co_await std::move(listened);
     if (!outcome) co_return outcome;
     // Port 0 was replaced by a real one on the first core; the others share that.
-    if (core == 0 && !binds_late) note_bound(bound);
+    if (core == 0 && !binds_late) add_bound_listeners(listeners, settings, bound);
     for (std::size_t i = 0; i < bound.size(); ++i) endpoints[i].port = bound[i].address.port;
   }
   co_return Result<void>();
