@@ -24,7 +24,8 @@ Duration watch_interval(const ConnectionLimits& limits) {
 
 // What to do about a listener that cannot listen.
 std::string_view way_out(io::IoError error) {
-  if (error == io::IoError::address_in_use) return "stop whoever has that address, or change listeners";
+  if (error == io::IoError::address_in_use)
+    return "stop whoever has that address, or change listeners (--port for `highwater dev`)";
   if (error == io::IoError::unreachable)
     return "no interface of this machine has that address, or its name is not known here; change listeners (what "
            "clients are told stands in advertised.listeners)";
