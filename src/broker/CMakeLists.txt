@@ -101,7 +101,8 @@ highwater_module(broker/engine/cleaner NO_EXCEPTIONS
     broker/machines/replica common/io
   TEST_DEPS broker/engine/test_node common/protocol/records)
 highwater_module(broker/recovery/integrity NO_EXCEPTIONS
-  DEPS broker/engine/log/storage broker/engine/replication/partition broker/machines/log common/io common/protocol/records)
+  DEPS broker/engine/log/storage broker/engine/replication/partition broker/machines/log common/io common/protocol/records
+  TEST_DEPS common/io/sim)
 highwater_module(broker/engine/replication/replica_manager NO_EXCEPTIONS
   DEPS broker/engine/cleaner broker/engine/log/dirs broker/recovery/integrity broker/engine/log/journal broker/engine/log/storage
     broker/engine/replication/partition broker/engine/routing broker/machines/log broker/machines/quota broker/machines/recovery
