@@ -22,8 +22,9 @@ struct Credential {
 
 Outcome<Credential> parse_credential(const std::string& mechanism, std::string_view text) {
   Credential credential;
-  const auto refused =
-      thrown("java.lang.IllegalArgumentException", fmt::format("Invalid credential property {}={}", mechanism, text));
+  const auto refused = thrown(
+      "java.lang.IllegalArgumentException",
+      fmt::format("Invalid credential property {}: expected [password=P] or [iterations=N,password=P]", mechanism));
   if (constexpr std::string_view name = "iterations="; text.starts_with(name)) {
     const std::size_t comma = text.find(',');
     if (comma == std::string_view::npos) return refused;

@@ -84,6 +84,7 @@ class Passwords(SaslTest):
 
         self.start()
         alter = ("configs", password_settings("PLAIN", "ann"), "--alter", "--user", "zoe")
+        self.assertIn("expected [password=P]", self.tool(*alter, "--add-config", f"{SCRAM[1]}=[pasword=zoe-secret]", status=1))
         self.tool(*alter, "--add-config", f"{SCRAM[1]}=[iterations=8192,password=zoe-secret]")
         until(PATIENCE, "the new user", logs_in)
         self.tool(*alter, "--delete-config", SCRAM[1])
