@@ -25,7 +25,7 @@ void SegmentAccess::begin_closing(const Segment& segment) {
   ++store_.counters_.rolls;
   store_.add_segment(store_.end());
   store_.begin_snapshot(*store_.segments_.back());
-  store_.resume_commits();
+  store_.committer_.resume();
 }
 
 std::unique_ptr<Segment> SegmentAccess::make_segment(Offset base) const {

@@ -8,47 +8,47 @@
 namespace highwater::engine {
 
 // Null for a log that waits for no sync, or has no journal to choose.
-DiskQueue* LogStore::disk_queue() const {
-  return journal_ != nullptr && settings_.durability == configs::Durability::fsync ? disk_.queue.get() : nullptr;
+DiskQueue* LogCommitter::disk_queue() const {
+  return journal_ != nullptr && syncs_each_write() ? store_.disk_.queue.get() : nullptr;
 }
 
-bool LogStore::has_disk_backlog() const { return disk_queue() != nullptr && disk_queue()->has_backlog(); }
+bool LogCommitter::has_disk_backlog() const { return disk_queue() != nullptr && disk_queue()->has_backlog(); }
 
 // Appended, and not durable.
-std::uint64_t LogStore::uncommitted_bytes() const {
-  if (!may_continue_in_journal()) return unwritten_bytes() + unsynced_bytes();
+std::uint64_t LogCommitter::uncommitted_bytes() const {
+  if (!may_continue_in_journal()) return store_.unwritten_bytes() + store_.unsynced_bytes();
   // The pieces of a write that is under way are in both sums.
-  std::uint64_t bytes = unwritten_bytes();
-  for (const Staged& piece : ahead_.small) bytes += piece.end <= written_end_ ? piece.length : 0;
+  std::uint64_t bytes = store_.unwritten_bytes();
+  for (const Staged& piece : ahead_.small) bytes += piece.end <= commit_.written_end() ? piece.length : 0;
   return bytes;
 }
 
 // A round must not wait for a sync in the background, which may be slow.
-bool LogStore::needs_round() const {
-  return has_disk_backlog() && !is_syncing_in_background_ && segments_.back()->on_disk &&
+bool LogCommitter::needs_round() const {
+  return has_disk_backlog() && !commit_.is_syncing_in_background() && store_.segments_.back()->on_disk &&
          disk_queue()->schedules(uncommitted_bytes());
 }
 
 // Afterwards no write is under way. The result is that of the writes that ran meanwhile.
-io::Task<io::IoStatus> LogStore::wait_for_round() {
+io::Task<io::IoStatus> LogCommitter::wait_for_round() {
   const bool may_journal = may_continue_in_journal();
   ticket_ = std::make_unique<DiskQueue::Ticket>(*disk_queue(), uncommitted_bytes());
   auto granted = ticket_->wait();
-  allow_write_ahead_for_readers();
-  const disk::Route route = co_await std::move(granted);
+  commit_.begin_collecting(ahead_for_readers());
+  start_write_ahead();
+  route_ = co_await std::move(granted);
+  commit_.end_step();
   auto written = co_await end_write_ahead();
-  ahead_.is_small = false;
-  is_in_group_ = route == disk::Route::segment;
   if (!may_journal || !written.has_value()) ahead_.small.clear();
   co_return written;
 }
 
-void LogStore::leave_round() {
+void LogCommitter::leave_round() {
   ticket_.reset();
-  is_in_group_ = false;
+  route_.reset();
 }
 
-void LogStore::note_committed() {
+void LogCommitter::note_committed() {
   const Duration latency = reactor_.now() - std::exchange(commit_began_, reactor_.now());
   const std::uint64_t bytes = std::exchange(unreported_bytes_, 0);
   if (DiskQueue* const queue = disk_queue()) queue->note_durable(bytes, latency);

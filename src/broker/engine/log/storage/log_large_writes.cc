@@ -13,61 +13,58 @@ constexpr Duration readers_expected_for = Duration::from_seconds(10);
 
 }  // namespace
 
-void LogStore::expect_readers() { readers_until_ = reactor_.now() + readers_expected_for; }
+void LogCommitter::expect_readers() { readers_until_ = reactor_.now() + readers_expected_for; }
 
 // With page-cache durability nobody waits for the disk, so there is nothing to gain.
-bool LogStore::is_large_write(std::uint64_t bytes) const {
-  return shared_.large_write_bytes != 0 && bytes >= shared_.large_write_bytes &&
-         settings_.durability == configs::Durability::fsync;
+bool LogCommitter::is_large_write(std::uint64_t bytes) const {
+  return store_.shared_.large_write_bytes != 0 && bytes >= store_.shared_.large_write_bytes && syncs_each_write();
 }
 
 // Among large writes, one request may happen to be alone in its write. The journal would write it twice, and no large
 // write could start meanwhile.
-bool LogStore::continues_large_writes(std::uint64_t bytes) const {
+bool LogCommitter::continues_large_writes(std::uint64_t bytes) const {
   return was_last_write_large_ && is_large_write(4 * bytes);
 }
 
 // Not across a roll: that syncs too, and of two syncs at once only one may hear of a failure.
-bool LogStore::has_large_write() const {
-  return state_ == State::ready && !staged_.empty() && staged_.front().segment == staged_.back().segment &&
-         staged_.front().segment->on_disk && is_large_write(unwritten_bytes());
+bool LogCommitter::has_large_write() const {
+  return store_.ready() && !staged_.empty() && staged_.front().segment == staged_.back().segment &&
+         staged_.front().segment->on_disk && is_large_write(store_.unwritten_bytes());
 }
 
-bool LogStore::may_write_ahead() const {
-  if (!ahead_.is_allowed || ahead_.is_running || !ahead_.status.has_value()) return false;
-  return ahead_.is_small ? has_small_write() : has_large_write() && !has_disk_backlog();
+bool LogCommitter::may_write_ahead() const {
+  const log::WriteAhead allowed = commit_.allowed_ahead();
+  if (allowed == log::WriteAhead::none || !ahead_.status.has_value()) return false;
+  return allowed == log::WriteAhead::small ? has_small_write() : has_large_write() && !has_disk_backlog();
 }
 
-io::Task<void> LogStore::write_ahead() {
+io::Task<void> LogCommitter::write_ahead() {
   while (may_write_ahead()) {
     // A log that syncs has a slot already.
-    const bool is_small = ahead_.is_small;
+    const bool is_small = commit_.allowed_ahead() == log::WriteAhead::small;
     if (is_small && !slots_.try_take()) break;
-    ahead_.is_running = true;
+    commit_.begin_write_ahead();
     const std::vector<Staged> run = std::exchange(staged_, {});
     if (is_small) ahead_.small.insert(ahead_.small.end(), run.begin(), run.end());
     ahead_.status = co_await write_run(run);
     if (is_small) slots_.release();
-    ahead_.is_running = false;
-    if (ahead_.status.has_value() && state_ == State::ready) listener_.on_progress();
+    commit_.end_write_ahead();
+    if (ahead_.status.has_value()) report_progress();
   }
-  if (!ahead_.is_running && ahead_.ended.pending()) ahead_.ended.complete({});
+  if (!commit_.is_writing_ahead() && ahead_.ended.pending()) ahead_.ended.complete({});
 }
 
-void LogStore::allow_write_ahead() {
-  ahead_.is_allowed = true;
-  if (may_write_ahead()) tasks_.spawn(write_ahead());
+void LogCommitter::start_write_ahead() {
+  if (may_write_ahead()) store_.tasks_.spawn(write_ahead());
 }
 
 // Followers fetch what is written. Without them, fewer and larger writes are cheaper.
-void LogStore::allow_write_ahead_for_readers() {
-  ahead_.is_small = reactor_.now() < readers_until_;
-  if (ahead_.is_small) allow_write_ahead();
+log::WriteAhead LogCommitter::ahead_for_readers() const {
+  return reactor_.now() < readers_until_ ? log::WriteAhead::small : log::WriteAhead::none;
 }
 
-io::Task<io::IoStatus> LogStore::end_write_ahead() {
-  ahead_.is_allowed = false;
-  if (ahead_.is_running) {
+io::Task<io::IoStatus> LogCommitter::end_write_ahead() {
+  if (commit_.is_writing_ahead()) {
     auto [promise, future] = reactor_.make_future<io::Done>();
     ahead_.ended = std::move(promise);
     co_await std::move(future);
@@ -75,7 +72,7 @@ io::Task<io::IoStatus> LogStore::end_write_ahead() {
   co_return std::exchange(ahead_.status, {});
 }
 
-io::Task<io::IoStatus> LogStore::write_past_cache(PooledFile::Use& file, std::span<const Staged> run) {
+io::Task<io::IoStatus> LogCommitter::write_past_cache(PooledFile::Use& file, std::span<const Staged> run) {
   Segment& segment = *run.front().segment;
   std::vector<WritePiece> pieces;
   pieces.reserve(run.size());
@@ -85,8 +82,8 @@ io::Task<io::IoStatus> LogStore::write_past_cache(PooledFile::Use& file, std::sp
         {piece.chunk.part(piece.start, piece.length), Tail::is_aligned(piece.chunk, piece.start, position)});
     position += piece.length;
   }
-  ++counters_.direct_writes;
-  tail_.uncached_up_to(run.back().end);
+  ++store_.counters_.direct_writes;
+  store_.tail_.uncached_up_to(run.back().end);
   auto wrote = co_await write_directly(*file, *file.direct(), segment.written, std::move(pieces));
   co_return wrote;
 }

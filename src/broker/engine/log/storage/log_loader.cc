@@ -237,7 +237,7 @@ io::Task<Loaded<OpenReport>> LogLoader::load() {
     store_.epochs_dirty_ = true;
   }
   co_await fit_epochs(log_start, *end);
-  store_.written_end_ = store_.durable_end_ = *end;
+  store_.committer_.reset(*end);
   if (has_closing_files(folder_, store_.segments_.back()->base, *end)) store_.closed_end_ = *end;
   store_.files_begin_ = store_.segments_.front()->base;
   store_.tail_.written_up_to(*end);
@@ -348,7 +348,7 @@ io::Task<Loaded<void>> LogLoader::make_new() {
   HW_CO_TRY(co_await carry_out(verdict, nullptr));
   const Offset start = verdict.local_start;
   store_.admission_ = log::Admission(start, start);
-  store_.written_end_ = store_.durable_end_ = start;
+  store_.committer_.reset(start);
   store_.add_segment(start);
   store_.files_begin_ = start;
   auto begun = co_await store_.begin_segment(*store_.segments_.back());

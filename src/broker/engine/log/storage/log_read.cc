@@ -33,7 +33,7 @@ Segment* LogStore::segment_after(Offset base) const {
 
 Offset LogStore::limit_of(const Segment& segment) const {
   const Segment* next = segment_after(segment.base);
-  return next != nullptr ? next->base : written_end_;
+  return next != nullptr ? next->base : written_end();
 }
 
 std::optional<LogRead> LogStore::try_read(const ReadLimits& limits) {
@@ -50,7 +50,7 @@ std::optional<LogRead> LogStore::try_read(const ReadLimits& limits) {
 io::Task<Result<LogRead, StoreError>> LogStore::read(ReadLimits limits) {
   if (state_ == State::closed) co_return std::unexpected(StoreError::closed);
   if (limits.from < local_start() || limits.from > end()) co_return std::unexpected(StoreError::out_of_range);
-  if (state_ == State::fenced) limits.upper = std::min(limits.upper, durable_end_);
+  if (state_ == State::fenced) limits.upper = std::min(limits.upper, durable_end());
   auto at_once = try_read(limits);
   if (at_once.has_value()) co_return std::move(*at_once);
   ++counters_.reads_from_files;

@@ -161,7 +161,7 @@ io::Task<Loaded<void>> LogLoader::persist(Segment& segment) {
   if (done.has_value()) done = co_await write_again(segment);
   if (!done.has_value()) co_return done;
   segment.synced = 0;
-  auto synced = co_await store_.sync_segment(segment);
+  auto synced = co_await store_.committer_.sync_segment(segment);
   // A cut to nothing must be durable too: the next writes may only go to the journal.
   if (segment.written == 0) {
     auto file = co_await segment.log.use();

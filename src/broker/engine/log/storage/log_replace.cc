@@ -110,7 +110,7 @@ io::Task<bool> LogStore::replace_segments(Replacement fresh) {
 void LogStore::end_replacing() {
   release_retired();
   replacing_ = false;
-  for (io::Promise<io::Done>& waiter : std::exchange(idle_waiters_, {})) waiter.complete({});
+  wake_idle_waiters();
 }
 
 io::Task<IoStatus> LogStore::take_names(const Segment& segment, std::string_view from, std::string_view to) {

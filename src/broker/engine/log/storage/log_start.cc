@@ -135,7 +135,7 @@ io::Task<bool> LogStore::roll_at(Offset offset) {
     ++counters_.rolls;
     add_segment(offset);
     begin_snapshot(*segments_.back());
-    resume_commits();
+    committer_.resume();
     co_await idle();
   }
   const Segment& active = *segments_.back();

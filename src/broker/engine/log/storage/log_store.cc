@@ -34,16 +34,6 @@ SegmentRules LogStore::segment_rules() const {
           static_cast<std::uint32_t>(settings_.segment_index_bytes)};
 }
 
-Offset LogStore::committed_end() const {
-  switch (settings_.durability) {
-    case configs::Durability::fsync:
-      return durable_end_;
-    case configs::Durability::page_cache:
-      return has_too_many_unsynced() ? durable_end_ : written_end_;
-  }
-  return durable_end_;
-}
-
 Offset LogStore::segment_base_of(Offset offset) const { return segment_at(offset)->base; }
 
 Offset LogStore::sealed_end() const {
@@ -87,96 +77,11 @@ void LogStore::add_segment(Offset base) {
     // No sync will come for a log that is fenced or closed, nor for a segment that has left the log.
     if (segment.synced == segment.written || state_ == State::fenced || state_ == State::closed) return true;
     if (segments_.empty() || segment_at(segment.base) != &segment) return true;
-    if (sync == PooledFile::Sync::due) {
-      is_sync_requested_ = true;
-      resume_commits();
-    }
+    if (sync == PooledFile::Sync::due) committer_.request_sync(log::SyncRequest::idle_file);
     return false;
   });
   const std::int64_t jitter_limit = log::jitter_limit(settings_.segment_jitter_ms, segment_ms());
   if (jitter_limit > 0) segment.jitter_ms = reactor_.random().between(0, jitter_limit - 1);
-}
-
-std::int64_t LogStore::segment_ms() const {
-  return settings_.cleanup_compact ? std::min(settings_.segment_ms, settings_.max_compaction_lag_ms)
-                                   : settings_.segment_ms;
-}
-
-void LogStore::roll_if_due(const log::BatchFacts& facts) {
-  if (facts.base_offset > end() && facts.magic == records::current_magic) extents_.note_gap();
-  const Segment& active = *segments_.back();
-  const SegmentRules rules = segment_rules();
-  log::ActiveSegment state;
-  state.base_offset = active.base;
-  state.size_bytes = static_cast<std::int64_t>(active.size);
-  state.first_batch_timestamp = active.first_timestamp;
-  state.created = active.created;
-  state.jitter_ms = active.jitter_ms;
-  state.offset_index = active.offset_index_full(rules) ? log::IndexRoom::full : log::IndexRoom::left;
-  state.time_index = active.time_index_full(rules) ? log::IndexRoom::full : log::IndexRoom::left;
-  const log::IncomingAppend incoming{facts.size_bytes, facts.max_timestamp, facts.last_offset};
-  const log::RollLimits limits{settings_.segment_bytes, segment_ms()};
-  if (log::decide_roll(state, incoming, limits, reactor_.wall_now()) == log::RollReason::stay) return;
-  // An empty segment is never followed by another of the same base.
-  if (active.size == 0) return;
-  const Offset base = log::base_of_new_segment(facts.base_offset, admission_.log_end());
-  ++counters_.rolls;
-  add_segment(base);
-  begin_snapshot(*segments_.back());
-}
-
-namespace {
-
-constexpr std::size_t producers_per_step = 1000;
-
-}  // namespace
-
-// Of many producers in steps (rule L1), unless segments are so short that the next one begins meanwhile.
-void LogStore::begin_snapshot(Segment& segment) {
-  while (step_snapshot()) {
-  }
-  if (admission_.producers().size() <= producers_per_step) {
-    segment.start_snapshot = Slice::copy_of(log::encode_snapshot(admission_.producers()));
-    return;
-  }
-  drafting_.emplace(segment, log::SnapshotDraft(admission_.mutable_producers()));
-}
-
-// True while there is more to do.
-bool LogStore::step_snapshot() {
-  if (!drafting_.has_value()) return false;
-  if (drafting_->draft.step(admission_.mutable_producers(), producers_per_step)) return true;
-  drafting_->segment.start_snapshot = drafting_->draft.finish();
-  drafting_.reset();
-  return false;
-}
-
-// While nothing is appended.
-io::Task<Slice> LogStore::encode_producers() {
-  log::SnapshotDraft draft(admission_.mutable_producers());
-  while (draft.step(admission_.mutable_producers(), producers_per_step))
-    if (admission_.producers().size() > producers_per_step) co_await reactor_.sleep_until(reactor_.now());
-  co_return draft.finish();
-}
-
-io::Future<Result<void, StoreError>> LogStore::flush() {
-  using Answer = Result<void, StoreError>;
-  if (state_ == State::fenced) return io::Future<Answer>::ready(std::unexpected(StoreError::fenced));
-  if (state_ == State::closed) return io::Future<Answer>::ready(std::unexpected(StoreError::closed));
-  if (state_ == State::repairing) return io::Future<Answer>::ready(std::unexpected(StoreError::rolled_back));
-  if (durable_end_ == end()) return io::Future<Answer>::ready({});
-  auto [promise, future] = reactor_.make_future<Answer>();
-  flushes_.push_back({end(), std::move(promise)});
-  if (!committing_) reactor_.request_turn_end(*this);
-  return std::move(future);
-}
-
-void LogStore::answer_flushes() {
-  std::erase_if(flushes_, [this](FlushWaiter& waiter) {
-    if (waiter.end > durable_end_) return false;
-    waiter.promise.complete({});
-    return true;
-  });
 }
 
 io::NewFile LogStore::epochs_file() const {
@@ -207,8 +112,7 @@ io::Task<io::IoStatus> LogStore::save_epochs() {
 }
 
 io::Task<void> LogStore::idle() {
-  while (committing_ || syncing_sealed_ || is_syncing_in_background_ || replacing_ || wants_segment())
-    co_await next_idle_check();
+  while (committer_.is_busy() || replacing_) co_await next_idle_check();
 }
 
 // Ready when one of the activities that idle() waits for has ended.
@@ -216,6 +120,10 @@ io::Future<io::Done> LogStore::next_idle_check() {
   auto [promise, future] = reactor_.make_future<io::Done>();
   idle_waiters_.push_back(std::move(promise));
   return std::move(future);
+}
+
+void LogStore::wake_idle_waiters() {
+  for (io::Promise<io::Done>& waiter : std::exchange(idle_waiters_, {})) waiter.complete({});
 }
 
 bool LogStore::has_only_new_empty_epochs() const {
@@ -271,9 +179,9 @@ io::Task<Result<void, StoreError>> LogStore::close_but_for(std::vector<io::NewFi
     if (!flushed.has_value()) co_return std::unexpected(flushed.error());
     co_await idle();
     if (state_ != State::ready) co_return std::unexpected(StoreError::fenced);
-  } while (durable_end_ != end());
+  } while (durable_end() != end());
   state_ = State::closed;
-  auto left = co_await leave_journal();
+  auto left = co_await committer_.leave_journal();
   if (!left.has_value()) co_return std::unexpected(StoreError::fenced);
   if (!shared_.closes_many || !may_stay_bare()) co_await add_closing_files(last);
   // A gap in the active segment is not recorded yet. If this fails, a later start reports the gap as damage.
@@ -285,11 +193,10 @@ io::Task<Result<void, StoreError>> LogStore::close_but_for(std::vector<io::NewFi
 
 io::Task<void> LogStore::abandon() {
   if (state_ != State::fenced) state_ = State::closed;
-  staged_.clear();
-  for (FlushWaiter& waiter : flushes_) waiter.promise.complete(std::unexpected(StoreError::closed));
-  flushes_.clear();
+  committer_.drop_staged();
+  committer_.fail_flushes(StoreError::closed);
   co_await idle();
-  note_segments_synced();  // nothing needs them any more
+  committer_.note_segments_synced();  // nothing needs them any more
   tail_.clear();
 }
 

@@ -4,10 +4,7 @@
 //
 //   append() ─► tail (memory) ─► one write per turn and segment ─► written_end ─► journal or fdatasync ─► durable_end
 //
-// Group commit: what is appended while a write is under way leaves with the next one. In fsync durability each write is
-// followed by an entry in the journal if it is small, else by its fdatasync; in page-cache durability only flush(),
-// flush.messages, flush.ms, a roll and close() sync. While the disk has a backlog, its scheduler (disk_queue.h) decides
-// when a write is made durable, and in which of the two ways.
+// log_committer.h does that.
 //
 // Failures (rule W11):
 //   no space   the partial write is cut back, everything above written_end is taken back, also from the Admission; the
@@ -32,6 +29,7 @@
 #include "broker/engine/log/storage/disk_activity.h"
 #include "broker/engine/log/storage/disk_queue.h"
 #include "broker/engine/log/storage/leaving_files.h"
+#include "broker/engine/log/storage/log_committer.h"
 #include "broker/engine/log/storage/open_files.h"
 #include "broker/engine/log/storage/segment.h"
 #include "broker/engine/log/storage/segment_extents.h"
@@ -123,7 +121,7 @@ struct RemoteHistory {
   Slice producers = {};         // a snapshot at `end`
 };
 
-class LogStore final : private io::TurnEndHook {
+class LogStore final {
  public:
   struct Deps {
     io::Reactor& reactor;
@@ -136,7 +134,7 @@ class LogStore final : private io::TurnEndHook {
   ~LogStore();
 
   // Before open_log(), for the log of a partition: small writes are made durable by the journal of its log directory.
-  void use_journal(const TopicPartition& partition);
+  void use_journal(const TopicPartition& partition) { committer_.use_journal(partition); }
 
   // What may come next, and the log's producers and epochs. become_leader() and the like go through it; append() calls
   // its apply().
@@ -152,12 +150,11 @@ class LogStore final : private io::TurnEndHook {
   std::size_t large_block_bytes() const { return tail_.large_block_bytes(); }
   // In the active segment.
   std::uint64_t end_position() const { return segments_.back()->size; }
-  // For the next seconds large writes go through the page cache too.
-  void expect_readers();
+  void expect_readers() { committer_.expect_readers(); }
   // Ready when everything appended so far is durable, whatever the durability setting says.
-  io::Future<Result<void, StoreError>> flush();
+  io::Future<Result<void, StoreError>> flush() { return committer_.flush(); }
   // With page-cache durability: what was written so far is durable when this is done, and no append waits for it.
-  io::Task<void> sync_behind();
+  io::Task<void> sync_behind() { return committer_.sync_behind(); }
   // Epochs were changed through admission(): the checkpoint is written with the next roll, recovery point or close.
   void note_epochs_changed() { epochs_dirty_ = true; }
   io::Task<Result<void, StoreError>> write_epochs();
@@ -187,12 +184,12 @@ class LogStore final : private io::TurnEndHook {
   // The epoch file was lost: remote records cannot be located, and no remote segment may be deleted for its epochs.
   bool lacks_remote_epochs() const;
   Offset end() const { return admission_.log_end(); }
-  Offset written_end() const { return written_end_; }
-  Offset durable_end() const { return durable_end_; }
+  Offset written_end() const { return committer_.state().written_end(); }
+  Offset durable_end() const { return committer_.state().durable_end(); }
   // Below it the segments themselves are synced, so it may be checkpointed as the recovery point.
-  Offset synced_end() const { return journaled_from_.value_or(durable_end_); }
+  Offset synced_end() const { return committer_.state().synced_end(); }
   // What may be acknowledged: written or durable, as the settings say. It falls back while flush.messages is exceeded.
-  Offset committed_end() const;
+  Offset committed_end() const { return committer_.committed_end(); }
   Offset first_segment_base() const { return segments_.front()->base; }
   // The same as a power cut would leave it: files that go have their names until that is durable.
   Offset files_begin() const { return std::min(files_begin_, segments_.front()->base); }
@@ -282,7 +279,7 @@ class LogStore final : private io::TurnEndHook {
   void configure(const configs::TopicSettings& settings) {
     settings_ = settings;
     if (!is_tiered()) uploaded_end_.reset();
-    resume_commits();
+    committer_.resume();
   }
   const configs::TopicSettings& settings() const { return settings_; }
 
@@ -297,22 +294,12 @@ class LogStore final : private io::TurnEndHook {
   // Stops using the files without writing to them; for a log whose directory goes away.
   io::Task<void> abandon();
   // After abandon(). Release the log's entries before another log of the partition is created. May be null.
-  std::unique_ptr<JournaledLog> take_journal() { return std::move(journal_); }
+  std::unique_ptr<JournaledLog> take_journal() { return committer_.take_journal(); }
 
  private:
   enum class State : std::uint8_t { closed, ready, repairing, fenced };
 
-  struct Staged {
-    Segment* segment = nullptr;
-    Slice chunk;
-    std::size_t start = 0;
-    std::size_t length = 0;
-    Offset end = 0;  // one past its last batch
-  };
-  struct FlushWaiter {
-    Offset end;
-    io::Promise<Result<void, StoreError>> promise;
-  };
+  friend class LogCommitter;
   friend class LogLoader;
   friend class CompactionPass;
   friend class SegmentAccess;
@@ -320,96 +307,35 @@ class LogStore final : private io::TurnEndHook {
   friend class TieredLog;
   friend class TxnIndexCheck;
 
-  // Appending and group commit: log_store.cc, log_commit.cc.
-  void at_turn_end() override;
-  void roll_if_due(const log::BatchFacts& facts);
+  // log_store.cc
   void add_segment(Offset base);
-  void begin_snapshot(Segment& segment);
-  bool step_snapshot();
-  io::Task<Slice> encode_producers();
-  io::Task<void> commit_loop();
-  io::Task<io::IoStatus> sync_written(Offset end);
-  io::Task<io::IoStatus> write_group(std::vector<Staged> group);
-  io::Task<io::IoStatus> write_run(std::span<const Staged> run);
-  io::Task<io::IoStatus> sync_all();
-  io::Task<io::IoStatus> sync_segments(io::SyncKind kind);
-  io::Future<io::Done> next_idle_check();
   io::Task<void> idle();
+  io::Future<io::Done> next_idle_check();
+  void wake_idle_waiters();
   io::Task<void> all_written();
-  io::Task<io::IoStatus> begin_segment(Segment& segment);
   io::Task<io::IoStatus> save_epochs();
-  io::Task<io::IoStatus> seal_segment(Segment& segment);
-  io::Task<io::IoStatus> sync_segment(Segment& segment, io::SyncKind kind = io::SyncKind::data);
-  io::Task<io::IoResult<PooledFile::Use>> use_patiently(PooledFile& file);
-  io::Task<void> sync_sealed();
-  io::Task<io::IoStatus> write_indexes(Segment& segment);
   io::NewFile epochs_file() const;
-  io::Task<void> commit_failed(io::IoError error);
+
+  // Failed writes: log_failure.cc.
+  io::Task<io::IoResult<PooledFile::Use>> use_patiently(PooledFile& file);
+  io::Task<void> write_failed(io::IoError error);
   void tell_of_no_room(io::IoError error);
   io::Task<void> roll_back();
   void fence(std::string reason);
-  void answer_flushes();
-  bool wants_sync() const;
-  bool wants_segment() const;
-  bool wants_commit() const;
-  void resume_commits();
 
-  // The journal: log_journal.cc.
-  struct JournalWrite {
-    JournalEntry entry;
-    std::vector<Slice> batches;
-  };
-  bool suits_journal(std::uint64_t bytes) const;
-  bool may_continue_in_journal() const;
-  std::optional<JournalWrite> plan_journal_write();
-  io::Task<bool> commit_to_journal(JournalWrite write);
-  bool has_small_write() const;
-  void write_back(Segment& segment, std::uint64_t from, std::uint64_t to);
-  bool may_sync_in_background() const;
-  io::Task<void> sync_in_background(Offset covered);
-  io::Task<void> end_background_sync();
-  void note_segments_synced();
-  io::Task<io::IoStatus> leave_journal();
-
-  // A disk with a backlog: log_backlog.cc.
-  DiskQueue* disk_queue() const;
-  bool has_disk_backlog() const;
-  std::uint64_t uncommitted_bytes() const;
-  bool needs_round() const;
-  io::Task<io::IoStatus> wait_for_round();
-  void leave_round();
-  void note_committed();
-
-  // flush.messages and flush.ms: log_flush.cc.
-  bool has_too_many_unsynced() const;
-  bool is_flush_due() const;
-  void schedule_flush();
-  io::Task<void> flush_at(Instant due);
-
+  // Rolls: log_roll.cc.
+  void roll_if_due(const log::BatchFacts& facts);
+  void begin_snapshot(Segment& segment);
+  bool step_snapshot();
+  io::Task<Slice> encode_producers();
+  io::Task<io::IoStatus> begin_segment(Segment& segment);
+  io::Task<io::IoStatus> seal_segment(Segment& segment);
+  io::Task<io::IoStatus> write_indexes(Segment& segment);
   // The producers as they were when the segment was begun, on their way into its start_snapshot.
   struct Drafting {
     Segment& segment;
     log::SnapshotDraft draft;
   };
-
-  // Large writes: log_large_writes.cc.
-  struct WriteAhead {
-    bool is_allowed = false;  // commit_loop() waits for a sync, or for the journal
-    bool is_small = false;    // it waits for the journal, for a round, or for the sync of a round
-    bool is_running = false;
-    io::IoStatus status;  // commit_loop() handles a failure after its sync
-    io::Promise<io::Done> ended;
-    std::vector<Staged> small;  // from durable_end_ to written_end_, for the next entry in the journal
-  };
-  bool is_large_write(std::uint64_t bytes) const;
-  bool continues_large_writes(std::uint64_t bytes) const;
-  bool has_large_write() const;
-  bool may_write_ahead() const;
-  io::Task<void> write_ahead();
-  void allow_write_ahead();
-  void allow_write_ahead_for_readers();
-  io::Task<io::IoStatus> end_write_ahead();
-  io::Task<io::IoStatus> write_past_cache(PooledFile::Use& file, std::span<const Staged> run);
 
   // Looking up: log_lookup.cc. The first record from `position` on that is wanted.
   struct Wanted {
@@ -509,7 +435,6 @@ class LogStore final : private io::TurnEndHook {
   Logger logger_;
   std::string directory_;
   DiskActivity& disk_ = shared_.disks[directory_.substr(0, directory_.rfind('/'))];
-  CommitSlots& slots_ = shared_.commits.try_emplace(&disk_, reactor_, shared_.files_per_directory).first->second;
   configs::TopicSettings settings_;
   StoreListener& listener_;
   State state_ = State::closed;
@@ -523,37 +448,16 @@ class LogStore final : private io::TurnEndHook {
   SegmentExtents extents_{*this};
   TxnIndexCheck txn_index_check_{*this};
   Tail tail_;
-  std::vector<Staged> staged_;
-  WriteAhead ahead_;
-  bool was_last_write_large_ = false;
-  Instant readers_until_;
-  std::vector<FlushWaiter> flushes_;
+  LogCommitter committer_{*this};
   std::optional<Drafting> drafting_;
-  Offset written_end_ = 0;
-  Offset durable_end_ = 0;
-  std::unique_ptr<JournaledLog> journal_;  // null if the log has no journal
-  // From here to durable_end_, the batches are in the active segment and only the journal has them on the disk.
-  std::optional<Offset> journaled_from_;
-  Offset closed_end_ = no_offset;   // while the segments end here, the folder looks as a clean stop has left it
-  bool is_sync_requested_ = false;  // by the journal, which wants to reuse its space
-  bool is_syncing_in_background_ = false;
-  bool is_write_back_due_ = false;             // the journal has made that request, not the sweep of idle files
-  std::unique_ptr<DiskQueue::Ticket> ticket_;  // while the log waits for a round or is in one
-  bool is_in_group_ = false;                   // the round has its write go to the segment
-  Instant commit_began_;
-  std::uint64_t unreported_bytes_ = 0;  // appended since note_committed()
-  std::uint32_t write_back_phase_ = 0;  // bytes
+  Offset closed_end_ = no_offset;  // while the segments end here, the folder looks as a clean stop has left it
   Offset files_begin_ = 0;
   Offset local_floor_ = 0;  // the segments below it were dropped for their remote copies; at most end()
   std::optional<Offset> uploaded_end_;
   bool has_local_start_file_ = false;  // tiered_log.h
-  Offset timed_flush_end_ = 0;         // flush.ms has passed for everything below
-  Instant flush_timer_ = Instant::never();
   bool removing_ = false;
-  bool committing_ = false;
   Instant no_room_told_at_;              // a full disk refuses every append
   std::uint64_t no_room_held_back_ = 0;  // and not each of them is worth a line
-  bool syncing_sealed_ = false;
   bool epochs_dirty_ = false;
   bool epochs_on_disk_ = false;
   // What the folder had when the log was opened.

@@ -91,8 +91,7 @@ io::Task<IoStatus> LogStore::cut_active(Offset end, std::uint64_t position) {
   auto refreshed = co_await refresh_largest(active);
   if (!refreshed.has_value()) co_return refreshed;
   tail_.truncate_to(end);
-  written_end_ = std::min(written_end_, end);
-  durable_end_ = std::min(durable_end_, end);
+  committer_.on_truncated(end);
   if (uploaded_end_ > end) uploaded_end_ = end;
   epochs_dirty_ = true;
   // Also without producers: a snapshot above the new end would speak of batches that are gone.
@@ -147,11 +146,9 @@ io::Task<IoStatus> LogStore::rebuild_producers(const std::vector<io::DirectoryEn
 // waits for its flush would wait for ever.
 io::Task<void> LogStore::all_written() {
   co_await idle();
-  while (wants_commit()) {
-    resume_commits();
-    auto [promise, future] = reactor_.make_future<io::Done>();
-    idle_waiters_.push_back(std::move(promise));
-    co_await std::move(future);
+  while (committer_.wants_commit()) {
+    committer_.resume();
+    co_await next_idle_check();
     co_await idle();
   }
 }
@@ -183,7 +180,7 @@ io::Task<Result<void, StoreError>> LogStore::truncate_to(Offset end_offset) {
           segments_.back()->log.path());
     }
     state_ = State::ready;
-    resume_commits();
+    committer_.resume();
     co_return std::unexpected(StoreError::rolled_back);
   }
   if (!cut.has_value()) {
@@ -201,13 +198,13 @@ io::Task<Result<void, StoreError>> LogStore::truncate_to(Offset end_offset) {
     const bool is_named = co_await roll_at(end());
     static_cast<void>(is_named);  // without room it is as with Kafka: the log ends further back after a start
   }
-  resume_commits();
+  committer_.resume();
   co_return Result<void, StoreError>{};
 }
 
 // Where the last batch that stays ends.
 io::Task<io::IoResult<Offset>> LogStore::cut_whole(Offset end_offset) {
-  auto left = co_await leave_journal();
+  auto left = co_await committer_.leave_journal();
   if (!left.has_value()) co_return std::unexpected(left.error());
   ++cuts_;
   std::vector<std::string> paths;
@@ -260,7 +257,7 @@ io::Task<Result<void, StoreError>> LogStore::restart_at(RemoteHistory history) {
   co_await all_written();
   if (state_ != State::ready) co_return std::unexpected(StoreError::fenced);
   state_ = State::repairing;
-  auto left = co_await leave_journal();
+  auto left = co_await committer_.leave_journal();
   if (!left.has_value()) co_return std::unexpected(StoreError::fenced);
   TieredLog tiered(*this);
   left = co_await tiered.remove_file();
@@ -289,7 +286,7 @@ io::Task<Result<void, StoreError>> LogStore::restart_at(RemoteHistory history) {
     behind_remote.mutable_epochs() = std::move(history.epochs);
     admission_ = std::move(behind_remote);
   }
-  written_end_ = durable_end_ = offset;
+  committer_.reset(offset);
   epochs_dirty_ = true;
   io::FileSystem& files = shared_.files.file_system();
   for (std::string& path : paths) {
@@ -315,7 +312,7 @@ io::Task<Result<void, StoreError>> LogStore::restart_at(RemoteHistory history) {
     co_return std::unexpected(StoreError::fenced);
   }
   state_ = State::ready;
-  resume_commits();
+  committer_.resume();
   co_return Result<void, StoreError>{};
 }
 

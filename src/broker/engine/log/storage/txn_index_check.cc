@@ -46,7 +46,7 @@ struct TxnIndexCheck::Scan {
   std::uint64_t bytes = 0;
 };
 
-Offset TxnIndexCheck::distrusted_end() const { return std::min(distrusted_end_, store_.written_end_); }
+Offset TxnIndexCheck::distrusted_end() const { return std::min(distrusted_end_, store_.written_end()); }
 
 // Impossible entries go at once: they would also affect reads of later offsets, which are not checked.
 void TxnIndexCheck::distrust_below(Offset end) {
