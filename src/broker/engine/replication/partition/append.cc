@@ -130,22 +130,24 @@ void Partition::begin(AppendJob& job) {
                               .shelf = &shelf_};
   if (validated_topic_ != nullptr && job.right.origin == records::AppendOrigin::client)
     terms.schemas = {validated_topic_->policy.key.has_value(), validated_topic_->policy.value.has_value()};
-  if (!records::steps_are_large(job.records.view())) {
+  // This needs no allocation, and starting over costs little without decompression.
+  if (job.records.size() < records::batch_header_size ||
+      records::BatchView(job.records.view()).codec() == records::Codec::none) {
     records::BatchValidation quick(job.records.view(), rules_, terms);
-    if (quick.step(records::validation_slice_bytes) == records::Progress::done) {
-      const records::Verdict& verdict = quick.verdict();
-      if (verdict.reject ||
-          (verdict.keeping == records::Keeping::as_is && (!terms.schemas.checks_any() || has_known_schemas(quick)))) {
-        return finish(job, verdict.reject ? ByteView{} : quick.batch().bytes(), verdict);
-      }
-    }
+    if (try_finish(job, quick, terms)) return;
+    job.records = lasting(job.records);
   }
-  // Validation starts over, which wastes at most one slice of work.
-  ++counters_.validations_sliced;
-  validating_ = true;
-  validating_ticket_ = job.ticket;
-  job.records = lasting(job.records);
   start_slowly(std::move(job), rules_, terms);
+}
+
+// Does one step of the validation. False if the append needs more than that.
+bool Partition::try_finish(AppendJob& job, records::BatchValidation& validation, const records::ProduceTerms& terms) {
+  if (validation.step() == records::Progress::more) return false;
+  const records::Verdict& verdict = validation.verdict();
+  const bool is_final = verdict.reject || (verdict.keeping == records::Keeping::as_is &&
+                                           (!terms.schemas.checks_any() || has_known_schemas(validation)));
+  if (is_final) finish(job, verdict.reject ? ByteView{} : validation.batch().bytes(), verdict);
+  return is_final;
 }
 
 bool Partition::has_known_schemas(const records::BatchValidation& validation) {

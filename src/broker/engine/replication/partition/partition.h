@@ -298,6 +298,7 @@ class Partition final : private StoreListener {
   ErrorCode check_append(const AppendJob& job) const;
   void pump();
   void begin(AppendJob& job);
+  bool try_finish(AppendJob& job, records::BatchValidation& validation, const records::ProduceTerms& terms);
   bool has_known_schemas(const records::BatchValidation& validation);
   void finish(AppendJob& job, ByteView batch, const records::Verdict& verdict);
   void admit(const AppendJob& job, MutableBytes batch, const records::Verdict& verdict);

@@ -23,8 +23,10 @@ struct Partition::Slow {
         terms(with_terms),
         topic(std::move(validated)) {
     terms.partition = name;
+    begin_validation();
   }
 
+  void begin_validation() { validation.emplace(job.records.view(), rules, terms); }
   void validate() {
     while (validation->step() == records::Progress::more) {
     }
@@ -52,12 +54,15 @@ void Partition::start_slowly(AppendJob job, const records::TopicRules& topic_rul
   // Steps that are too large for the loop run on a worker, which must not use this core's codec contexts.
   const bool elsewhere = records::steps_are_large(job.records.view());
   if (elsewhere) terms.shelf = nullptr;
-  tasks_.spawn(append_slowly(std::make_shared<Slow>(std::move(job), topic_rules, terms, name_, validated_topic_),
-                             elsewhere ? Where::worker : Where::loop));
+  auto slow = std::make_shared<Slow>(std::move(job), topic_rules, terms, name_, validated_topic_);
+  if (!elsewhere && try_finish(slow->job, *slow->validation, slow->terms)) return;
+  ++counters_.validations_sliced;
+  validating_ = true;
+  validating_ticket_ = slow->job.ticket;
+  tasks_.spawn(append_slowly(std::move(slow), elsewhere ? Where::worker : Where::loop));
 }
 
 io::Task<void> Partition::validate_slowly(std::shared_ptr<Slow> slow, Where where) {
-  slow->validation.emplace(slow->job.records.view(), slow->rules, slow->terms);
   if (where == Where::worker) {
     co_await io::on_worker(reactor_, slow, &Slow::validate);
   } else {
@@ -67,8 +72,6 @@ io::Task<void> Partition::validate_slowly(std::shared_ptr<Slow> slow, Where wher
 }
 
 io::Task<bool> Partition::check_schemas(std::shared_ptr<Slow> slow, Where where) {
-  // Without a pause here, a queue of small batches that are all refused would be handled recursively.
-  co_await reactor_.sleep_until(reactor_.now());
   const schema::Batch batch =
       schema_batch(*slow->topic, identity_.id.index, slow->validation->batch(), slow->verdict.schemas, reactor_.now());
   const schema::Decision decision = co_await schemas_.decide(slow->topic, batch);
@@ -77,11 +80,14 @@ io::Task<bool> Partition::check_schemas(std::shared_ptr<Slow> slow, Where where)
   for (const records::SchemaUse& use : decision.unregistered)
     slow->refused.push_back({use, schema::refusal_of(slow->topic->policy, use)});
   slow->terms.schemas.refused = slow->refused;
+  slow->begin_validation();
   co_await validate_slowly(slow, where);
   co_return true;
 }
 
 io::Task<void> Partition::append_slowly(std::shared_ptr<Slow> slow, Where where) {
+  // Without a pause, a queue of batches that need just one more step would be handled recursively.
+  if (where == Where::loop) co_await reactor_.sleep_until(reactor_.now());
   co_await validate_slowly(slow, where);
   records::Verdict& verdict = slow->verdict;
   bool is_decided = true;
