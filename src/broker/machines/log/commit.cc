@@ -84,10 +84,10 @@ SyncRequest Commit::begin_background_sync() {
   return std::exchange(request_, SyncRequest::none);
 }
 
-void Commit::end_background_sync(bool has_succeeded) {
+void Commit::on_background_synced() {
   const std::optional<Offset> covered = std::exchange(background_end_, std::nullopt);
   HW_CHECK(covered.has_value());
-  if (has_succeeded) journaled_from_ = durable_ > covered ? covered : std::nullopt;
+  journaled_from_ = durable_ > covered ? covered : std::nullopt;
 }
 
 void Commit::on_segments_synced() {

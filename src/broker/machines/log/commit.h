@@ -65,7 +65,8 @@ class Commit {
   bool is_syncing_in_background() const { return background_end_.has_value(); }
   // Returns the request that it serves.
   SyncRequest begin_background_sync();
-  void end_background_sync(bool has_succeeded);
+  void on_background_synced();
+  void on_background_sync_failed() { background_end_.reset(); }
   // Nothing depends on the journal any more.
   void on_segments_synced();
   // Page-cache durability: a sync that no append waited for. The log may have been truncated meanwhile.

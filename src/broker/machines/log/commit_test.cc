@@ -48,7 +48,7 @@ TEST_CASE("a sync in the background frees only the entries before it, and keeps 
     journal_up_to(commit, 20);
     commit.request_sync(SyncRequest::idle_file);
     CHECK_FALSE(commit.may_sync_in_background());
-    commit.end_background_sync(succeeds);
+    succeeds ? commit.on_background_synced() : commit.on_background_sync_failed();
     CHECK(commit.synced_end() == (succeeds ? 10 : 0));
     CHECK(commit.durable_end() == 20);
     CHECK(commit.may_sync_in_background());

@@ -127,12 +127,13 @@ io::Task<void> LogCommitter::sync_in_background(log::SyncRequest request) {
     const DiskActivity::Operation operation(store_.disk_, DiskActivity::Operation::Kind::sync);
     synced = co_await sync_segments(kind);
   }
-  commit_.end_background_sync(synced.has_value());
   if (synced.has_value()) {
+    commit_.on_background_synced();
     if (DiskQueue* const queue = disk_queue()) queue->note_written_back(dirty_bytes);
     // A new request may be about later entries.
     if (!commit_.is_sync_requested()) journal_->note_request_synced();
   } else {
+    commit_.on_background_sync_failed();
     sync_failed(synced.error());
   }
   store_.wake_idle_waiters();
