@@ -20,7 +20,6 @@ constexpr std::size_t together_min = 6;
 // A sync of the whole file system also waits for what other programs, or logs without durability, wrote there. It is
 // not begun when that may be much; when it took long, files are synced one by one for a while, unless so many wait
 // that this would take longer still: each sync of one file costs several writes and a flush of the disk.
-constexpr std::uint64_t dirty_bytes_max = std::uint64_t{128} << 20;
 constexpr Duration long_sync = Duration::from_ms(50);
 constexpr std::int64_t pause_factor = 20;
 constexpr std::size_t alone_max_in_pause = 8;
@@ -50,7 +49,7 @@ class SharedSyncs::WholeSync final : public Job {
       : owner_(owner), volume_(std::move(volume)), operations_(std::exchange(volume_->waiting, {})) {}
 
   void run() override {
-    if (dirty_bytes() > dirty_bytes_max) return;
+    if (dirty_bytes() > owner_.dirty_bytes_max_) return;
     const Instant begun = read_monotonic();
     std::vector<int> files;
     files.reserve(operations_.size());
@@ -80,8 +79,8 @@ class SharedSyncs::WholeSync final : public Job {
   Instant pause_until_;
 };
 
-SharedSyncs::SharedSyncs(Inbox& inbox, Start alone)
-    : alone_(std::move(alone)), thread_(inbox, "hw-syncs", volumes_max) {}
+SharedSyncs::SharedSyncs(Inbox& inbox, Start alone, std::uint64_t dirty_bytes_max)
+    : alone_(std::move(alone)), dirty_bytes_max_(dirty_bytes_max), thread_(inbox, "hw-syncs", volumes_max) {}
 
 void SharedSyncs::add(std::unique_ptr<SyncOperation> operation) {
   const std::shared_ptr<Volume>& volume = operation->volume();

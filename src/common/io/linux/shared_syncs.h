@@ -19,7 +19,8 @@ class SharedSyncs {
   using Start = std::move_only_function<void(std::unique_ptr<FileOperation>)>;
 
   // `alone` carries out a sync of one file.
-  SharedSyncs(Inbox& inbox, Start alone);
+  // While the machine has more dirty bytes, files are synced one by one.
+  SharedSyncs(Inbox& inbox, Start alone, std::uint64_t dirty_bytes_max = std::uint64_t{128} << 20);
 
   void add(std::unique_ptr<SyncOperation> operation);
   // To be called at the end of each turn.
@@ -36,6 +37,7 @@ class SharedSyncs {
   void start_alone(std::unique_ptr<SyncOperation> operation);
 
   Start alone_;
+  const std::uint64_t dirty_bytes_max_;
   Background thread_;
   std::vector<std::shared_ptr<Volume>> busy_;  // volumes with something waiting
   std::size_t waiting_ = 0;

@@ -40,11 +40,13 @@ struct Bench {
   // Without a descriptor syncfs fails, as it does after a write-back that failed.
   std::shared_ptr<Volume> volume =
       std::make_shared<Volume>(Descriptor(), Volume::Traits{.syncs_whole = true}, std::make_shared<VolumeState>());
-  SharedSyncs syncs{inbox, [this](std::unique_ptr<FileOperation> operation) {
+  SharedSyncs syncs{inbox,
+                    [this](std::unique_ptr<FileOperation> operation) {
                       ++alone;
                       operation->run();
                       operation->finish();
-                    }};
+                    },
+                    UINT64_MAX};
 };
 
 }  // namespace
