@@ -87,20 +87,25 @@ class Decision {
     for (const DirectoryTrace& trace : traces) {
       // Checkpoints have no topic ids, so their entry may be that of a deleted topic or a removed replica.
       const Offset end = trace.listed == Listed::other ? 0 : trace.checkpointed_end;
-      if (end <= 0 && trace.listed != Listed::yes && !trace.has_journal_entries) continue;
+      if (end <= 0 && trace.listed != Listed::yes) continue;
       verdict_.directory = trace.name;
       verdict_.offset = end;
       return Cause::folder_missing;
     }
+    // A new replica is also noted like this in every other directory, so a directory that is lost explains it better.
+    const auto witness = std::ranges::find_if(traces, &DirectoryTrace::has_journal_entries);
     for (const DirectoryTrace& trace : traces) {
       using State = DirectoryTrace::State;
       if (!trace.may_be_assigned || trace.state == State::current) continue;
+      if (witness != traces.end() && trace.state != State::gone && trace.state != State::blank) continue;
       verdict_.directory = trace.name;
       if (trace.state == State::older_copy) return Cause::older_copy;
       if (trace.state == State::unlisted) return Cause::directory_unlisted;
       return trace.state == State::gone ? Cause::directory_gone : Cause::directory_blank;
     }
-    return Cause::none;
+    if (witness == traces.end()) return Cause::none;
+    verdict_.directory = witness->name;
+    return Cause::folder_missing;
   }
 
   void examine_folder(const FolderEvidence& folder) {

@@ -46,6 +46,18 @@ TEST_CASE("a replica that only the journal knew is lost") {
   CHECK(why(logs) == "/b/t-0 is missing, with any records that it held");
 }
 
+TEST_CASE("a directory that only notes the replica of another one is not named for its loss") {
+  LostLogs logs = two_disks();
+  logs.directories[0].replicas = parse_replica_list(journaled_replica_line({topic_id, 0}));
+  logs.directories[1].replicas.topic_ids[{"t", 0}] = topic_id;
+  CHECK(why(logs, second_disk).starts_with("/b/t-0 is missing"));
+  logs.directories[1] = {.path = "/b", .id = second_disk, .is_blank = true};
+  CHECK(why(logs, second_disk).starts_with("/b was emptied"));
+  logs.directories[1].id = Uuid::from_halves(7, 7);
+  for (const Uuid& assigned : {second_disk, Uuid()})
+    CHECK(why(logs, assigned).contains(second_disk.to_text() + ") was lost or replaced"));
+}
+
 TEST_CASE("the checkpoint entry of a deleted topic does not make its successor lost") {
   LostLogs logs = two_disks();
   logs.directories[0].missing[{"t", 0}] = 4000;
