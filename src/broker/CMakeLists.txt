@@ -43,7 +43,7 @@ highwater_module(broker/machines/log NO_EXCEPTIONS
   LIBRARIES PkgConfig::ABSL PkgConfig::XXHASH)
 highwater_module(broker/machines/disk NO_EXCEPTIONS)
 highwater_module(broker/machines/raft NO_EXCEPTIONS DEPS common/protocol/api common/protocol/messages)
-highwater_module(broker/machines/recovery NO_EXCEPTIONS)
+highwater_module(broker/machines/recovery NO_EXCEPTIONS DEPS common/protocol/records)
 highwater_module(broker/machines/replica NO_EXCEPTIONS)
 highwater_module(broker/machines/schema NO_EXCEPTIONS PARSER
   DEPS common/foundation/json common/machines/configs common/protocol/records
@@ -129,7 +129,7 @@ highwater_module(broker/engine/quorum/auto_balance COLD NO_EXCEPTIONS
 highwater_module(broker/engine/remote/storage NO_EXCEPTIONS PARSER
   DEPS common/foundation/compress common/foundation/crypto common/foundation/json common/foundation/wire common/io common/machines/configs
     common/protocol/api common/protocol/records
-  LIBRARIES PkgConfig::CRYPTO PkgConfig::ZLIB PkgConfig::ZSTD
+  LIBRARIES PkgConfig::CRYPTO PkgConfig::ZSTD
   TEST_DEPS common/io/sim)
 highwater_module(broker/recovery/bucket COLD NO_EXCEPTIONS
   DEPS broker/engine/log/storage broker/engine/remote/storage broker/machines/log broker/machines/restore broker/machines/tiering common/io

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "broker/machines/log/batch_facts.h"
+#include "common/protocol/records/batch_check.h"
 #include "common/protocol/records/legacy.h"
 #include "common/protocol/records/record_reader.h"
 
@@ -55,15 +56,13 @@ Visibility AbortFilter::next(const records::RawBatch& batch) {
 
 bool add_entries(const records::RawBatch& batch, Compaction compaction, AbortFilter* filter,
                  std::deque<LogEntry>& entries) {
+  if (!has_valid_checksum(batch)) return false;
   if (!batch.is_current()) {
-    const records::LegacyView entry(batch.bytes);
-    if (!entry.well_formed() || !entry.crc_ok()) return false;
     records::LegacyReader reader(batch.bytes);
     if (compaction == Compaction::on) return add_records(reader, no_epoch, {}, entries);
-    entries.push_back({.offset = entry.last_offset(), .digest = hash_of(batch.bytes)});
+    entries.push_back({.offset = batch.first_field(), .digest = hash_of(batch.bytes)});
     return true;
   }
-  if (!batch.has_header() || !batch.view().crc_ok()) return false;
   const records::BatchView view = batch.view();
   Visibility visibility = view.is_transactional() ? Visibility::unknown : Visibility::shown;
   if (filter != nullptr) visibility = filter->next(batch);

@@ -4,16 +4,11 @@
 
 #include "common/foundation/base/check.h"
 #include "common/foundation/base/planted.h"
+#include "common/protocol/records/batch_check.h"
 #include "common/protocol/records/legacy.h"
 
 namespace highwater::log {
 namespace {
-
-bool intact(const records::RawBatch& batch) {
-  if (batch.is_current()) return batch.has_header() && batch.view().crc_ok();
-  const records::LegacyView view(batch.bytes);
-  return view.well_formed() && view.crc_ok();
-}
 
 Offset last_offset_of(const records::RawBatch& batch) {
   return batch.is_current() ? batch.view().last_offset() : batch.first_field();
@@ -81,7 +76,7 @@ FollowerPlan Admission::plan(ByteView fetched, Epoch current_epoch) const {
     } else if (batch->first_field() <= plan.last_offset) {
       return rejected(FollowerReject::offsets_not_rising);
     }
-    if (!intact(*batch)) return rejected(FollowerReject::corrupt);
+    if (!has_valid_checksum(*batch)) return rejected(FollowerReject::corrupt);
     plan.last_offset = last;
     plan.max_timestamp = std::max(plan.max_timestamp, max_timestamp_of(*batch));
     plan.bytes = batch->position + batch->bytes.size();

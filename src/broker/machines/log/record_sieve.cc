@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/protocol/records/batch_builder.h"
+#include "common/protocol/records/batch_check.h"
 #include "common/protocol/records/legacy.h"
 #include "common/protocol/records/record_reader.h"
 #include "common/protocol/records/thinned_batch.h"
@@ -43,15 +44,10 @@ std::unexpected<Failure> unreadable(records::RecordError error) { return failure
 
 // What compaction writes gets a new checksum: damage must not get one too.
 Result<void> check_whole(const RawBatch& batch) {
-  if (!batch.is_current()) {
-    const records::LegacyView entry(batch.bytes);
-    if (!entry.well_formed()) return failure("it is malformed");
-    if (!entry.crc_ok()) return failure("its checksum is wrong");
-    return {};
-  }
-  if (!batch.has_header()) return failure("it is shorter than a header");
-  if (!batch.view().crc_ok()) return failure("its checksum is wrong");
-  return {};
+  const records::BatchFault fault = check_checksum(batch);
+  if (fault == records::BatchFault::none) return {};
+  if (fault == records::BatchFault::checksum) return failure("its checksum is wrong");
+  return failure(batch.is_current() ? "it is shorter than a header" : "it is malformed");
 }
 
 CompactionTxns::Marker marker_in(BatchView batch) {

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "common/foundation/base/ids.h"
+#include "common/protocol/records/batch_check.h"
 
 namespace highwater::recovery {
 
@@ -114,18 +115,7 @@ struct StartEvidence {
   std::vector<Offset> orphans = {};  // ascending; indexes below the first segment whose `.log` was not being deleted
 };
 
-enum class BatchFault : std::uint8_t {
-  none,
-  incomplete,
-  malformed,
-  checksum,
-  no_header,
-  runs_backwards,
-  overlaps,
-  too_far,
-  too_high,
-  unreadable,
-};
+using records::BatchFault;
 
 // One segment, read up to its first invalid batch. After a clean stop only the end of the last one is read.
 struct SegmentEvidence {

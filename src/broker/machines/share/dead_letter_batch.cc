@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "common/protocol/records/batch_check.h"
 #include "common/protocol/records/batch_scan.h"
 #include "common/protocol/records/growing_batch.h"
 #include "common/protocol/records/legacy.h"
@@ -48,11 +49,9 @@ class DeadLetterBuilder {
  private:
   void add_from(const records::RawBatch& batch) {
     // A copy would give damaged bytes a valid checksum.
+    is_done_ = !has_valid_checksum(batch);
+    if (is_done_) return;
     const records::LegacyView legacy(batch.bytes);
-    const bool is_sound =
-        batch.is_current() ? batch.has_header() && batch.view().crc_ok() : legacy.well_formed() && legacy.crc_ok();
-    is_done_ = !is_sound;
-    if (!is_sound) return;
     const Offset last = batch.is_current() ? batch.view().last_offset() : legacy.last_offset();
     if (last < next_) return;
     const records::ReadLimits limits{

@@ -47,12 +47,7 @@ class SoundRun final : public ScanObserver {
 io::Task<io::IoResult<std::vector<Offset>>> list_segments(io::FileSystem& files, std::string directory) {
   const auto entries = co_await files.list(std::move(directory));
   if (!entries.has_value()) co_return std::unexpected(entries.error());
-  std::vector<Offset> bases;
-  for (const io::DirectoryEntry& entry : *entries) {
-    const auto name = parse_offset_file_name(entry.name);
-    if (name.has_value() && name->suffix == suffix::log) bases.push_back(name->offset);
-  }
-  co_return bases;
+  co_return segment_bases(*entries);
 }
 
 bool is_refused(const HostedPartition& hosted) {

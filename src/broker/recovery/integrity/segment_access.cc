@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <utility>
 
 #include "broker/engine/log/storage/segment_writer.h"
@@ -81,19 +80,14 @@ io::Task<bool> SegmentAccess::add_empty(Offset base) {
 
 // The new segment is read through its open file at once. The old file keeps its name until its readers have finished.
 io::Task<io::IoStatus> SegmentAccess::swap_in(Rewritten& fresh) {
-  constexpr Duration pause = Duration::from_ms(1);
   Segment& segment = *fresh.segment;
   const PooledFile::Use held = segment.log.adopt(std::move(fresh.file));
   const Segment::Pin pin(segment);
-  const auto place =
-      std::ranges::lower_bound(store_.segments_, segment.base, {}, [](const auto& one) { return one->base; });
-  const Segment& old = *store_.replaced_.emplace_back(std::exchange(*place, std::move(fresh.segment)));
-  store_.tail_.forget_below(limit_of(segment));
-  ++store_.replacements_;
+  store_.exchange_segments(std::move(fresh.segment), 1);
   ++store_.cuts_;  // aborts a compaction pass that has read the old file
   store_.txn_index_check_.distrust_below(limit_of(segment));
 
-  while (old.readers != 0 || old.log.in_use()) co_await store_.reactor_.sleep_until(store_.reactor_.now() + pause);
+  co_await store_.wait_for_replaced_readers();
   store_.replaced_.clear();
   HW_CO_TRY(co_await install_segment(store_.shared_.files, fresh.path, segment.log.path()));
   // Indexes that cannot be written stay in memory.

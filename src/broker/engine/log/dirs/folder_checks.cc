@@ -37,10 +37,7 @@ io::Task<io::IoStatus> note_topic_id(io::FileSystem& files, FoundLog& log, io::I
   if (!text.has_value() && text.error() == io::IoError::not_found) {
     auto listed = co_await files.list(log.path);
     if (!listed.has_value()) co_return std::unexpected(listed.error());
-    log.is_incomplete = std::ranges::none_of(*listed, [](const io::DirectoryEntry& entry) {
-      const auto name = parse_offset_file_name(entry.name);
-      return name.has_value() && name->suffix == suffix::log;
-    });
+    log.is_incomplete = segment_bases(*listed).empty();
     if (!log.is_incomplete && log.listed_id.has_value()) log.damage = unknown_topic_text(path, "it is missing");
     co_return io::IoStatus{};
   }

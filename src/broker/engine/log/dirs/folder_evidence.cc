@@ -44,11 +44,7 @@ class FolderReader {
   io::Task<io::IoStatus> run(AcceptedNotes accepted, recovery::FolderEvidence& evidence) {
     const auto listed = co_await reactor_.files().list(folder_);
     if (!is_read(listed)) co_return status_;
-    std::vector<Offset> bases;
-    for (const io::DirectoryEntry& entry : *listed) {
-      const auto name = parse_offset_file_name(entry.name);
-      if (name.has_value() && name->suffix == suffix::log) bases.push_back(name->offset);
-    }
+    const std::vector<Offset> bases = segment_bases(*listed);
     if (bases.empty()) co_return status_;
     co_await read_epochs(std::ranges::min(bases), evidence);
     if (!evidence.is_copied && evidence.ends == recovery::Ends::known) co_return status_;
@@ -88,25 +84,17 @@ class FolderReader {
     ScannedSegment found;
     OpenFiles files(reactor_, 1);
     PooledFile segment(files, join_path(folder_, offset_file_name(base, suffix::log)));
-    const auto file = co_await segment.use(io::OpenMode::read);
-    if (!is_read(file)) co_return found;
-    const auto size = co_await (*file)->size();
+    const auto size = co_await size_of(segment, io::OpenMode::read);
     if (!is_read(size)) co_return found;
     SegmentScanner scanner(reactor_, segment, 0, *size);
-    for (Offset end = base;;) {
-      const auto more = co_await scanner.load();
-      if (!is_read(more) || !*more) {
-        if (scanner.position() == *size) found.end = end;
-        co_return found;
-      }
-      while (const auto batch = scanner.next()) {
-        if (!is_sound_within(*batch, end, INT64_MAX - 1)) co_return found;
-        const log::BatchFacts facts = log::facts_of(*batch);
-        if (end == base && batch->is_current() && facts.leader_epoch >= 0) found.first_epoch = facts.leader_epoch;
-        if (extent == Extent::first_batch) co_return found;
-        end = facts.last_offset + 1;
-      }
-    }
+    const auto visit = [&](const records::RawBatch& batch, const log::BatchFacts& facts) {
+      if (scanner.batch_position() == 0 && batch.is_current() && facts.leader_epoch >= 0)
+        found.first_epoch = facts.leader_epoch;
+      return extent == Extent::whole;
+    };
+    const auto valid = co_await scanner.check(offsets_within(base, INT64_MAX - 1), visit);
+    if (is_read(valid) && valid->bytes == *size) found.end = valid->end;
+    co_return found;
   }
 
   io::Reactor& reactor_;

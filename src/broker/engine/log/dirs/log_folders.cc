@@ -92,10 +92,7 @@ io::Task<bool> LogFolders::wait_for_path(std::string folder, Uuid topic_id, IsCa
       health_.note_failure("Making", folder, listed.error());
       co_return false;
     }
-    const bool has_log = std::ranges::any_of(*listed, [](const io::DirectoryEntry& entry) {
-      const auto name = parse_offset_file_name(entry.name);
-      return name.has_value() && name->suffix == suffix::log;
-    });
+    const bool has_log = !segment_bases(*listed).empty();
     auto text = co_await files.read_file(metadata, 4096);
     if (!text.has_value() && !has_log) {  // an interrupted creation
       found_.forget_without_id(folder);

@@ -26,11 +26,7 @@ io::Task<io::IoResult<Extent>> extent_of(io::FileSystem& files, std::string dire
   auto listed = co_await files.list(directory);
   if (!listed.has_value()) co_return std::unexpected(listed.error());
   Extent extent;
-  for (const io::DirectoryEntry& entry : *listed) {
-    const auto name = parse_offset_file_name(entry.name);
-    if (name.has_value() && name->suffix == suffix::log)
-      extent.last_segment = std::max(extent.last_segment, name->offset);
-  }
+  if (const auto bases = segment_bases(*listed); !bases.empty()) extent.last_segment = bases.back();
   if (extent.last_segment == no_offset) co_return extent;
   const std::string path = join_path(directory, offset_file_name(extent.last_segment, suffix::log));
   auto file = co_await files.open(path, io::OpenMode::read);

@@ -2,11 +2,10 @@
 
 #include "broker/machines/log/limits.h"
 #include "broker/machines/log/offset_jump.h"
-#include "common/protocol/records/legacy.h"
 
 namespace highwater::engine {
 
-using recovery::BatchFault;
+using records::BatchFault;
 
 namespace {
 
@@ -45,34 +44,19 @@ std::string_view text_of(Fault fault) {
   return "";
 }
 
-BatchFault check_content(const records::RawBatch& batch) {
-  if (!batch.is_current()) {
-    const records::LegacyView entry(batch.bytes);
-    if (!entry.well_formed()) return BatchFault::malformed;
-    return entry.crc_ok() ? BatchFault::none : BatchFault::checksum;
-  }
-  if (!batch.has_header()) return BatchFault::no_header;
-  if (!batch.view().crc_ok()) return BatchFault::checksum;
-  return batch.view().last_offset_delta() < 0 ? BatchFault::runs_backwards : BatchFault::none;
-}
-
-BatchFault check_batch(const records::RawBatch& batch, Offset first, Offset limit) {
-  if (const BatchFault fault = check_content(batch); fault != BatchFault::none) return fault;
-  if (batch.first_field() < first) return BatchFault::overlaps;
-  const Offset last = batch.is_current() ? batch.view().last_offset() : batch.first_field();
-  return last >= limit || last < batch.first_field() ? BatchFault::too_far : BatchFault::none;
-}
-
 Offset index_limit(Offset base) { return base + std::min<Offset>(log::relative_offset_max, INT64_MAX - 1 - base) + 1; }
 
 std::optional<Fault> fault_of(const records::RawBatch& batch, Offset next, const BatchRules& rules) {
+  if (rules.depth == Depth::framing)
+    return batch.is_current() && !batch.has_header() ? std::optional(Fault::framing) : std::nullopt;
   const BatchFault fault = check_batch(batch, next, rules.limit);
   if (fault == BatchFault::overlaps) return Fault::offset_too_low;
   if (fault == BatchFault::too_far) return Fault::offset_too_high;
   if (fault != BatchFault::none) return Fault::checksum;
+  if (rules.depth == Depth::offsets) return std::nullopt;
   const log::BatchFacts facts = log::facts_of(batch);
   if (log::jumps_over({rules.recovery_point, rules.is_compacted}, facts, next)) return Fault::offset_too_high;
-  if (rules.checks_epochs && !has_expected_epoch(facts, rules)) return Fault::leader_epoch;
+  if (!has_expected_epoch(facts, rules)) return Fault::leader_epoch;
   return std::nullopt;
 }
 

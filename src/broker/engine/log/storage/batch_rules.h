@@ -15,19 +15,17 @@
 
 #include "broker/machines/log/batch_facts.h"
 #include "broker/machines/log/epochs.h"
-#include "broker/machines/recovery/evidence.h"
-#include "common/protocol/records/batch_scan.h"
+#include "common/protocol/records/batch_check.h"
 
 namespace highwater::engine {
 
-// The three depths, each of which includes the one before: check_content(), check_batch() and fault_of().
-recovery::BatchFault check_content(const records::RawBatch& batch);
-// Its offsets must lie within [first, limit).
-recovery::BatchFault check_batch(const records::RawBatch& batch, Offset first, Offset limit);
-inline bool is_intact(const records::RawBatch& batch) { return check_content(batch) == recovery::BatchFault::none; }
-inline bool is_sound_within(const records::RawBatch& batch, Offset first, Offset limit) {
-  return check_batch(batch, first, limit) == recovery::BatchFault::none;
-}
+// Each includes the one before it.
+enum class Depth : std::uint8_t {
+  framing,  // its header can be read
+  offsets,  // the checksum, and offsets that rise from the base to the limit
+  log,      // the recovery point and the leader epochs
+};
+
 // The first offset that the index of a segment cannot hold.
 Offset index_limit(Offset base);
 
@@ -43,12 +41,16 @@ struct BatchRules {
   Offset recovery_point = 0;  // only for a log that is not open, whose end is unknown
   Gaps gaps = Gaps::anywhere;
   Offset log_start = 0;  // offsets below it are never missing
-  bool checks_epochs = true;
+  Depth depth = Depth::log;
 
   bool misses_offsets(Offset next, const log::BatchFacts& batch) const {
     return gaps == Gaps::none && batch.magic == records::current_magic && batch.base_offset > std::max(next, log_start);
   }
 };
+inline BatchRules framing_only(Offset base = 0) { return {.base = base, .depth = Depth::framing}; }
+inline BatchRules offsets_within(Offset base, Offset limit) {
+  return {.base = base, .limit = limit, .depth = Depth::offsets};
+}
 
 enum class Fault : std::uint8_t {
   framing,

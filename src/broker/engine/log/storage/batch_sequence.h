@@ -31,7 +31,7 @@ class BatchSequence {
   // For a batch that has passed fault_of().
   void accept(const records::RawBatch& batch, std::uint64_t position) {
     last_ = Accepted{log::facts_of(batch), position, next_, epoch_};
-    next_ = last_->facts.last_offset + 1;
+    next_ = std::min<Offset>(last_->facts.last_offset, INT64_MAX - 1) + 1;
     epoch_ = last_->facts.leader_epoch;
   }
 

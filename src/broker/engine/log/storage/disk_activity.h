@@ -1,5 +1,5 @@
 // Counts, for one core and log directory, the disk operations that appends wait for.
-// engine/replication/repair/disk_monitor.h samples the counts to find a disk that hangs or is full.
+// recovery/repair/disk_monitor.h samples the counts to find a disk that hangs or is full.
 #pragma once
 
 #include <cstdint>

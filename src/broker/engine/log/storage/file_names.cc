@@ -40,6 +40,18 @@ std::optional<OffsetFileName> parse_offset_file_name(std::string_view name) {
   return parsed;
 }
 
+std::optional<Offset> segment_base(std::string_view name) {
+  const auto parsed = parse_offset_file_name(name);
+  return parsed.has_value() && parsed->suffix == suffix::log ? std::optional(parsed->offset) : std::nullopt;
+}
+
+std::vector<Offset> segment_bases(std::span<const io::DirectoryEntry> folder) {
+  std::vector<Offset> bases;
+  for (const io::DirectoryEntry& entry : folder)
+    if (const auto base = segment_base(entry.name)) bases.push_back(*base);
+  return bases;
+}
+
 std::string set_aside_file_name(std::string_view topic, std::int32_t index, Offset from, std::int64_t now_ms) {
   constexpr std::size_t topic_length_max = 180;  // so that the name fits a directory entry
   const std::string partition = partition_directory_name(topic.substr(0, topic_length_max), index);

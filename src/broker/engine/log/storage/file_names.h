@@ -3,11 +3,14 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "common/foundation/base/ids.h"
 #include "common/foundation/base/uuid.h"
+#include "common/io/file.h"
 
 namespace highwater::engine {
 
@@ -40,6 +43,10 @@ struct OffsetFileName {
   std::string_view suffix;  // from the first dot on
 };
 std::optional<OffsetFileName> parse_offset_file_name(std::string_view name);
+// Nothing unless it is the name of a segment's `.log`.
+std::optional<Offset> segment_base(std::string_view name);
+// In the order of the listing, which is ascending.
+std::vector<Offset> segment_bases(std::span<const io::DirectoryEntry> folder);
 
 // A file in the root of a log directory with records that a replica gave up, from offset `from` on.
 inline constexpr std::string_view set_aside_ending = ".set-aside.log";  // kafka-dump-log reads it as a segment

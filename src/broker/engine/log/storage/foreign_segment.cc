@@ -32,14 +32,13 @@ IndexedTimes indexed_times_of(TimeIndex index) {
 // Whether the batch that holds the entry's offset has its timestamp.
 io::Task<bool> has_indexed_time(io::Reactor& reactor, Segment& segment, std::uint64_t position, TimestampOffset entry) {
   SegmentScanner scanner(reactor, segment.log, position, segment.written, probe_window_bytes);
-  for (;;) {
-    const auto more = co_await scanner.load();
-    if (!more.value_or(false)) co_return false;
-    while (const auto batch = scanner.next()) {
-      const log::BatchFacts facts = log::facts_of(*batch);
-      if (facts.last_offset >= entry.offset) co_return facts.max_timestamp == entry.timestamp;
-    }
-  }
+  bool has_time = false;
+  const auto visit = [&](const records::RawBatch&, const log::BatchFacts& facts) {
+    has_time = facts.last_offset >= entry.offset && facts.max_timestamp == entry.timestamp;
+    return facts.last_offset < entry.offset;
+  };
+  (void)co_await scanner.check(framing_only(), visit);
+  co_return has_time;
 }
 
 // Compaction and `accept-loss` change the largest timestamp of a batch from which they remove records.
@@ -91,23 +90,20 @@ io::Task<bool> is_foreign_segment(io::Reactor& reactor, OpenFiles& files, Segmen
   std::size_t contradictions = 0;
   bool is_unconfirmed = false;  // a contradiction behind a gap, which a damaged base offset would explain
   std::optional<log::BatchFacts> last;
-  for (Offset next = segment.base; contradictions < contradictions_min;) {
-    const auto more = co_await scanner.load();
-    if (!more.has_value()) co_return false;
-    if (!*more) break;
-    while (const auto batch = scanner.next()) {
-      if (!is_sound_within(*batch, next, INT64_MAX)) co_return contradictions >= contradictions_min;
-      const log::BatchFacts facts = log::facts_of(*batch);
-      const bool follows_gap = std::exchange(next, facts.last_offset + 1) != facts.base_offset;
-      const bool is_whole = has_all_records(*batch);
-      const bool contradicts = is_whole && contradicts_times(facts, times, witnesses.is_compacted);
-      if (std::exchange(is_unconfirmed, contradicts && follows_gap)) ++contradictions;
-      if (contradicts && !follows_gap) ++contradictions;
-      last.reset();
-      if (is_whole && !follows_gap && facts.kind == log::BatchKind::data) last = facts;
-    }
-  }
-  if (contradictions != 1 || !last.has_value() || scanner.end() != records::ScanEnd::clean)
+  Offset next = segment.base;
+  const auto visit = [&](const records::RawBatch& batch, const log::BatchFacts& facts) {
+    const bool follows_gap = std::exchange(next, facts.last_offset + 1) != facts.base_offset;
+    const bool is_whole = has_all_records(batch);
+    const bool contradicts = is_whole && contradicts_times(facts, times, witnesses.is_compacted);
+    if (std::exchange(is_unconfirmed, contradicts && follows_gap)) ++contradictions;
+    if (contradicts && !follows_gap) ++contradictions;
+    last.reset();
+    if (is_whole && !follows_gap && facts.kind == log::BatchKind::data) last = facts;
+    return contradictions < contradictions_min;
+  };
+  const auto valid = co_await scanner.check(offsets_within(segment.base, INT64_MAX), visit);
+  if (!valid.has_value()) co_return false;
+  if (contradictions != 1 || !last.has_value() || valid->fault.has_value())
     co_return contradictions >= contradictions_min;
   const bool is_second = co_await contradicts_producers(files, std::move(witnesses.directory), *last);
   co_return is_second;

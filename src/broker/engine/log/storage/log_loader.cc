@@ -51,14 +51,12 @@ io::Task<std::optional<BadBlock>> find_bad_block(io::Reactor& reactor, Segment& 
   if (!position.has_value()) co_return std::nullopt;
   BadBlock block{*position, segment.base};
   SegmentScanner scanner(reactor, segment.log, 0, block.position);
-  for (;;) {
-    const auto more = co_await scanner.load();
-    if (!more.value_or(false)) co_return block;
-    while (const auto batch = scanner.next()) {
-      if (!is_sound_within(*batch, block.first_lost, INT64_MAX - 1)) co_return block;
-      block.first_lost = log::facts_of(*batch).last_offset + 1;
-    }
-  }
+  const auto visit = [&](const records::RawBatch&, const log::BatchFacts& facts) {
+    block.first_lost = facts.last_offset + 1;
+    return true;
+  };
+  (void)co_await scanner.check(offsets_within(segment.base, INT64_MAX - 1), visit);
+  co_return block;
 }
 
 }  // namespace
@@ -363,14 +361,26 @@ io::Task<Loaded<void>> LogLoader::remove(std::string path) {
   co_return std::unexpected(broken(path, removed.error()));
 }
 
+io::Task<Loaded<void>> LogLoader::sync_folder() {
+  const auto synced = co_await store_.shared_.files.sync_directory(store_.directory_);
+  if (!synced.has_value()) co_return std::unexpected(broken(store_.directory_, synced.error()));
+  co_return Loaded<void>{};
+}
+
+io::Task<Loaded<ValidPrefix>> LogLoader::check(Segment& segment, std::uint64_t position, BatchRules rules,
+                                               SegmentScanner::Visitor visit) {
+  SegmentScanner scanner(store_.reactor_, segment.log, position, segment.written);
+  const auto valid = co_await scanner.check(std::move(rules), std::move(visit));
+  if (!valid.has_value()) co_return std::unexpected(broken(segment, valid.error()));
+  co_return *valid;
+}
+
 io::Task<Loaded<void>> LogLoader::open_segments(std::vector<Offset> bases) {
   std::ranges::sort(bases);
   for (const Offset base : bases) {
     store_.add_segment(base);
     Segment& segment = *store_.segments_.back();
-    auto file = co_await segment.log.use();
-    if (!file.has_value()) co_return std::unexpected(broken(segment, file.error()));
-    auto size = co_await (*file)->size();
+    const auto size = co_await size_of(segment.log);
     if (!size.has_value()) co_return std::unexpected(broken(segment, size.error()));
     segment.on_disk = true;
     segment.size = segment.written = segment.synced = *size;
@@ -434,19 +444,12 @@ io::Task<Loaded<void>> LogLoader::read_epochs(std::size_t number) {
     if (!follower.has_value()) co_return std::unexpected(follower.error());
     if (follower->has_value() && (*follower)->leader_epoch == (*first)->leader_epoch) co_return Loaded<void>{};
   }
-  Offset end = segment.base;
-  SegmentScanner scanner(store_.reactor_, segment.log, 0, segment.written);
-  for (;;) {
-    auto more = co_await scanner.load();
-    if (!more.has_value()) co_return std::unexpected(broken(segment, more.error()));
-    if (!*more) co_return Loaded<void>{};
-    while (const auto batch = scanner.next()) {
-      if (!is_sound_within(*batch, end, index_limit(segment.base))) co_return Loaded<void>{};
-      const log::BatchFacts facts = log::facts_of(*batch);
-      note(facts);
-      end = facts.last_offset + 1;
-    }
-  }
+  const auto visit = [&](const records::RawBatch&, const log::BatchFacts& facts) {
+    note(facts);
+    return true;
+  };
+  HW_CO_TRY(co_await check(segment, 0, offsets_within(segment.base, index_limit(segment.base)), visit));
+  co_return Loaded<void>{};
 }
 
 // Of that many segments from the first on.
@@ -479,13 +482,11 @@ io::Task<Loaded<void>> LogLoader::rebuild_aborted(std::size_t number) {
   ProducerRebuild rebuild(deps, store_.directory_, store_.shared_.producer_expiration_ms);
   auto producers = co_await rebuild.run(scratch, segments, segment.base);
   if (!producers.has_value()) co_return std::unexpected(broken_in_any_segment(producers.error()));
-  SegmentScanner scanner(store_.reactor_, segment.log, 0, segment.written);
-  for (;;) {
-    auto more = co_await scanner.load();
-    if (!more.has_value()) co_return std::unexpected(broken(segment, more.error()));
-    if (!*more) break;
-    while (const auto batch = scanner.next()) note_aborted(segment, scratch.apply(log::facts_of(*batch)));
-  }
+  const auto visit = [&](const records::RawBatch&, const log::BatchFacts& facts) {
+    note_aborted(segment, scratch.apply(facts));
+    return true;
+  };
+  HW_CO_TRY(co_await check(segment, 0, framing_only(), visit));
   const std::string path = segment.path(suffix::txn_index);
   auto saved = co_await store_.shared_.files.replace_file(path, Slice::copy_of(segment.aborted.encode()));
   if (!saved.has_value()) co_return std::unexpected(broken(path, saved.error()));

@@ -13,6 +13,7 @@
 
 #include "broker/engine/log/storage/log_store.h"
 #include "broker/engine/log/storage/open_log.h"
+#include "broker/engine/log/storage/segment_scanner.h"
 #include "broker/engine/log/storage/tiered_log.h"
 #include "broker/machines/recovery/verdict.h"
 
@@ -44,6 +45,10 @@ class LogLoader {
   io::Task<Loaded<void>> load_aborted(std::size_t segments);
   io::Task<Loaded<void>> rebuild_aborted(std::size_t number);
   io::Task<Loaded<void>> remove(std::string path);
+  io::Task<Loaded<void>> sync_folder();
+  // SegmentScanner::check() from `position` on.
+  io::Task<Loaded<ValidPrefix>> check(Segment& segment, std::uint64_t position, BatchRules rules,
+                                      SegmentScanner::Visitor visit);
 
   // log_loader_leftovers.cc
   io::Task<Loaded<void>> clean_up(const std::vector<io::DirectoryEntry>& entries);
@@ -89,15 +94,15 @@ class LogLoader {
   // log_split.cc
   struct Piece {
     Offset base = 0;
-    std::uint64_t position = 0;  // where it begins in the file of the segment
+    std::uint64_t position = 0;           // where it begins in the file of the segment
+    std::vector<std::string> paths = {};  // of its files, once they are written
   };
   bool is_overlong() const { return pieces_.size() > 1; }
   io::Task<Loaded<void>> find_overlong();
   io::Task<Loaded<Offset>> last_offset_of(Segment& segment);
   io::Task<Loaded<std::vector<Piece>>> plan_pieces(Segment& segment, Offset limit);
   io::Task<Loaded<void>> split();
-  io::Task<Loaded<void>> write_pieces(Segment& segment, const std::vector<Piece>& pieces);
-  io::Task<Loaded<void>> copy_piece(Segment& segment, std::uint64_t from, std::uint64_t end, std::string path);
+  io::Task<Loaded<void>> write_pieces(Segment& segment, std::vector<Piece>& pieces);
 
   static constexpr std::size_t index_file_bytes_max = std::size_t{128} << 20;
 

@@ -16,17 +16,15 @@ namespace {
 // Whether a batch of the segment jumps over the recovery point.
 io::Task<io::IoResult<bool>> has_jump(io::Reactor& reactor, Segment& segment, log::FlushedLog flushed) {
   SegmentScanner scanner(reactor, segment.log, 0, segment.written);
-  for (Offset end = segment.base; end < flushed.recovery_point;) {
-    auto more = co_await scanner.load();
-    if (!more.has_value() || !*more) co_return more;
-    while (const auto batch = scanner.next()) {
-      const log::BatchFacts facts = log::facts_of(*batch);
-      if (facts.base_offset < end || facts.last_offset < facts.base_offset || facts.last_offset == INT64_MAX) continue;
-      if (log::jumps_over(flushed, facts, end)) co_return true;
-      end = facts.last_offset + 1;
-    }
-  }
-  co_return false;
+  Offset end = segment.base;
+  bool jumps = false;
+  const auto visit = [&](const records::RawBatch&, const log::BatchFacts& facts) {
+    if (facts.base_offset < end || facts.last_offset < facts.base_offset || facts.last_offset == INT64_MAX) return true;
+    jumps = log::jumps_over(flushed, facts, std::exchange(end, facts.last_offset + 1));
+    return !jumps && end < flushed.recovery_point;
+  };
+  if (end < flushed.recovery_point) HW_CO_TRY(co_await scanner.check(framing_only(), visit));
+  co_return jumps;
 }
 
 // Whether a batch that begins in [from, to) has a timestamp above `largest`.
@@ -34,13 +32,11 @@ io::Task<io::IoResult<bool>> has_later_time(io::Reactor& reactor, Segment& segme
                                             std::uint64_t to, std::int64_t largest) {
   if (from >= to) co_return false;
   SegmentScanner scanner(reactor, segment.log, from, to);
-  for (;;) {
-    auto more = co_await scanner.load();
-    if (!more.has_value() || !*more) co_return more;
-    while (const auto batch = scanner.next())
-      if (log::facts_of(*batch).max_timestamp > largest && is_sound_within(*batch, segment.base, INT64_MAX))
-        co_return true;
-  }
+  const auto is_earlier = [&](const records::RawBatch& batch, const log::BatchFacts& facts) {
+    return facts.max_timestamp <= largest || !is_sound_within(batch, segment.base, INT64_MAX);
+  };
+  HW_CO_ASSIGN(const ValidPrefix earlier, co_await scanner.check(framing_only(), is_earlier));
+  co_return earlier.bytes < to && !earlier.fault.has_value();
 }
 
 bool contradicts(const log::BatchFacts& batch, const log::Admission& log) {
@@ -53,14 +49,13 @@ io::Task<bool> outvotes_epochs(io::Reactor& reactor, Segment& segment, const log
   SegmentScanner scanner(reactor, segment.log, 0, segment.written, SegmentScanner::window_bytes,
                          SegmentScanner::Reader::checker);
   std::size_t votes = 0;
-  for (;;) {
-    const auto more = co_await scanner.load();
-    if (!more.value_or(false)) co_return votes >= 2 && scanner.position() == segment.written;
-    while (const auto batch = scanner.next()) {
-      const bool is_vote = is_sound_within(*batch, segment.base, INT64_MAX) && contradicts(log::facts_of(*batch), log);
-      votes = is_vote ? votes + 1 : 0;
-    }
-  }
+  const auto count = [&](const records::RawBatch& batch) {
+    const bool is_vote = is_sound_within(batch, segment.base, INT64_MAX) && contradicts(log::facts_of(batch), log);
+    votes = is_vote ? votes + 1 : 0;
+    return true;
+  };
+  (void)co_await scanner.for_each(count);
+  co_return votes >= 2 && scanner.position() == segment.written;
 }
 
 }  // namespace
@@ -143,39 +138,31 @@ io::Task<Loaded<bool>> LogLoader::indexes_fit(Segment& segment) {
 // The first batch from `position` on that does not end below `offset`; nothing when what is there is none.
 io::Task<Loaded<std::optional<log::BatchFacts>>> LogLoader::first_batch(Segment& segment, std::uint64_t position,
                                                                         Offset offset) {
-  SegmentScanner scanner(store_.reactor_, segment.log, position, segment.written);
-  for (;;) {
-    auto more = co_await scanner.load();
-    if (!more.has_value()) co_return std::unexpected(broken(segment, more.error()));
-    if (!*more) co_return std::optional<log::BatchFacts>{};
-    while (const auto batch = scanner.next()) {
-      if (!is_sound_within(*batch, segment.base, index_limit(segment.base))) co_return std::optional<log::BatchFacts>{};
-      const log::BatchFacts facts = log::facts_of(*batch);
-      if (facts.last_offset >= offset) co_return std::optional<log::BatchFacts>{facts};
-    }
-  }
+  std::optional<log::BatchFacts> found;
+  const auto visit = [&](const records::RawBatch& batch, const log::BatchFacts& facts) {
+    if (!is_sound_within(batch, segment.base, index_limit(segment.base))) return false;
+    if (facts.last_offset >= offset) found = facts;
+    return !found.has_value();
+  };
+  HW_CO_TRY(co_await check(segment, position, framing_only(), visit));
+  co_return found;
 }
 
 // The active segment of a cleanly closed log: its end, and what its last batches add to the index.
 io::Task<Loaded<void>> LogLoader::read_to_end(Segment& segment, recovery::SegmentEvidence& found) {
   const OffsetPosition last = segment.offsets.last();
-  SegmentScanner scanner(store_.reactor_, segment.log, last.position, segment.written);
   segment.size = last.position;
   segment.resume_index();
   bool doubts_epochs = false;
-  for (;;) {
-    auto more = co_await scanner.load();
-    if (!more.has_value()) co_return std::unexpected(broken(segment, more.error()));
-    if (!*more) break;
-    while (const auto batch = scanner.next()) {
-      const log::BatchFacts facts = log::facts_of(*batch);
-      segment.note(facts, store_.segment_rules());
-      found.end = facts.last_offset + 1;
-      doubts_epochs = contradicts(facts, store_.admission_);
-    }
-  }
-  found.valid_bytes = scanner.position();
-  if (scanner.end() != records::ScanEnd::clean) {
+  const auto visit = [&](const records::RawBatch&, const log::BatchFacts& facts) {
+    segment.note(facts, store_.segment_rules());
+    doubts_epochs = contradicts(facts, store_.admission_);
+    return true;
+  };
+  HW_CO_ASSIGN(const ValidPrefix whole, co_await check(segment, last.position, framing_only(found.end), visit));
+  found.end = whole.end;
+  found.valid_bytes = whole.bytes;
+  if (whole.fault.has_value()) {
     found.fault = recovery::BatchFault::incomplete;
     co_return Loaded<void>{};
   }
@@ -192,11 +179,11 @@ io::Task<Loaded<void>> LogLoader::read_to_end(Segment& segment, recovery::Segmen
       HW_CO_TRY(co_await read_epochs(i));
     }
   }
-  if (last.position == 0) co_return Loaded<void>{};
-  SegmentScanner first(store_.reactor_, segment.log, 0, segment.written);
-  auto more = co_await first.load();
-  if (!more.has_value()) co_return std::unexpected(broken(segment, more.error()));
-  if (const auto batch = first.next()) segment.first_timestamp = log::facts_of(*batch).max_timestamp;
+  const auto note_first = [&](const records::RawBatch&, const log::BatchFacts& facts) {
+    segment.first_timestamp = facts.max_timestamp;
+    return false;
+  };
+  if (last.position != 0) HW_CO_TRY(co_await check(segment, 0, framing_only(), note_first));
   co_return Loaded<void>{};
 }
 

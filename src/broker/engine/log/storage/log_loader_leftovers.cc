@@ -1,12 +1,12 @@
 // Finishes the deletions, compactions and splits that a crash has interrupted in the folder of a log.
 #include <algorithm>
 #include <set>
-#include <span>
 #include <utility>
 
 #include "broker/engine/log/storage/file_names.h"
 #include "broker/engine/log/storage/log_loader.h"
 #include "broker/engine/log/storage/segment_scanner.h"
+#include "broker/engine/log/storage/segment_writer.h"
 #include "common/foundation/base/planted.h"
 #include "common/foundation/base/try.h"
 
@@ -64,8 +64,7 @@ io::Task<Loaded<void>> LogLoader::clean_up(const std::vector<io::DirectoryEntry>
   if (!unfinished.empty()) {
     // A .swap without a .cleaned beside it counts as finished. So these must be gone from the disk before a .cleaned
     // goes.
-    auto synced = co_await store_.shared_.files.sync_directory(store_.directory_);
-    if (!synced.has_value()) co_return std::unexpected(broken(store_.directory_, synced.error()));
+    HW_CO_TRY(co_await sync_folder());
   }
   if (swaps.empty()) {
     const std::set<std::string> leaving(doomed.begin(), doomed.end());
@@ -99,24 +98,17 @@ io::Task<Loaded<void>> LogLoader::finish_swaps(std::vector<std::string> swaps, s
     if (!name->suffix.starts_with(suffix::log)) continue;
     const std::string path = join_path(store_.directory_, swap);
     PooledFile file(store_.shared_.files, path);
-    std::uint64_t size = 0;
-    {
-      auto use = co_await file.use();
-      if (!use.has_value()) co_return std::unexpected(broken(path, use.error()));
-      auto told = co_await (*use)->size();
-      if (!told.has_value()) co_return std::unexpected(broken(path, told.error()));
-      size = *told;
-    }
-    auto& [first, past] = replaced.emplace_back(name->offset, name->offset + 1);  // it may be empty
-    SegmentScanner scanner(store_.reactor_, file, 0, size);
-    for (;;) {
-      auto more = co_await scanner.load();
-      if (!more.has_value()) co_return std::unexpected(broken(path, more.error()));
-      if (!*more) break;
-      // A damaged batch, which a split takes along, may name any offset: what lies there is not replaced.
-      while (const auto batch = scanner.next())
-        if (is_intact(*batch)) past = std::max(past, log::facts_of(*batch).last_offset + 1);
-    }
+    const auto size = co_await size_of(file);
+    if (!size.has_value()) co_return std::unexpected(broken(path, size.error()));
+    Offset& past = replaced.emplace_back(name->offset, name->offset + 1).second;  // it may be empty
+    SegmentScanner scanner(store_.reactor_, file, 0, *size);
+    // A damaged batch, which a split takes along, may name any offset: what lies there is not replaced.
+    const auto visit = [&](const records::RawBatch& batch) {
+      if (is_intact(batch)) past = std::max(past, log::facts_of(batch).last_offset + 1);
+      return true;
+    };
+    const auto read = co_await scanner.for_each(visit);
+    if (!read.has_value()) co_return std::unexpected(broken(path, read.error()));
   }
   for (const std::string& other : others) {
     const auto name = parse_offset_file_name(other);
@@ -125,23 +117,10 @@ io::Task<Loaded<void>> LogLoader::finish_swaps(std::vector<std::string> swaps, s
     if (!is_replaced || HW_PLANTED("exchange_half_finished")) continue;
     HW_CO_TRY(co_await remove(join_path(store_.directory_, other)));
   }
-  // Two segments with the same offsets would be damage, whichever names a power cut leaves.
-  auto removed_durably = co_await files.sync_directory(store_.directory_);
-  if (!removed_durably.has_value()) co_return std::unexpected(broken(store_.directory_, removed_durably.error()));
-  // Logs first: after a crash, an index that was renamed before its log would be taken for an index of the replaced
-  // segment.
-  const auto indexes = std::ranges::partition(
-      swaps, [](const std::string& swap) { return parse_offset_file_name(swap)->suffix.starts_with(suffix::log); });
-  for (const std::span<const std::string> names : {std::span<const std::string>(swaps.begin(), indexes.begin()),
-                                                   std::span<const std::string>(indexes.begin(), indexes.end())}) {
-    for (const std::string& swap : names) {
-      const std::string from = join_path(store_.directory_, swap);
-      auto renamed = co_await files.file_system().rename(from, from.substr(0, from.size() - suffix::swap.size()));
-      if (!renamed.has_value()) co_return std::unexpected(broken(from, renamed.error()));
-    }
-    auto synced = co_await files.sync_directory(store_.directory_);
-    if (!synced.has_value()) co_return std::unexpected(broken(store_.directory_, synced.error()));
-  }
+  for (std::string& swap : swaps)
+    swap = join_path(store_.directory_, swap.substr(0, swap.size() - suffix::swap.size()));
+  const auto done = co_await complete_swap(files, std::move(swaps));
+  if (!done.has_value()) co_return std::unexpected(broken(store_.directory_, done.error()));
   co_return Loaded<void>{};
 }
 

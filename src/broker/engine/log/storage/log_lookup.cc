@@ -48,29 +48,19 @@ io::Task<Result<TimestampOffset, StoreError>> LogStore::count_largest(Segment& s
   const Offset limit = limit_of(segment);
   SegmentScanner scanner(reactor_, segment.log, place->position, segment.written);
   TimestampOffset largest{-1, segment.base};
-  Offset next = segment.base;
-  // An index that names a batch in or behind the damage was written before it.
-  const auto at_damage = [&]() -> Result<TimestampOffset, StoreError> {
-    if (segment.largest.offset >= next && segment.largest.timestamp > largest.timestamp) return segment.largest;
-    return std::unexpected(StoreError::unreadable);
+  const auto visit = [&](const records::RawBatch&, const log::BatchFacts& facts) {
+    if (facts.max_timestamp <= largest.timestamp) return true;
+    largest = {facts.max_timestamp, facts.last_offset};
+    index_fits = index_fits && segment.times.lookup(largest.timestamp - 1).offset <= largest.offset;
+    return true;
   };
-  for (;;) {
-    const auto more = co_await scanner.load();
-    if (!more.has_value()) co_return std::unexpected(StoreError::unreadable);
-    if (!*more) {
-      const bool lacks_end = segment.extent == Segment::Extent::unknown && next < limit && limit > local_start();
-      if (lacks_end || scanner.end() != records::ScanEnd::clean) co_return at_damage();
-      co_return largest;
-    }
-    while (const auto batch = scanner.next()) {
-      if (!is_sound_within(*batch, next, limit)) co_return at_damage();
-      const log::BatchFacts facts = log::facts_of(*batch);
-      next = facts.last_offset + 1;
-      if (facts.max_timestamp <= largest.timestamp) continue;
-      largest = {facts.max_timestamp, facts.last_offset};
-      index_fits = index_fits && segment.times.lookup(largest.timestamp - 1).offset <= largest.offset;
-    }
-  }
+  const auto valid = co_await scanner.check(offsets_within(segment.base, limit), visit);
+  if (!valid.has_value()) co_return std::unexpected(StoreError::unreadable);
+  const bool lacks_end = segment.extent == Segment::Extent::unknown && valid->end < limit && limit > local_start();
+  if (!lacks_end && !valid->fault.has_value()) co_return largest;
+  // An index that names a batch in or behind the damage was written before it.
+  if (segment.largest.offset >= valid->end && segment.largest.timestamp > largest.timestamp) co_return segment.largest;
+  co_return std::unexpected(StoreError::unreadable);
 }
 
 // A lookup skips a segment by its largest timestamp, which for a loaded one is only what the time index says.

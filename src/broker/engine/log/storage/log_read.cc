@@ -158,19 +158,14 @@ io::Task<IoStatus> LogStore::rebuild_indexes(Segment& segment) {
   const std::uint64_t cuts = cuts_;
   segment.log.note_disk_read();
   SegmentScanner scanner(reactor_, fresh.log, 0, segment.written);
-  for (bool sound = true; sound;) {
-    auto loaded = co_await scanner.load();
-    if (!loaded.has_value()) co_return std::unexpected(loaded.error());
-    if (!*loaded) break;
-    while (const auto batch = scanner.next()) {
-      const log::BatchFacts facts = log::facts_of(*batch);
-      // Of a damaged segment: entries for what cannot be its batches would hide those that are.
-      sound = sound && facts.last_offset >= end && facts.last_offset < limit;
-      if (!sound) break;
-      end = facts.last_offset + 1;
-      fresh.note(facts, segment_rules());
-    }
-  }
+  const auto visit = [&](const records::RawBatch&, const log::BatchFacts& facts) {
+    // Of a damaged segment: entries for what cannot be its batches would hide those that are.
+    if (facts.last_offset < end || facts.last_offset >= limit) return false;
+    end = facts.last_offset + 1;
+    fresh.note(facts, segment_rules());
+    return true;
+  };
+  HW_CO_TRY(co_await scanner.check(framing_only(), visit));
   if (cuts != cuts_ && !segment.sealed) co_return std::unexpected(IoError::other);
   fresh.finish_times();
   segment.indexes_have_changed();

@@ -70,8 +70,7 @@ io::Task<Loaded<Offset>> LogLoader::recover() {
     ++report_.recovered_segments;
   }
   // A killed process may have named its files without syncing the names.
-  auto named = co_await store_.shared_.files.sync_directory(store_.directory_);
-  if (!named.has_value()) co_return std::unexpected(broken(store_.directory_, named.error()));
+  HW_CO_TRY(co_await sync_folder());
   co_return store_.admission_.log_end();
 }
 
@@ -99,28 +98,20 @@ io::Task<Loaded<recovery::SegmentEvidence>> LogLoader::scan_segment(Segment& seg
   // The cleaner does not wait for the checkpoint, so in a closed segment the recovery point may lie in any gap.
   const Offset gaps_end = evidence_.is_compacted ? found.next_base.value_or(segment.base) : segment.base;
   const log::FlushedLog flushed{plan().recovery_point, evidence_.is_compacted};
-  SegmentScanner scanner(store_.reactor_, segment.log, 0, file_size);
-  while (found.fault == BatchFault::none) {
-    auto more = co_await scanner.load();
-    if (!more.has_value()) co_return std::unexpected(broken(segment, more.error()));
-    if (!*more) break;
-    while (const auto batch = scanner.next()) {
-      found.fault = check_batch(*batch, store_.end(), index_limit(segment.base));
-      if (found.fault != BatchFault::none) break;
-      const log::BatchFacts facts = log::facts_of(*batch);
-      const Offset expected = std::max({store_.end(), segment.base, plan().log_start});
-      if (facts.last_offset >= gaps_end && log::jumps_over(flushed, facts, expected)) {
-        found.fault = BatchFault::too_high;
-        break;
-      }
-      found.last_batch = {store_.end(), facts.base_offset, scanner.batch_position(), !batch->is_current()};
-      segment.note(facts, store_.segment_rules());
-      const log::Admission::Applied applied = store_.admission_.apply(facts);
-      if (applied.epochs_changed) store_.epochs_dirty_ = true;
-      note_aborted(segment, applied);
-    }
-  }
-  found.valid_bytes = found.fault == BatchFault::none ? scanner.position() : scanner.batch_position();
+  const auto apply = [&](const records::RawBatch& batch, const log::BatchFacts& facts) {
+    const Offset expected = std::max({store_.end(), segment.base, plan().log_start});
+    if (facts.last_offset >= gaps_end && log::jumps_over(flushed, facts, expected)) return false;
+    found.last_batch = {store_.end(), facts.base_offset, found.valid_bytes, !batch.is_current()};
+    found.valid_bytes += batch.bytes.size();
+    segment.note(facts, store_.segment_rules());
+    const log::Admission::Applied applied = store_.admission_.apply(facts);
+    if (applied.epochs_changed) store_.epochs_dirty_ = true;
+    note_aborted(segment, applied);
+    return true;
+  };
+  const BatchRules rules = offsets_within(store_.end(), index_limit(segment.base));
+  HW_CO_ASSIGN(const ValidPrefix valid, co_await check(segment, 0, rules, apply));
+  found.fault = valid.bytes < file_size && !valid.fault.has_value() ? BatchFault::too_high : valid.cause;
   found.end = store_.end();
   if (found.fault != BatchFault::none && evidence_.is_compacted && !found.next_base.has_value()) {
     auto pieces = co_await plan_pieces(segment, INT64_MAX);
@@ -223,8 +214,7 @@ io::Task<Loaded<void>> LogLoader::cut_at(Segment& segment, std::uint64_t positio
   for (std::string& path : paths) {
     HW_CO_TRY(co_await remove(std::move(path)));
   }
-  auto synced = co_await store_.shared_.files.sync_directory(store_.directory_);
-  if (!synced.has_value()) co_return std::unexpected(broken(store_.directory_, synced.error()));
+  HW_CO_TRY(co_await sync_folder());
   co_return Loaded<void>{};
 }
 

@@ -1,8 +1,4 @@
-// One segment takes the place of several. The steps and names are those of LocalLog.replaceSegments, so that either
-// server finishes or undoes what the other left (log_loader.cc):
-//
-//   .cleaned ─► .swap ─► the old files get .deleted ─► the new ones lose .swap
-//   a start undoes it │ a start finishes it
+// One segment takes the place of several, by the steps of segment_writer.h.
 //
 // In memory the new segment serves from the moment when a start would finish the exchange. It is read through the file
 // that is open already, whatever its name is; the old files keep theirs until nobody reads them any more.
@@ -13,6 +9,7 @@
 
 #include "broker/engine/log/storage/file_names.h"
 #include "broker/engine/log/storage/log_store.h"
+#include "broker/engine/log/storage/segment_writer.h"
 #include "common/foundation/base/planted.h"
 #include "common/protocol/records/legacy.h"
 
@@ -28,6 +25,12 @@ constexpr Duration readers_pause = Duration::from_ms(1);
 std::string with(std::string path, std::string_view ending) {
   path.append(ending);
   return path;
+}
+
+std::vector<std::string> paths_of(const Segment& segment) {
+  std::vector paths{segment.path(suffix::log), segment.path(suffix::index), segment.path(suffix::time_index)};
+  if (segment.has_aborted_file()) paths.push_back(segment.path(suffix::txn_index));
+  return paths;
 }
 
 }  // namespace
@@ -94,7 +97,7 @@ io::Task<bool> LogStore::replace_segments(Replacement fresh) {
   }
   replacing_ = true;
   auto done = co_await extents_.begin_change(fresh.old.front(), fresh.old.back());
-  if (done.has_value()) done = co_await take_names(*fresh.segment, suffix::cleaned, suffix::swap);
+  if (done.has_value()) done = co_await commit_swap(shared_.files, paths_of(*fresh.segment));
   // Nothing has changed yet, and a start undoes the rest.
   const bool has_room =
       done.has_value() || (done.error() != IoError::no_space && done.error() != IoError::too_many_files);
@@ -113,18 +116,6 @@ void LogStore::end_replacing() {
   wake_idle_waiters();
 }
 
-io::Task<IoStatus> LogStore::take_names(const Segment& segment, std::string_view from, std::string_view to) {
-  io::FileSystem& files = shared_.files.file_system();
-  std::vector<std::string_view> kinds{suffix::log, suffix::index, suffix::time_index};
-  if (segment.has_aborted_file()) kinds.push_back(suffix::txn_index);
-  for (const std::string_view kind : kinds) {
-    std::string path = segment.path(kind);
-    auto renamed = co_await files.rename(with(path, from), with(path, to));
-    if (!renamed.has_value()) co_return renamed;
-  }
-  co_return IoStatus{};
-}
-
 // Also those that were renamed already, first of all: alone they would count as a finished exchange.
 io::Task<void> LogStore::remove_cleaned(Offset base) {
   std::vector<std::string> paths;
@@ -132,6 +123,22 @@ io::Task<void> LogStore::remove_cleaned(Offset base) {
     for (const std::string_view kind : {suffix::log, suffix::index, suffix::time_index, suffix::txn_index})
       paths.push_back(with(join_path(directory_, offset_file_name(base, kind)), ending));
   co_await remove_files(std::move(paths));
+}
+
+void LogStore::exchange_segments(std::unique_ptr<Segment> fresh, std::size_t count) {
+  const auto first = std::ranges::lower_bound(segments_, fresh->base, {}, [](const auto& one) { return one->base; });
+  const auto past = first + static_cast<std::ptrdiff_t>(count);
+  const Offset end = (*past)->base;
+  for (auto at = first; at != past; ++at) replaced_.push_back(std::move(*at));
+  *first = std::move(fresh);
+  segments_.erase(first + 1, past);
+  tail_.forget_below(end);
+  ++replacements_;
+}
+
+io::Task<void> LogStore::wait_for_replaced_readers() {
+  const auto is_read = [](const auto& old) { return old->readers != 0 || old->log.in_use(); };
+  while (std::ranges::any_of(replaced_, is_read)) co_await reactor_.sleep_until(reactor_.now() + readers_pause);
 }
 
 io::Task<IoStatus> LogStore::swap_in(Replacement& fresh) {
@@ -142,24 +149,10 @@ io::Task<IoStatus> LogStore::swap_in(Replacement& fresh) {
   Segment& segment = *fresh.segment;
   const PooledFile::Use held = segment.log.adopt(std::move(fresh.file));
   const Segment::Pin pin(segment);
-  const auto first = std::ranges::lower_bound(segments_, segment.base, {}, [](const auto& one) { return one->base; });
-  const auto past = first + static_cast<std::ptrdiff_t>(fresh.old.size());
-  const Offset end = (*past)->base;
-  for (auto at = first; at != past; ++at) replaced_.push_back(std::move(*at));
-  *first = std::move(fresh.segment);
-  segments_.erase(first + 1, past);
-  tail_.forget_below(end);
-  ++replacements_;
-
-  const auto is_read = [](const auto& old) { return old->readers != 0 || old->log.in_use(); };
-  while (std::ranges::any_of(replaced_, is_read)) co_await reactor_.sleep_until(reactor_.now() + readers_pause);
-  auto gone = co_await rename_old(fresh.covered_end);
-  // Two segments with the same offsets would be damage, whichever names a power cut leaves.
-  if (gone.has_value()) gone = co_await files.sync_directory(directory_);
-  if (!gone.has_value()) co_return gone;
-  named = co_await take_names(segment, suffix::swap, "");
-  if (named.has_value()) named = co_await files.sync_directory(directory_);
-  if (!named.has_value()) co_return named;
+  exchange_segments(std::move(fresh.segment), fresh.old.size());
+  co_await wait_for_replaced_readers();
+  HW_CO_TRY(co_await rename_old(fresh.covered_end));
+  HW_CO_TRY(co_await complete_swap(files, paths_of(segment)));
   segment.indexes_are_saved();
   segment.aborted_on_disk = segment.has_aborted_file();
   segment.indexes_are_loaded(Segment::Eviction::allowed);
@@ -175,8 +168,7 @@ io::Task<IoStatus> LogStore::rename_old(Offset covered_end) {
   for (std::size_t i = 0; i < replaced_.size(); ++i) {
     const Segment& old = *replaced_[i];
     const Offset base = old.base;
-    std::vector<std::string> paths{old.path(suffix::log), old.path(suffix::index), old.path(suffix::time_index)};
-    if (old.has_aborted_file()) paths.push_back(old.path(suffix::txn_index));
+    std::vector<std::string> paths = paths_of(old);
     if (i != 0) paths.push_back(old.path(suffix::snapshot));  // the new segment begins where the first one did
     for (std::string& path : paths) {
       std::string later = with(path, suffix::deleted);

@@ -406,7 +406,9 @@ class LogStore final {
   };
   io::Task<bool> replace_segments(Replacement fresh);
   io::Task<io::IoStatus> swap_in(Replacement& fresh);
-  io::Task<io::IoStatus> take_names(const Segment& segment, std::string_view from, std::string_view to);
+  // Moves `count` segments from the base of `fresh` on to replaced_.
+  void exchange_segments(std::unique_ptr<Segment> fresh, std::size_t count);
+  io::Task<void> wait_for_replaced_readers();
   io::Task<void> remove_cleaned(Offset base);
   io::Task<io::IoStatus> rename_old(Offset covered_end);
   void end_replacing();

@@ -2,7 +2,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <limits>
 #include <utility>
 
 #include "broker/engine/log/storage/disk_budget.h"
@@ -14,22 +13,6 @@ namespace highwater::engine {
 
 using io::IoError;
 using io::IoStatus;
-
-namespace {
-
-// The kernel forgets a failed write-back when it evicts the inode of a closed file. The cached pages go with it, so a
-// read shows what the disk has.
-io::Task<bool> reads_back_whole(io::Reactor& reactor, Segment& segment, std::uint64_t end) {
-  SegmentScanner scanner(reactor, segment.log, segment.synced, end);
-  for (;;) {
-    const auto more = co_await scanner.load();
-    if (!more.has_value() || !*more) co_return more.has_value() && scanner.position() >= end;
-    while (const auto batch = scanner.next())
-      if (!is_sound_within(*batch, segment.base, std::numeric_limits<Offset>::max())) co_return false;
-  }
-}
-
-}  // namespace
 
 void LogCommitter::request_sync(log::SyncRequest request) {
   commit_.request_sync(request);
@@ -88,8 +71,11 @@ io::Task<IoStatus> LogCommitter::sync_segment(Segment& segment, io::SyncKind kin
     if (!synced.has_value()) co_return std::unexpected(IoError::media);
   }
   if (segment.log.take_unsynced_close() && syncs_each_write()) {
-    const bool is_whole = co_await reads_back_whole(reactor_, segment, covered);
-    if (!is_whole) co_return std::unexpected(IoError::media);
+    // The kernel forgets a failed write-back when it evicts the inode of a closed file. The cached pages go with it, so
+    // a read shows what the disk has.
+    SegmentScanner scanner(reactor_, segment.log, segment.synced, covered);
+    const auto valid = co_await scanner.check(offsets_within(segment.base, INT64_MAX));
+    if (!valid.has_value() || valid->fault.has_value()) co_return std::unexpected(IoError::media);
   }
   ++store_.counters_.syncs;
   if (is_in_round) ++store_.counters_.group_syncs;

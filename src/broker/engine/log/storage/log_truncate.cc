@@ -48,23 +48,21 @@ void confirm_cut(CutPoint& point, Offset successor_base, Offset end_offset) {
 // Finds the first batch that reaches `end_offset` in a segment with the offsets from `base` up to `segment_end`.
 io::Task<io::IoResult<CutPoint>> find_cut(SegmentScanner& scanner, Offset base, Offset segment_end, Offset end_offset) {
   CutPoint point{.last_end = base};
-  for (;;) {
-    auto more = co_await scanner.load();
-    if (!more.has_value()) co_return std::unexpected(more.error());
-    if (!*more) break;
-    while (const auto batch = scanner.next()) {
-      const log::BatchFacts facts = log::facts_of(*batch);
-      if (point.first_cut.has_value()) confirm_cut(point, facts.base_offset, end_offset);
-      if (point.first_cut.has_value()) co_return point;
-      const Offset after = std::min(facts.last_offset, std::numeric_limits<Offset>::max() - 1) + 1;
-      if (after <= end_offset) {
-        point.last_end = after;
-      } else {
-        point.first_cut = {scanner.batch_position(), facts.base_offset, after};
-      }
+  bool is_confirmed = false;
+  const auto visit = [&](const records::RawBatch&, const log::BatchFacts& facts) {
+    if (point.first_cut.has_value()) confirm_cut(point, facts.base_offset, end_offset);
+    is_confirmed = point.first_cut.has_value();
+    if (is_confirmed) return false;
+    const Offset after = std::min(facts.last_offset, std::numeric_limits<Offset>::max() - 1) + 1;
+    if (after <= end_offset) {
+      point.last_end = after;
+    } else {
+      point.first_cut = {scanner.batch_position(), facts.base_offset, after};
     }
-  }
-  if (point.first_cut.has_value()) confirm_cut(point, segment_end, end_offset);
+    return true;
+  };
+  HW_CO_TRY(co_await scanner.check(framing_only(), visit));
+  if (point.first_cut.has_value() && !is_confirmed) confirm_cut(point, segment_end, end_offset);
   co_return point;
 }
 
@@ -117,15 +115,12 @@ io::Task<io::IoResult<TimestampOffset>> LogStore::largest_from(Segment& segment,
   const auto place = co_await look_up(segment, from);
   if (!place.has_value()) co_return std::unexpected(place.error());
   SegmentScanner scanner(reactor_, segment.log, place->position, segment.written);
-  for (;;) {
-    auto more = co_await scanner.load();
-    if (!more.has_value()) co_return std::unexpected(more.error());
-    if (!*more) co_return largest;
-    while (const auto batch = scanner.next()) {
-      const log::BatchFacts facts = log::facts_of(*batch);
-      if (facts.max_timestamp > largest.timestamp) largest = {facts.max_timestamp, facts.last_offset};
-    }
-  }
+  const auto visit = [&](const records::RawBatch&, const log::BatchFacts& facts) {
+    if (facts.max_timestamp > largest.timestamp) largest = {facts.max_timestamp, facts.last_offset};
+    return true;
+  };
+  HW_CO_TRY(co_await scanner.check(framing_only(), visit));
+  co_return largest;
 }
 
 // The former producers count until the new ones are read: else readers would take open transactions for decided ones.

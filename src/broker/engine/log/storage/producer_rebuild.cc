@@ -104,23 +104,20 @@ io::Task<io::IoStatus> ProducerRebuild::replay(log::Admission& admission, Segmen
   const Offset covered = admission.producers().end_offset();
   const std::uint64_t from = segment.indexes_loaded() ? segment.offsets.lookup(covered).position : 0;
   SegmentScanner scanner(deps_.reactor, segment.log, from, segment.written);
-  for (;;) {
-    auto more = co_await scanner.load();
-    if (!more.has_value()) co_return std::unexpected(more.error());
-    if (!*more) co_return io::IoStatus{};
-    while (const auto batch = scanner.next()) {
-      const log::BatchFacts facts = log::facts_of(*batch);
-      if (facts.last_offset < covered) continue;
-      if (facts.base_offset >= end) co_return io::IoStatus{};
-      if (facts.last_offset >= end) {
-        // No checksum covers a base offset. Who reads here is told; nothing behind it is to be believed.
-        deps_.logger.error("{} is damaged: the batch at byte {} goes on behind offset {}", segment.log.path(),
-                           scanner.batch_position(), end);
-        co_return io::IoStatus{};
-      }
-      if (batch->is_current()) admission.apply_producers_only(facts);
+  const auto visit = [&](const records::RawBatch& batch, const log::BatchFacts& facts) {
+    if (facts.last_offset < covered) return true;
+    if (facts.base_offset >= end) return false;
+    if (facts.last_offset >= end) {
+      // No checksum covers a base offset. Who reads here is told; nothing behind it is to be believed.
+      deps_.logger.error("{} is damaged: the batch at byte {} goes on behind offset {}", segment.log.path(),
+                         scanner.batch_position(), end);
+      return false;
     }
-  }
+    if (batch.is_current()) admission.apply_producers_only(facts);
+    return true;
+  };
+  HW_CO_TRY(co_await scanner.check(framing_only(), visit));
+  co_return io::IoStatus{};
 }
 
 }  // namespace highwater::engine

@@ -1,38 +1,49 @@
-// Walks the batches of a segment file from some position on, in windows: load() reads, next() takes batches out of what
-// was read. For recovery, compaction, lookups by time and the rebuilding of indexes. Memory: one window, or the largest
-// batch.
+// Splits any copy of a segment into batches, from some position on. Memory: one window, or the largest batch.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 
 #include "broker/engine/log/storage/batch_rules.h"
-#include "broker/engine/log/storage/open_files.h"
-#include "common/io/reactor.h"
-#include "common/io/task.h"
-#include "common/protocol/records/batch_scan.h"
+#include "broker/engine/log/storage/segment_source.h"
 
 namespace highwater::engine {
 
-struct PartlyRead {
-  Slice bytes;
-  std::optional<std::uint64_t> first_unreadable = {};  // position in the file
+// The batches before the first one that breaks the rules, or that the visitor declines.
+struct ValidPrefix {
+  Offset end = 0;
+  std::uint64_t bytes = 0;  // the position behind them
+  std::optional<Fault> fault = {};
+  records::BatchFault cause = records::BatchFault::none;  // if check_batch() refuses the batch there
 };
-// As File::read, but a block that gives IoError::media is returned as bytes that no check accepts.
-io::Task<io::IoResult<PartlyRead>> read_around_errors(io::File& file, std::uint64_t position, std::size_t length);
 
 class SegmentScanner {
  public:
   static constexpr std::size_t window_bytes = std::size_t{512} << 10;
 
-  // Who looks at the batches. Windows for the worker are loaded with File::read_for_worker, those for a
-  // checker with read_around_errors().
-  enum class Reader : std::uint8_t { loop, worker, checker };
+  using Reader = FileSource::Reader;
+  using Visitor = std::function<bool(const records::RawBatch&, const log::BatchFacts&)>;
 
-  // Both must outlive the scanner. `end` is how far the file is to be believed.
+  // The references must outlive the scanner. `end` is how far the segment is to be believed.
+  SegmentScanner(SegmentSource& source, std::uint64_t position, std::uint64_t end, std::size_t window = window_bytes)
+      : source_(source), position_(position), end_(end), window_max_(window) {}
   SegmentScanner(io::Reactor& reactor, PooledFile& file, std::uint64_t position, std::uint64_t end,
                  std::size_t window = window_bytes, Reader reader = Reader::loop)
-      : reactor_(reactor), file_(file), position_(position), end_(end), window_max_(window), reader_(reader) {}
+      : source_(file_.emplace(reactor, file, reader)), position_(position), end_(end), window_max_(window) {}
+  SegmentScanner(const io::ByteSource& bytes, std::uint64_t position, std::uint64_t end,
+                 std::size_t window = window_bytes)
+      : source_(blocking_.emplace(bytes)), position_(position), end_(end), window_max_(window) {}
+  SegmentScanner(const SegmentScanner&) = delete;
+
+  // Passes the valid batches, until `visit` returns false.
+  io::Task<io::IoResult<ValidPrefix>> check(BatchRules rules, Visitor visit = {});
+  // The same for all whole batches, unchecked.
+  io::Task<io::IoStatus> for_each(std::function<bool(const records::RawBatch&)> visit);
+  // Only of an io::ByteSource. The batch has its position in the segment, and is valid until the next call. Nothing at
+  // the end, and where no whole batch with a header begins.
+  Result<std::optional<records::RawBatch>> read_next();
+  void seek(std::uint64_t position);
 
   // True when next() may have something; false at the end or where no whole batch follows. Gives the loop a chance
   // between two windows (rule L1).
@@ -52,13 +63,13 @@ class SegmentScanner {
  private:
   std::uint64_t wanted_here() const;
 
-  io::Reactor& reactor_;
-  PooledFile& file_;
+  std::optional<FileSource> file_;
+  std::optional<BlockingSource> blocking_;
+  SegmentSource& source_;
   std::uint64_t position_;
   std::uint64_t batch_position_ = 0;
   std::uint64_t end_;
   std::size_t window_max_;
-  Reader reader_;
   Slice window_;
   records::BatchScanner scanner_{ByteView{}};
   std::uint64_t window_start_ = 0;

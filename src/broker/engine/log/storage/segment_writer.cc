@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/engine/log/storage/file_names.h"
-#include "broker/engine/log/storage/segment_scanner.h"
 #include "common/foundation/base/try.h"
 
 namespace highwater::engine {
@@ -24,18 +22,6 @@ io::Task<io::IoStatus> copy_part(OpenFiles& files, const SegmentPart& part, io::
     HW_CO_TRY(co_await to.write(at + position - part.begin, std::vector(1, read.bytes)));
   }
   co_return co_await to.truncate(at + part.end - part.begin);
-}
-
-io::Task<io::IoStatus> write_parts(OpenFiles& files, std::string path, std::vector<SegmentPart> parts) {
-  HW_CO_ASSIGN(const auto target, co_await files.open(path, io::OpenMode::create_truncate));
-  std::uint64_t size = 0;
-  for (const SegmentPart& part : parts) {
-    HW_CO_TRY(co_await copy_part(files, part, *target, size));
-    size += part.end - std::min(part.begin, part.end);
-    if (!part.batches.empty()) HW_CO_TRY(co_await target->write(size, part.batches));
-    for (const Slice& batch : part.batches) size += batch.size();
-  }
-  co_return co_await target->sync(io::SyncKind::data_and_metadata);
 }
 
 io::Task<io::IoStatus> remove_if_found(OpenFiles& files, std::string path) {
@@ -66,6 +52,41 @@ io::Task<io::IoStatus> copy_range(io::File& from, std::uint64_t begin, std::uint
   co_return io::IoStatus{};
 }
 
+io::Task<io::IoStatus> write_parts(OpenFiles& files, std::string path, std::vector<SegmentPart> parts,
+                                   std::optional<WallTime> modified) {
+  HW_CO_ASSIGN(const auto target, co_await files.open(path, io::OpenMode::create_truncate));
+  std::uint64_t size = 0;
+  for (const SegmentPart& part : parts) {
+    HW_CO_TRY(co_await copy_part(files, part, *target, size));
+    size += part.copied_bytes();
+    if (!part.batches.empty()) HW_CO_TRY(co_await target->write(size, part.batches));
+    for (const Slice& batch : part.batches) size += batch.size();
+  }
+  if (modified.has_value()) (void)co_await target->set_modified(*modified);
+  co_return co_await target->sync(io::SyncKind::data_and_metadata);
+}
+
+io::Task<io::IoStatus> commit_swap(OpenFiles& files, std::vector<std::string> paths) {
+  for (const std::string& path : paths)
+    HW_CO_TRY(
+        co_await files.file_system().rename(path + std::string(suffix::cleaned), path + std::string(suffix::swap)));
+  co_return io::IoStatus{};
+}
+
+io::Task<io::IoStatus> complete_swap(OpenFiles& files, std::vector<std::string> paths, std::string_view ending) {
+  const std::string directory = paths.front().substr(0, paths.front().rfind('/'));
+  // Logs first: after a crash, an index that was renamed before its log would be taken for an index of the replaced
+  // segment.
+  const auto is_log = [](const std::string& path) { return path.ends_with(suffix::log); };
+  const auto first_index = std::ranges::partition(paths, is_log).begin();
+  for (auto path = paths.begin(); path != paths.end(); ++path) {
+    // The first sync is for the old files: two segments with the same offsets would be damage.
+    if (path == paths.begin() || path == first_index) HW_CO_TRY(co_await files.sync_directory(directory));
+    HW_CO_TRY(co_await files.file_system().rename(*path + std::string(ending), *path));
+  }
+  co_return co_await files.sync_directory(directory);
+}
+
 io::Task<io::IoStatus> rewrite_segment(OpenFiles& files, std::string path, std::vector<SegmentPart> parts,
                                        std::string kept_as, io::Host* host) {
   const std::string fresh = path + std::string(suffix::cleaned);  // a start removes it
@@ -75,13 +96,11 @@ io::Task<io::IoStatus> rewrite_segment(OpenFiles& files, std::string path, std::
 }
 
 io::Task<io::IoStatus> install_segment(OpenFiles& files, std::string fresh, std::string path) {
-  const std::string directory = path.substr(0, path.rfind('/'));
+  HW_CHECK(fresh.starts_with(path));
   const std::string stem = path.substr(0, path.size() - suffix::log.size());
   HW_CO_TRY(co_await remove_if_found(files, stem + std::string(suffix::index)));
   HW_CO_TRY(co_await remove_if_found(files, stem + std::string(suffix::time_index)));
-  HW_CO_TRY(co_await files.sync_directory(directory));
-  HW_CO_TRY(co_await files.file_system().rename(fresh, path));
-  co_return co_await files.sync_directory(directory);
+  co_return co_await complete_swap(files, std::vector(1, path), std::string_view(fresh).substr(path.size()));
 }
 
 }  // namespace highwater::engine

@@ -35,7 +35,8 @@ SearchedWindow search_window(const Slice& window, Offset first_offset, SoundBatc
       result.next_batch = size;
       break;
     }
-    if (const records::BatchView batch(rest.first(size)); batch.crc_ok()) {
+    if (const records::BatchView batch(rest.first(size));
+        records::has_valid_checksum({batch.bytes(), at, records::current_magic})) {
       if (found.count++ == 0) found.first_offset = batch.base_offset();
       found.last_offset = batch.last_offset();
       found.bytes += size;

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "common/foundation/crypto/crc32c.h"
-#include "common/protocol/records/batch_scan.h"
+#include "common/protocol/records/batch_check.h"
 
 namespace highwater::engine {
 
@@ -32,7 +32,7 @@ bool has_zeroed_sector(const InvalidRest& rest, std::size_t size) {
 
 bool begins_with_valid_batch(ByteView bytes) {
   const auto batch = records::BatchScanner(bytes).next();
-  return batch.has_value() && batch->has_header() && batch->view().crc_ok();
+  return batch.has_value() && batch->is_current() && has_valid_checksum(*batch);
 }
 
 // Whether the checksum fits at another end than the length says, or a valid batch follows. If the header is intact, a

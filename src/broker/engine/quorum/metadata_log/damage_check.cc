@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "broker/engine/log/storage/file_names.h"
-#include "common/protocol/records/batch_scan.h"
+#include "common/protocol/records/batch_check.h"
 
 namespace highwater::engine {
 
@@ -18,7 +18,7 @@ constexpr int read_attempts = 5;
 const char* damage_of(const records::RawBatch& raw, const raft::LogEnd& end) {
   if (!raw.has_header()) return "it is not of format 2";
   const records::BatchView batch = raw.view();
-  if (!batch.crc_ok()) return "wrong checksum";
+  if (!has_valid_checksum(raw)) return "wrong checksum";
   if (batch.base_offset() < 0 || batch.base_offset() > end.offset || batch.last_offset() < end.offset)
     return "it has another offset";
   // Every epoch begins with a control batch.

@@ -34,12 +34,9 @@ class PrefixReader {
     if (!listed.has_value())
       co_return failure(fmt::format("{}: {}", prefix_.directory, io::io_error_text(listed.error())));
     std::vector<SnapshotId> snapshots;  // both ascending, like the names
-    std::vector<Offset> bases;
-    for (const io::DirectoryEntry& entry : *listed) {
+    const std::vector<Offset> bases = segment_bases(*listed);
+    for (const io::DirectoryEntry& entry : *listed)
       if (const auto id = parse_snapshot_file_name(entry.name)) snapshots.push_back(*id);
-      const auto name = parse_offset_file_name(entry.name);
-      if (name.has_value() && name->suffix == suffix::log) bases.push_back(name->offset);
-    }
     Result<void> done = co_await load_newest(std::move(snapshots));
     for (std::size_t i = 0; i < bases.size() && done.has_value(); ++i) done = co_await read_segment(bases[i]);
     if (!done.has_value()) co_return std::unexpected(done.error());
@@ -97,28 +94,22 @@ class PrefixReader {
     Cursor cursor{path_of(offset_file_name(base, suffix::log)), base};
     note_reached({base, 0});
     PooledFile file(files_, cursor.path);
-    const auto use = co_await file.use();
-    if (!use.has_value()) co_return failure(fmt::format("{}: {}", cursor.path, io::io_error_text(use.error())));
-    const auto size = co_await (*use)->size();
-    if (!size.has_value()) co_return failure(fmt::format("{}: {}", cursor.path, io::io_error_text(size.error())));
-    SegmentScanner scanner(reactor_, file, 0, *size, SegmentScanner::window_bytes, SegmentScanner::Reader::checker);
-    for (;;) {
-      const auto more = co_await scanner.load();
-      if (!more.has_value()) co_return failure(fmt::format("{}: {}", cursor.path, io::io_error_text(more.error())));
-      if (!*more) break;
-      while (const auto batch = scanner.next()) {
-        const auto taken = take(*batch, scanner.batch_position(), cursor);
-        if (!taken.has_value())
-          co_return failure(fmt::format("{} cannot be applied: {}", cursor.path, taken.error().text));
-      }
-    }
-    if (scanner.position() < *size) note_damage(cursor.path, scanner.position());
+    HW_CO_ASSIGN(const std::uint64_t size, io::with_path(cursor.path, co_await size_of(file)));
+    SegmentScanner scanner(reactor_, file, 0, size, SegmentScanner::window_bytes, SegmentScanner::Reader::checker);
+    Result<void> taken;
+    const auto visit = [&](const records::RawBatch& batch) {
+      taken = take(batch, scanner.batch_position(), cursor);
+      return taken.has_value();
+    };
+    HW_CO_TRY(io::with_path(cursor.path, co_await scanner.for_each(visit)));
+    if (!taken.has_value()) co_return failure(fmt::format("{} cannot be applied: {}", cursor.path, taken.error().text));
+    if (scanner.position() < size) note_damage(cursor.path, scanner.position());
     co_return Result<void>{};
   }
 
   // Offsets are counted, because the checksum does not cover them.
   Result<void> take(const records::RawBatch& raw, std::uint64_t position, Cursor& cursor) {
-    if (!raw.has_header() || !raw.view().crc_ok()) {
+    if (!raw.is_current() || !has_valid_checksum(raw)) {
       note_damage(cursor.path, position);
       cursor.is_exact = false;
       return {};

@@ -225,7 +225,8 @@ io::Task<io::ObjectResult<>> SegmentReader::check_content(RemoteSegmentKey segme
     co_return objects_.error(
         Kind::damaged, opened->log_key,
         fmt::format("its manifest states {} bytes instead of {}", manifest.file_bytes, file_bytes));
-  const auto content = std::make_shared<ContentCheck>(ContentCheck{opened, {segment.start_offset, last_offset}});
+  const auto content =
+      std::make_shared<ContentCheck>(ContentCheck{opened, {segment.start_offset, last_offset, file_bytes}});
   const std::uint64_t pieces = (file_bytes + opened->piece_bytes() - 1) / opened->piece_bytes();
   const std::uint64_t step = std::max<std::uint64_t>(checked_at_once_bytes / opened->piece_bytes(), 1);
   for (std::uint64_t first = 0; first < pieces; first += step) {

@@ -45,7 +45,7 @@ bool begins_with_compressed_batch(ByteView segment) {
 class SegmentUploader::Encoder {
  public:
   Encoder(const SegmentUpload& upload, const SegmentObjects& objects)
-      : checker_(upload.segment.start_offset, upload.end_offset),
+      : checker_(upload.segment.start_offset, upload.end_offset, upload.log_bytes),
         skips_compressed_(objects.settings.skips_compressed_segments),
         key_pairs_(objects.key_pairs) {
     manifest_.chunk_bytes = static_cast<std::uint64_t>(objects.settings.chunk_bytes);
