@@ -12,13 +12,12 @@
 
 #include "broker/engine/log/dirs/directory_manifest.h"
 #include "broker/engine/log/dirs/replica_list.h"
-#include "broker/engine/log/storage/batch_rules.h"
-#include "broker/engine/log/storage/checkpoint_text.h"
 #include "broker/engine/log/storage/file_names.h"
 #include "broker/engine/log/storage/segment_extents.h"
 #include "broker/engine/log/storage/tiered_log.h"
 #include "broker/engine/quorum/metadata_log/sound_prefix.h"
 #include "broker/machines/recovery/readability.h"
+#include "broker/recovery/integrity/segment_scan.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
 #include "common/machines/configs/values.h"
@@ -33,24 +32,11 @@ using CheckedName = engine::OffsetsByName::key_type;
 constexpr std::size_t zero_check_bytes = std::size_t{1} << 20;
 
 // What the files in the root of one directory say.
-struct RootEvidence {
-  engine::ReplicaList replicas;
-  engine::OffsetsByName ends;    // the logs have reached them
-  engine::OffsetsByName starts;  // of those that start above their first segment or, with knows_starts, above 0
+struct RootEvidence : engine::DirectoryManifest {
+  engine::OffsetsByName ends = {};    // the logs have reached them
+  engine::OffsetsByName starts = {};  // of those that start above their first segment or, with knows_starts, above 0
   bool knows_starts = false;
-  engine::OffsetsByName compacted;
-  engine::DamagedSegments damaged;
-};
-
-struct StoredLog {
-  std::size_t directory = 0;
-  std::map<Offset, const StoredFile*> segments;
-  std::map<std::string, const StoredFile*, std::less<>> others;
-};
-
-struct ScannedSegment {
-  Offset end = 0;     // of its valid batches
-  std::string fault;  // behind them
+  engine::OffsetsByName compacted = {};
 };
 
 Offset offset_in(const engine::OffsetsByName& offsets, const CheckedName& name) {
@@ -79,63 +65,41 @@ class BackupCheck {
       : stored_(stored), depth_(depth), progress_(progress), roots_(stored.manifest().layout.count()) {}
 
   Result<BackupFindings> run() {
-    for (const StoredFile& file : stored_.manifest().files) HW_TRY(take_file(file));
+    for (const auto& [place, folder] : stored_.folders()) HW_TRY(take_folder(place.second, folder));
     HW_TRY(read_metadata());
     for (const RootEvidence& root : roots_) find_absent(root);
-    for (const auto& [name, log] : logs_) HW_TRY(check_log(name, log));
+    for (const auto& [name, log] : logs_) HW_TRY(check_log(name, *log));
     return std::move(findings_);
   }
 
  private:
-  // Empty if the log has no such file.
-  Result<std::string> text_of(const StoredLog& log, std::string_view name) const {
-    const auto found = log.others.find(name);
-    return found != log.others.end() ? stored_.text_of(*found->second) : std::string();
-  }
   void add_loss(const CheckedName& name, std::string text) {
     findings_.losses[engine::partition_directory_name(name.first, name.second)].push_back(std::move(text));
   }
 
-  Result<void> take_file(const StoredFile& file) {
-    const std::size_t slash = file.path.find('/');
-    const std::string_view folder = std::string_view(file.path).substr(0, slash);
-    const bool is_in_log = slash != std::string::npos && folder != metadata_folder_name;
-    if (const auto name = is_in_log ? engine::parse_partition_directory(folder) : std::nullopt) {
-      StoredLog& log = logs_[{name->topic, name->index}];
-      log.directory = file.directory;
-      const std::string file_name = file.path.substr(slash + 1);
-      const auto parsed = engine::parse_offset_file_name(file_name);
-      if (parsed.has_value() && parsed->suffix == engine::suffix::log) {
-        log.segments[parsed->offset] = &file;
-        return {};
-      }
-      log.others[file_name] = &file;
-    }
-    if (depth_ == CheckDepth::content) HW_TRY(stored_.read(file, nullptr, progress_));
-    return slash == std::string::npos ? take_root_file(file) : Result<void>();
+  Result<void> take_folder(std::string_view name, const StoredFolder& folder) {
+    const auto log = name != metadata_folder_name ? engine::parse_partition_directory(name) : std::nullopt;
+    if (log.has_value()) logs_.emplace(CheckedName{log->topic, log->index}, &folder);
+    for (const auto& [file_name, file] : folder.others)
+      if (depth_ == CheckDepth::content) HW_TRY(stored_.read(*file, nullptr, progress_));
+    for (const auto& [base, file] : folder.segments)
+      if (depth_ == CheckDepth::content && !log.has_value()) HW_TRY(stored_.read(*file, nullptr, progress_));
+    return name.empty() ? read_root(folder) : Result<void>();
   }
 
-  Result<void> take_root_file(const StoredFile& file) {
-    RootEvidence& root = roots_[file.directory];
-    HW_ASSIGN(const std::string text, stored_.text_of(file));
-    const std::string& name = file.path;
-    if (name == engine::replica_list_name) {
-      engine::DirectoryManifest manifest = engine::parse_directory_manifest(text);
-      root.replicas = std::move(manifest.replicas);
-      root.damaged = std::move(manifest.damaged);
-    }
-    engine::OffsetsByName* kept = nullptr;
-    if (name == engine::recovery_point_checkpoint_name || name == engine::high_watermark_checkpoint_name)
-      kept = &root.ends;
-    if (name == engine::log_start_checkpoint_name || name == engine::protected_starts_name) kept = &root.starts;
-    if (name == engine::compacted_checkpoint_name) kept = &root.compacted;
-    if (kept == nullptr) return {};
-    const bool is_protected = name == engine::protected_starts_name;
-    const auto offsets =
-        is_protected ? engine::parse_protected_checkpoint(text) : engine::parse_offset_checkpoint(text);
-    if (!offsets.has_value()) return {};
-    root.knows_starts = root.knows_starts || is_protected;
-    for (const auto& [log, offset] : *offsets) (*kept)[log] = std::max((*kept)[log], offset);
+  Result<void> read_root(const StoredFolder& folder) {
+    RootEvidence& root = roots_[folder.directory];
+    HW_ASSIGN(const std::string list, stored_.text_of(folder, engine::replica_list_name));
+    root = {engine::parse_directory_manifest(list)};
+    HW_ASSIGN(root.ends, stored_.checkpoints(folder.directory, {engine::recovery_point_checkpoint_name,
+                                                                engine::high_watermark_checkpoint_name}));
+    HW_ASSIGN(root.starts, stored_.checkpoints(folder.directory, {engine::log_start_checkpoint_name}));
+    HW_ASSIGN(root.compacted, stored_.checkpoints(folder.directory, {engine::compacted_checkpoint_name}));
+    HW_ASSIGN(const std::string text, stored_.text_of(folder, engine::protected_starts_name));
+    const auto starts = engine::parse_protected_checkpoint(text);
+    root.knows_starts = starts.has_value();
+    for (const auto& [log, offset] : starts.value_or(engine::OffsetsByName()))
+      root.starts[log] = std::max(root.starts[log], offset);
     return {};
   }
 
@@ -189,28 +153,28 @@ class BackupCheck {
   }
 
   // Where the local records begin. The first segment does not show that an earlier one was lost.
-  Result<Offset> start_of(const CheckedName& name, const StoredLog& log) {
+  Result<Offset> start_of(const CheckedName& name, const StoredFolder& log) {
     const RootEvidence& root = roots_[log.directory];
     const Offset start = offset_in(root.starts, name);
     const Offset first = log.segments.empty() ? start : log.segments.begin()->first;
-    HW_ASSIGN(const std::string text, text_of(log, engine::local_start_name));
+    HW_ASSIGN(const std::string text, stored_.text_of(log, engine::local_start_name));
     const auto local = engine::decode_local_start(as_bytes(text));
     const bool is_tiered = configs::parse_boolean(setting_of(name, "remote.storage.enable")).value_or(false);
     if (is_tiered && first > std::max(start, local.has_value() ? local->log_start : 0)) ++findings_.tiered_partitions;
     if (local.has_value()) return std::max(start, local->local_start);
     if (!root.knows_starts || is_tiered || is_compacted(name, log)) return std::max(start, first);
     // The checkpoints are outdated if Apache Kafka has run since.
-    HW_ASSIGN(const std::string epoch_text, text_of(log, engine::epoch_checkpoint_name));
+    HW_ASSIGN(const std::string epoch_text, stored_.text_of(log, engine::epoch_checkpoint_name));
     const auto earliest = log::EpochCache::from_checkpoint_text(epoch_text).value_or(log::EpochCache()).earliest();
     return std::max(start, earliest.has_value() ? std::min(earliest->start_offset, first) : first);
   }
 
-  bool is_compacted(const CheckedName& name, const StoredLog& log) const {
+  bool is_compacted(const CheckedName& name, const StoredFolder& log) const {
     return roots_[log.directory].compacted.contains(name) || log.others.contains(engine::extents_name) ||
            setting_of(name, "cleanup.policy").contains("compact");
   }
 
-  Result<void> check_log(const CheckedName& name, const StoredLog& log) {
+  Result<void> check_log(const CheckedName& name, const StoredFolder& log) {
     HW_ASSIGN(const Offset start, start_of(name, log));
     const bool is_refused = log.others.contains(engine::refusal_note_name);
     recovery::CheckedLog checked{.start = start,
@@ -218,7 +182,7 @@ class BackupCheck {
                                  .is_suspect = is_refused || log.others.contains(engine::suspect_marker_name)};
     std::map<Offset, std::string> faults;  // by where they end
     HW_TRY(read_segments(name, log, checked, faults));
-    HW_ASSIGN(const std::string reason, text_of(log, engine::suspect_marker_name));
+    HW_ASSIGN(const std::string reason, stored_.text_of(log, engine::suspect_marker_name));
     for (const recovery::LogPiece& range : find_unreadable(checked)) {
       std::string text = fmt::format("offsets {} to {} {}", range.begin, range.end - 1, access_text(range.access));
       if (const auto fault = faults.upper_bound(range.begin); range.access == Access::damaged && fault != faults.end())
@@ -231,9 +195,9 @@ class BackupCheck {
     return {};
   }
 
-  Result<void> read_segments(const CheckedName& name, const StoredLog& log, recovery::CheckedLog& checked,
+  Result<void> read_segments(const CheckedName& name, const StoredFolder& log, recovery::CheckedLog& checked,
                              std::map<Offset, std::string>& faults) {
-    HW_ASSIGN(const std::string text, text_of(log, engine::extents_name));
+    HW_ASSIGN(const std::string text, stored_.text_of(log, engine::extents_name));
     const engine::SegmentExtents::Entries extents = engine::SegmentExtents::decode(as_bytes(text));
     for (auto at = log.segments.begin(); at != log.segments.end(); ++at) {
       const auto& [base, file] = *at;
@@ -249,48 +213,56 @@ class BackupCheck {
                                      .limit = next,
                                      .is_compacted = is_compacted(name, log),
                                      .recovery_point = is_last ? checked.end : 0};
-      HW_ASSIGN(ScannedSegment scanned, scan(*file, rules));
-      Offset end = scanned.end;
-      if (!scanned.fault.empty()) {
-        end = is_last ? std::max(checked.end, scanned.end + 1) : next;
-        checked.pieces.push_back({scanned.end, end, Access::damaged});
-        faults[end] = std::move(scanned.fault);
-      } else if (!is_last && rules.is_compacted) {
+      HW_ASSIGN(const engine::ScanReport report, scan(*file, rules));
+      Offset begin = base;
+      for (const engine::DamagedRange& range : report.damage) {
+        checked.pieces.push_back({begin, range.first});
+        // Bytes between two adjacent batches still stop a reader.
+        begin = range.past == INT64_MAX ? checked.end : range.past;
+        begin = std::min(std::max(begin, range.first + 1), next);
+        checked.pieces.push_back({range.first, begin, Access::damaged});
+        faults[begin] =
+            fmt::format("{} at byte {} of {}", engine::text_of(range.fault), range.begin, stored_.path_of(*file));
+      }
+      Offset end = std::max(begin, report.next_offset);
+      checked.end = std::max(checked.end, end);
+      if (!is_last && rules.is_compacted) {
         // Only the extents tell a gap that compaction has left from a lost segment or end.
         const auto extent = extents.lower_bound(base);
         if (extent == extents.end() || extent->first != base) {
-          scanned.end = std::min(next, extent == extents.end() ? next : extent->first);
+          end = std::min(next, extent == extents.end() ? next : extent->first);
         } else if (extent->second.size == file->size) {
-          scanned.end = std::clamp(extent->second.next, scanned.end, next);
+          end = std::clamp(extent->second.next, end, next);
         }
       }
-      checked.pieces.push_back({base, scanned.end});
-      checked.end = std::max(checked.end, end);
+      checked.pieces.push_back({begin, end});
     }
     return {};
   }
 
   // Its checksum in the manifest shows only that it is what the node had.
-  Result<ScannedSegment> scan(const StoredFile& file, const engine::BatchRules& rules) {
-    HW_ASSIGN(const auto source, stored_.host().open_to_read(stored_.path_of(file)));
-    if (source == nullptr) return failure(stored_.path_of(file) + " was removed");
-    HW_ASSIGN(const ValidPrefix valid, read_valid_prefix(*source, file, rules));
-    const auto [end, position, crc, fault] = valid;
-    ScannedSegment scanned{.end = end};
-    progress_.add(position);
-    if (fault.has_value() || crc != file.crc.value_or(0)) HW_TRY(stored_.read(file, nullptr, progress_));
-    if (!fault.has_value()) return scanned;
-    HW_ASSIGN(const bool is_torn, is_torn_end(*source, position, file.size));
-    if (!is_torn || rules.limit != INT64_MAX)
-      scanned.fault = fmt::format("{} at byte {} of {}", engine::text_of(*fault), position, stored_.path_of(file));
-    return scanned;
+  Result<engine::ScanReport> scan(const StoredFile& file, const engine::BatchRules& rules) {
+    HW_ASSIGN(const auto bytes, stored_.open_file(file));
+    HW_ASSIGN(const StoredPrefix valid, read_valid_prefix(*bytes, file, rules, &progress_));
+    if (valid.fault.has_value() || valid.crc != file.crc.value_or(0)) HW_TRY(stored_.read(file, nullptr, progress_));
+    if (!valid.fault.has_value()) return engine::ScanReport{{}, valid.end};
+    engine::BlockingSource source(*bytes);
+    engine::ScanObserver observer;
+    HW_ASSIGN(engine::ScanReport report, source.run(scan_segment(source, {.end = file.size}, rules, observer)));
+    // A torn batch may have batches as its values, so sound ones behind it count only below the checkpoints.
+    for (auto range = report.damage.begin(); rules.limit == INT64_MAX && range != report.damage.end(); ++range) {
+      HW_ASSIGN(const bool is_torn, is_torn_end(*bytes, range->begin, file.size));
+      if (is_torn && (range->end == file.size || range->first >= rules.recovery_point))
+        return engine::ScanReport{{report.damage.begin(), range}, range->first};
+    }
+    return report;
   }
 
   StoredBackup& stored_;
   const CheckDepth depth_;
   Progress& progress_;
   std::vector<RootEvidence> roots_;
-  std::map<CheckedName, StoredLog> logs_;
+  std::multimap<CheckedName, const StoredFolder*> logs_;
   std::optional<metadata::ImageHandle> image_;  // unless the metadata log is empty or damaged
   std::set<CheckedName> absent_;
   BackupFindings findings_;

@@ -15,8 +15,8 @@
 #include "broker/engine/log/storage/checkpoint_text.h"
 #include "broker/engine/log/storage/file_names.h"
 #include "broker/engine/log/storage/segment_extents.h"
+#include "broker/engine/log/storage/segment_scanner.h"
 #include "broker/engine/log/storage/segment_writer.h"
-#include "broker/recovery/backup/batch_reader.h"
 #include "broker/recovery/backup/commands.h"
 #include "broker/recovery/backup/folder_copy.h"
 #include "broker/recovery/backup/node_directories.h"
@@ -67,27 +67,27 @@ class BackupRefill final : public LogRefill {
 
   bool brings_gaps() const override { return whole_.has_value() && sources_[*whole_].found.has_gaps; }
 
-  bool preview_folder(engine::DamagedLog& log) const override {
-    if (!whole_.has_value()) return false;
+  void preview(engine::DamagedLog& log) const override {
+    if (!whole_.has_value()) {
+      for (auto& [name, parts] : patched_segments()) log.rewritten[name] = std::move(parts);
+      return;
+    }
     const FolderCopy& found = sources_[*whole_].found;
     log.folder = parent_path(found.segment_paths.front());
     log.only_files.clear();
-    for (const StoredFile& file : whole_files_) log.only_files[name_of(file)] = kept_size(file);
-    return true;
+    for (const StoredFile& file : whole_files_) log.only_files[std::string(file.name())] = kept_size(file);
   }
 
   io::Task<Result<void>> put_back() override {
     if (whole_.has_value()) co_return co_await copy_folder(backups_[sources_[*whole_].backup]);
-    for (std::span<const Patch> rest = patches_; !rest.empty();) {
-      const auto is_other = [&rest](const Patch& one) { return one.range.segment != rest.front().range.segment; };
-      const auto count = static_cast<std::size_t>(std::ranges::find_if(rest, is_other) - rest.begin());
-      HW_CO_TRY(co_await patch_segment(rest.first(count)));
-      rest = rest.subspan(count);
-    }
+    const NewSegments segments = patched_segments();
+    for (const auto& [name, parts] : segments)
+      HW_CO_TRY(co_await write_segment(engine::join_path(folder_, name), parts));
     co_return Result<void>{};
   }
 
  private:
+  using NewSegments = std::vector<std::pair<std::string, std::vector<engine::SegmentPart>>>;  // by file name
   struct Source {
     std::size_t backup = 0;
     std::size_t directory = 0;
@@ -259,8 +259,19 @@ class BackupRefill final : public LogRefill {
                     begin, end - 1, cause));
   }
 
+  NewSegments patched_segments() const {
+    NewSegments segments;
+    for (std::span<const Patch> rest = patches_; !rest.empty();) {
+      const auto is_other = [&rest](const Patch& one) { return one.range.segment != rest.front().range.segment; };
+      const auto count = static_cast<std::size_t>(std::ranges::find_if(rest, is_other) - rest.begin());
+      patch_segment(rest.first(count), segments);
+      rest = rest.subspan(count);
+    }
+    return segments;
+  }
+
   // A piece behind the end of the segment gets a file of its own, so that no segment grows beyond its limit.
-  io::Task<Result<void>> patch_segment(std::span<const Patch> patches) {
+  static void patch_segment(std::span<const Patch> patches, NewSegments& segments) {
     const Patch& last = patches.back();
     const std::string& path = last.range.segment;
     if (patches.size() > 1 || last.range.begin < last.range.segment_bytes) {
@@ -271,13 +282,12 @@ class BackupRefill final : public LogRefill {
         if (!patch.ends_segment()) parts.insert(parts.end(), patch.parts.begin(), patch.parts.end());
       }
       parts.push_back({path, position, last.range.segment_bytes});
-      HW_CO_TRY(co_await write_segment(path, std::move(parts)));
+      segments.emplace_back(path.substr(path.rfind('/') + 1), std::move(parts));
     }
     for (std::size_t i = 0; last.ends_segment() && i < last.pieces.size(); ++i) {
       const std::string name = engine::offset_file_name(last.pieces[i].begin, engine::suffix::log);
-      HW_CO_TRY(co_await write_segment(engine::join_path(folder_, name), std::vector(1, last.parts[i])));
+      segments.emplace_back(name, std::vector(1, last.parts[i]));
     }
-    co_return Result<void>{};
   }
 
   // A former file with content is kept.
@@ -287,7 +297,10 @@ class BackupRefill final : public LogRefill {
     if (former.has_value() && former->size > 0)
       kept_as = fmt::format("{}.{}.damaged", path, former->modified_ns / 1'000'000);
     engine::OpenFiles files(host_.reactor(), 2);
-    co_return io::with_path(path, co_await engine::rewrite_segment(files, path, std::move(parts), kept_as, &host_));
+    std::string paths = path;  // an error may be that of a source
+    for (const engine::SegmentPart& part : parts)
+      if (!paths.contains(part.path)) paths += ", copying from " + part.path;
+    co_return io::with_path(paths, co_await engine::rewrite_segment(files, path, std::move(parts), kept_as, &host_));
   }
 
   // Fails unless its batches are sound.
@@ -302,9 +315,10 @@ class BackupRefill final : public LogRefill {
     engine::SegmentPart part{path};
     engine::BatchSequence checker(rules);
     bool follows_gap = false;  // it may be a damaged base offset, which shows when the next batch overlaps
-    for (BatchReader reader(*file, 0, size); reader.position() < size && (checker.next() < piece.end || follows_gap);) {
+    for (engine::SegmentScanner reader(*file, 0, size);
+         reader.position() < size && (checker.next() < piece.end || follows_gap);) {
       const std::uint64_t position = reader.position();
-      HW_ASSIGN(const auto batch, reader.next());
+      HW_ASSIGN(const auto batch, reader.read_next());
       const Offset next = checker.next();
       if (next >= piece.end && (!batch.has_value() || batch->first_field() >= next)) break;
       const bool is_needed = !batch.has_value() || next >= piece.begin || batch->first_field() >= piece.begin;
@@ -321,18 +335,14 @@ class BackupRefill final : public LogRefill {
   // The damage of segments is copied too, and then treated like that of any log. The other files can be made again.
   void choose_files(const Source& source) {
     StoredBackup& stored = backups_[source.backup];
-    const std::string prefix = source.found.folder + "/";
+    const StoredFolder folder = stored.folder(source.directory, source.found.folder);
     whole_files_.clear();
-    for (const StoredFile& file : stored.manifest().files)
-      if (file.directory == source.directory && file.path.starts_with(prefix) &&
-          !file.path.ends_with(engine::suffix::log) && !file.path.ends_with(engine::suspect_marker_name) &&
-          !file.path.ends_with(engine::extents_name) &&  // the next start records the segments as they are then
-          stored.read(file, nullptr, progress_))
-        whole_files_.push_back(file);
+    // The next start records the extents of the segments as they are then.
+    for (const auto& [name, file] : folder.others)
+      if (name != engine::suspect_marker_name && name != engine::extents_name && stored.read(*file, nullptr, progress_))
+        whole_files_.push_back(*file);
     whole_files_.insert(whole_files_.end(), source.found.segments.begin(), source.found.segments.end());
   }
-
-  static std::string name_of(const StoredFile& file) { return file.path.substr(file.path.find('/') + 1); }
 
   // The log could not tell misplaced batches from sound ones. In a compacted log, a missing end would look like a gap.
   std::uint64_t kept_size(const StoredFile& file) const {
@@ -358,7 +368,7 @@ class BackupRefill final : public LogRefill {
   }
 
   io::Task<Result<void>> copy_file(const StoredBackup& stored, const StoredFile& file) {
-    const std::string path = engine::join_path(folder_, name_of(file));
+    const std::string path = engine::join_path(folder_, file.name());
     if (path.ends_with(engine::suffix::log)) {
       const engine::SegmentPart whole{.path = stored.path_of(file), .end = kept_size(file), .may_be_damaged = true};
       HW_CO_TRY(co_await write_segment(path, std::vector(1, whole)));

@@ -4,18 +4,16 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <string_view>
 #include <utility>
 
-#include "broker/engine/log/storage/checkpoint_text.h"
 #include "broker/engine/log/storage/file_names.h"
 #include "broker/engine/log/storage/segment_extents.h"
+#include "broker/engine/log/storage/segment_scanner.h"
 #include "broker/engine/log/storage/tiered_log.h"
 #include "broker/engine/quorum/metadata_log/meta_properties.h"
 #include "broker/machines/log/offset_jump.h"
-#include "broker/recovery/backup/batch_reader.h"
 #include "broker/recovery/offline/log_files.h"
 #include "common/foundation/base/try.h"
 
@@ -26,47 +24,35 @@ namespace {
 // The folders in one directory of a backup.
 class StoredFolders {
  public:
-  using Files = std::map<std::string_view, const StoredFile*>;  // by name
-
-  StoredFolders(const StoredBackup& stored, std::size_t directory) : stored_(stored) {
-    for (const StoredFile& file : stored.manifest().files) {
-      if (file.directory != directory) continue;
-      const std::string_view path = file.path;
-      const std::size_t slash = path.find('/');
-      folders_[path.substr(0, slash == std::string_view::npos ? 0 : slash)][path.substr(slash + 1)] = &file;
-    }
-  }
-
-  const std::map<std::string_view, Files>& all() const { return folders_; }
+  StoredFolders(const StoredBackup& stored, std::size_t directory) : stored_(stored), directory_(directory) {}
 
   Result<void> read_root() {
-    HW_ASSIGN(const std::string properties, content(files_of(""), meta_properties_name));
+    HW_ASSIGN(const std::string properties, stored_.text_of(stored_.folder(directory_, ""), meta_properties_name));
     if (const auto parsed = engine::parse_meta_properties(properties)) cluster_id_ = parsed->cluster_id.value_or("");
-    HW_ASSIGN(const std::string starts, content(files_of(""), engine::log_start_checkpoint_name));
-    starts_ = engine::parse_offset_checkpoint(starts).value_or(engine::OffsetsByName());
+    HW_ASSIGN(starts_, stored_.checkpoints(directory_, {engine::log_start_checkpoint_name}));
     return {};
   }
 
   Result<FolderCopy> describe(std::string folder) {
-    const Files files = files_of(folder);
+    const StoredFolder files = stored_.folder(directory_, folder);
     FolderCopy found{std::move(folder), {}};
-    found.has_gaps = files.contains(engine::extents_name);
+    found.has_gaps = files.others.contains(engine::extents_name);
     LogFiles log;
-    for (const auto& [name, file] : files) {
+    for (const auto& [name, file] : files.others) {
       found.noted_end = parse_end_note_name(name).value_or(found.noted_end);
       if (name == engine::partition_metadata_name) found.metadata_crc = file->crc;
-      const auto parsed = engine::parse_offset_file_name(name);
-      if (!parsed.has_value() || parsed->suffix != engine::suffix::log) continue;
-      log.bases.push_back(parsed->offset);
+    }
+    for (const auto& [base, file] : files.segments) {
+      log.bases.push_back(base);
       found.segments.push_back(*file);
       found.segment_paths.push_back(stored_.path_of(*file));
     }
     if (const auto name = engine::parse_partition_directory(found.folder))
       if (const auto start = starts_.find({name->topic, name->index}); start != starts_.end())
         log.checkpointed_start = start->second;
-    HW_ASSIGN(log.partition_metadata, content(files, engine::partition_metadata_name));
-    HW_ASSIGN(log.epochs, content(files, engine::epoch_checkpoint_name));
-    HW_ASSIGN(log.local_start, content(files, engine::local_start_name));
+    HW_ASSIGN(log.partition_metadata, stored_.text_of(files, engine::partition_metadata_name));
+    HW_ASSIGN(log.epochs, stored_.text_of(files, engine::epoch_checkpoint_name));
+    HW_ASSIGN(log.local_start, stored_.text_of(files, engine::local_start_name));
     bool is_whole = true;
     if (!log.bases.empty()) {
       HW_ASSIGN(is_whole, read_last_segment(found, log));
@@ -84,25 +70,11 @@ class StoredFolders {
   }
 
  private:
-  Files files_of(std::string_view folder) const {
-    const auto found = folders_.find(folder);
-    return found != folders_.end() ? found->second : Files();
-  }
-
-  Result<std::string> content(const Files& files, std::string_view name) const {
-    const auto file = files.find(name);
-    return file != files.end() ? stored_.text_of(*file->second) : std::string();
-  }
-
   // The checkpoints may lag behind the log, but do not exceed it. They are read only if a log needs them.
   Result<Offset> checkpointed_end(const std::string& folder) {
     if (!ends_.has_value()) {
-      engine::OffsetsByName& ends = ends_.emplace();
-      for (const auto file : {engine::recovery_point_checkpoint_name, engine::high_watermark_checkpoint_name}) {
-        HW_ASSIGN(const std::string text, content(files_of(""), file));
-        for (const auto& [name, offset] : engine::parse_offset_checkpoint(text).value_or(engine::OffsetsByName()))
-          ends[name] = std::max(ends[name], offset);
-      }
+      HW_ASSIGN(ends_, stored_.checkpoints(directory_, {engine::recovery_point_checkpoint_name,
+                                                        engine::high_watermark_checkpoint_name}));
     }
     const auto name = engine::parse_partition_directory(folder);
     return name.has_value() ? (*ends_)[{name->topic, name->index}] : 0;
@@ -136,8 +108,8 @@ class StoredFolders {
     bool is_overlapped = false;  // the batches behind the gap
     bool is_misplaced = false;
     std::optional<Gap> gap;
-    for (BatchReader reader(*source, 0, file.size); reader.position() < file.size;) {
-      HW_ASSIGN(const auto batch, reader.next());
+    for (engine::SegmentScanner reader(*source, 0, file.size); reader.position() < file.size;) {
+      HW_ASSIGN(const auto batch, reader.read_next());
       is_whole = batch.has_value() && batch->first_field() >= log.end && batch->first_field() <= INT64_MAX / 2;
       is_overlapped = gap.has_value() && batch.has_value() && batch->first_field() < log.end &&
                       (log.end == gap->batch_end || batch->first_field() == log.end - gap->width);
@@ -169,7 +141,7 @@ class StoredFolders {
   }
 
   const StoredBackup& stored_;
-  std::map<std::string_view, Files> folders_;  // the root has no name
+  std::size_t directory_;
   std::string cluster_id_;
   engine::OffsetsByName starts_;
   std::optional<engine::OffsetsByName> ends_;
@@ -188,8 +160,11 @@ Result<std::vector<FolderCopy>> describe_folders(const StoredBackup& stored) {
   for (std::size_t directory = 0; directory < stored.manifest().layout.log_dirs; ++directory) {
     StoredFolders folders(stored, directory);
     HW_TRY(folders.read_root());
-    for (const auto& [name, files] : folders.all()) {
-      if (name == metadata_folder_name || !engine::parse_partition_directory(name).has_value()) continue;
+    for (const auto& [place, files] : stored.folders()) {
+      const std::string_view name = place.second;
+      if (files.directory != directory || name == metadata_folder_name ||
+          !engine::parse_partition_directory(name).has_value())
+        continue;
       HW_ASSIGN(all.emplace_back(), folders.describe(std::string(name)));
     }
   }

@@ -11,15 +11,16 @@
 #include "broker/engine/log/storage/checkpoint_text.h"
 #include "broker/engine/log/storage/file_names.h"
 #include "broker/engine/log/storage/segment_extents.h"
+#include "broker/engine/log/storage/segment_scanner.h"
 #include "broker/engine/log/storage/tiered_log.h"
 #include "broker/engine/quorum/metadata_log/snapshot_file.h"
-#include "broker/recovery/backup/batch_reader.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/crypto/crc32c.h"
 
 namespace highwater::node::backup {
 
 using engine::join_path;
+using engine::segment_base;
 namespace suffix = engine::suffix;
 
 namespace {
@@ -42,11 +43,6 @@ bool belongs_to(const Segments& segments, const std::string& name) {
   return kind == suffix::snapshot || (is_index && parsed->offset != segments.rbegin()->first);
 }
 
-std::optional<Offset> segment_base(const std::string& name) {
-  const auto parsed = engine::parse_offset_file_name(name);
-  return parsed.has_value() && parsed->suffix == suffix::log ? std::optional(parsed->offset) : std::nullopt;
-}
-
 bool is_swap_file(const std::string& name) {
   return name.ends_with(suffix::swap) && engine::parse_offset_file_name(name).has_value();
 }
@@ -59,10 +55,11 @@ Offset offset_behind(const records::RawBatch& batch) {
 Result<std::optional<Offset>> end_of_batches(const SegmentCopy& segment, std::uint64_t position) {
   HW_ASSIGN(const auto file, segment.open());
   std::optional<Offset> end;
-  for (BatchReader reader(*file, position, segment.facts().size); reader.position() < segment.facts().size;) {
-    HW_ASSIGN(const auto batch, reader.next());
+  for (engine::SegmentScanner reader(*file, position, segment.facts().size);
+       reader.position() < segment.facts().size;) {
+    HW_ASSIGN(const auto batch, reader.read_next());
     if (!batch.has_value()) break;
-    if (!batch->is_current() || engine::is_intact(*batch)) end = offset_behind(*batch);
+    if (!batch->is_current() || is_intact(*batch)) end = offset_behind(*batch);
   }
   return end;
 }
@@ -250,11 +247,11 @@ CopyResult<LogCut> LogBackup::scan(std::string topic, std::int32_t index, WallTi
     const bool is_first = base == kept_.first;
     const bool is_last = std::next(at) == segments_.end();
     HW_ASSIGN(const auto file, copy.open());
-    BatchReader reader(*file, is_first ? kept_batch_ : 0, copy.facts().size);
+    engine::SegmentScanner reader(*file, is_first ? kept_batch_ : 0, copy.facts().size);
     Offset end = base;
     std::int64_t count = 0;
     while (Position{base, reader.position()} < end_) {
-      HW_ASSIGN(const auto batch, reader.next());
+      HW_ASSIGN(const auto batch, reader.read_next());
       if (!batch.has_value()) break;
       end = offset_behind(*batch);
       count += batch->has_header() ? batch->view().record_count() : 1;

@@ -37,6 +37,7 @@ struct StoredFile {
   std::optional<std::uint32_t> crc;  // none for a linked segment of a log without gaps
   std::int64_t modified_ns = 0;
 
+  std::string_view name() const { return std::string_view(path).substr(path.find('/') + 1); }
   bool operator==(const StoredFile&) const = default;
 };
 

@@ -48,18 +48,17 @@ Result<std::vector<std::string>> find_untiered_topics(const StoredBackup& stored
 
 Result<OpenTransactions> find_open_transactions(const StoredBackup& stored) {
   const std::string prefix = fmt::format("{}-", api::transaction_state_topic);
-  std::map<std::string, std::uint64_t> segments;  // sizes, in the order of the offsets
-  for (const StoredFile& file : stored.manifest().files)
-    if (file.path.starts_with(prefix) && file.path.ends_with(".log")) segments[stored.path_of(file)] = file.size;
   OpenTransactions open;
   const auto replay = [&open](const std::string& id, std::optional<txn::Transaction> state) {
     open.erase(id);
     if (state.has_value() && state->state == txn::State::ongoing) open[id] = std::move(state->partitions);
   };
-  for (const auto& [path, size] : segments) {
-    HW_ASSIGN(const auto file, stored.host().open_to_read(path));
-    if (file == nullptr) return failure(path + " is missing");
-    HW_TRY(read_states(*file, size, replay));
+  for (const auto& [place, folder] : stored.folders()) {
+    if (!place.second.starts_with(prefix)) continue;
+    for (const auto& [base, segment] : folder.segments) {
+      HW_ASSIGN(const auto file, stored.open_file(*segment));
+      HW_TRY(read_states(*file, segment->size, replay));
+    }
   }
   return open;
 }

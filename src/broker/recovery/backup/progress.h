@@ -25,6 +25,7 @@ class Progress {
   std::uint64_t bytes() const { return bytes_; }
   void add(std::uint64_t bytes) {
     bytes_ += bytes;
+    if (bytes_ >> 16 == (bytes_ - bytes) >> 16) return;  // a small batch is checked faster than the clock is read
     if (host_.now() < last_line_ + Duration::from_seconds(5)) return;
     last_line_ = host_.now();
     fmt::print(stderr, "{} {} so far\n", label_, size_text(bytes_));

@@ -48,10 +48,11 @@ std::unexpected<Failure> in_use(const std::string& directory) {
   return failure(fmt::format("{} is in use. Stop the node first", directory));
 }
 
+// A dry run takes the same steps without their writes.
 class Restore {
  public:
-  Restore(StoredBackup& stored, std::vector<std::string> directories)
-      : stored_(stored), directories_(std::move(directories)) {}
+  Restore(StoredBackup& stored, const RestoreArguments& arguments, std::vector<std::string> directories)
+      : stored_(stored), arguments_(arguments), directories_(std::move(directories)) {}
   Restore(const Restore&) = delete;
   Restore& operator=(const Restore&) = delete;
 
@@ -63,20 +64,32 @@ class Restore {
     for (const std::string& path : new_directories_) host_.remove_if_empty(path);
   }
 
+  // For what the operator does only after a dry run: stop the node, move its data away, confirm.
+  Result<void> require(Result<void> condition) const {
+    if (condition.has_value() || !arguments_.is_dry_run) return condition;
+    fmt::print("Before the restore: {}.\n", condition.error().text);
+    return {};
+  }
+
   Result<void> begin(UserCheck check_user) {
     for (const std::string& directory : directories_) {
       HW_TRY(check_user(host_, directory, stored_.manifest().owner));
       HW_ASSIGN(const bool is_used, is_in_use(host_, directory));
-      if (is_used) return in_use(directory);
-      HW_TRY(check_empty(host_, directory));
+      if (is_used) HW_TRY(require(in_use(directory)));
+      HW_TRY(require(check_empty(host_, directory)));
     }
+    if (arguments_.is_dry_run) return {};
     for (const std::string& directory : directories_) HW_TRY(take(directory));
     return {};
   }
 
   Result<void> copy() {
-    Progress progress(host_, "Restored");
+    Progress progress(host_, arguments_.is_dry_run ? "Checked" : "Restored");
     for (const StoredFile& file : stored_.manifest().files) {
+      if (arguments_.is_dry_run) {
+        HW_TRY(stored_.read(file, nullptr, progress));
+        continue;
+      }
       const std::string path = engine::join_path(staging_[file.directory], file.path);
       if (std::string folder = parent_path(path); folder != last_folder_) {
         HW_TRY(host_.make_directories(folder));
@@ -105,7 +118,13 @@ class Restore {
     return sync_all();
   }
 
-  const std::vector<std::string>& staging() const { return staging_; }
+  // Where the checked files are, by number.
+  std::vector<std::string> copies() const {
+    std::vector<std::string> paths = staging_;
+    for (std::size_t i = 0; arguments_.is_dry_run && i < directories_.size(); ++i)
+      paths.push_back(engine::join_path(arguments_.directory, directory_name(i)));
+    return paths;
+  }
 
  private:
   Result<void> take(const std::string& directory) {
@@ -134,6 +153,7 @@ class Restore {
   }
 
   StoredBackup& stored_;
+  const RestoreArguments& arguments_;
   io::Host& host_ = stored_.host();
   std::vector<std::string> directories_;
   std::vector<std::unique_ptr<io::BlockingFile>> locks_;
@@ -175,25 +195,13 @@ bool may_use_remote_storage(const Manifest& manifest, const configs::BrokerSetti
          std::ranges::any_of(manifest.files, lists_objects);
 }
 
-// Prints the recovery plan of each partition, and takes the steps of a restore without a target.
-Result<void> dry_run(StoredBackup& stored, const RestoreArguments& arguments, const configs::BrokerSettings& settings,
-                     StoreOpener open_store) {
+// What the node will make of each partition and the bucket.
+Result<void> print_plans(const StoredBackup& stored, const configs::BrokerSettings& settings, StoreOpener open_store) {
   io::Host& host = stored.host();
-  const Manifest& manifest = stored.manifest();
   HW_ASSIGN(const std::vector<FolderCopy> folders, describe_folders(stored));
   LogPlanner planner(host.reactor(), settings.text, open_store);
   for (const FolderCopy& one : folders) HW_TRY(host.wait(planner.print(one.folder, one.copy, one.copy.known_end)));
   (void)std::fflush(stdout);
-  Progress progress(host, "Checked");
-  for (const StoredFile& file : manifest.files) HW_TRY(stored.read(file, nullptr, progress));
-  std::vector<std::string> directories;
-  for (std::size_t i = 0; i < manifest.layout.count(); ++i)
-    directories.push_back(engine::join_path(arguments.directory, directory_name(i)));
-  HW_TRY(prepare_restored(host, directories, manifest, settings, arguments));
-  fmt::print(
-      "This was a dry run of {}; nothing was changed. Other replicas may have later records; all others that came "
-      "after the backup are lost.\n",
-      describe(manifest));
   return {};
 }
 
@@ -217,17 +225,24 @@ Result<void> restore_backup(io::Host& host, const RestoreArguments& arguments, c
   };
   if (arguments.is_dry_run) {
     warn();
-    return dry_run(stored, arguments, settings, open_store);
+    HW_TRY(print_plans(stored, settings, open_store));
   }
+  Restore restore(stored, arguments, std::move(target.paths));
   if (!arguments.owns_remote_storage && may_use_remote_storage(manifest, settings))
-    return failure(
+    HW_TRY(restore.require(failure(
         "The restored node would delete objects in remote storage, by retention and with topics. If the original "
         "cluster still needs them, configure a copy of the store. To confirm that the configured store is this "
-        "node's to change, add --own-remote-storage");
-  Restore restore(stored, std::move(target.paths));
+        "node's to change, add --own-remote-storage")));
   HW_TRY(restore.begin(check_user));
   HW_TRY(restore.copy());
-  HW_ASSIGN(const RestorePlan plan, prepare_restored(host, restore.staging(), manifest, settings, arguments));
+  HW_ASSIGN(const RestorePlan plan, prepare_restored(host, restore.copies(), manifest, settings, arguments));
+  if (arguments.is_dry_run) {
+    fmt::print(
+        "This was a dry run of {}; nothing was changed. Other replicas may have later records; all others that came "
+        "after the backup are lost.\n",
+        describe(manifest));
+    return {};
+  }
   if (const Result<void> done = restore.commit(); !done.has_value())
     return failure(fmt::format("{}. Empty the log directories and restore again", done.error().text));
   fmt::print("Restored {}.\n", describe(manifest));

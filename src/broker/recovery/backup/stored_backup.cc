@@ -7,9 +7,7 @@
 #include <optional>
 #include <string_view>
 
-#include "broker/engine/log/storage/batch_sequence.h"
 #include "broker/engine/log/storage/file_names.h"
-#include "broker/recovery/backup/batch_reader.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/crypto/crc32c.h"
 
@@ -21,31 +19,30 @@ constexpr std::size_t stored_chunk_bytes = std::size_t{1} << 20;
 
 // A restore does not refuse a backup for a wrong leader epoch.
 engine::BatchRules rules_by_name(const StoredFile& file) {
-  const auto name = engine::parse_offset_file_name(std::string_view(file.path).substr(file.path.find('/') + 1));
-  return {.base = name.has_value() ? name->offset : 0, .checks_epochs = false};
+  return engine::offsets_within(engine::segment_base(file.name()).value_or(0), INT64_MAX);
 }
 
 }  // namespace
 
-Result<ValidPrefix> read_valid_prefix(const io::ByteSource& source, const StoredFile& file,
-                                      const engine::BatchRules& rules) {
-  ValidPrefix valid{.end = rules.base};
-  engine::BatchSequence checker(rules);
-  for (BatchReader reader(source, 0, file.size); valid.bytes < file.size; valid.bytes = reader.position()) {
-    HW_ASSIGN(const auto batch, reader.next());
-    valid.fault = checker.add(batch, valid.bytes);
-    if (valid.fault.has_value()) break;
-    valid.end = checker.next();
-    if (file.crc.has_value()) valid.crc = crypto::crc32c(batch->bytes, valid.crc);
-  }
-  return valid;
+Result<StoredPrefix> read_valid_prefix(const io::ByteSource& bytes, const StoredFile& file,
+                                       const engine::BatchRules& rules, Progress* progress) {
+  engine::BlockingSource source(bytes);
+  engine::SegmentScanner scanner(source, 0, file.size);
+  std::uint32_t crc = 0;
+  const auto visit = [&](const records::RawBatch& batch, const log::BatchFacts&) {
+    if (file.crc.has_value()) crc = crypto::crc32c(batch.bytes, crc);
+    if (progress != nullptr) progress->add(batch.bytes.size());
+    return true;
+  };
+  HW_ASSIGN(const engine::ValidPrefix valid, source.run(scanner.check(rules, visit)));
+  return StoredPrefix{valid, crc};
 }
 
 Result<bool> may_have_wrong_offsets(io::Host& host, const std::string& path, const StoredFile& file) {
   if (!file.crc.has_value()) return false;
   HW_ASSIGN(const auto source, host.open_to_read(path));
   if (source == nullptr) return false;
-  HW_ASSIGN(const ValidPrefix checked, read_valid_prefix(*source, file, rules_by_name(file)));
+  HW_ASSIGN(const StoredPrefix checked, read_valid_prefix(*source, file, rules_by_name(file)));
   return !checked.fault.has_value() && checked.crc != *file.crc;
 }
 
@@ -55,6 +52,22 @@ std::string wrong_offsets_note(const std::string& path) {
          "leave out this backup";
 }
 
+StoredBackup::StoredBackup(io::Host& host, std::string path, Manifest manifest)
+    : host_(host), path_(std::move(path)), manifest_(std::move(manifest)) {
+  for (const StoredFile& file : manifest_.files) {
+    const std::string_view name(file.path.data(), file.path.contains('/') ? file.path.find('/') : 0);
+    StoredFolder& files = folders_[{file.directory, name}];
+    files.directory = file.directory;
+    const auto base = engine::segment_base(file.name());
+    (base.has_value() ? files.segments[*base] : files.others[file.name()]) = &file;
+  }
+}
+
+StoredFolder StoredBackup::folder(std::size_t directory, std::string_view name) const {
+  const auto found = folders_.find({directory, name});
+  return found != folders_.end() ? found->second : StoredFolder();
+}
+
 std::string StoredBackup::path_of(const StoredFile& file) const {
   return fmt::format("{}/{}/{}", path_, directory_name(file.directory), file.path);
 }
@@ -62,6 +75,28 @@ std::string StoredBackup::path_of(const StoredFile& file) const {
 Result<std::string> StoredBackup::text_of(const StoredFile& file) const {
   HW_ASSIGN(auto text, host_.read_file(path_of(file)));
   return std::move(text).value_or("");
+}
+
+Result<std::string> StoredBackup::text_of(const StoredFolder& folder, std::string_view name) const {
+  const auto found = folder.others.find(name);
+  return found != folder.others.end() ? text_of(*found->second) : std::string();
+}
+
+Result<engine::OffsetsByName> StoredBackup::checkpoints(std::size_t directory,
+                                                        const std::vector<std::string_view>& names) const {
+  engine::OffsetsByName highest;
+  for (const std::string_view name : names) {
+    HW_ASSIGN(const std::string text, text_of(folder(directory, ""), name));
+    for (const auto& [log, offset] : engine::parse_offset_checkpoint(text).value_or(engine::OffsetsByName()))
+      highest[log] = std::max(highest[log], offset);
+  }
+  return highest;
+}
+
+Result<std::unique_ptr<io::BlockingFile>> StoredBackup::open_file(const StoredFile& file) const {
+  HW_ASSIGN(auto source, host_.open_to_read(path_of(file)));
+  if (source == nullptr) return damaged(file, "is missing");
+  return source;
 }
 
 std::unexpected<Failure> StoredBackup::damaged(const StoredFile& file, const std::string& how) const {
@@ -91,21 +126,16 @@ Result<StoredBackup> StoredBackup::open(io::Host& host, std::string path) {
   return stored;
 }
 
-Result<void> StoredBackup::check_batches(const StoredFile& file, const io::BlockingFile& source) const {
-  HW_ASSIGN(const ValidPrefix checked, read_valid_prefix(source, file, rules_by_name(file)));
+Result<void> StoredBackup::check_batches(const StoredFile& file, const io::BlockingFile* copy) const {
+  HW_ASSIGN(const auto source, open_file(file));
+  HW_ASSIGN(const StoredPrefix checked,
+            read_valid_prefix(copy != nullptr ? *copy : *source, file, rules_by_name(file)));
   if (!checked.fault.has_value()) return {};
   return damaged(file, fmt::format("has no valid batch at byte {}", checked.bytes));
 }
 
-Result<void> StoredBackup::check_batches(const StoredFile& file) const {
-  HW_ASSIGN(const auto source, host_.open_to_read(path_of(file)));
-  if (source == nullptr) return damaged(file, "is missing");
-  return check_batches(file, *source);
-}
-
 Result<void> StoredBackup::read(const StoredFile& file, io::BlockingFile* copy, Progress& progress) {
-  HW_ASSIGN(const auto source, host_.open_to_read(path_of(file)));
-  if (source == nullptr) return damaged(file, "is missing");
+  HW_ASSIGN(const auto source, open_file(file));
   buffer_.resize(stored_chunk_bytes);
   std::uint32_t crc = 0;
   for (std::uint64_t position = 0; position < file.size;) {
@@ -117,7 +147,7 @@ Result<void> StoredBackup::read(const StoredFile& file, io::BlockingFile* copy, 
     position += length;
     progress.add(length);
   }
-  if (!file.crc.has_value()) return check_batches(file, copy != nullptr ? *copy : *source);
+  if (!file.crc.has_value()) return check_batches(file, copy);
   if (crc != *file.crc) return damaged(file, "has a wrong checksum");
   return {};
 }

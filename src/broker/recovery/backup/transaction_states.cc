@@ -6,18 +6,18 @@
 #include <map>
 #include <utility>
 
+#include "broker/engine/log/storage/segment_scanner.h"
 #include "broker/machines/txn/state_log_records.h"
-#include "broker/recovery/backup/batch_reader.h"
 #include "common/foundation/base/try.h"
 #include "common/protocol/records/record_reader.h"
 
 namespace highwater::node::backup {
 
 Result<void> read_states(const io::ByteSource& segment, std::uint64_t end, const StateVisitor& visit) {
-  for (BatchReader batches(segment, 0, end);;) {
-    HW_ASSIGN(const auto batch, batches.next());
+  for (engine::SegmentScanner batches(segment, 0, end);;) {
+    HW_ASSIGN(const auto batch, batches.read_next());
     if (!batch.has_value()) return {};
-    if (!batch->is_current() || !engine::is_intact(*batch)) continue;
+    if (!batch->is_current() || !is_intact(*batch)) continue;
     records::RecordReader reader(batch->view());
     for (auto next = reader.next(); next.has_value() && next->has_value(); next = reader.next()) {
       const records::Record& record = **next;

@@ -15,7 +15,7 @@
 #include "broker/machines/log/producer_snapshot.h"
 #include "broker/recovery/integrity/segment_scan.h"
 #include "common/foundation/base/try.h"
-#include "common/protocol/records/batch_header.h"
+#include "common/protocol/records/batch_builder.h"
 #include "common/protocol/records/big_endian.h"
 #include "common/protocol/records/control_records.h"
 
@@ -27,11 +27,8 @@ constexpr std::size_t open_files_max = 4;
 constexpr std::size_t side_file_bytes_max = std::size_t{256} << 20;  // an index or a snapshot
 
 Slice empty_batch(Offset first, Offset past) {
-  std::vector<std::uint8_t> bytes(records::batch_header_size);
   const auto last_delta = static_cast<std::int32_t>(past - 1 - first);
-  records::write_batch_header(bytes, {.base_offset = first},
-                              {last_delta, 0, records::no_timestamp, records::no_timestamp});
-  return Slice::copy_of(bytes);
+  return Slice::copy_of(records::empty_batch({.base_offset = first}, last_delta, records::no_timestamp));
 }
 
 Slice marker_batch(Offset offset, const LostMarkers::Marker& marker) {
@@ -69,27 +66,21 @@ class AbortObserver final : public ScanObserver {
   std::set<ProducerId> open_;
 };
 
-class MarkerObserver final : public ScanObserver {
- public:
-  explicit MarkerObserver(LostMarkers& markers) : markers_(markers) {}
-  void on_sound_batch(const log::BatchFacts& batch, std::uint64_t /*position*/) override { markers_.on_batch(batch); }
-
- private:
-  LostMarkers& markers_;
-};
-
 class Acceptance {
  public:
   Acceptance(io::Reactor& reactor, DamagedLog log)
       : reactor_(reactor), files_(reactor, open_files_max), log_(std::move(log)) {}
 
   io::Task<Result<AcceptedLoss>> run() {
-    io::IoResult<std::vector<io::DirectoryEntry>> listed;
-    for (const auto& [name, size] : log_.only_files) listed->push_back({name, false});
-    if (listed->empty()) listed = co_await files_.list(log_.folder);
-    if (!listed.has_value()) co_return failure(fmt::format("{}: {}", log_.folder, io::io_error_text(listed.error())));
-    for (const io::DirectoryEntry& entry : *listed) {  // ascending, like the names
-      const auto name = parse_offset_file_name(entry.name);
+    std::set<std::string> names;
+    for (const auto& [name, size] : log_.only_files) names.insert(name);
+    if (names.empty()) {
+      HW_CO_ASSIGN(const auto listed, io::with_path(log_.folder, co_await files_.list(log_.folder)));
+      for (const io::DirectoryEntry& entry : listed) names.insert(entry.name);
+    }
+    for (const auto& [name, content] : log_.rewritten) names.insert(name);
+    for (const std::string& file : names) {
+      const auto name = parse_offset_file_name(file);
       if (name.has_value() && name->suffix == suffix::snapshot) snapshots_.push_back(name->offset);
       if (!name.has_value() || name->suffix != suffix::log) continue;
       if (!parts_.empty()) parts_.back().next = name->offset;
@@ -137,28 +128,33 @@ class Acceptance {
   }
 
   io::Task<io::IoResult<Slice>> read_side_file(Offset base, std::string_view kind) {
-    if (!log_.only_files.empty() && !log_.only_files.contains(offset_file_name(base, kind)))
+    const bool is_removed = (kind == suffix::index || kind == suffix::time_index) &&
+                            log_.rewritten.contains(offset_file_name(base, suffix::log));
+    if (is_removed || (!log_.only_files.empty() && !log_.only_files.contains(offset_file_name(base, kind))))
       co_return std::unexpected(io::IoError::not_found);
     co_return co_await files_.read_file(path_of(base, kind), side_file_bytes_max);
   }
 
   io::Task<io::IoResult<ScanReport>> scan(Part& part, ScanObserver& observer) {
     PooledFile file(files_, path_of(part.base, suffix::log));
-    const auto use = co_await file.use(io::OpenMode::read);
-    if (log_.only_files.empty()) {
-      if (!use.has_value()) co_return std::unexpected(use.error());
-      HW_CO_ASSIGN(part.size, co_await (*use)->size());
-    } else {
-      part.size = log_.only_files.at(offset_file_name(part.base, suffix::log));
+    const std::string name = offset_file_name(part.base, suffix::log);
+    std::vector<SegmentPart> planned;
+    if (log_.only_files.contains(name)) planned = {{file.path(), 0, log_.only_files.at(name)}};
+    if (log_.rewritten.contains(name)) planned = log_.rewritten.at(name);
+    part.size = 0;
+    for (const SegmentPart& piece : planned) part.size += piece.copied_bytes();
+    if (planned.empty()) {
+      HW_CO_ASSIGN(part.size, co_await size_of(file, io::OpenMode::read));
     }
     BatchRules rules{.base = part.base, .limit = index_limit(part.base), .is_compacted = log_.is_compacted};
     if (part.next != no_offset) rules.limit = std::min(rules.limit, part.next);
     if (part.next != no_offset && !log_.is_compacted) rules.gaps = Gaps::none;
     const bool is_own = co_await has_own_records(part);
-    if (!is_own || (!use.has_value() && part.size > 0))
-      co_return ScanReport{{{0, part.size, part.base, rules.limit}}, part.base};
+    if (!is_own) co_return ScanReport{{{0, part.size, part.base, rules.limit}}, part.base};
     const ScanExtent extent{.end = part.size};
-    co_return co_await scan_segment(reactor_, file, extent, rules, observer);
+    if (planned.empty()) co_return co_await scan_segment(reactor_, file, extent, rules, observer);
+    PlannedSource source(files_, std::move(planned));
+    co_return co_await scan_segment(source, extent, rules, observer);
   }
 
   io::Task<bool> has_own_records(const Part& part) {
@@ -244,7 +240,7 @@ class Acceptance {
         if (producers.find(id)->has_open_transaction()) open[id] = producers.find(id)->txn_first_offset;
       markers.add_snapshot(offset, std::move(open));
     }
-    MarkerObserver observer(markers);
+    ScanObserver observer([&markers](const log::BatchFacts& batch, std::uint64_t) { markers.on_batch(batch); });
     for (Part& part : parts_) {
       const auto scanned = co_await scan(part, observer);
       if (!scanned.has_value()) co_return broken(part, scanned.error());

@@ -10,10 +10,10 @@
 #include <vector>
 
 #include "broker/engine/log/storage/segment_extents.h"
+#include "broker/engine/log/storage/segment_source.h"
 #include "broker/recovery/integrity/lost_markers.h"
 #include "common/foundation/base/ids.h"
 #include "common/foundation/base/result.h"
-#include "common/io/host.h"
 #include "common/io/task.h"
 
 namespace highwater::engine {
@@ -46,6 +46,8 @@ struct DamagedLog {
   io::Host* host = nullptr;  // for hard links
   // For a dry run on a backup's folder, by name: only these files count, and segments have these sizes.
   std::map<std::string, std::uint64_t> only_files = {};
+  // For a dry run, by name: the segments that a refill would write.
+  std::map<std::string, std::vector<SegmentPart>> rewritten = {};
 };
 
 // An error names the file.

@@ -20,9 +20,8 @@ constexpr std::uint64_t search_budget_factor = 4;
 
 class Scan {
  public:
-  Scan(io::Reactor& reactor, PooledFile& file, ScanExtent extent, const BatchRules& rules, ScanObserver& observer)
-      : reactor_(reactor),
-        file_(file),
+  Scan(SegmentSource& source, ScanExtent extent, const BatchRules& rules, ScanObserver& observer)
+      : source_(source),
         extent_(extent),
         rules_(rules),
         observer_(observer),
@@ -80,8 +79,7 @@ class Scan {
 
   // Returns the fault at position_, or nothing at the end.
   io::Task<std::optional<Fault>> read_sound_batches() {
-    SegmentScanner scanner(reactor_, file_, position_, extent_.end, extent_.window_bytes,
-                           SegmentScanner::Reader::checker);
+    SegmentScanner scanner(source_, position_, extent_.end, extent_.window_bytes);
     while (!is_stopped_) {
       const auto more = co_await scanner.load();
       if (!more.has_value()) fail(more.error());
@@ -96,12 +94,7 @@ class Scan {
   }
 
   io::Task<Slice> read(std::uint64_t position, std::uint64_t length) {
-    auto file = co_await file_.use();
-    if (!file.has_value()) {
-      fail(file.error());
-      co_return Slice();
-    }
-    auto read = co_await read_around_errors(**file, position, std::min(length, extent_.end - position));
+    auto read = co_await source_.read(position, std::min(length, extent_.end - position));
     if (!read.has_value()) {
       fail(read.error());
       co_return Slice();
@@ -146,12 +139,13 @@ class Scan {
     for (; from < until && !is_stopped_; from += extent_.window_bytes) {
       const std::uint64_t length = std::min<std::uint64_t>(extent_.window_bytes, until - from);
       const Slice window = co_await read(from, length + records::size_up_to_magic);
+      if (window.empty()) break;
       for (std::size_t at = 0; at < length && at + records::size_up_to_magic <= window.size(); ++at) {
         if (!may_begin_batch(window.data() + at)) continue;
         const auto anchor = co_await anchor_at(from + at);
         if (anchor.has_value()) co_return anchor;
       }
-      co_await reactor_.sleep_until(reactor_.now());
+      co_await source_.yield();
     }
     co_return std::nullopt;
   }
@@ -203,8 +197,7 @@ class Scan {
     damage_.back().epoch = range.epoch;
   }
 
-  io::Reactor& reactor_;
-  PooledFile& file_;
+  SegmentSource& source_;
   ScanExtent extent_;
   const BatchRules& rules_;
   ScanObserver& observer_;
@@ -222,7 +215,13 @@ class Scan {
 
 io::Task<io::IoResult<ScanReport>> scan_segment(io::Reactor& reactor, PooledFile& file, ScanExtent extent,
                                                 const BatchRules& rules, ScanObserver& observer) {
-  Scan scan(reactor, file, extent, rules, observer);
+  FileSource source(reactor, file, FileSource::Reader::checker);
+  co_return co_await scan_segment(source, extent, rules, observer);
+}
+
+io::Task<io::IoResult<ScanReport>> scan_segment(SegmentSource& source, ScanExtent extent, const BatchRules& rules,
+                                                ScanObserver& observer) {
+  Scan scan(source, extent, rules, observer);
   co_return co_await scan.run();
 }
 

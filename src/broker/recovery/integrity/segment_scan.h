@@ -1,17 +1,16 @@
-// Finds the damaged byte ranges of one segment file, and the offsets that each one held. After a fault the scan resumes
-// at the next sound batch. A block that cannot be read is damage too, and missing offsets are a range without bytes. It
-// reads in windows and yields between them (rule L1).
+// Finds the damaged byte ranges of any copy of a segment, and the offsets that each one held. After a fault the scan
+// resumes at the next sound batch. A block that cannot be read is damage too, and missing offsets are a range without
+// bytes. It reads in windows and yields between them (rule L1).
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <vector>
 
 #include "broker/engine/log/storage/batch_rules.h"
-#include "broker/engine/log/storage/open_files.h"
+#include "broker/engine/log/storage/segment_source.h"
 #include "broker/machines/log/batch_facts.h"
-#include "common/io/reactor.h"
-#include "common/io/task.h"
 
 namespace highwater::engine {
 
@@ -36,10 +35,17 @@ struct ScanReport {
 
 class ScanObserver {
  public:
+  using OnBatch = std::function<void(const log::BatchFacts&, std::uint64_t position)>;
+  explicit ScanObserver(OnBatch on_batch = {}) : on_batch_(std::move(on_batch)) {}
   virtual ~ScanObserver() = default;
-  virtual void on_sound_batch(const log::BatchFacts& /*batch*/, std::uint64_t /*position*/) {}
+  virtual void on_sound_batch(const log::BatchFacts& batch, std::uint64_t position) {
+    if (on_batch_) on_batch_(batch, position);
+  }
   // After each window. Completes when the scan may continue; false ends it early.
   virtual io::Task<bool> after_window(std::uint64_t bytes);
+
+ private:
+  OnBatch on_batch_;
 };
 
 struct ScanExtent {
@@ -52,6 +58,8 @@ struct ScanExtent {
 inline constexpr std::size_t damaged_ranges_max = 1024;
 
 // All arguments must outlive the task.
+io::Task<io::IoResult<ScanReport>> scan_segment(SegmentSource& source, ScanExtent extent, const BatchRules& rules,
+                                                ScanObserver& observer);
 io::Task<io::IoResult<ScanReport>> scan_segment(io::Reactor& reactor, PooledFile& file, ScanExtent extent,
                                                 const BatchRules& rules, ScanObserver& observer);
 

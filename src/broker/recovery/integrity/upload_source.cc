@@ -23,27 +23,6 @@ namespace highwater::engine {
 
 namespace {
 
-// Derives what appending the batches has put into the segment's other files.
-class SegmentReplay final : public ScanObserver {
- public:
-  SegmentReplay(log::ProducerTable& producers, Segment& segment, SegmentRules rules)
-      : producers_(producers), segment_(segment), rules_(rules) {}
-
-  void on_sound_batch(const log::BatchFacts& batch, std::uint64_t /*position*/) override {
-    segment_.note(batch, rules_);
-    const auto txn = producers_.apply(batch);
-    if (!txn.has_value()) return;
-    producers_.on_high_watermark(batch.last_offset + 1);
-    if (txn->outcome == log::TxnOutcome::abort)
-      segment_.aborted.append({txn->producer_id, txn->first_offset, txn->last_offset, txn->last_stable_offset});
-  }
-
- private:
-  log::ProducerTable& producers_;
-  Segment& segment_;
-  SegmentRules rules_;
-};
-
 // One call of UploadSources::prepare(). It does not keep the log open, so it looks the log up again after each wait.
 class UploadPreparation {
  public:
@@ -182,7 +161,15 @@ class UploadPreparation {
     const ScanExtent extent{.end = stored.written};
     auto segment = std::make_unique<Segment>(Segment::Deps{files_, indexes_}, directory_, base, WallTime{});
     segment->reset();
-    SegmentReplay observer(producers_, *segment, access.index_rules());
+    // Derives what appending the batches has put into the segment's other files.
+    ScanObserver observer([&, index_rules = access.index_rules()](const log::BatchFacts& batch, std::uint64_t) {
+      segment->note(batch, index_rules);
+      const auto txn = producers_.apply(batch);
+      if (!txn.has_value()) return;
+      producers_.on_high_watermark(batch.last_offset + 1);
+      if (txn->outcome == log::TxnOutcome::abort)
+        segment->aborted.append({txn->producer_id, txn->first_offset, txn->last_offset, txn->last_stable_offset});
+    });
     const auto report = co_await scan_segment(reactor_, segment->log, extent, rules, observer);
     if (!report.has_value()) co_return unreadable(base, report.error());
     if (find_unchanged(base) == nullptr) co_return changed();

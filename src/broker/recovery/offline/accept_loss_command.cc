@@ -32,10 +32,6 @@
 namespace highwater::node {
 namespace {
 
-Failure broken(const std::string& path, io::IoError error) {
-  return {fmt::format("{}: {}", path, io::io_error_text(error))};
-}
-
 // `highwater dev` has no configuration file, and keeps all its logs beside the metadata log.
 bool is_dev_directory(const std::string& path) {
   std::error_code ignored;
@@ -48,6 +44,7 @@ constexpr std::array end_checkpoint_names{engine::recovery_point_checkpoint_name
 struct Log {
   std::string root;
   std::string name;
+  engine::OffsetsByName::key_type key;  // topic and partition
   bool is_marked = false;
   bool was_refused = false;
   bool is_damaged = false;  // as the broker has found while it ran
@@ -55,11 +52,6 @@ struct Log {
   Offset marked_end = 0;  // of a missing folder, as its suspect marker has it
   bool had_extents = false;
   engine::DamagedLog files = {};
-  std::vector<restore::Extent> unwritten = {};  // what a dry run would have added to those files
-
-  Offset end_after(const engine::AcceptedLoss& loss) const {
-    return std::max(loss.end, unwritten.empty() ? 0 : unwritten.back().end);
-  }
 };
 
 class AcceptLoss {
@@ -120,14 +112,13 @@ class AcceptLoss {
       resume_notes_.merge(manifests[root].replicas.resume_notes);
     }
     for (Log& log : logs_) {
-      const auto name = engine::parse_partition_directory(log.name);
       const engine::DirectoryManifest& manifest = manifests[log.root];
-      log.is_damaged = manifest.damaged.contains({name->topic, name->index});
+      log.is_damaged = manifest.damaged.contains(log.key);
       const std::string folder = engine::join_path(log.root, log.name);
       const std::string metadata = co_await read_text(folder, engine::partition_metadata_name);
       const Uuid own = engine::parse_partition_metadata(metadata).value_or(Uuid{});
-      const Uuid listed = manifest.replicas.find(name->topic, name->index).value_or(own);
-      log.id = {own.is_zero() || engine::is_same_topic(own, listed) ? listed : own, name->index};
+      const Uuid listed = manifest.replicas.find(log.key.first, log.key.second).value_or(own);
+      log.id = {own.is_zero() || engine::is_same_topic(own, listed) ? listed : own, log.key.second};
       const auto opened =
           co_await files_.open(engine::join_path(folder, engine::suspect_marker_name), io::OpenMode::read);
       const auto note = co_await files_.open(engine::join_path(folder, engine::refusal_note_name), io::OpenMode::read);
@@ -149,12 +140,11 @@ class AcceptLoss {
   // Nothing is changed unless all named logs are found.
   io::Task<Result<void>> find_logs(std::vector<std::string> roots) {
     for (const std::string& root : roots) {
-      auto entries = co_await files_.list(root);
-      if (!entries.has_value()) co_return std::unexpected(broken(root, entries.error()));
-      for (const io::DirectoryEntry& entry : *entries) {
+      HW_CO_ASSIGN(const auto entries, io::with_path(root, co_await files_.list(root)));
+      for (const io::DirectoryEntry& entry : entries) {
         const auto name = engine::parse_partition_directory(entry.name);
         if (!entry.is_directory || !name.has_value() || name->topic == "__cluster_metadata") continue;
-        if (arguments_.all || is_named(entry.name)) logs_.push_back({root, entry.name});
+        if (arguments_.all || is_named(entry.name)) logs_.push_back({root, entry.name, {name->topic, name->index}});
       }
     }
     for (const std::string& name : arguments_.partitions)
@@ -186,11 +176,11 @@ class AcceptLoss {
   }
 
   // How far the log once reached, at least to `end`.
-  io::Task<Offset> find_former_end(const Log& log, engine::OffsetsByName::key_type key, Offset end) {
+  io::Task<Offset> find_former_end(const Log& log, Offset end) {
     std::vector<Offset> ends;
     for (const std::string_view name : end_checkpoint_names) {
       engine::OffsetsByName offsets = co_await read_checkpoint(engine::join_path(log.root, name));
-      ends.push_back(offsets[key]);
+      ends.push_back(offsets[log.key]);
     }
     ends.push_back(log.marked_end);
     ends.push_back(resume_notes_[log.id].next_offset);
@@ -205,10 +195,9 @@ class AcceptLoss {
   }
 
   io::Task<restore::Copy> read_copy(const Log& log, const engine::AcceptedLoss& loss) {
-    const auto name = engine::parse_partition_directory(log.name);
     engine::OffsetsByName starts =
         co_await read_checkpoint(engine::join_path(log.root, engine::log_start_checkpoint_name));
-    LogFiles files{loss.bases, loss.end, std::min(starts[{name->topic, name->index}], loss.end)};
+    LogFiles files{loss.bases, loss.end, std::min(starts[log.key], loss.end)};
     files.partition_metadata = co_await read_text(log, engine::partition_metadata_name);
     files.epochs = co_await read_text(log, engine::epoch_checkpoint_name);
     files.local_start = co_await read_text(log, engine::local_start_name);
@@ -232,30 +221,28 @@ class AcceptLoss {
     HW_CO_ASSIGN(const auto refilled,
                  refill_->plan({log.root, log.name, found, std::move(copy), damaged.is_compacted}));
     if (refilled.empty()) co_return refilled;
-    const auto name = engine::parse_partition_directory(log.name);
-    const std::pair key{name->topic, name->index};
-    const Offset former_end = co_await find_former_end(log, key, found.end);
+    const Offset former_end = co_await find_former_end(log, found.end);
     HW_CO_TRY(co_await write_resume_note(log, former_end));
     if (arguments_.is_dry_run) {
-      if (!refill_->preview_folder(log.files)) log.unwritten = refilled;
+      refill_->preview(log.files);
       co_return refilled;
     }
     // The next start makes the indexes, snapshots and epochs of what lies above the recovery point.
     HW_CO_TRY(co_await void_clean_stop(log.root));
-    if (refill_->brings_gaps()) HW_CO_TRY(co_await note_compacted(log.root, key));
-    HW_CO_TRY(co_await lower_checkpoints(log.root, key, std::min(refilled.front().begin, found.end)));
-    HW_CO_TRY(co_await remove_extents(log));
+    if (refill_->brings_gaps()) HW_CO_TRY(co_await note_compacted(log.root, log.key));
+    HW_CO_TRY(co_await lower_checkpoints(log.root, log.key, std::min(refilled.front().begin, found.end)));
     HW_CO_TRY(co_await refill_->put_back());
     co_return refilled;
   }
 
-  // The recorded sizes of compacted segments are the evidence of a loss there, so they stay until the log changes.
+  // The recorded sizes of compacted segments are the evidence of a loss there, so they stay until it is accepted.
   io::Task<Result<void>> remove_extents(Log& log) {
     const std::string path = engine::join_path(log.files.folder, engine::extents_name);
     const auto removed = co_await files_.remove(path);
     if (removed == std::unexpected(io::IoError::not_found)) co_return Result<void>{};
     log.had_extents = true;
-    co_return io::with_path(path, removed);
+    HW_CO_TRY(io::with_path(path, removed));
+    co_return io::with_path(path, co_await files_.sync_directory(log.files.folder));
   }
 
   // Such a segment would count as lost, or the next start would replace the repaired one.
@@ -285,8 +272,7 @@ class AcceptLoss {
     restore::Copy copy = co_await read_copy(log, loss);
     copy.known_end = former_end;
     if (!refilled.empty()) copy.name += " once it is refilled";
-    copy.extents.insert(copy.extents.end(), log.unwritten.begin(), log.unwritten.end());
-    const Offset end = std::max(log.end_after(loss), refilled.empty() ? 0 : refilled.back().end);
+    const Offset end = std::max(loss.end, refilled.empty() ? 0 : refilled.back().end);
     co_return co_await planner_.print(log.name, std::move(copy), end);
   }
 
@@ -318,8 +304,7 @@ class AcceptLoss {
     const std::string marker = engine::join_path(root, engine::clean_shutdown_name);
     auto done = co_await files_.remove(marker);
     if (done.has_value()) done = co_await files_.sync_directory(root);
-    if (!done.has_value() && done.error() != io::IoError::not_found)
-      co_return std::unexpected(broken(marker, done.error()));
+    if (!done.has_value() && done.error() != io::IoError::not_found) co_return io::with_path(marker, done);
     const std::string list = engine::join_path(root, engine::replica_list_name);
     const auto text = co_await files_.read_file(list, engine::replica_list_bytes_max);
     if (!text.has_value() || !engine::parse_replica_list(as_text(text->view())).stop.has_value())
@@ -332,9 +317,9 @@ class AcceptLoss {
   io::Task<Result<bool>> remove_origin_notes(TopicPartition partition) {
     bool had_note = false;
     for (const std::string& root : roots_) {
-      const auto removed = co_await engine::remove_origin_note(files_, root, partition);
-      if (!removed.has_value()) co_return std::unexpected(broken(root, removed.error()));
-      had_note = had_note || *removed;
+      HW_CO_ASSIGN(const bool was_there,
+                   io::with_path(root, co_await engine::remove_origin_note(files_, root, partition)));
+      had_note = had_note || was_there;
     }
     co_return had_note;
   }
@@ -359,13 +344,11 @@ class AcceptLoss {
 
   io::Task<Result<void>> accept(Log log) {
     const std::string folder = engine::join_path(log.root, log.name);
-    const auto name = engine::parse_partition_directory(log.name);
-    const std::pair key{name->topic, name->index};
     HW_CO_TRY(co_await check_no_swap(folder));
     const auto compacted = co_await read_checkpoint(engine::join_path(log.root, engine::compacted_checkpoint_name));
     const std::string recorded = co_await read_text(folder, engine::extents_name);
     log.files = {folder,
-                 compacted.contains(key),
+                 compacted.contains(log.key),
                  log.was_refused,
                  arguments_.is_dry_run,
                  engine::SegmentExtents::decode(as_bytes(recorded)),
@@ -379,17 +362,16 @@ class AcceptLoss {
       // A backup's segments may have been compacted at another time.
       std::erase_if(log.files.extents, [&](const auto& entry) { return entry.second.next > refilled.front().begin; });
       // A whole folder may bring damage along that another backup lacks.
-      if (log.unwritten.empty() && arguments_.backups.size() > 1) HW_CO_TRY(co_await refill(log));
+      if (log.files.rewritten.empty() && arguments_.backups.size() > 1) HW_CO_TRY(co_await refill(log));
     }
-    if (!arguments_.is_dry_run) HW_CO_TRY(co_await remove_extents(log));
     HW_CO_ASSIGN(const auto loss, co_await engine::accept_loss(reactor_, log.files));
     print_damage(log.name, loss);
-    const Offset former_end = co_await find_former_end(log, key, loss.end);
+    const Offset former_end = co_await find_former_end(log, loss.end);
     const bool has_loss =
         log.is_marked || log.was_refused || !loss.lost.empty() || former_end > loss.end || !refilled.empty();
     if (has_loss || arguments_.is_dry_run) {
       Result<void> done = co_await print_plan(log, loss, former_end, refilled);
-      if (log.is_marked && log.marked_end <= 0 && former_end <= log.end_after(loss) && !log.name.starts_with("__"))
+      if (log.is_marked && log.marked_end <= 0 && former_end <= loss.end && !log.name.starts_with("__"))
         fmt::print(
             "{}: nothing shows how far it reached, so later offsets may be given out again. A group that has committed "
             "one would skip new records: reset it with kafka-consumer-groups before producers write\n",
@@ -397,10 +379,11 @@ class AcceptLoss {
       if (done.has_value()) done = co_await write_resume_note(log, former_end);
       if (!done.has_value() || arguments_.is_dry_run) co_return done;
     }
+    HW_CO_TRY(co_await remove_extents(log));
     // The other logs of such a stop stay closed cleanly. It is void only while the checkpoints change.
     const bool keeps_stop = co_await engine::was_left_unopened(files_, log.root, log.name);
     if (keeps_stop) HW_CO_TRY(co_await void_clean_stop(log.root));
-    const auto lowered = co_await lower_checkpoints(log.root, key, loss.end);
+    const auto lowered = co_await lower_checkpoints(log.root, log.key, loss.end);
     if (!lowered.has_value()) co_return std::unexpected(lowered.error());
     const bool has_changed = !loss.lost.empty() || loss.has_confirmed_end || *lowered;
     if (has_changed) HW_CO_TRY(co_await void_clean_stop(log.root));
@@ -409,8 +392,7 @@ class AcceptLoss {
     if (log.was_refused) (void)co_await files_.remove(engine::join_path(folder, engine::refusal_note_name));
     const auto had_origin = co_await remove_origin_notes(log.id);
     if (!had_origin.has_value()) co_return std::unexpected(had_origin.error());
-    const auto cleared = co_await engine::remove_suspect_marker(files_, folder);
-    if (!cleared.has_value()) co_return std::unexpected(broken(folder, cleared.error()));
+    HW_CO_TRY(io::with_path(folder, co_await engine::remove_suspect_marker(files_, folder)));
     if (!refilled.empty() && loss.lost.empty() && former_end <= loss.end && !log.is_marked) {
       fmt::print("{}: it is repaired; the log ends at offset {}\n", log.name, loss.end);
     } else if (has_changed || has_loss || *had_origin) {

@@ -43,8 +43,8 @@ class LogRefill {
   virtual bool brings_gaps() const = 0;
   // For the log of the last plan(). The segments have no indexes afterwards.
   virtual io::Task<Result<void>> put_back() = 0;
-  // Instead, in a dry run: if put_back() would copy a whole folder, points `log` at those files and returns true.
-  virtual bool preview_folder(engine::DamagedLog& log) const = 0;
+  // Instead, in a dry run: points `log` at the files that put_back() would leave.
+  virtual void preview(engine::DamagedLog& log) const = 0;
   virtual ~LogRefill() = default;
 };
 

@@ -24,20 +24,6 @@ constexpr std::uint64_t segment_bytes_max = INT32_MAX;  // what an index can add
 // A repair leaves a quarter of what it needs for appends, at most this.
 constexpr std::uint64_t spare_bytes_max = std::uint64_t{64} << 20;
 
-class IndexBuilder final : public ScanObserver {
- public:
-  IndexBuilder(Segment* segment, SegmentRules rules) : segment_(segment), rules_(rules) {}
-  void on_sound_batch(const log::BatchFacts& batch, std::uint64_t position) override {
-    if (segment_ == nullptr) return;
-    segment_->size = position;
-    segment_->note(batch, rules_);
-  }
-
- private:
-  Segment* segment_;
-  SegmentRules rules_;
-};
-
 // Whether `highwater accept-loss` has given up offsets below `past` on the peer. Its empty batches have no leader
 // epoch.
 io::Task<bool> has_accepted_loss(PeerReader& peers, PeerReader::Query query, Offset past) {
@@ -367,7 +353,12 @@ io::Task<bool> SegmentRepair::check_new_file() {
   if (hosted == nullptr) co_return log_changed();
   const SegmentAccess access(hosted->partition->store());
   if (target_.is_open()) new_segment_ = access.make_segment(target_.rules.base);
-  IndexBuilder builder(new_segment_.get(), access.index_rules());
+  ScanObserver builder(
+      [this, index_rules = access.index_rules()](const log::BatchFacts& batch, std::uint64_t position) {
+        if (new_segment_ == nullptr) return;
+        new_segment_->size = position;
+        new_segment_->note(batch, index_rules);
+      });
   const BatchRules rules{.base = target_.rules.base, .limit = target_.rules.limit};
   const ScanExtent extent{.end = new_size_};
   PooledFile file(targets_.files(), new_path_);

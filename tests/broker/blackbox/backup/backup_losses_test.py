@@ -56,8 +56,8 @@ class Losses(NodeTest):
 
     def test_verify_names_damaged_and_missing_records(self):
         first, second, _, last = damage.segments(self.node, "orders-0")
-        for path, spoil, text in [(second, lambda: damage.flip([(second, 400, 0)]), "offsets 12 to 21 are damaged: wrong checksum at byte 270"),
-                                  (last, lambda: damage.flip([(last, 400, 0)]), "offsets 34 to 39 are damaged"),
+        for path, spoil, text in [(second, lambda: damage.flip([(second, 400, 0)]), "offsets 12 to 12 are damaged: wrong checksum at byte 270"),
+                                  (last, lambda: damage.flip([(last, 400, 0)]), "offsets 34 to 34 are damaged"),
                                   (first, lambda: os.remove(first), "offsets 0 to 10 are missing"),
                                   (second, lambda: os.remove(second), "offsets 11 to 21 are missing"),
                                   (last, lambda: os.truncate(last, 300), "offsets 34 to 39 are missing")]:
