@@ -57,12 +57,12 @@ highwater_module(cli/kafka/verifiable_consumer COLD NO_EXCEPTIONS DEPS cli/frame
 highwater_module(cli/kafka/verifiable_producer COLD NO_EXCEPTIONS DEPS cli/framework cli/record_io)
 highwater_module(cli/kafka/verifiable_share_consumer COLD NO_EXCEPTIONS DEPS cli/framework cli/queries cli/record_io client/share)
 highwater_module(cli/service_client ADMIN
-  DEPS cli/framework client/admin common/auth/bearer common/foundation/crypto common/foundation/json common/http common/http/client
-    common/machines/sasl)
+  DEPS cli/framework client/admin client/health common/auth/bearer common/foundation/crypto common/foundation/json common/http
+    common/http/client common/machines/sasl)
 highwater_module(cli/usage/map COLD PARSER DEPS common/foundation/json common/protocol/api)
 highwater_module(cli/usage ADMIN
-  DEPS cli/framework cli/service_client cli/usage/map client/admin common/foundation/json common/http common/http/client
-    common/protocol/api common/protocol/messages)
+  DEPS cli/framework cli/service_client cli/usage/map client/admin common/foundation/json common/foundation/regex common/http
+    common/http/client common/protocol/api common/protocol/messages)
 highwater_module(cli/usage/admin ADMIN DEPS cli/usage client/internal)
 highwater_module(cli/commands NO_EXCEPTIONS
   DEPS cli/formats cli/framework cli/kafka/acls cli/kafka/consumer_groups cli/kafka/topics cli/queries cli/record_io cli/usage cli/usage/map
@@ -90,9 +90,11 @@ highwater_module(cli/tiered ADMIN NO_EXCEPTIONS
   COLD_FILES abort_checker apache_lookup found_segments recorded_segments verify)
 highwater_module(cli/restore COLD NO_EXCEPTIONS
   DEPS broker/engine/log/storage broker/engine/quorum/metadata_log broker/machines/coordination broker/machines/log broker/machines/restore
+    broker/engine/remote/storage broker/recovery/bucket broker/recovery/integrity
     broker/recovery/backup broker/node/config broker/node/process cli/commands cli/framework cli/queries cli/tiered client/admin
     common/io common/io/linux common/foundation/crypto common/machines/configs common/machines/metadata common/protocol/api common/protocol/messages
-    common/protocol/records)
+    common/protocol/records
+  TEST_DEPS common/io/sim)
 highwater_module(cli/verify NO_EXCEPTIONS
   DEPS broker/machines/log cli/commands cli/framework cli/kafka/topics cli/queries common/link common/protocol/messages
     common/protocol/records)

@@ -14,7 +14,10 @@
 #include "broker/engine/quorum/metadata_log/meta_properties.h"
 #include "broker/engine/quorum/metadata_log/sound_prefix.h"
 #include "broker/recovery/backup/folder_copy.h"
+#include "broker/recovery/backup/node_directories.h"
+#include "broker/recovery/bucket/stored_log.h"
 #include "cli/commands/target.h"
+#include "cli/restore/bucket_content.h"
 #include "cli/tiered/found_segments.h"
 #include "common/foundation/base/try.h"
 #include "common/io/linux/linux_host.h"
@@ -27,52 +30,32 @@ namespace {
 
 namespace backup = node::backup;
 
-std::string path_in(const Backup& one, std::size_t directory, std::string_view file) {
-  return fmt::format("{}/{}/{}", one.path, backup::directory_name(directory), file);
-}
-
-Result<void> read_metadata(Session& session, Backup& opened) {
-  const std::size_t directory = opened.manifest.layout.metadata_dir;
-  for (const backup::StoredFile& file : opened.folders[std::string(backup::metadata_folder_name)]) {
-    const std::string path = path_in(opened, file.directory, file.path);
-    HW_ASSIGN(const auto facts, opened.host->status(path));
+Result<Backup> open_backup(Session& session, const std::shared_ptr<io::Host>& host, const std::string& place) {
+  HW_ASSIGN(backup::StoredBackup stored, backup::StoredBackup::open_manifest(*host, place));
+  const std::string folder = stored.metadata_path();
+  for (const backup::StoredFile& file : stored.manifest().files) {
+    const std::string path = stored.path_of(file);
+    if (!path.starts_with(folder)) continue;
+    HW_ASSIGN(const auto facts, host->status(path));
     if (!facts.has_value() || facts->size < file.size)
       return failure(fmt::format("The backup is damaged: {} is missing or cut short. Use another backup", path));
   }
-  const std::string properties_path = path_in(opened, directory, backup::meta_properties_name);
-  HW_ASSIGN(const auto text, opened.host->read_file(properties_path));
+  const std::string properties_path = engine::join_path(backup::parent_path(folder), backup::meta_properties_name);
+  HW_ASSIGN(const auto text, host->read_file(properties_path));
   const auto properties = engine::parse_meta_properties(text.value_or(""));
   if (!properties || !properties->cluster_id.has_value())
     return failure(fmt::format("The backup is damaged: {} names no cluster. Use another backup", properties_path));
-  const std::string folder = path_in(opened, directory, backup::metadata_folder_name);
   HW_ASSIGN(engine::SoundMetadata metadata, session.wait(engine::read_sound_prefix(session.reactor(), folder)));
   if (metadata.damage.has_value() && metadata.end.offset < metadata.former_end)
     return failure(fmt::format("The backup is damaged: {}. Use another backup", *metadata.damage));
-  opened.cluster_id = *properties->cluster_id;
-  opened.image = std::move(metadata.image);
-  return {};
-}
-
-Result<Backup> open_backup(Session& session, const std::shared_ptr<io::Host>& host, const std::string& path) {
-  HW_ASSIGN(const backup::StoredBackup stored, backup::StoredBackup::open_manifest(*host, path));
-  Backup opened{path, stored.manifest(), {}, {}, {}, host};
-  for (backup::StoredFile& file : std::exchange(opened.manifest.files, {})) {
-    const std::size_t slash = file.path.find('/');
-    auto& files = slash == std::string::npos ? opened.manifest.files : opened.folders[file.path.substr(0, slash)];
-    files.push_back(std::move(file));
-  }
-  HW_TRY(read_metadata(session, opened));
-  return opened;
+  return Backup{place, host, std::make_shared<backup::StoredBackup>(std::move(stored)), *properties->cluster_id,
+                std::move(metadata.image)};
 }
 
 // Only a lost end shows here. Damage before the last segment shows when it is read.
 Result<backup::FolderCopy> describe_partition(const Backup& one, std::size_t directory, const std::string& folder,
                                               Findings& findings) {
-  backup::Manifest part = one.manifest;
-  const std::vector<backup::StoredFile>& files = one.folders.at(folder);
-  part.files.insert(part.files.end(), files.begin(), files.end());
-  HW_ASSIGN(backup::FolderCopy found,
-            backup::describe_folder(backup::StoredBackup(*one.host, one.path, std::move(part)), directory, folder));
+  HW_ASSIGN(backup::FolderCopy found, backup::describe_folder(*one.stored, directory, folder));
   const restore::Copy& copy = found.copy;
   if (copy.extents.empty() || copy.known_end <= copy.extents.back().end) return found;
   std::string note = found.segment_paths.back() + " is missing, cut short or damaged";
@@ -147,7 +130,7 @@ Result<void> describe_from_bucket(const tiered::SavedTopic& topic, OriginalTopic
   if (newest != nullptr && newest->cluster_id != saved.cluster_id)
     return failure(fmt::format("{} is of the cluster {}, but the bucket has the topic from the cluster {}",
                                newest->path, newest->cluster_id, saved.cluster_id));
-  if (newest != nullptr && newest->manifest.time.ms >= saved.saved_ms) return {};
+  if (newest != nullptr && newest->stored->manifest().time.ms >= saved.saved_ms) return {};
   original.replication_factor = saved.replication_factor;
   original.settings = saved.settings;
   return {};
@@ -182,27 +165,6 @@ class BackupContent final : public SegmentContent {
   backup::StoredFile file_;
 };
 
-class BucketContent final : public SegmentContent {
- public:
-  BucketContent(const Sources& sources, engine::RemoteSegmentKey key) : sources_(sources), key_(std::move(key)) {}
-  Result<ByteView> read(std::uint64_t position, MutableBytes into) const override {
-    const auto slices = sources_.session.wait(sources_.bucket->storage().read(key_, position, into.size()));
-    if (!slices && engine::is_lost(slices.error())) return ByteView();
-    if (!slices) return failure(slices.error().text);
-    MutableBytes rest = into;
-    for (const Slice& slice : *slices) {
-      const ByteView bytes = slice.view().first(std::min(slice.size(), rest.size()));
-      std::ranges::copy(bytes, rest.begin());
-      rest = rest.subspan(bytes.size());
-    }
-    return into.first(into.size() - rest.size());
-  }
-
- private:
-  const Sources& sources_;
-  engine::RemoteSegmentKey key_;
-};
-
 Result<engine::SavedPartition> read_saved_ends(const Sources& sources, const OriginalTopic& original,
                                                const TopicPartition& id, Findings& findings) {
   if (!original.in_bucket->description.has_value()) return engine::SavedPartition();
@@ -218,52 +180,30 @@ Result<engine::SavedPartition> read_saved_ends(const Sources& sources, const Ori
 Result<bool> add_bucket_copy(const Sources& sources, const OriginalTopic& original, const tiering::NamedPartition& name,
                              PartitionHistory& history, Findings& findings) {
   tiered::Bucket& bucket = *sources.bucket;
-  HW_ASSIGN(const auto listed, bucket.segments(sources.prefix, engine::partition_folder(name.topic, name.id)));
-  HW_ASSIGN(const tiered::FoundSegments found, tiered::describe_segments(bucket, sources.prefix, listed));
-  HW_ASSIGN(const tiered::Conflicts conflicts, tiered::find_conflicts(bucket, name, found.usable, 0));
-  const auto name_of = [&](const tiering::RemoteSegment& segment, engine::SegmentObject object) {
-    return bucket.storage().object_name(tiered::key_of(name, segment), object);
-  };
-  if (!conflicts.empty())
-    return failure(fmt::format("Two clusters have written different records to {} and {}. Move those of one away",
-                               name_of(found.usable[conflicts.front().first], engine::SegmentObject::log),
-                               name_of(found.usable[conflicts.front().second], engine::SegmentObject::log)));
-  log::EpochCache epochs;
-  std::string newest_indexes;
-  if (!found.usable.empty()) {
-    const tiering::RemoteSegment& newest = restore::newest_segment(found.usable);
-    newest_indexes = name_of(newest, engine::SegmentObject::indexes);
-    const auto text = sources.session.wait(
-        bucket.storage().read_index(tiered::key_of(name, newest), engine::RemoteIndex::leader_epochs));
-    if (!text)
-      return failure(text.error().text +
-                     (engine::is_lost(text.error()) ? "; put it back, or move its segment away" : ""));
-    epochs = log::EpochCache::from_checkpoint_text(as_text(text->view())).value_or(log::EpochCache());
-  }
+  HW_ASSIGN(const tiered::FoundSegments found, tiered::describe_partition(bucket, sources.prefix, name));
   HW_ASSIGN(const engine::SavedPartition saved, read_saved_ends(sources, original, name.id, findings));
-  auto copy = restore::bucket_copy(found.usable, std::move(epochs), saved.log_start, saved.uploaded_end);
-  if (!copy) return failure(fmt::format("{} is damaged: {}", newest_indexes, copy.error().text));
+  HW_ASSIGN(restore::Copy copy,
+            sources.session.wait(engine::read_bucket_copy(bucket.storage(), name, found.usable, saved)));
   // A running original has uploaded more since the listing.
-  Offset listed_end = copy->log_start;
-  for (const restore::Extent& extent : copy->extents) listed_end = std::max(listed_end, extent.end);
-  if (copy->known_end > listed_end) {
+  Offset listed_end = copy.log_start;
+  for (const restore::Extent& extent : copy.extents) listed_end = std::max(listed_end, extent.end);
+  if (copy.known_end > listed_end) {
     HW_ASSIGN(const bool is_running,
               bucket.has_new_segment(sources.prefix + engine::partition_folder(name.topic, name.id)));
-    if (is_running) copy->known_end = listed_end;
+    if (is_running) copy.known_end = listed_end;
   }
   for (const tiered::FoundSegments::Unusable& one : found.unusable) {
-    copy->known_end = std::max(copy->known_end, one.base_offset + 1);
-    if (one.base_offset >= copy->log_start) findings.notes.push_back(one.cause);
+    copy.known_end = std::max(copy.known_end, one.base_offset + 1);
+    if (one.base_offset >= copy.log_start) findings.notes.push_back(one.cause);
   }
-  copy->cluster_id = saved.cluster_id;
-  copy->topic_id = name.id.topic_id;
   std::vector<StoredSegment> segments;
   for (const tiering::RemoteSegment& segment : found.usable)
-    segments.push_back({name_of(segment, engine::SegmentObject::log), segment.base_offset, segment.last_offset + 1,
-                        static_cast<std::uint64_t>(segment.size_bytes),
-                        std::make_unique<BucketContent>(sources, tiered::key_of(name, segment))});
-  history.add(std::move(*copy), std::move(segments));
-  return !listed.empty() || !saved.topic.empty();
+    segments.push_back(
+        {bucket.storage().object_name(tiered::key_of(name, segment), engine::SegmentObject::log), segment.base_offset,
+         segment.last_offset + 1, static_cast<std::uint64_t>(segment.size_bytes),
+         std::make_unique<BucketContent<Session>>(sources.session, bucket.storage(), tiered::key_of(name, segment))});
+  history.add(std::move(copy), std::move(segments));
+  return found.is_listed || !saved.topic.empty();
 }
 
 // A backup of another broker may have more.
@@ -274,7 +214,7 @@ void check_brokers(const OriginalTopic& original, std::int32_t index, std::span<
                                : original.backups.front()->image->find_topic(original.id)->find_partition(index);
   if (partition == nullptr) return;
   const auto was_in_sync = [partition](const Backup* one) {
-    return std::ranges::count(partition->isr, one->manifest.node_id) > 0;
+    return std::ranges::count(partition->isr, one->stored->manifest().node_id) > 0;
   };
   if (holders.empty()) {
     (is_in_bucket ? findings.notes : findings.losses)
@@ -298,8 +238,9 @@ Result<std::vector<Backup>> open_backups(Session& session, std::span<const std::
                                  backups.front().path, backups.front().cluster_id, path, opened.cluster_id));
     backups.push_back(std::move(opened));
   }
-  std::ranges::sort(backups, std::greater(),
-                    [](const Backup& one) { return std::pair(one.manifest.time.ms, one.manifest.node_id); });
+  std::ranges::sort(backups, std::greater(), [](const Backup& one) {
+    return std::pair(one.stored->manifest().time.ms, one.stored->manifest().node_id);
+  });
   return backups;
 }
 
@@ -350,15 +291,11 @@ std::vector<const Backup*> add_backup_copies(std::span<const Backup* const> back
                                              const tiering::NamedPartition& partition, PartitionHistory& history,
                                              Findings& findings) {
   const std::string folder = fmt::format("{}-{}", partition.topic, partition.id.index);
-  const std::string prefix = folder + "/";
   std::multimap<Offset, backup::FolderCopy, std::greater<>> by_end;
   std::vector<const Backup*> holders;
   for (const Backup* one : backups) {
-    const auto files = one->folders.find(folder);
-    if (files == one->folders.end()) continue;
-    std::set<std::size_t> directories;
-    for (const backup::StoredFile& file : files->second) directories.insert(file.directory);
-    for (const std::size_t directory : directories) {
+    for (std::size_t directory = 0; directory < one->stored->manifest().layout.count(); ++directory) {
+      if (!one->stored->folders().contains({directory, folder})) continue;
       auto described = describe_partition(*one, directory, folder, findings);
       if (!described) findings.losses.push_back(described.error().text);
       if (!described) continue;
@@ -372,11 +309,9 @@ std::vector<const Backup*> add_backup_copies(std::span<const Backup* const> back
   for (auto& [end, one] : by_end) {
     std::vector<StoredSegment> segments;
     for (std::size_t i = 0; i < one.copy.extents.size(); ++i) {
-      const std::string& file = one.segments[i].path;
-      const auto name = engine::parse_offset_file_name(std::string_view(file).substr(prefix.size()));
       segments.push_back(
-          {one.segment_paths[i], name.has_value() ? name->offset : 0, one.copy.extents[i].end, one.segments[i].size,
-           std::make_unique<BackupContent>(*holders.front()->host, one.segment_paths[i], one.segments[i])});
+          {one.segment_paths[i], one.copy.extents[i].begin, one.copy.extents[i].end, one.segments[i].size,
+           std::make_unique<BackupContent>(holders.front()->stored->host(), one.segment_paths[i], one.segments[i])});
     }
     history.add(std::move(one.copy), std::move(segments));
   }

@@ -2,29 +2,26 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <optional>
 #include <span>
 #include <string>
 #include <vector>
 
-#include "broker/recovery/backup/manifest.h"
+#include "broker/recovery/backup/stored_backup.h"
 #include "cli/restore/partition_history.h"
 #include "cli/tiered/bucket.h"
 #include "cli/tiered/saved_topics.h"
-#include "common/io/host.h"
 #include "common/machines/metadata/image.h"
 
 namespace highwater::tools::topic_restore {
 
 struct Backup {
   std::string path;
-  node::backup::Manifest manifest;  // with only the files in the roots of its directories
-  std::map<std::string, std::vector<node::backup::StoredFile>> folders;
-  std::string cluster_id;
-  metadata::ImageHandle image;
-  std::shared_ptr<io::Host> host = {};
+  std::shared_ptr<io::Host> host;
+  std::shared_ptr<const node::backup::StoredBackup> stored;
+  std::string cluster_id = {};
+  metadata::ImageHandle image = {};
 };
 // Newest first. Fails if they are of different clusters. A partition's files are looked at only when it is read.
 Result<std::vector<Backup>> open_backups(Session& session, std::span<const std::string> paths);

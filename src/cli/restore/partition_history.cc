@@ -11,19 +11,19 @@
 #include <utility>
 
 #include "broker/engine/log/storage/batch_sequence.h"
+#include "broker/engine/log/storage/segment_scanner.h"
 #include "broker/machines/log/batch_facts.h"
-#include "broker/recovery/backup/batch_reader.h"
+#include "broker/recovery/bucket/stored_segments.h"
 #include "common/foundation/base/try.h"
 
 namespace highwater::tools::topic_restore {
 namespace {
 
-constexpr std::size_t segment_read_bytes = std::size_t{4} << 20;
 constexpr std::size_t damage_notes_max = 10;
 constexpr Offset lost_offsets_max = 1'000'000'000;  // a group may commit any number
 
-node::backup::BatchReader batches_of(const StoredSegment& segment) {
-  return {*segment.content, 0, segment.bytes, segment_read_bytes};
+engine::SegmentScanner batches_of(const StoredSegment& segment) {
+  return {*segment.content, 0, segment.bytes, SegmentContent::read_bytes};
 }
 
 // `accept-loss` writes such a batch for the offsets that it gives up.
@@ -59,24 +59,16 @@ SharedOffset last_shared(const restore::Copy& one, const restore::Copy& other) {
   return {};
 }
 
-struct BatchMark {
-  Epoch epoch = no_epoch;
-  Offset base = 0;
-  std::uint32_t checksum = 0;
-
-  bool operator==(const BatchMark&) const = default;
-};
-
 // Nothing unless the batch with that offset is sound, and as its producer wrote it.
-Result<std::optional<BatchMark>> mark_at(const StoredSegment& segment, Offset offset) {
+Result<std::optional<engine::BatchIdentity>> mark_at(const StoredSegment& segment, Offset offset) {
   for (auto batches = batches_of(segment);;) {
-    HW_ASSIGN(const auto batch, batches.next(0));
+    HW_ASSIGN(const auto batch, batches.read_next());
     if (!batch.has_value()) return std::nullopt;
     if (!batch->has_header() || batch->view().last_offset() < offset) continue;
     const records::BatchView view = batch->view();
     const bool is_original = view.record_count() > view.last_offset_delta() && !view.has_delete_horizon();
-    if (view.base_offset() > offset || !is_original || !engine::is_intact(*batch)) return std::nullopt;
-    return BatchMark{view.leader_epoch(), view.base_offset(), view.crc()};
+    if (view.base_offset() > offset || !is_original || !is_intact(*batch)) return std::nullopt;
+    return engine::identify_batch(batch->bytes);
   }
 }
 
@@ -85,20 +77,21 @@ Result<std::optional<BatchMark>> mark_at(const StoredSegment& segment, Offset of
 // One call of read(). After the first hole it passes no more batches, and only looks for further holes.
 class PartitionHistory::PieceReading {
  public:
-  PieceReading(PartitionHistory& history, Offset from, const Reader& reader)
+  PieceReading(PartitionHistory& history, Offset from, const OnBatch& reader)
       : history_(history), reader_(reader), passed_end_(from) {}
 
   // False if the reader wants no more.
   Result<bool> read(const restore::Piece& piece) {
     piece_ = piece;
     source_ = &history_.sources_[history_.source_of_[piece.copy][piece.extent]];
-    rules_ = {.base = source_->segment.base, .limit = source_->segment.end, .checks_epochs = false};
+    rules_ = engine::offsets_within(source_->segment.base, source_->segment.end);
     checker_ = engine::BatchSequence(rules_);
     is_behind_damage_ = has_gaps_ = false;
+    resumed_at_ = 0;
     auto batches = batches_of(source_->segment);
     for (bool is_within = true; checker_.next() < piece.end || (is_within && checker_.is_in_doubt());) {
       is_within = checker_.next() < piece.end;  // otherwise the batch only confirms the one before it
-      HW_ASSIGN(const auto batch, batches.next(0));
+      HW_ASSIGN(const auto batch, read_next(batches));
       if (!batch.has_value()) break;
       if (!admit(*batch) || !is_within) continue;
       if (has_gaps_ || history_.is_compacted_) HW_TRY(check_offsets());
@@ -116,6 +109,26 @@ class PartitionHistory::PieceReading {
   bool has_passed_misplaced = false;  // its true offsets may be outside the piece, and then leave no hole
 
  private:
+  // Behind a damaged length or magic, it continues where the scan of every other command does.
+  Result<std::optional<records::RawBatch>> read_next(engine::SegmentScanner& batches) {
+    const StoredSegment& segment = source_->segment;
+    HW_ASSIGN(const auto batch, batches.read_next());
+    if (batch.has_value() || (batches.position() == segment.bytes && !is_behind_damage_)) return batch;
+    if (!source_->damage.has_value()) {
+      engine::BlockingSource bytes(*segment.content);
+      engine::ScanObserver observer;
+      HW_ASSIGN(engine::ScanReport report, bytes.run(scan_segment(bytes, {.end = segment.bytes}, rules_, observer)));
+      source_->damage = std::move(report.damage);
+    }
+    const std::uint64_t passed = std::max(resumed_at_, checker_.last().has_value() ? checker_.last()->position : 0);
+    const auto range = std::ranges::upper_bound(*source_->damage, passed, {}, &engine::DamagedRange::end);
+    if (range == source_->damage->end()) return batch;
+    is_behind_damage_ = true;
+    resumed_at_ = range->end;
+    batches.seek(resumed_at_);
+    return batches.read_next();
+  }
+
   // A batch that has moved within a gap overlaps no other.
   Result<void> check_offsets() {
     if (std::exchange(source_->are_offsets_checked, true)) return {};
@@ -129,7 +142,7 @@ class PartitionHistory::PieceReading {
     if (!source_->misplaced.contains(batch.position)) fault = checker_.add(batch, batch.position);
     is_behind_damage_ = is_behind_damage_ || fault.has_value();
     if (fault == engine::Fault::offset_too_low && checker_.is_in_doubt() &&
-        engine::is_sound_within(batch, checker_.last()->next_before, rules_.limit)) {
+        is_sound_within(batch, checker_.last()->next_before, rules_.limit)) {
       source_->misplaced.insert(checker_.retract());
       has_passed_misplaced = true;
       fault = checker_.add(batch, batch.position);
@@ -150,7 +163,7 @@ class PartitionHistory::PieceReading {
     const bool begins_later = batch.is_current() && batch.view().base_offset() >= piece_.end;
     if (!holes.empty() || begins_later || checker_.next() <= std::max(piece_.begin, passed_end_)) return true;
     passed_end_ = checker_.next();
-    return reader_.on_batch(batch);
+    return reader_(batch);
   }
 
   void add_hole(Offset begin, Offset end, bool is_damage = true) {
@@ -159,12 +172,13 @@ class PartitionHistory::PieceReading {
   }
 
   PartitionHistory& history_;
-  const Reader& reader_;
+  const OnBatch& reader_;
   Offset passed_end_;
   restore::Piece piece_;
   Source* source_ = nullptr;
   engine::BatchRules rules_;
   engine::BatchSequence checker_{rules_};
+  std::uint64_t resumed_at_ = 0;
   bool is_behind_damage_ = false;
   bool has_gaps_ = false;
 };
@@ -191,12 +205,12 @@ Result<void> PartitionHistory::extend_lost_end(Offset end) {
   return make_plan();
 }
 
-Result<bool> PartitionHistory::read_with(Offset from, const Reader& reader) {
-  PieceReading reading(*this, from, reader);
+Result<bool> PartitionHistory::read(Offset from, const OnBatch& on_batch, const OnGap& on_gap) {
+  PieceReading reading(*this, from, on_batch);
   const restore::Piece* before = nullptr;
   for (const restore::Piece& piece : plan_.pieces) {
-    if (before != nullptr && before->end < piece.begin) reader.on_gap(Interruption::gap);
-    if (before != nullptr && is_compacted_ && before->copy != piece.copy) reader.on_gap(Interruption::seam);
+    if (before != nullptr && before->end < piece.begin) on_gap(Interruption::gap);
+    if (before != nullptr && is_compacted_ && before->copy != piece.copy) on_gap(Interruption::seam);
     before = &piece;
     if (piece.end <= from) continue;
     HW_ASSIGN(const bool wants_more, reading.read(piece));
@@ -220,7 +234,7 @@ Result<void> PartitionHistory::compare_copies() const {
       const StoredSegment& second = sources_[source_of_[*other][shared.extents[1]]].segment;
       HW_ASSIGN(const auto a, mark_at(first, shared.offset));
       HW_ASSIGN(const auto b, mark_at(second, shared.offset));
-      if (a.has_value() && b.has_value() && a->epoch == b->epoch && a != b)
+      if (a.has_value() && b.has_value() && engine::are_rival_batches(*a, *b, shared.offset))
         return failure(fmt::format(
             "{} and {} have different records at offset {}, so two clusters have written them. Leave out one of these "
             "copies",

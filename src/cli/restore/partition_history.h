@@ -10,15 +10,16 @@
 #include <vector>
 
 #include "broker/machines/restore/history_plan.h"
+#include "broker/recovery/integrity/segment_scan.h"
 #include "cli/restore/batch_records.h"
 #include "common/foundation/base/result.h"
-#include "common/io/host.h"
-#include "common/protocol/records/batch_scan.h"
 
 namespace highwater::tools::topic_restore {
 
 class SegmentContent : public io::ByteSource {
  public:
+  static constexpr std::size_t read_bytes = std::size_t{4} << 20;
+
   // Whether a checksum of the whole segment shows damage that its batches do not. It may read all of it.
   virtual Result<bool> may_have_wrong_offsets() const { return false; }
 };
@@ -46,19 +47,9 @@ class PartitionHistory {
 
   // Passes the sound batches that end at or above `from`, in order. False if there was damage: then only a part was
   // passed, and the plan has changed.
-  // on_batch(const records::RawBatch&) returns Result<bool>, and false ends the reading. on_gap(Interruption) is called
-  // where transaction markers may be missing.
-  template <class OnBatch, class OnGap>
-  Result<bool> read(Offset from, const OnBatch& on_batch, const OnGap& on_gap) {
-    struct Calls final : Reader {
-      Calls(const OnBatch& first, const OnGap& second) : batch(first), gap(second) {}
-      Result<bool> on_batch(const records::RawBatch& next) const override { return batch(next); }
-      void on_gap(Interruption kind) const override { gap(kind); }
-      const OnBatch& batch;
-      const OnGap& gap;
-    };
-    return read_with(from, Calls(on_batch, on_gap));
-  }
+  using OnBatch = std::function<Result<bool>(const records::RawBatch&)>;  // false ends the reading
+  using OnGap = std::function<void(Interruption)>;                        // where transaction markers may be missing
+  Result<bool> read(Offset from, const OnBatch& on_batch, const OnGap& on_gap);
 
   // Two clusters that began from one copy have the same ids and leader epochs. So this compares the last batch that
   // two copies share, for each pair from which the plan takes records, and fails if it differs.
@@ -71,14 +62,10 @@ class PartitionHistory {
   const std::vector<std::string>& doubtful_segments() const { return doubtful_segments_; }
 
  private:
-  struct Reader {
-    virtual ~Reader() = default;
-    virtual Result<bool> on_batch(const records::RawBatch& batch) const = 0;
-    virtual void on_gap(Interruption kind) const = 0;
-  };
   struct Source {
     StoredSegment segment;
-    std::set<std::uint64_t> misplaced = {};  // positions of batches with a wrong base offset
+    std::set<std::uint64_t> misplaced = {};                        // positions of batches with a wrong base offset
+    std::optional<std::vector<engine::DamagedRange>> damage = {};  // once its framing was found broken
     bool are_offsets_checked = false;
   };
   struct Hole {
@@ -87,7 +74,6 @@ class PartitionHistory {
   };
   class PieceReading;
 
-  Result<bool> read_with(Offset from, const Reader& reader);
   bool is_held_elsewhere(std::size_t copy, Offset begin, Offset end) const;
   void remove(const Hole& hole);
 

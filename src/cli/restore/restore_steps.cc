@@ -156,7 +156,7 @@ class TopicCopy {
     std::string text = fmt::format("{} {} {} {} {}", options_.partitions, options_.until_ms, options_.skipped_offsets,
                                    options_.replication_factor.value_or(0), options_.settings);
     for (const Backup* backup : original_.backups)
-      text += fmt::format(" {} {}", backup->manifest.node_id, backup->manifest.time.ms);
+      text += fmt::format(" {} {}", backup->stored->manifest().node_id, backup->stored->manifest().time.ms);
     return crypto::crc32c(as_bytes(text));
   }
 
@@ -358,13 +358,9 @@ class TopicCopy {
   Result<void> write() {
     if (mode_ == Mode::create) {
       configs::ConfigMap settings = target_settings();
-      settings[std::string(api::lineage_key)] = api::unfinished_lineage;
-      admin::NewTopic topic{options_.target, original_.partitions,
-                            options_.replication_factor.value_or(original_.replication_factor)};
-      topic.configs.assign(settings.begin(), settings.end());
-      topic.configs.emplace_back(api::mirror_topic_key, lock_);
-      HW_ASSIGN(const Uuid id,
-                create_target(session_, topic, options_.is_dry_run ? Creation::dry_run : Creation::real));
+      settings[std::string(api::mirror_topic_key)] = lock_;
+      const admin::NewTopic topic{options_.target, original_.partitions, original_.replication_factor};
+      HW_ASSIGN(const Uuid id, tiered::create_restored_topic(session_, topic, settings, options_));
       existing_ = ExistingTopic{id, original_.partitions, lock_};
     }
     if (options_.is_dry_run || (!writes_any() && existing_->mirror.empty())) return {};

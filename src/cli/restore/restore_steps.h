@@ -13,21 +13,17 @@
 #include <vector>
 
 #include "cli/restore/original_topic.h"
+#include "cli/tiered/commands.h"
 
 namespace highwater::tools::topic_restore {
 
-struct TopicOptions {
+struct TopicOptions : tiered::CreationOptions {
   std::string topic;
   std::string target;
   std::optional<Uuid> topic_id = {};
   std::set<std::int32_t> partitions = {};  // empty: all
   std::int64_t until_ms = INT64_MAX;
-  std::optional<std::int16_t> replication_factor = {};
-  configs::ConfigMap settings = {};
-  Offset skipped_offsets = 0;
   bool skips_active_groups = false;
-  bool accepts_loss = false;
-  bool is_dry_run = false;
 };
 
 struct PartitionReport {

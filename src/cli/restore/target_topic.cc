@@ -64,18 +64,6 @@ Result<std::optional<ExistingTopic>> find_existing(Session& session, const std::
   }
 }
 
-Result<Uuid> create_target(Session& session, const admin::NewTopic& topic, Creation creation) {
-  const auto id =
-      session.call("createTopics", creation == Creation::dry_run ? admin::validate_new_topic(session.admin(), topic)
-                                                                 : admin::create_topic(session.admin(), topic));
-  if (id) return *id;
-  std::string_view advice;
-  if (id.error().code == api::ErrorCode::invalid_replication_factor)
-    advice = " Start more brokers, or give --replication-factor";
-  if (id.error().code == api::ErrorCode::invalid_config) advice = " Change the setting with --set";
-  return failure(fmt::format("{}{}", tiered::failure_of(id.error()).text, advice));
-}
-
 Result<void> set_lock(Session& session, const std::string& name, std::optional<std::string> lock,
                       std::vector<admin::ConfigChange> changes) {
   const admin::ConfigResource resource{admin::ConfigKind::topic, name};

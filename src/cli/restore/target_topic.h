@@ -28,8 +28,6 @@ struct ExistingTopic {
 // Asks the controller whether it exists, because a broker may not know yet that it was deleted or created.
 Result<std::optional<ExistingTopic>> find_existing(Session& session, const std::string& name);
 
-enum class Creation : std::uint8_t { real, dry_run };
-Result<Uuid> create_target(Session& session, const admin::NewTopic& topic, Creation creation);
 // Nothing removes the lock. The other `changes` are made in the same step.
 Result<void> set_lock(Session& session, const std::string& name, std::optional<std::string> lock,
                       std::vector<admin::ConfigChange> changes = {});

@@ -7,8 +7,8 @@
 #include <optional>
 #include <utility>
 
-#include "broker/node/config/load.h"
 #include "broker/node/process/remote_store.h"
+#include "cli/commands/remedy.h"
 #include "cli/commands/start_offsets.h"
 #include "cli/commands/target.h"
 #include "cli/framework/console.h"
@@ -24,7 +24,6 @@ namespace highwater::tools::topic_restore {
 namespace {
 
 constexpr int bad_store_configuration = 78;
-constexpr Offset skipped_offsets_max = 2'000'000'000;
 
 constexpr std::array restore_rules = {
     ArgumentRule{"topic", "", Takes::text, Need::required, "The name that the topic had."},
@@ -59,7 +58,8 @@ constexpr ProgramRule restore_program{"highwater topic restore",
 
 Result<TopicOptions> read_topic_options(const Arguments& arguments, WallTime now) {
   const std::string topic = arguments.text("topic").value_or("");
-  TopicOptions options{topic, arguments.text("--to").value_or(topic)};
+  HW_ASSIGN(const tiered::CreationOptions creation, tiered::read_creation_options(arguments, 0));
+  TopicOptions options{creation, topic, arguments.text("--to").value_or(topic)};
   if (const auto text = arguments.text("--topic-id")) {
     options.topic_id = Uuid::from_text(*text);
     if (!options.topic_id.has_value()) return failure(fmt::format("'{}' is not a topic id", *text));
@@ -78,19 +78,9 @@ Result<TopicOptions> read_topic_options(const Arguments& arguments, WallTime now
           *text));
     options.until_ms = *time;
   }
-  if (const auto factor = arguments.integer("--replication-factor")) {
-    if (*factor < 1) return failure("--replication-factor must be at least 1");
-    options.replication_factor = static_cast<std::int16_t>(*factor);
-  }
-  HW_TRY(tiered::add_assignments(arguments, "--set", options.settings));
   if (options.settings.contains(api::mirror_topic_key))
     return failure(fmt::format("--set cannot change {}", api::mirror_topic_key));
-  options.skipped_offsets = arguments.long_integer("--skip-offsets").value_or(0);
-  if (options.skipped_offsets < 0 || options.skipped_offsets > skipped_offsets_max)
-    return failure(fmt::format("--skip-offsets must be between 0 and {}", skipped_offsets_max));
   options.skips_active_groups = arguments.has("--skip-active-groups");
-  options.accepts_loss = arguments.has("--accept-loss");
-  options.is_dry_run = arguments.has("--dry-run");
   return options;
 }
 
@@ -101,12 +91,7 @@ struct StoreAccess {
 
 // Nothing if only backups are read.
 Result<std::optional<StoreAccess>> open_store(const Arguments& arguments) {
-  configs::ConfigMap keys;
-  if (const auto path = arguments.text("--config")) {
-    HW_ASSIGN(keys, node::read_config_file(*path));
-  }
-  HW_TRY(tiered::add_assignments(arguments, "--override", keys));
-  keys.erase("process.roles");  // a controller's file will do if it has the keys
+  HW_ASSIGN(const configs::ConfigMap keys, tiered::read_store_keys(arguments));
   if (configs::has_tiered_storage(keys)) {
     HW_ASSIGN(const auto settings, configs::resolve_tiering_settings(keys));
     HW_ASSIGN(auto deps, node::open_remote_store(keys, 1));
@@ -123,7 +108,7 @@ void print_failure(std::string_view text) {
   complain("{}{}\n", printable(text), text.ends_with('.') || text.ends_with('?') ? "" : ".");
 }
 
-void print_report(const TopicReport& report, const TopicOptions& options, Output output) {
+void print_report(const TopicReport& report, const TopicOptions& options, const Arguments& arguments, Output output) {
   using Row = nlohmann::ordered_json;
   std::vector<Row> rows;
   std::string lines;
@@ -143,7 +128,8 @@ void print_report(const TopicReport& report, const TopicOptions& options, Output
   write_out(rows_text(rows, output));
   if (output == Output::table && !lines.empty()) write_out('\n' + lines);
   flush_out();
-  for (const std::string& note : report.notes) print_failure(fmt::format("Topic '{}': {}", options.topic, note));
+  for (const std::string& note : report.notes)
+    print_failure(fmt::format("Topic '{}': {}", options.topic, with_cluster_named(note, arguments)));
   if (report.is_written) complain("Restart the consumers of your applications, since they may know later offsets.\n");
   if (options.is_dry_run) complain("This was a dry run; nothing was changed.\n");
 }
@@ -155,7 +141,7 @@ Result<int> restore_from(const Arguments& arguments, const Target& target, tiere
   HW_ASSIGN(sources.backups, open_backups(session, arguments.values("--backup")));
   if (bucket != nullptr) sources.prefix = arguments.text("--from-prefix").value_or(bucket->prefix());
   const Result<TopicReport> report = restore_topic(sources, options);
-  if (report) print_report(*report, options, target.output);
+  if (report) print_report(*report, options, arguments, target.output);
   if (report && !report->refusal.has_value()) return end_well();
   return failure(
       fmt::format("Topic '{}' is not restored: {}", options.topic, report ? *report->refusal : report.error().text));

@@ -17,6 +17,11 @@ OffsetRange range_of_epoch(const tiering::RemoteSegment& segment, std::size_t nu
 
 }  // namespace
 
+std::vector<OffsetRange> find_gaps(std::vector<OffsetRange> held, Offset from, Offset to) {
+  for (OffsetRange& range : held) range = {range.begin, std::min(range.end, to)};
+  return recovery::find_unreadable({.start = from, .end = to, .pieces = std::move(held)});
+}
+
 void ApacheLookup::apply(const tiering::RemoteSegment& segment) {
   for (std::size_t i = 0; i < segment.epochs.size(); ++i) {
     auto& [by_start, highest_end] = epochs_[segment.epochs[i].epoch];

@@ -6,10 +6,15 @@
 #include <map>
 #include <vector>
 
+#include "broker/machines/recovery/readability.h"
 #include "broker/machines/tiering/segment_index.h"
-#include "cli/tiered/offset_ranges.h"
 
 namespace highwater::tools::tiered {
+
+using OffsetRange = recovery::LogPiece;
+
+// The parts of [from, to) that lie in none of the ranges.
+std::vector<OffsetRange> find_gaps(std::vector<OffsetRange> held, Offset from, Offset to);
 
 class ApacheLookup {
  public:

@@ -6,10 +6,13 @@
 #include <vector>
 
 #include "broker/machines/tiering/metadata_records.h"
+#include "broker/node/config/load.h"
 #include "cli/queries/offsets.h"
+#include "cli/tiered/service_groups.h"
 #include "client/admin/configs.h"
 #include "client/admin/copies.h"
 #include "client/admin/offsets.h"
+#include "client/admin/validation.h"
 #include "common/foundation/base/try.h"
 #include "common/protocol/api/internal_topics.h"
 
@@ -17,6 +20,7 @@ namespace highwater::tools::tiered {
 namespace {
 
 constexpr std::size_t topics_per_request = 1000;
+constexpr Offset skipped_offsets_max = 2'000'000'000;  // the offsets within a segment have 31 bits
 
 Result<void> read_settings(Session& session, std::set<admin::ConfigResource> resources, LiveTopics& topics) {
   const admin::ConfigQuery query{{"remote.storage.enable", std::string(configs::restore_key)}};
@@ -38,8 +42,6 @@ Result<void> read_settings(Session& session, std::set<admin::ConfigResource> res
   return {};
 }
 
-}  // namespace
-
 Result<void> add_assignments(const Arguments& arguments, std::string_view option, configs::ConfigMap& values) {
   for (const std::string& assignment : arguments.values(option)) {
     const std::size_t equals = assignment.find('=');
@@ -47,6 +49,48 @@ Result<void> add_assignments(const Arguments& arguments, std::string_view option
     values[assignment.substr(0, equals)] = assignment.substr(equals + 1);
   }
   return {};
+}
+
+}  // namespace
+
+Result<configs::ConfigMap> read_store_keys(const Arguments& arguments) {
+  configs::ConfigMap keys;
+  if (const auto path = arguments.text("--config")) {
+    HW_ASSIGN(keys, node::read_config_file(*path));
+  }
+  HW_TRY(add_assignments(arguments, "--override", keys));
+  keys.erase("process.roles");  // a controller's file will do if it has the keys
+  return keys;
+}
+
+Result<CreationOptions> read_creation_options(const Arguments& arguments, Offset skipped_by_default) {
+  CreationOptions options;
+  if (const auto factor = arguments.integer("--replication-factor")) {
+    if (*factor < 1) return failure("--replication-factor must be at least 1.");
+    options.replication_factor = static_cast<std::int16_t>(*factor);
+  }
+  HW_TRY(add_assignments(arguments, "--set", options.settings));
+  options.skipped_offsets = arguments.long_integer("--skip-offsets").value_or(skipped_by_default);
+  if (options.skipped_offsets < 0 || options.skipped_offsets > skipped_offsets_max)
+    return failure(fmt::format("--skip-offsets must be between 0 and {}.", skipped_offsets_max));
+  options.accepts_loss = arguments.has("--accept-loss");
+  options.is_dry_run = arguments.has("--dry-run");
+  return options;
+}
+
+Result<Uuid> create_restored_topic(Session& session, admin::NewTopic topic, configs::ConfigMap settings,
+                                   const CreationOptions& options) {
+  settings[std::string(api::lineage_key)] = api::unfinished_lineage;
+  topic.configs.assign(settings.begin(), settings.end());
+  topic.replication_factor = options.replication_factor.value_or(topic.replication_factor);
+  const auto id = session.call("createTopics", options.is_dry_run ? admin::validate_new_topic(session.admin(), topic)
+                                                                  : admin::create_topic(session.admin(), topic));
+  if (id) return *id;
+  std::string_view advice;
+  if (id.error().code == api::ErrorCode::invalid_replication_factor)
+    advice = " Start more brokers, or give --replication-factor";
+  if (id.error().code == api::ErrorCode::invalid_config) advice = " Change the setting with --set";
+  return failure(fmt::format("{}{}", failure_of(id.error()).text, advice));
 }
 
 Failure failure_of(const Refusal& refusal) {

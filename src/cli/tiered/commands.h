@@ -15,6 +15,7 @@
 #include "cli/framework/session.h"
 #include "cli/queries/catalog.h"
 #include "cli/tiered/bucket.h"
+#include "client/admin/topics.h"
 #include "common/foundation/base/result.h"
 #include "common/machines/configs/restore_keys.h"
 
@@ -32,8 +33,21 @@ struct Command {
 Result<int> verify(const Command& command);
 Result<int> restore(const Command& command);
 
-// Adds each KEY=VALUE of an option.
-Result<void> add_assignments(const Arguments& arguments, std::string_view option, configs::ConfigMap& values);
+// Of --config and --override.
+Result<configs::ConfigMap> read_store_keys(const Arguments& arguments);
+
+// What `tiered restore` and `topic restore` have in common.
+struct CreationOptions {
+  std::optional<std::int16_t> replication_factor = {};
+  configs::ConfigMap settings = {};
+  Offset skipped_offsets = 0;
+  bool accepts_loss = false;
+  bool is_dry_run = false;
+};
+Result<CreationOptions> read_creation_options(const Arguments& arguments, Offset skipped_by_default);
+// With an unfinished lineage. A dry run only validates it.
+Result<Uuid> create_restored_topic(Session& session, admin::NewTopic topic, configs::ConfigMap settings,
+                                   const CreationOptions& options);
 
 Failure failure_of(const Refusal& refusal);
 template <class T>

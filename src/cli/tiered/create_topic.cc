@@ -58,7 +58,7 @@ struct PartitionPlan {
 // Aiven's plug-in looks for a manifest only in the topic's own folder.
 io::Task<Result<void>> link_segment(Bucket& bucket, std::string source_key, engine::RemoteSegmentKey key,
                                     const tiering::RemoteSegment& segment) {
-  auto manifest = co_await read_manifest(bucket, std::move(source_key));
+  auto manifest = co_await engine::read_manifest(bucket.store(), std::move(source_key));
   if (!manifest) co_return failure(manifest.error().text);
   manifest->original = bucket.location_of(key);
   manifest->description = {segment.last_offset, segment.max_timestamp_ms, {}};
@@ -157,18 +157,7 @@ class TopicRestore {
 
   Result<void> plan_partition(PartitionPlan& partition) {
     const tiering::NamedPartition& name = partition.original;
-    HW_ASSIGN(const auto listed, bucket_.segments(options_.prefix, engine::partition_folder(name.topic, name.id)));
-    HW_ASSIGN(const FoundSegments found, describe_segments(bucket_, options_.prefix, listed));
-    HW_ASSIGN(const Conflicts conflicts, find_conflicts(bucket_, name, found.usable, 0));
-    const auto object_name = [&](const tiering::RemoteSegment& segment, SegmentObject object) {
-      return bucket_.storage().object_name(key_of(name, segment), object);
-    };
-    if (!conflicts.empty())
-      return failure(fmt::format(
-          "{} and {} have different records at the same offsets, so two clusters have written to this folder. Move the "
-          "segments of one of them away",
-          object_name(found.usable[conflicts.front().first], SegmentObject::log),
-          object_name(found.usable[conflicts.front().second], SegmentObject::log)));
+    HW_ASSIGN(const FoundSegments found, describe_partition(bucket_, options_.prefix, name));
     producers_.has_transactions = producers_.has_transactions || found.has_transactions;
     HW_ASSIGN(const engine::SavedPartition saved, read_saved(partition));
     producers_.next_id = std::max(producers_.next_id, saved.next_producer_id);
@@ -356,20 +345,9 @@ class TopicRestore {
     const std::optional<engine::SavedPartition>& saved = original_.description;
     configs::ConfigMap settings = topic_settings();
     settings.insert(keys_.begin(), keys_.end());
-    settings[std::string(api::lineage_key)] = api::unfinished_lineage;
     admin::NewTopic topic{original_.name, original_.partitions};
     if (saved.has_value()) topic.replication_factor = saved->replication_factor;
-    topic.replication_factor = options_.replication_factor.value_or(topic.replication_factor);
-    topic.configs.assign(settings.begin(), settings.end());
-    const auto id =
-        session_.call("createTopics", options_.is_dry_run ? admin::validate_new_topic(session_.admin(), topic)
-                                                          : admin::create_topic(session_.admin(), topic));
-    if (!id) {
-      const bool lacks_brokers = id.error().code == api::ErrorCode::invalid_replication_factor;
-      return failure(failure_of(id.error()).text +
-                     (lacks_brokers ? " Start more brokers, or give --replication-factor" : ""));
-    }
-    id_ = *id;
+    HW_ASSIGN(id_, create_restored_topic(session_, topic, settings, options_));
     return {};
   }
 

@@ -34,10 +34,6 @@ io::Task<Result<void>> compare_overlap(Bucket& bucket, const tiering::NamedParti
 
 }  // namespace
 
-io::Task<io::ObjectResult<engine::Manifest>> read_manifest(Bucket& bucket, std::string key) {
-  return engine::read_manifest(bucket.store(), std::move(key));
-}
-
 StatedSizes sizes_in(const engine::Manifest& manifest) {
   return {manifest.stored_position(manifest.chunk_count()), manifest.indexes_bytes()};
 }
@@ -64,7 +60,7 @@ Result<FoundSegments> describe_segments(Bucket& bucket, const std::string& prefi
   HW_TRY(bucket.for_each(finished.size(), "Reading manifests", [&](std::size_t i) {
     return describe_unless_lost(bucket, prefix, *finished[i], described[i]);
   }));
-  FoundSegments found;
+  FoundSegments found{.is_listed = !listed.empty()};
   for (std::size_t i = 0; i < finished.size(); ++i) {
     const engine::RemoteSegmentKey& key = finished[i]->key;
     Described& one = described[i];
@@ -84,6 +80,19 @@ Result<FoundSegments> describe_segments(Bucket& bucket, const std::string& prefi
     }
   }
   return found;
+}
+
+Result<FoundSegments> describe_partition(Bucket& bucket, const std::string& prefix,
+                                         const tiering::NamedPartition& name) {
+  HW_ASSIGN(const auto listed, bucket.segments(prefix, engine::partition_folder(name.topic, name.id)));
+  HW_ASSIGN(FoundSegments found, describe_segments(bucket, prefix, listed));
+  HW_ASSIGN(const Conflicts conflicts, find_conflicts(bucket, name, found.usable, 0));
+  if (conflicts.empty()) return found;
+  return failure(fmt::format(
+      "{} and {} have different records at the same offsets, so two clusters have written to this folder. Move the "
+      "segments of one of them away",
+      bucket.storage().object_name(key_of(name, found.usable[conflicts.front().first]), SegmentObject::log),
+      bucket.storage().object_name(key_of(name, found.usable[conflicts.front().second]), SegmentObject::log)));
 }
 
 Result<Conflicts> find_conflicts(Bucket& bucket, const tiering::NamedPartition& partition,

@@ -22,6 +22,7 @@ struct FoundSegments {
   // Their custom metadata locates `log` and `indexes`, unless those are in the own folder under the own prefix.
   std::vector<tiering::RemoteSegment> usable;
   std::vector<Unusable> unusable;
+  bool is_listed = false;         // it has some object
   bool has_transactions = false;  // as far as the manifests tell
 };
 
@@ -30,7 +31,9 @@ struct FoundSegments {
 Result<FoundSegments> describe_segments(Bucket& bucket, const std::string& prefix,
                                         std::span<const ListedSegment> listed);
 
-io::Task<io::ObjectResult<engine::Manifest>> read_manifest(Bucket& bucket, std::string key);
+// All that the partition has under `prefix`. Fails if two of them conflict.
+Result<FoundSegments> describe_partition(Bucket& bucket, const std::string& prefix,
+                                         const tiering::NamedPartition& name);
 
 struct StatedSizes {
   std::uint64_t log = 0;

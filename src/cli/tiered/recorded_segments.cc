@@ -13,7 +13,7 @@
 #include "client/admin/copies.h"
 #include "common/foundation/base/try.h"
 #include "common/protocol/records/batch_builder.h"
-#include "common/protocol/records/batch_scan.h"
+#include "common/protocol/records/batch_check.h"
 #include "common/protocol/records/record_reader.h"
 
 namespace highwater::tools::tiered {
@@ -98,7 +98,7 @@ Result<void> RecordedSegments::read(std::int32_t index, Offset end) {
 Result<void> RecordedSegments::apply(const Slice& batches, Offset& position) {
   records::BatchScanner scanner(batches.view());
   while (const auto raw = scanner.next()) {
-    if (!raw->has_header() || !raw->view().crc_ok()) return failure("a batch has a wrong checksum");
+    if (!raw->is_current() || !has_valid_checksum(*raw)) return failure("a batch has a wrong checksum");
     const records::BatchView batch = raw->view();
     if (batch.last_offset() < position) continue;
     for (records::RecordReader reader(batch, metadata_limits); !batch.is_control();) {

@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "cli/commands/remedy.h"
 #include "cli/commands/target.h"
 #include "cli/framework/console.h"
 #include "cli/tiered/foreign_claims.h"
@@ -28,27 +29,19 @@ namespace {
 
 using Candidates = std::vector<const SavedTopic*>;
 
-constexpr Offset skipped_offsets_max = 2'000'000'000;  // the offsets within a segment have 31 bits
+// The original may have given out offsets that it never uploaded. A reader that remembers one of them would skip the
+// new records below it.
+constexpr Offset skipped_by_default = 1'000'000'000;
 constexpr std::size_t named_topics_max = 10;
 
 Result<RestoreOptions> read_options(const Command& command) {
   const Arguments& arguments = command.arguments;
-  RestoreOptions options;
-  options.prefix = arguments.text("--from-prefix").value_or(command.bucket.prefix());
-  if (const auto factor = arguments.integer("--replication-factor")) {
-    if (*factor < 1) return failure("--replication-factor must be at least 1.");
-    options.replication_factor = static_cast<std::int16_t>(*factor);
-  }
-  HW_TRY(add_assignments(arguments, "--set", options.settings));
+  HW_ASSIGN(const CreationOptions creation, read_creation_options(arguments, skipped_by_default));
+  RestoreOptions options{creation, arguments.text("--from-prefix").value_or(command.bucket.prefix())};
   if (options.settings.contains("remote.storage.enable"))
     return failure("A restored topic is tiered; --set cannot change remote.storage.enable.");
-  options.skipped_offsets = arguments.long_integer("--skip-offsets").value_or(options.skipped_offsets);
-  if (options.skipped_offsets < 0 || options.skipped_offsets > skipped_offsets_max)
-    return failure(fmt::format("--skip-offsets must be between 0 and {}.", skipped_offsets_max));
-  options.accepts_loss = arguments.has("--accept-loss");
   options.accepts_partial_transactions = options.accepts_loss || arguments.has("--accept-partial-transactions");
   options.takes_over = arguments.has("--take-over");
-  options.is_dry_run = arguments.has("--dry-run");
   return options;
 }
 
@@ -99,7 +92,8 @@ class Restore {
   }
 
  private:
-  void refuse(const std::string& topic, std::string_view cause) {
+  void refuse(const std::string& topic, std::string_view reason) {
+    const std::string cause = with_cluster_named(reason, command_.arguments);
     complain("{}\n",
              printable(fmt::format("Topic '{}' is not restored: {}{}", topic, cause, cause.ends_with('.') ? "" : ".")));
     has_failed_ = true;
@@ -350,12 +344,13 @@ class Restore {
     created_.push_back(topics.front());
   }
 
-  int report(const std::vector<RestoredPartitions>& restored) {
+  int report(std::vector<RestoredPartitions>& restored) {
     using Row = nlohmann::ordered_json;
     std::vector<Row> rows;
     std::string lines;
-    for (const RestoredPartitions& topic : restored)
-      for (const RestoredPartition& partition : topic.partitions) {
+    for (RestoredPartitions& topic : restored)
+      for (RestoredPartition& partition : topic.partitions) {
+        for (std::string& note : partition.notes) note = with_cluster_named(note, command_.arguments);
         const bool is_empty = partition.start >= partition.end;
         Row& row = rows.emplace_back(Row{{"topic", partition.name.topic},
                                          {"partition", partition.name.index},

@@ -15,17 +15,10 @@
 
 namespace highwater::tools::tiered {
 
-struct RestoreOptions {
+struct RestoreOptions : CreationOptions {
   std::string prefix;  // the original's
-  std::optional<std::int16_t> replication_factor;
-  configs::ConfigMap settings;
-  // The original may have given out offsets that it never uploaded. A reader that remembers one of them would skip the
-  // new records below it.
-  Offset skipped_offsets = 1'000'000'000;
   bool accepts_partial_transactions = false;
-  bool accepts_loss = false;
   bool takes_over = false;
-  bool is_dry_run = false;
 };
 
 struct RestoredPartition {

@@ -5,13 +5,11 @@
 #include <array>
 #include <utility>
 
-#include "broker/node/config/load.h"
 #include "broker/node/process/remote_store.h"
 #include "cli/commands/target.h"
 #include "cli/comparison/report.h"
 #include "cli/framework/console.h"
 #include "cli/tiered/commands.h"
-#include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
 #include "common/machines/configs/tiering_settings.h"
 
@@ -74,18 +72,6 @@ constexpr std::array tiered_commands = {
 constexpr ProgramRule tiered_program{
     "highwater tiered", "Verifies the remote store of tiered topics, or restores from it.", {}, tiered_commands};
 
-Result<configs::ConfigMap> read_store_keys(const Arguments& arguments) {
-  configs::ConfigMap keys;
-  if (const auto path = arguments.text("--config")) {
-    HW_ASSIGN(keys, node::read_config_file(*path));
-  }
-  HW_TRY(tiered::add_assignments(arguments, "--override", keys));
-  keys.erase("process.roles");  // a controller's file will do if it has the keys
-  if (configs::has_tiered_storage(keys)) return keys;
-  return failure(fmt::format("No remote store is configured. Give a broker's file with -c, or --override {}=URL.",
-                             configs::remote_url_key));
-}
-
 int refuse_configuration(const Failure& problem) {
   complain("{}\n", printable(problem.text));
   return bad_configuration;
@@ -96,8 +82,12 @@ int refuse_configuration(const Failure& problem) {
 int run_tiered(std::span<const std::string> words) {
   const auto arguments = Arguments::read(tiered_program, words);
   if (!arguments) return tell_person(tiered_program, arguments.error());
-  const auto keys = read_store_keys(*arguments);
+  const auto keys = tiered::read_store_keys(*arguments);
   if (!keys) return refuse_configuration(keys.error());
+  if (!configs::has_tiered_storage(*keys))
+    return refuse_configuration(
+        {fmt::format("No remote store is configured. Give a broker's file with -c, or --override {}=URL.",
+                     configs::remote_url_key)});
   auto settings = configs::resolve_tiering_settings(*keys);
   if (!settings) return refuse_configuration(settings.error());
   const auto store = node::open_remote_store(*keys, 1);

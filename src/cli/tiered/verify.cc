@@ -13,10 +13,10 @@
 #include <utility>
 #include <vector>
 
-#include "broker/engine/remote/storage/chunk_codec.h"
 #include "broker/engine/remote/storage/segment_checker.h"
 #include "broker/machines/recovery/readability.h"
 #include "broker/machines/tiering/metadata_records.h"
+#include "cli/commands/remedy.h"
 #include "cli/commands/target.h"
 #include "cli/comparison/report.h"
 #include "cli/tiered/abort_checker.h"
@@ -24,7 +24,6 @@
 #include "cli/tiered/first_epochs.h"
 #include "cli/tiered/foreign_claims.h"
 #include "cli/tiered/found_segments.h"
-#include "cli/tiered/offset_ranges.h"
 #include "cli/tiered/recorded_segments.h"
 #include "cli/tiered/restore_steps.h"
 #include "cli/tiered/saved_topics.h"
@@ -72,22 +71,6 @@ struct Examined {
   std::vector<SegmentFinding> findings = {};
   std::vector<engine::RemoteSegmentKey> unrecorded = {};  // at the first reading
 };
-
-// Whether the sizes are what the record and the present settings give. Compressed ones cannot be predicted.
-bool has_expected_sizes(const configs::ObjectFormatSettings& format, const tiering::RemoteSegment& segment,
-                        const ObjectSizes& sizes, bool is_in_own_folder) {
-  const std::uint64_t log = *sizes.of(SegmentObject::log);
-  const std::uint64_t others = *sizes.of(SegmentObject::indexes) + *sizes.of(SegmentObject::manifest);
-  if (sizes.of(SegmentObject::indexes) == 0 || sizes.of(SegmentObject::manifest) == 0) return false;
-  const auto fields = engine::decode_custom_metadata(segment.custom_metadata.value_or(""));
-  if (is_in_own_folder && fields.has_value() && fields->remote_size.has_value())
-    return std::cmp_equal(log + others, *fields->remote_size);
-  const auto file = static_cast<std::uint64_t>(segment.size_bytes);
-  if (format.compresses) return log > 0 || file == 0;
-  const auto chunk = static_cast<std::uint64_t>(format.chunk_bytes);
-  const std::uint64_t chunks = format.active_key_pair.empty() ? 0 : (file + chunk - 1) / chunk;
-  return log == file + chunks * engine::ChunkFormat::encryption_overhead;
-}
 
 // The topics of this cluster that the store has and that are not among `live`.
 Result<std::vector<tiering::NamedPartition>> find_absent_topics(const Command& command, const LiveTopics& live) {
@@ -292,7 +275,9 @@ class Verification {
     if (const auto archived = own_sizes.archived.has_value() ? own_sizes.archived : sizes.archived)
       return SegmentFinding{segment.id, Access::archived,
                             bucket_.storage().object_name(key, *archived) + " is in an archive class"};
-    const bool is_expected = has_expected_sizes(bucket_.format(), segment, sizes, location == own);
+    const engine::SegmentObjectSizes listed{*sizes.bytes[0], *sizes.bytes[1], *sizes.bytes[2]};
+    const bool is_expected = bucket_.storage().judge_sizes(key, static_cast<std::uint64_t>(segment.size_bytes),
+                                                           listed) != engine::RemoteStorage::Sizes::unexpected;
     if (is_expected && !rate_.has_value()) return std::nullopt;
     if (!rate_.has_value() && explained_ >= explained_sizes_max)
       return SegmentFinding{segment.id, Access::unknown,
@@ -313,7 +298,7 @@ class Verification {
     };
     const std::string manifest_key =
         manifest_at.prefix + manifest_at.path + std::string(object_suffix(SegmentObject::manifest));
-    const auto manifest = co_await read_manifest(bucket_, manifest_key);
+    const auto manifest = co_await engine::read_manifest(bucket_.store(), manifest_key);
     if (!manifest) co_return std::unexpected(manifest.error());
     if (std::cmp_not_equal(manifest->file_bytes, segment.size_bytes))
       co_return damaged(fmt::format("{} describes a segment of {} bytes instead of {}",
@@ -344,7 +329,10 @@ class Verification {
       if (checks_aborts && kind == engine::RemoteIndex::transaction) agrees = aborts_.begin(segment, index->view());
     }
     co_await reactor.sleep_until(rate_->after(manifest.indexes_bytes(), began));
-    engine::SegmentChecker checker(segment.base_offset, segment.last_offset);
+    engine::SegmentChecker checker(segment.base_offset, segment.last_offset, manifest.file_bytes);
+    const auto compare = [&](const records::RawBatch& batch) {
+      if (checks_aborts && agrees) agrees = aborts_.add(batch);
+    };
     std::uint32_t checksum = 0;
     for (std::uint64_t position = 0; position < manifest.file_bytes; position += content_read_bytes) {
       const Instant asked = reactor.now();
@@ -353,9 +341,8 @@ class Verification {
       co_await reactor.sleep_until(
           rate_->after(std::min<std::uint64_t>(content_read_bytes, manifest.file_bytes - position), asked));
       for (const Slice& slice : *slices) {
-        if (const auto added = checker.add(slice.view()); !added)
+        if (const auto added = checker.add(slice.view(), compare); !added)
           co_return damaged(SegmentObject::log, added.error().text);
-        if (checks_aborts && agrees) agrees = aborts_.add(slice.view());
         checksum = crypto::crc32c(slice.view(), checksum);
       }
     }
@@ -467,7 +454,9 @@ Result<int> verify(const Command& command) {
   if (topics.empty())
     return failure("Nothing was verified: the cluster has no tiered topic that this user may describe.");
   const auto absent = named.empty() ? find_absent_topics(command, all) : std::vector<tiering::NamedPartition>();
-  HW_ASSIGN(const auto parts, Verification(command, rate).run(topics, absent));
+  HW_ASSIGN(auto parts, Verification(command, rate).run(topics, absent));
+  for (comparison::Part& part : parts)
+    for (std::string& finding : part.findings) finding = with_cluster_named(finding, command.arguments);
   return comparison::report(parts, command.output);
 }
 

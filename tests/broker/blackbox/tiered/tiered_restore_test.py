@@ -197,7 +197,9 @@ class Verify(StoreTest):
         other = random_id()
         for suffix in (".log", ".indexes", ".rsm-manifest"):
             shutil.copy(log.with_suffix(suffix), log.with_name(f"{6:020}-{other}{suffix}"))
-        self.assertIn(f"{other}.rsm-manifest is not in {METADATA}", self.finding())
+        finding = self.finding()
+        self.assertIn(f"{other}.rsm-manifest is not in {METADATA}", finding)
+        self.assertRegex(finding, rf"`highwater tiered restore --bootstrap-server \S+:{self.node.port}`")
 
     def test_a_transaction_index_without_a_checksum_is_compared_with_the_markers(self) -> None:
         self.log.create(SMALL_SEGMENTS)
