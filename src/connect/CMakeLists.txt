@@ -3,7 +3,7 @@ highwater_component(connect USES common client serde cli service
 
 highwater_compile_together(connect_runtime connect/runtime/cluster connect/runtime/config connect/runtime/converters
   connect/runtime/storage connect/runtime/tasks connect/runtime/transforms)
-highwater_compile_together(connect_commands connect/cli connect/internal_topics)
+highwater_compile_together(connect_commands connect/cli connect/internal_topics connect/migration/*)
 highwater_compile_together(connect_databases connect/connectors/jdbc/database connect/connectors/mysql/catalog
   connect/connectors/mysql/client connect/connectors/origins connect/connectors/postgres/catalog connect/connectors/postgres/client)
 highwater_compile_together(connect_iceberg connect/connectors/iceberg/*)
@@ -14,11 +14,11 @@ highwater_compile_together(connect_files connect/connectors/datagen connect/conn
 highwater_compile_together(connect_verify connect/verify*)
 
 highwater_module(connect/api PARSER
-  DEPS common/auth/providers common/foundation/crypto common/foundation/json common/foundation/metrics common/http serde/datetime
+  DEPS common/auth/providers common/foundation/crypto common/foundation/json common/foundation/metrics common/http serde/cdc serde/datetime
     serde/plain)
 highwater_module(connect/runtime/converters PARSER DEPS common/foundation/json connect/api serde/plain serde/registry)
 highwater_module(connect/runtime/transforms
-  DEPS common/foundation/json common/foundation/regex common/http connect/api serde/datetime serde/plain)
+  DEPS common/foundation/json common/foundation/regex common/http connect/api serde/cdc serde/datetime serde/plain)
 highwater_module(connect/runtime/config COLD
   DEPS cli/usage/map client/internal common/auth/bearer common/auth/providers common/foundation/regex common/http connect/api
     connect/runtime/converters connect/runtime/transforms service/host service/topic_log
@@ -26,17 +26,17 @@ highwater_module(connect/runtime/config COLD
 highwater_module(connect/runtime/storage PARSER DEPS common/foundation/json common/io/linux connect/api service/topic_log)
 highwater_module(connect/runtime/tasks
   DEPS client/internal common/foundation/regex common/http common/io/linux common/machines/supervisor common/protocol/api connect/api
-    connect/runtime/config connect/runtime/converters connect/runtime/storage connect/runtime/transforms)
+    connect/runtime/config connect/runtime/converters connect/runtime/storage connect/runtime/transforms serde/cdc serde/plain)
 highwater_module(connect/runtime/cluster COLD
   DEPS common/foundation/metrics common/http common/protocol/api connect/api connect/runtime/config connect/runtime/storage
     connect/runtime/tasks
   DEFINITIONS HIGHWATER_VERSION="${PROJECT_VERSION}")
 highwater_module(connect/connectors/capture
-  DEPS client/library common/foundation/crypto common/foundation/json common/foundation/regex common/http connect/api
+  DEPS client/library common/foundation/crypto common/foundation/json common/foundation/regex common/http connect/api serde/cdc
   COLD_FILES options signal_topic signals stored_filters)
-highwater_module(connect/connectors/origins DEPS common/foundation/crypto common/http connect/api)
+highwater_module(connect/connectors/origins DEPS common/foundation/crypto common/http connect/api serde/cdc)
 highwater_module(connect/connectors/iceberg/table PARSER
-  DEPS common/foundation/crypto common/foundation/json common/http connect/api serde/avro serde/datetime serde/parquet serde/plain
+  DEPS common/foundation/crypto common/foundation/json common/http connect/api serde/avro serde/cdc serde/datetime serde/parquet serde/plain
   COLD_FILES evolution manifest_list metadata name_mapping)
 highwater_module(connect/connectors/iceberg/scan PARSER
   DEPS common/foundation/json connect/connectors/iceberg/table serde/parquet_reader
@@ -47,7 +47,7 @@ highwater_module(connect/connectors/web/client DEPS common/http common/http/clie
 highwater_module(connect/connectors/iceberg/sink CONNECTORS iceberg
   DEPS common/foundation/compress common/foundation/crypto common/foundation/json common/foundation/regex common/http common/io/linux
     common/object_store connect/api connect/connectors/iceberg/scan connect/connectors/iceberg/table connect/connectors/origins
-    connect/connectors/postgres/client connect/connectors/web/client serde/parquet
+    connect/connectors/web/client serde/cdc serde/parquet
   COLD_FILES append cloud_options connector history options request_signer rest_.* row_remover schema_changes storage)
 highwater_module(connect/connectors/mysql/client
   DEPS common/http common/io/tls connect/api
@@ -58,7 +58,7 @@ highwater_module(connect/connectors/jdbc/database PARSER
   DEPS common/foundation/regex common/http connect/api connect/connectors/mysql/client connect/connectors/postgres/client)
 highwater_module(connect/connectors/jdbc/sink PARSER CONNECTORS jdbc_sink
   DEPS common/foundation/crypto common/http connect/api connect/connectors/jdbc/database connect/connectors/mysql/catalog
-    connect/connectors/mysql/client connect/connectors/origins connect/connectors/postgres/catalog connect/connectors/postgres/client
+    connect/connectors/mysql/client connect/connectors/origins connect/connectors/postgres/catalog connect/connectors/postgres/client serde/cdc
     serde/datetime
   TEST_DEPS common/foundation/regex
   COLD_FILES connector evolution options row_remover side_tables .*_sql)
@@ -77,9 +77,9 @@ highwater_module(connect/connectors/mysql/source PARSER CONNECTORS mysql_source
     connect/connectors/mysql/catalog connect/connectors/mysql/client connect/connectors/mysql/schema connect/connectors/mysql/types
   COLD_FILES added_tables chunk_query connector definition.* history.* obstacles options schema_changes server)
 highwater_module(connect/connectors/postgres/source PARSER CONNECTORS postgres_source
-  DEPS common/foundation/json common/http connect/api connect/connectors/capture connect/connectors/postgres/catalog
-    connect/connectors/postgres/client serde/datetime
-  COLD_FILES catalog connector history obstacles options publication table_watch)
+  DEPS common/foundation/crypto common/foundation/json common/http connect/api connect/connectors/capture connect/connectors/postgres/catalog
+    connect/connectors/postgres/client serde/cdc serde/datetime
+  COLD_FILES catalog connector handover history obstacles options publication table_watch)
 highwater_module(connect/verify/comparison DEPS common/foundation/crypto common/foundation/json common/http connect/api serde/datetime)
 highwater_module(connect/verify/repair COLD DEPS connect/verify/comparison)
 highwater_module(connect/verify COLD
@@ -87,11 +87,15 @@ highwater_module(connect/verify COLD
     connect/connectors/iceberg/sink connect/connectors/jdbc/database connect/connectors/jdbc/sink connect/connectors/jdbc/source
     connect/connectors/mysql/catalog connect/connectors/mysql/client connect/connectors/mysql/source connect/connectors/postgres/catalog
     connect/connectors/postgres/source connect/runtime/cluster connect/runtime/config connect/runtime/tasks connect/verify/comparison
-    connect/verify/repair
+    connect/verify/repair serde/cdc
   HOT_FILES .*database iceberg_target probe record_keys survey table_route)
+highwater_module(connect/migration/plan ADMIN DEPS common/foundation/json common/http connect/api)
+highwater_module(connect/migration/command ADMIN
+  DEPS cli/service_client common/http common/io/linux common/program connect/api connect/migration/plan)
 highwater_module(connect/runtime/rest ADMIN
-  DEPS cli/usage/map common/foundation/json common/http common/http/server common/program connect/api connect/runtime/cluster
-    connect/runtime/config connect/runtime/storage connect/verify service/host)
+  DEPS cli/usage/map common/foundation/json common/http common/http/server common/program common/protocol/api connect/api
+    connect/connectors/postgres/source connect/migration/plan connect/runtime/cluster connect/runtime/config connect/runtime/storage
+    connect/runtime/tasks connect/verify service/host)
 highwater_module(connect/connectors/files/local CONNECTORS file DEPS common/io/linux connect/api)
 highwater_module(connect/connectors/datagen CONNECTORS datagen
   DEPS common/foundation/json common/http connect/api connect/connectors/files/local serde/avro
@@ -103,10 +107,11 @@ highwater_module(connect/connectors/files/hdfs CONNECTORS hdfs
 highwater_module(connect/connectors/files/s3 CONNECTORS s3
   DEPS common/foundation/crypto common/http common/object_store connect/api connect/connectors/files/writer connect/connectors/web/client)
 highwater_module(connect/connectors/web/elasticsearch CONNECTORS elasticsearch
-  DEPS common/foundation/json common/http connect/api connect/connectors/web/client)
+  DEPS common/foundation/json common/http connect/api connect/connectors/origins connect/connectors/web/client serde/cdc)
 highwater_module(connect/connectors/web/http CONNECTORS http
   DEPS common/foundation/regex common/http connect/api connect/connectors/web/client)
-highwater_module(connect/cli ADMIN DEPS cli/commands cli/comparison cli/service_client common/http common/program connect/api serde/datetime)
+highwater_module(connect/cli ADMIN DEPS cli/commands cli/comparison cli/service_client common/http common/program connect/api
+  connect/migration/command serde/datetime)
 highwater_module(connect/internal_topics ADMIN
   DEPS cli/framework common/auth/providers common/protocol/api connect/runtime/config service/host)
 

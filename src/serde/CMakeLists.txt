@@ -9,6 +9,7 @@ highwater_module(serde/avro PARSER
   DEPS common/foundation/crypto common/foundation/json serde/plain
   LIBRARIES PkgConfig::ZLIB PkgConfig::SNAPPY PkgConfig::ZSTD PkgConfig::XXHASH)
 highwater_module(serde/datetime LIBRARIES PkgConfig::ABSL_TIME)
+highwater_module(serde/cdc PARSER DEPS common/foundation/crypto common/foundation/json serde/data serde/datetime serde/plain)
 highwater_module(serde/json_schema PARSER DEPS common/foundation/json serde/plain LIBRARIES PkgConfig::RE2 PkgConfig::PCRE2)
 highwater_module(serde/parquet
   DEPS common/foundation/compress serde/plain

@@ -4,13 +4,12 @@
 
 #include "connect/verify/comparison/rows.h"
 #include "connect/verify/probe.h"
+#include "serde/cdc/placeholder.h"
 
 namespace highwater::connect::verify {
 namespace {
 
 using comparison::Kind;
-
-constexpr std::string_view unavailable_value = "__debezium_unavailable_value";
 
 // The kind of cell, and its text.
 std::optional<std::pair<Kind, std::string>> cell_of(const TypedValue& typed) {
@@ -75,7 +74,7 @@ std::map<std::string, std::optional<std::string>> values_of_record(const Record&
     const std::optional<TypedValue> value = value_of_part(record, part);
     if (!value) continue;
     const std::optional<std::string> text = common_text(*value, part);
-    if (value->value.is_null() || (text && *text != unavailable_value)) values[name] = text;
+    if (value->value.is_null() || (text && *text != cdc::default_placeholder)) values[name] = text;
   }
   return values;
 }

@@ -47,8 +47,7 @@ std::function<bool(const std::string&)> subscription_of(const ConnectorConfig& s
 constexpr std::int64_t last_offsets = 4;
 
 bool is_final_truncate(const Record& record, const TypedValue& event) {
-  const std::optional<TypedValue> operation = value_at(event, {"op"});
-  return operation && operation->value == Value::string("t") &&
+  return cdc::operation_code(event) == 't' &&
          std::ranges::count(record.headers, reread_begin_header, &Header::key) == 0;
 }
 

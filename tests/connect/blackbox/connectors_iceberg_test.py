@@ -10,7 +10,7 @@ import unittest
 import urllib.parse
 
 from tests.harness.connect.connect_api import offsets, path_of, produce, wait_for_states
-from tests.harness.connect.connector_fixture import PLAIN, Lab, worker_settings
+from tests.harness.connect.connector_fixture import PLAIN, Lab, with_schema, worker_settings
 from tests.harness.connect.connector_mocks import Bucket, Mock, numbered, s3_error
 from tests.harness.paths import BINARY, DOCS
 from tests.harness.security.certificates import Authority
@@ -190,6 +190,13 @@ class Iceberg(unittest.TestCase):
             "iceberg.tables.upsert-mode-enabled": "true", "iceberg.tables.default-id-columns": "n", "key.converter": PLAIN["value.converter"],
             "key.converter.schemas.enable": "false"})
         self.assertRegex(self.lab.wait_for_failure("partial"), "offset 1.*REPLICA IDENTITY FULL")
+
+    def test_a_captured_text_that_its_column_would_change_fails_with_the_statements(self):
+        rows = [with_schema({"n": text}) for text in ("1234", "01234")]
+        self.lab.produce("retyped", [("k", row | {"schema": row["schema"] | {"name": "t.Value"}}) for row in rows])
+        self.lab.create_sink("retyped", sink(self.mock(Table(f"file://{self.platform.folder}")).url) | {
+            "iceberg.tables.upsert-mode-enabled": "true", "iceberg.tables.default-id-columns": "n", "value.converter.schemas.enable": "true"})
+        self.assertRegex(self.lab.wait_for_failure("retyped"), "offset 1.*ADD COLUMN n_new string")
 
     def test_a_topic_with_other_records_at_the_stored_offsets_fails_the_task(self):
         table = Table(f"file://{self.platform.folder}")

@@ -10,6 +10,7 @@
 #include "common/foundation/base/utf8.h"
 #include "connect/api/change_headers.h"
 #include "connect/connectors/capture/gaps.h"
+#include "serde/cdc/headers.h"
 
 namespace highwater::connect::capture {
 namespace {
@@ -161,13 +162,13 @@ void Table::append_events(Change change, Value source, std::int64_t now_us, std:
   if (operation == 'u' && !before.key.is_null() && before.key != after.key) {
     const auto sends = [&](char part) { return !options_->skips_parts_of_updates || !options_->skips(part); };
     if (sends('d')) {
-      const std::vector<Header> moved{{"__debezium.newkey", {key_schema_, after.key}}};
+      const std::vector<Header> moved{{std::string(cdc::new_key_header), {key_schema_, after.key}}};
       append_record(records, before.key, envelope('d', std::move(before.value), {}, source, now_us), moved);
       append_record(records, before.key, {}, moved);
     }
     if (sends('c'))
       append_record(records, after.key, envelope('c', {}, std::move(after.value), std::move(source), now_us),
-                    {{"__debezium.oldkey", {key_schema_, before.key}}});
+                    {{std::string(cdc::old_key_header), {key_schema_, before.key}}});
     return;
   }
   if (operation == 'u' && options_->skips_parts_of_updates && options_->skips('u')) return;

@@ -15,21 +15,12 @@
 namespace highwater::connect::origins {
 namespace {
 
+using cdc::member_named;
+
 // Between the clocks of two databases, of which MySQL's binlog may have only the seconds.
 constexpr std::int64_t clock_margin_us = 5'000'000;
 // ByLogicalTableRouter adds it, so no other origin has that key.
 constexpr std::string_view table_key_field = "__dbz__physicalTableIdentifier";
-
-// Of a struct, or of a JSON object without a schema. Null if there is none.
-TypedValue member_named(const TypedValue& parent, std::string_view name) {
-  if (parent.value.type() == Type::map) {
-    const Value* found = parent.value.find(name);
-    return found != nullptr ? TypedValue{{}, *found} : TypedValue();
-  }
-  const auto index = parent.value.type() == Type::structure ? parent.schema.field_index(name) : std::nullopt;
-  if (!index || *index >= parent.value.size()) return {};
-  return {parent.schema.fields()[*index].schema, parent.value[*index]};
-}
 
 const TypedValue* header_named(const Record& record, std::string_view key) {
   const auto found = std::ranges::find(record.headers, key, &Header::key);
@@ -158,7 +149,7 @@ Origin origin_of(const Record& record) {
     origin.sent_us = time_us_of(record.value, origin.sent_us);
   origin.changed_us = time_us_of(source, origin.sent_us);
   origin.is_update =
-      !source.value.is_null() && (member_named(record.value, "op").value == Value::string("u") ||
+      !source.value.is_null() && (cdc::operation_code(record.value) == 'u' ||
                                   member_named(member_named(record.value, "_cdc"), "op").value == Value::string("U"));
   return origin;
 }
@@ -276,22 +267,15 @@ std::string_view header_text(const Record& record, std::string_view key) {
 bool is_from_repair(const Record& record) { return header_named(record, repair_header) != nullptr; }
 
 bool is_for_other_sink(const Record& record, std::string_view connector) {
-  constexpr std::string_view prefix = "delete:";
-  const std::string_view text = header_text(record, repair_header);
-  return text.starts_with(prefix) && text.substr(prefix.size()) != connector;
+  return cdc::is_for_other_sink(header_text(record, repair_header), connector);
 }
 
-std::optional<PartitionEnds> partition_ends(const Record& truncate) {
-  constexpr std::string_view prefix = "topic:";
-  const auto words = http::split_list(header_text(truncate, partition_ends_header), ' ');
-  if (words.empty() || !words[0].starts_with(prefix)) return std::nullopt;
-  PartitionEnds ends{.topic_id = std::string(words[0].substr(prefix.size()))};
-  for (std::size_t index = 1; index < words.size(); ++index) {
-    const auto offset = whole_number<std::int64_t>(words[index]);
-    if (!offset || *offset < 0) return std::nullopt;
-    ends.offsets.push_back(*offset);
-  }
-  return ends;
+cdc::Key key_change_of(const Record& record) {
+  return header_named(record, cdc::old_key_header) != nullptr ? cdc::Key::changed : cdc::Key::same;
+}
+
+std::optional<cdc::PartitionEnds> partition_ends(const Record& truncate) {
+  return cdc::parse_partition_ends(header_text(truncate, partition_ends_header));
 }
 
 }  // namespace highwater::connect::origins

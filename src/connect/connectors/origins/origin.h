@@ -10,6 +10,8 @@
 #include <vector>
 
 #include "connect/api/record.h"
+#include "serde/cdc/event.h"
+#include "serde/cdc/headers.h"
 
 namespace highwater::connect::origins {
 
@@ -134,10 +136,7 @@ bool is_from_repair(const Record& record);
 // A repair's delete says nothing about the rows of other sinks.
 bool is_for_other_sink(const Record& record, std::string_view connector);
 
-struct PartitionEnds {
-  std::string topic_id;  // empty if the topic did not exist
-  std::vector<std::int64_t> offsets;
-};
-std::optional<PartitionEnds> partition_ends(const Record& truncate);
+cdc::Key key_change_of(const Record& record);
+std::optional<cdc::PartitionEnds> partition_ends(const Record& truncate);
 
 }  // namespace highwater::connect::origins

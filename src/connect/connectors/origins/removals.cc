@@ -56,19 +56,13 @@ TaskResult<TopicReader*> Removals::reader() {
 TaskResult<std::optional<std::vector<std::int64_t>>> Removals::boundary_of(const Record& event) {
   const kafka::Received& place = *event.origin;
   HW_ASSIGN(const std::int32_t count, context_.partition_count(std::string(place.topic)));
-  const auto index = static_cast<std::size_t>(place.partition);
-  PartitionEnds ends = partition_ends(event).value_or(PartitionEnds());
-  if (count > 1 || ends.offsets.size() > 1) {
-    if (!partition_ends(event)) return std::nullopt;
-    HW_ASSIGN(TopicReader* const topics, reader());
-    HW_ASSIGN(const TopicReader::Extent extent, topics->extent(std::string(place.topic)));
-    // A copy of the topic has other offsets.
-    if (!ends.topic_id.empty() && ends.topic_id != extent.topic_id && extent.ends.size() > 1) return std::nullopt;
-    ends.offsets.resize(extent.ends.size());
-  }
-  ends.offsets.resize(std::max(ends.offsets.size(), index + 1));
-  ends.offsets[index] = place.offset;
-  return std::move(ends.offsets);
+  const std::optional<cdc::PartitionEnds> ends = partition_ends(event);
+  if (!ends || (count == 1 && ends->offsets.size() <= 1))
+    return cdc::truncate_boundary(ends, {"", count, place.partition, place.offset});
+  HW_ASSIGN(TopicReader* const topics, reader());
+  HW_ASSIGN(const TopicReader::Extent extent, topics->extent(std::string(place.topic)));
+  return cdc::truncate_boundary(
+      ends, {extent.topic_id, static_cast<std::int32_t>(extent.ends.size()), place.partition, place.offset});
 }
 
 TaskResult<> Removals::add_truncate(const Record& event, const std::string& table, Timing timing,

@@ -36,10 +36,8 @@ std::string table_of_event(const Record& record) {
 }
 
 TruncateEvents::Kind TruncateEvents::kind_of(const Record& record) {
-  if (record.key.value.is_null() && is_change_event(record.value)) {
-    const auto operation = record.value.schema.field_index("op");
-    if (operation && record.value.value[*operation] == Value::string("t")) return Kind::truncate;
-  }
+  if (record.key.value.is_null() && is_change_event(record.value) && cdc::operation_code(record.value) == 't')
+    return Kind::truncate;
   return std::ranges::count(record.headers, reread_end_header, &Header::key) > 0 ? Kind::reread_end : Kind::none;
 }
 

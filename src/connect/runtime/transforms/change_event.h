@@ -4,12 +4,13 @@
 #include <string_view>
 
 #include "connect/runtime/transforms/fields.h"
+#include "serde/cdc/event.h"
 
 namespace highwater::connect {
 
 // False for tombstones, heartbeats and transaction markers.
 inline bool is_change_event(const TypedValue& value) {
-  return !value.value.is_null() && value.schema.name().ends_with(".Envelope");
+  return !value.value.is_null() && cdc::is_envelope_name(value.schema.name());
 }
 
 // Fails if `parent` is null or its schema lacks the field.

@@ -5,35 +5,12 @@
 #include <algorithm>
 #include <string_view>
 
-#include "common/foundation/crypto/base64.h"
-#include "common/http/message.h"
 #include "connect/api/change_headers.h"
 #include "connect/api/value_text.h"
-#include "connect/connectors/postgres/client/placeholder.h"
+#include "connect/connectors/origins/origin.h"
 
 namespace highwater::connect::iceberg {
 namespace {
-
-TypedValue member_or_null(const TypedValue& parent, std::string_view path) {
-  return find_member(parent.value, parent.schema, path).value_or(TypedValue());
-}
-
-const TypedValue* header_value(const Record& record, std::string_view key) {
-  const auto found = std::ranges::find(record.headers, key, &Header::key);
-  return found != record.headers.end() ? &found->value : nullptr;
-}
-
-// A transform may have renamed its schema.
-bool is_envelope(const TypedValue& value) {
-  if (value.schema.name().ends_with(".Envelope")) return true;
-  const auto source = member_or_null(value, "source");
-  return member_or_null(value, "op").value.type() == Type::string && has_members(source.value, source.schema) &&
-         (find_member(value.value, value.schema, "after") || find_member(value.value, value.schema, "before") ||
-          find_member(source.value, source.schema, "connector"));
-}
-
-// A change of the key is a delete and an insert.
-bool is_moved(const Record& record) { return header_value(record, "__debezium.oldkey") != nullptr; }
 
 // A required field of the other types may have its zero in any form.
 bool may_be_filler(const Member& member) {
@@ -45,18 +22,6 @@ bool may_be_filler(const Member& member) {
   const std::string_view text = value.as_string();
   return text.find_first_not_of("0-:.{}Z") == std::string_view::npos || text.starts_with("1970-01-01") ||
          text == "AA==";
-}
-
-Result<ChangeEvent, RowError> read_envelope(const Record& record) {
-  const TypedValue operation = member_or_null(record.value, "op");
-  const std::string_view code = operation.value.type() == Type::string ? operation.value.as_string() : "";
-  if (code == "t") return ChangeEvent{.operation = Operation::truncate};
-  if (code == "d") return ChangeEvent{.operation = Operation::remove, .row = member_or_null(record.value, "before")};
-  ChangeEvent event{.row = member_or_null(record.value, "after"),
-                    .before = member_or_null(record.value, "before"),
-                    .may_have_placeholders = code == "u" || is_moved(record)};
-  if (event.row.value.is_null()) return std::unexpected(RowError{"the change event has no new row"});
-  return event;
 }
 
 }  // namespace
@@ -72,29 +37,31 @@ ChangeOptions ChangeOptions::of(const Config& config) {
 }
 
 Result<ChangeEvent, RowError> read_change(const Record& record, const ChangeOptions& options) {
-  if (record.value.value.is_null()) return ChangeEvent{.operation = Operation::remove};
-  if (is_envelope(record.value)) return read_envelope(record);
-  ChangeEvent event{.row = record.value};
-  if (const TypedValue* before = header_value(record, old_row_header)) event.before = *before;
-  if (options.cdc_field.empty()) return event;
-  const auto field = find_member(record.value.value, record.value.schema, options.cdc_field);
-  if (!field && record.value.schema.type() == Type::structure)
-    return std::unexpected(RowError{fmt::format("it lacks the cdc-field {}", options.cdc_field), true});
-  std::string text;
-  if (field && !field->value.is_null()) append_java_text(text, field->value, field->schema);
-  const std::string code = http::to_lower(trim(text));
-  // "true" is the __deleted of ExtractNewRecordState.
-  if (code.starts_with('d') || code == "true") event.operation = Operation::remove;
-  if (code == "t" || code == "truncate") event.operation = Operation::truncate;
-  event.may_have_placeholders = (code != "i" && code != "c" && code != "r") || is_moved(record);
+  const cdc::Key key = origins::key_change_of(record);
+  if (record.value.value.is_null() || cdc::is_envelope(record.value)) {
+    auto event = cdc::read_envelope(record.value, key);
+    if (!event) return std::unexpected(RowError{event.error().text});
+    return std::move(*event);
+  }
+  std::string code;
+  if (!options.cdc_field.empty()) {
+    const auto field = find_member(record.value.value, record.value.schema, options.cdc_field);
+    if (!field && record.value.schema.type() == Type::structure)
+      return std::unexpected(RowError{fmt::format("it lacks the cdc-field {}", options.cdc_field), true});
+    if (field && !field->value.is_null()) append_java_text(code, field->value, field->schema);
+  }
+  ChangeEvent event = cdc::read_row(record.value, trim(code), key);
+  if (const auto before = std::ranges::find(record.headers, old_row_header, &Header::key);
+      before != record.headers.end())
+    event.before = before->value;
   return event;
 }
 
 bool has_debezium_key(const Record& record) { return record.key.schema.name().ends_with(".Key"); }
 
 bool is_from_debezium(const Record& record) {
-  return has_debezium_key(record) || is_envelope(record.value) ||
-         !member_or_null(record.value, "_cdc.op").value.is_null();
+  return has_debezium_key(record) || cdc::is_envelope(record.value) ||
+         !cdc::member_named(cdc::member_named(record.value, "_cdc"), "op").value.is_null();
 }
 
 std::vector<std::string> key_field_names(const Record& record) {
@@ -114,37 +81,6 @@ bool has_only_key(const Record& record, const TypedValue& row) {
       return false;
   }
   return !key.empty();
-}
-
-Placeholders::Placeholders(const std::string& text) : text_(text) {
-  const Value encoded = Value::string(crypto::encode_base64(text));
-  const Value zero = Value::int64(0);
-  untyped_ = {encoded, Value::array({encoded}), postgres::unavailable_hstore(text),
-              Value::map({Value::string("wkb"), encoded, Value::string("srid"), zero}),
-              Value::map({Value::string("scale"), zero, Value::string("value"), encoded})};
-  const Schema uuids = Schema::array(Schema(Type::string).with_name("io.debezium.data.Uuid"));
-  for (const Schema& schema :
-       {Schema(Type::string), Schema(Type::float64), Schema::array(Type::string), Schema::array(Type::int64),
-        Schema::array(Type::float64), Schema::array(Type::boolean), Schema::map(Type::string, Type::string), uuids})
-    untyped_.push_back(postgres::unavailable_value(schema, text));
-}
-
-std::vector<std::size_t> Placeholders::find(const TypedValue& row) {
-  std::vector<std::size_t> found;
-  if (text_.empty() || !has_members(row.value, row.schema)) return found;
-  const bool is_typed = row.value.type() == Type::structure;
-  if (is_typed && row.schema != schema_) {
-    schema_ = row.schema;
-    typed_.clear();
-    for (const serde::Field& field : schema_.fields())
-      typed_.push_back(postgres::unavailable_forms(field.schema, text_));
-  }
-  for (std::size_t index = 0; index < row.value.size(); ++index) {
-    if (is_typed ? std::ranges::count(typed_[index], row.value[index]) > 0
-                 : std::ranges::count(untyped_, row.value.value(index)) > 0)
-      found.push_back(index);
-  }
-  return found;
 }
 
 }  // namespace highwater::connect::iceberg

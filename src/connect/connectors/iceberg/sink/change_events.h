@@ -10,6 +10,7 @@
 #include "connect/api/config.h"
 #include "connect/api/record.h"
 #include "connect/connectors/iceberg/table/rows.h"
+#include "serde/cdc/event.h"
 
 namespace highwater::connect::iceberg {
 
@@ -24,14 +25,8 @@ struct ChangeOptions {
 
 bool is_change_mode(const Config& config);
 
-enum class Operation : std::uint8_t { upsert, remove, truncate };
-
-struct ChangeEvent {
-  Operation operation = Operation::upsert;
-  TypedValue row;     // of a delete, the old one; it may be null
-  TypedValue before;  // of an update; it may be null
-  bool may_have_placeholders = true;
-};
+using cdc::Operation;
+using ChangeEvent = cdc::Event;
 
 // Takes Debezium's envelopes, rows with or without the cdc-field, and tombstones.
 Result<ChangeEvent, RowError> read_change(const Record& record, const ChangeOptions& options);
@@ -46,19 +41,5 @@ std::vector<std::string> key_field_names(const Record& record);
 // Whether the old row of a delete has only the record's key, and zeros or defaults in place of its other values, as
 // from PostgreSQL without REPLICA IDENTITY FULL.
 bool has_only_key(const Record& record, const TypedValue& row);
-
-// Finds what Debezium sends in place of an unchanged TOAST value.
-class Placeholders {
- public:
-  explicit Placeholders(const std::string& text);
-  // The indexes of such members.
-  std::vector<std::size_t> find(const TypedValue& row);
-
- private:
-  std::string text_;
-  std::vector<Value> untyped_;  // its forms in JSON without a schema
-  Schema schema_;
-  std::vector<std::vector<Value>> typed_;  // for the fields of schema_
-};
 
 }  // namespace highwater::connect::iceberg

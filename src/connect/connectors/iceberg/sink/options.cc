@@ -9,8 +9,8 @@
 #include "common/foundation/regex/regex.h"
 #include "connect/connectors/iceberg/sink/file_layout.h"
 #include "connect/connectors/iceberg/sink/request_signer.h"
-#include "connect/connectors/postgres/client/placeholder.h"
 #include "connect/connectors/web/client/target.h"
+#include "serde/cdc/placeholder.h"
 
 namespace highwater::connect::iceberg {
 namespace {
@@ -68,7 +68,7 @@ void add_change_keys(std::vector<ConfigKey>& keys) {
        {"iceberg.tables.cdc-field", string, unset, "The same, with a field whose value I, U or D is the operation."},
        older_key("iceberg.tables.cdcField", "iceberg.tables.cdc-field"),
        older_key("iceberg.tables.upsertModeEnabled", "iceberg.tables.upsert-mode-enabled"),
-       {"unavailable.value.placeholder", string, postgres::default_placeholder, "Stands for an unchanged TOAST value."},
+       {"unavailable.value.placeholder", string, cdc::default_placeholder, "Stands for an unchanged TOAST value."},
        {"highwater.iceberg.truncate.events", string, "apply", "Whether they remove rows.", "apply,skip"},
        {"highwater.iceberg.compaction.delete.files", int32, "500", "The status asks for compaction from this many.", "",
         1}});

@@ -240,10 +240,8 @@ class IcebergSink final : public SinkTask, private origins::RemovalTargets {
       return fatal(
           fmt::format("The table {} does not exist; create it, or set iceberg.tables.auto-create-enabled", name));
     }
-    if (is_change_mode_ && router_.reads_values()) {
-      const auto operation = find_member(record.value.value, record.value.schema, "op");
-      if (operation && operation->value == Value::string("d")) last_delete_ = record.origin;
-    }
+    if (is_change_mode_ && router_.reads_values() && cdc::operation_code(record.value) == 'd')
+      last_delete_ = record.origin;
     return {};
   }
 

@@ -455,18 +455,6 @@ TEST_CASE("more partitions than fit in memory become more files of one commit") 
   }
 }
 
-TEST_CASE("the placeholders of an hstore and of a geometry are found") {
-  Placeholders placeholders("p");
-  const Value hstore = Value::string(R"({"p":"p"})"), other = Value::string(R"({"p":"q"})");
-  const Schema row = Schema::structure({{"a", Type::string}, {"b", Type::string}});
-  const std::vector<std::size_t> second{1};
-  CHECK(placeholders.find({row, Value::structure({other, hstore})}) == second);
-  const Value geometry =
-      Value::map({Value::string("wkb"), Value::string("cA=="), Value::string("srid"), Value::int64(0)});
-  for (const Value& form : {hstore, geometry})
-    CHECK(placeholders.find({{}, Value::map({Value::string("a"), other, Value::string("b"), form})}) == second);
-}
-
 TEST_CASE("open files are written again if their table can no longer read them") {
   World world{.random = Random(1)};
   const Config config = config_of({{"iceberg.tables.dynamic-enabled", "true"}});

@@ -146,14 +146,14 @@ TableWriter::Applied TableWriter::apply_change(const Record& record, const Chang
 }
 
 TableWriter::Applied TableWriter::apply_upsert(const Record& record, const ChangeEvent& change) {
-  Omissions omissions;
+  Omissions omissions{.is_captured = is_from_debezium(record) || cdc::is_captured_schema(change.row.schema.name())};
   if (change.may_have_placeholders) omissions.members = placeholders_.find(change.row);
   const origins::Origin origin = origins::origin_of(record);
   HW_TRY(add_origin_column_for(origin));
   HW_ASSIGN(auto row, to_row(change.row, &omissions));
   // A captured row was in a table, so if this one is too narrow, the record is not at fault.
   if (const auto remedy =
-          !row && is_from_debezium(record) ? remedy_for(row.error(), change.row, options_, &omissions) : std::nullopt)
+          !row && omissions.is_captured ? remedy_for(row.error(), change.row, options_, &omissions) : std::nullopt)
     return refusal({fmt::format("{}. {}", row.error().text, *remedy), true});
   if (!row) return refusal(row.error());
   const Result<Value> key = delete_layout_->key.key_of(*row);

@@ -16,8 +16,7 @@ using origins::RemovalTarget;
 using origins::TableOrigins;
 
 constexpr int max_removal_conflicts = 10;
-constexpr std::string_view truncate_remedy =
-    "Copy the source into a new table, or keep the rows with highwater.iceberg.truncate.events=skip";
+constexpr std::string_view truncate_remedy = "Copy the source into a new table, through a topic with one partition";
 
 std::optional<std::size_t> origin_column_in(const TableSchema& schema) {
   const std::vector<Field>& columns = schema.root.children;

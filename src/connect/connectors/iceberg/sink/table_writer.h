@@ -20,6 +20,7 @@
 #include "connect/connectors/iceberg/sink/options.h"
 #include "connect/connectors/iceberg/table/offsets.h"
 #include "connect/connectors/origins/removals.h"
+#include "serde/cdc/placeholder.h"
 
 namespace highwater::connect::iceberg {
 
@@ -190,7 +191,7 @@ class TableWriter {
   std::vector<std::string> key_names_;                 // empty until they are known
   std::shared_ptr<const DeleteLayout> delete_layout_;  // for layout_ and key_names_
   Schema checked_key_schema_;
-  Placeholders placeholders_;
+  cdc::Placeholders placeholders_;
   bool has_global_deletes_ = false;
   std::int64_t unsearched_changes_ = 0;  // since find_replaced_files() last read the table
   bool has_delete_events_ = false;

@@ -39,7 +39,7 @@ class Evolution {
     if (const auto logical = logical_type_of(schema)) field.kind = logical->kind;
     if (field.kind == Kind::time && options_.avoids_time)
       field.kind = schema.type() == Type::string ? Kind::string : Kind::int64;
-    if (is_variable_decimal(schema)) field = options_.variable_decimal_type;
+    if (cdc::is_variable_decimal(schema)) field = options_.variable_decimal_type;
     field.name = std::move(name);
     field.is_required = !schema.is_optional() && !options_.forces_optional;
     if (field.kind == Kind::list) field.children = {from_schema(schema.element(), "element")};

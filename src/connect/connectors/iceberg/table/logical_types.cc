@@ -17,19 +17,6 @@ struct NamedType {
 };
 
 constexpr NamedType named_types[] = {
-    {"io.debezium.time.MicroTimestamp", Type::int64, {Kind::timestamp, microsecond}},
-    {"io.debezium.time.Timestamp", Type::int64, {Kind::timestamp, millisecond}},
-    {"io.debezium.time.NanoTimestamp", Type::int64, {Kind::timestamp, 1}},
-    {"io.debezium.time.IsoTimestamp", Type::string, {Kind::timestamp}},
-    {"io.debezium.time.ZonedTimestamp", Type::string, {Kind::timestamptz}},
-    {"io.debezium.time.Date", Type::int32, {Kind::date, whole_day}},
-    {"io.debezium.time.IsoDate", Type::string, {Kind::date}},
-    {"io.debezium.time.Time", Type::int32, {Kind::time, millisecond}},
-    {"io.debezium.time.MicroTime", Type::int64, {Kind::time, microsecond}},
-    {"io.debezium.time.NanoTime", Type::int64, {Kind::time, 1}},
-    {"io.debezium.time.IsoTime", Type::string, {Kind::time}},
-    {"io.debezium.time.MicroDuration", Type::int64, {Kind::int64, microsecond}},
-    {"io.debezium.time.NanoDuration", Type::int64, {Kind::int64, 1}},
     {"io.debezium.data.Uuid", Type::string, {Kind::uuid}},
     {"uuid", Type::string, {Kind::uuid}},
     {"time-micros", Type::int64, {Kind::time, microsecond}},
@@ -40,9 +27,18 @@ constexpr NamedType named_types[] = {
     {"local-timestamp-nanos", Type::int64, {Kind::timestamp, 1}},
 };
 
+Kind column_kind(cdc::TimeType::Kind kind) {
+  using Time = cdc::TimeType::Kind;
+  if (kind == Time::date) return Kind::date;
+  if (kind == Time::time) return Kind::time;
+  if (kind == Time::duration) return Kind::int64;
+  return kind == Time::timestamp ? Kind::timestamp : Kind::timestamptz;
+}
+
 }  // namespace
 
 std::optional<LogicalType> logical_type_of(const Schema& schema) {
+  if (const auto time = cdc::time_type_of(schema)) return LogicalType{column_kind(time->kind), time->unit_ns};
   const std::string_view avro_type = schema.parameter(serde::avro_logical_type_parameter).value_or("");
   for (const std::string_view name : {std::string_view(schema.name()), avro_type}) {
     if (name.empty()) continue;
@@ -53,18 +49,6 @@ std::optional<LogicalType> logical_type_of(const Schema& schema) {
   if (schema.type() == Type::time) return LogicalType{Kind::time, millisecond};
   if (schema.type() == Type::timestamp) return LogicalType{Kind::timestamptz, millisecond};
   return std::nullopt;
-}
-
-bool is_variable_decimal(const Schema& schema) {
-  return schema.type() == Type::structure && schema.name() == "io.debezium.data.VariableScaleDecimal";
-}
-
-std::optional<serde::Decimal> variable_decimal(const Value& value, const Schema& schema) {
-  const auto scale = schema.field_index("scale"), digits = schema.field_index("value");
-  if (!scale || !digits || value.size() != schema.fields().size() || value[*digits].type() != Type::bytes ||
-      value[*scale].type() != Type::int32)
-    return std::nullopt;
-  return serde::Decimal::from_bytes(value[*digits].as_string(), static_cast<int>(value[*scale].as_int()));
 }
 
 }  // namespace highwater::connect::iceberg

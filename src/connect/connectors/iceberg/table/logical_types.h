@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "connect/connectors/iceberg/table/schema.h"
+#include "serde/cdc/types.h"
 
 namespace highwater::connect::iceberg {
 
@@ -17,9 +18,5 @@ struct LogicalType {
 
 // Nothing for a plain type. A duration is an int64 with a unit.
 std::optional<LogicalType> logical_type_of(const serde::Schema& schema);
-
-// Debezium's struct of a scale and an unscaled value, for a number without a declared scale.
-bool is_variable_decimal(const serde::Schema& schema);
-std::optional<serde::Decimal> variable_decimal(const Value& value, const serde::Schema& schema);
 
 }  // namespace highwater::connect::iceberg

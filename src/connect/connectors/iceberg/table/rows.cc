@@ -41,41 +41,23 @@ bool is_compatible(const Field& column, const Schema& schema) {
   const bool is_time = column.kind == Kind::time;
   if (logical && logical->kind != Kind::int64 && (is_time || column.kind == Kind::date || column.is_timestamp()))
     return (logical->kind == Kind::time) == is_time;
-  return serde::is_number(type) || serde::is_temporal(type) || is_variable_decimal(schema);
+  return serde::is_number(type) || serde::is_temporal(type) || cdc::is_variable_decimal(schema);
+}
+
+// Other fields that do not fit are refused by their conversion.
+bool changes_text(const Field& column, const Value& value) {
+  if (column.kind == Kind::list)
+    return std::ranges::any_of(value.items(),
+                               [&](const Value& item) { return changes_text(column.children.front(), item); });
+  if (value.type() != Type::string) return false;
+  if (column.kind == Kind::int32 || column.kind == Kind::int64)
+    return cdc::changes_as_number(value, cdc::NumberColumn::integers);
+  const bool has_fractions =
+      column.kind == Kind::float32 || column.kind == Kind::float64 || column.kind == Kind::decimal;
+  return has_fractions && cdc::changes_as_number(value, cdc::NumberColumn::fractions);
 }
 
 }  // namespace
-
-bool has_members(const Value& value, const Schema& schema) {
-  if (value.type() == Type::structure)
-    return schema.type() == Type::structure && schema.fields().size() == value.size();
-  if (value.type() != Type::map) return false;
-  for (std::size_t index = 0; index < value.size(); ++index)
-    if (value.key(index).type() != Type::string) return false;
-  return true;
-}
-
-Member member_of(const Value& value, const Schema& schema, std::size_t index) {
-  if (value.type() == Type::map) return {value.key(index).as_string(), value.value(index), item_schema(schema, 1)};
-  return {schema.fields()[index].name, value[index], schema.fields()[index].schema};
-}
-
-const Schema& item_schema(const Schema& schema, std::size_t index) {
-  static const Schema none;
-  if (schema.type() == Type::map) return index % 2 == 0 ? schema.key() : schema.value();
-  return schema.type() == Type::array ? schema.element() : none;
-}
-
-std::optional<TypedValue> find_member(const Value& value, const Schema& schema, std::string_view path) {
-  const std::size_t dot = path.find('.');
-  for (std::size_t index = has_members(value, schema) ? value.size() : 0; index-- > 0;) {
-    const Member member = member_of(value, schema, index);
-    if (member.name != path.substr(0, dot)) continue;
-    if (dot == std::string_view::npos || member.value.is_null()) return TypedValue{member.schema, member.value};
-    return find_member(member.value, member.schema, path.substr(dot + 1));
-  }
-  return std::nullopt;
-}
 
 bool is_untyped(const Value& value) {
   if (value.type() != Type::array && value.type() != Type::map) return value.is_null();
@@ -163,10 +145,9 @@ RowConverter::Converted RowConverter::convert_struct(const Field& column, const 
     const auto slot = column_of(column, member.name, index);
     if (!slot) {
       if (options_.ignores_unknown_fields || (!member.schema && is_untyped(member.value))) continue;
-      return std::unexpected(
-          Mismatch{joined(member.name, ""),
-                   "has no column; see iceberg.tables.evolve-schema-enabled and highwater.iceberg.unknown.fields",
-                   value.type() == Type::structure});
+      return std::unexpected(Mismatch{joined(member.name, ""),
+                                      "has no column; add it, or set iceberg.tables.evolve-schema-enabled=true",
+                                      value.type() == Type::structure});
     }
     if (!slots[*slot].is_null())
       return std::unexpected(Mismatch{joined(member.name, ""), "matches the same column as another field"});
@@ -175,6 +156,14 @@ RowConverter::Converted RowConverter::convert_struct(const Field& column, const 
       continue;
     }
     Converted converted = convert(column.children[*slot], member.value, member.schema);
+    if (converted && omissions != nullptr && omissions->is_captured &&
+        changes_text(column.children[*slot], member.value)) {
+      return std::unexpected(Mismatch{.path = joined(member.name, ""),
+                                      .reason = fmt::format("has a text that its column of type {} would change",
+                                                            column.children[*slot].type_name()),
+                                      .is_general = true,
+                                      .is_type = true});
+    }
     if (!converted) {
       converted.error().path = joined(member.name, converted.error().path);
       return converted;

@@ -14,6 +14,7 @@
 
 #include "common/foundation/base/properties.h"
 #include "connect/connectors/iceberg/table/schema.h"
+#include "serde/cdc/members.h"
 
 namespace highwater::connect::iceberg {
 
@@ -54,6 +55,7 @@ struct RowError {
 struct Omissions {
   std::vector<std::size_t> members;
   std::vector<std::size_t> columns;
+  bool is_captured = false;  // so a text is no spelling of a number, and must read back the same
 };
 
 class RowConverter {
@@ -88,19 +90,11 @@ class RowConverter {
   std::unordered_map<const Field*, NameIndex> names_;  // of each struct
 };
 
-// A struct with its schema, or a map with text keys, as a list of named members.
-struct Member {
-  std::string_view name;
-  const Value& value;
-  const serde::Schema& schema;
-};
-bool has_members(const Value& value, const serde::Schema& schema);
-Member member_of(const Value& value, const serde::Schema& schema, std::size_t index);
-// Of items()[index] of an array or map. None if `schema` is none.
-const serde::Schema& item_schema(const serde::Schema& schema, std::size_t index);
-
-// By a path such as "source.table". Nothing if the value lacks it; the result may be null.
-std::optional<serde::TypedValue> find_member(const Value& value, const serde::Schema& schema, std::string_view path);
+using cdc::find_member;
+using cdc::has_members;
+using cdc::item_schema;
+using cdc::Member;
+using cdc::member_of;
 
 // Null, or arrays and maps of nothing else. Without a schema, it says nothing about the type of a column.
 bool is_untyped(const Value& value);

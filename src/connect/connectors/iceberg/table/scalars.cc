@@ -172,8 +172,8 @@ std::optional<Value> to_bytes(const Field& column, const Value& value) {
 }  // namespace
 
 std::optional<Value> to_primitive(const Field& column, const Value& value, const Schema& schema) {
-  if (is_variable_decimal(schema)) {
-    const auto number = variable_decimal(value, schema);
+  if (cdc::is_variable_decimal(schema)) {
+    const auto number = cdc::variable_decimal(value);
     if (number && column.kind == Kind::string) return Value::string(number->to_string());
     return number ? to_primitive(column, Value::decimal(*number), {}) : std::nullopt;
   }

@@ -198,6 +198,16 @@ TEST_CASE("a key keeps the structs that hold its columns") {
   CHECK(key_of({"tags"}, R"({"id":1})").contains("cannot identify"));
 }
 
+TEST_CASE("a captured text that a column of numbers would change is an error of that column") {
+  const RowConverter converter(sample_table().schema.root, {});
+  Omissions captured{.is_captured = true};
+  CHECK(converter.convert(json_value(R"({"id":"1234"})"), &captured));
+  CHECK(converter.convert(json_value(R"({"id":"01234"})")));
+  const auto refused = converter.convert(json_value(R"({"id":"01234"})"), &captured);
+  REQUIRE(!refused);
+  CHECK(refused.error().column == "id");
+}
+
 TEST_CASE("a field without a column is an error that names it") {
   const Field root = sample_table().schema.root;
   const auto error = [&](std::string_view json, const RowOptions& options = {}) {

@@ -2,7 +2,7 @@
 #include "connect/api/table_sink.h"
 #include "connect/connectors/jdbc/sink/options.h"
 #include "connect/connectors/jdbc/sink/sink.h"
-#include "connect/connectors/postgres/client/placeholder.h"
+#include "serde/cdc/placeholder.h"
 
 namespace highwater::connect {
 namespace {
@@ -14,7 +14,7 @@ std::vector<ConfigKey> with_table_sink_keys(std::vector<ConfigKey> keys) {
                   {"insert.mode", string, "insert", "The statement for a record.", "insert,upsert,update"},
                   {"delete.enabled", boolean, "false", "A tombstone deletes the row with its key."},
                   {"batch.size", int32, "3000", "Most records in a transaction."},
-                  {"unavailable.value.placeholder", string, postgres::default_placeholder,
+                  {"unavailable.value.placeholder", string, cdc::default_placeholder,
                    "A column with this value keeps the one that it has."},
                   {"highwater.missing.row.timeout.ms", int32, "30000",
                    "How long a record waits if its row is missing, or if it conflicts with other rows."},

@@ -3,6 +3,7 @@
 #include <array>
 
 #include "common/foundation/base/whole_number.h"
+#include "serde/cdc/types.h"
 
 namespace highwater::connect::jdbc_sink {
 namespace {
@@ -76,17 +77,9 @@ std::optional<std::size_t> fixed_length(const Schema& bits) {
 }
 
 Result<serde::Decimal> variable_decimal(const Value& value) {
-  const auto number = value.size() == 2 && serde::is_integer(value[0].type()) && value[1].type() == Type::bytes
-                          ? serde::Decimal::from_bytes(value[1].as_string(), static_cast<int>(value[0].as_int()))
-                          : std::nullopt;
+  const auto number = cdc::variable_decimal(value);
   if (!number) return failure("it is no decimal number, or has too many digits");
   return *number;
-}
-
-bool is_padded_number(std::string_view text) {
-  if (text.starts_with(' ') || text.ends_with(' ') || text.starts_with('+')) return true;
-  if (text.starts_with('-')) text.remove_prefix(1);
-  return text.size() > 1 && text[0] == '0' && text[1] >= '0' && text[1] <= '9';
 }
 
 std::string_view local_text(const Value& value) {

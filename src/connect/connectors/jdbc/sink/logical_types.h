@@ -48,8 +48,6 @@ bool holds_text(const Schema& bytes);
 std::optional<std::size_t> fixed_length(const Schema& bits);
 Result<serde::Decimal> variable_decimal(const Value& value);
 
-// Whether a column of numbers would drop a part of the text: spaces, a plus sign, or leading zeros.
-bool is_padded_number(std::string_view text);
 // Without its Z.
 std::string_view local_text(const Value& value);
 

@@ -12,6 +12,7 @@ namespace {
 
 using Action = Statement::Action;
 
+// Points into its record, as a Change does.
 struct Event {
   Action action = Action::write;
   const Schema* schema = nullptr;
@@ -22,24 +23,18 @@ struct Event {
 Result<Event> read_event(const Record& record, const Options& options) {
   const auto& [schema, value] = record.value;
   if (value.is_null()) return Event{Action::remove, &schema, &value};
-  if (!options.is_debezium || !schema.name().ends_with(".Envelope")) return Event{Action::write, &schema, &value};
+  if (!options.is_debezium || !cdc::is_envelope_name(schema.name())) return Event{Action::write, &schema, &value};
   const auto after = schema.field_index("after");
-  const auto operation_field = schema.field_index("op");
-  if (!after || !operation_field || value[*operation_field].type() != Type::string)
-    return failure("the change event has no after or op field");
-  const std::string_view operation = value[*operation_field].as_string();
-  Event event{Action::write, &schema.fields()[*after].schema, &value[*after]};
-  if (operation == "t") {
-    event.action = Action::truncate;
-  } else if (event.row->is_null()) {
-    const std::size_t before = schema.field_index("before").value_or(*after);
-    event = {Action::remove, &schema.fields()[before].schema, &value[before]};
-  }
-  // A change of the key is a delete and a create.
-  event.may_lack_values =
-      operation == "u" ||
-      (operation == "c" && std::ranges::count(record.headers, std::string_view("__debezium.oldkey"), &Header::key) > 0);
-  return event;
+  if (!after || cdc::operation_code(record.value) == 0) return failure("the change event has no after or op field");
+  // Any event without a new row deletes.
+  const cdc::Event event =
+      cdc::read_envelope(record.value, origins::key_change_of(record)).value_or(cdc::Event{cdc::Operation::remove});
+  const bool removes = event.operation == cdc::Operation::remove;
+  const std::size_t row = removes ? schema.field_index("before").value_or(*after) : *after;
+  const Action action = removes                                       ? Action::remove
+                        : event.operation == cdc::Operation::truncate ? Action::truncate
+                                                                      : Action::write;
+  return Event{action, &schema.fields()[row].schema, &value[row], event.may_have_placeholders};
 }
 
 // Of those, the placeholder still reads as what it is.

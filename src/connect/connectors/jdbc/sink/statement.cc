@@ -9,7 +9,7 @@
 #include "common/foundation/base/utf8.h"
 #include "common/http/message.h"
 #include "connect/connectors/jdbc/sink/dialect.h"
-#include "connect/connectors/postgres/client/placeholder.h"
+#include "serde/cdc/placeholder.h"
 
 namespace highwater::connect::jdbc_sink {
 namespace {
@@ -61,7 +61,10 @@ Result<std::vector<Column>> key_columns(const Record& record, const Schema& row,
   if (options.key_mode != KeyMode::record_key) return std::vector<Column>();
   const Schema& key = record.key.schema;
   if (key.type() == Type::structure && !key.fields().empty()) return named_fields(key, names, Source::key_field);
-  if (!key || serde::is_container(key.type())) return failure("the primary key needs a record key with a schema");
+  if (!key || serde::is_container(key.type()))
+    return failure(
+        "the primary key needs a record key with a schema. A SQL view writes one if it is created WITH "
+        "(FORMAT='AVRO')");
   if (names.size() != 1) return failure("a key that is not a struct needs exactly one primary key field as its name");
   return std::vector<Column>{{names[0], key, Source::key}};
 }
@@ -129,11 +132,13 @@ Result<Statement> Statement::plan(Action action, std::string table, const Record
   const Dialect& dialect = dialect_of(options);
   Statement statement{.action = action, .mode = options.insert_mode, .table = std::move(table)};
   // Debezium's names, which its transforms keep.
-  statement.is_captured = record.value.schema.name().ends_with(".Envelope") || row.name().ends_with(".Value") ||
+  statement.is_captured = cdc::is_envelope_name(record.value.schema.name()) || row.name().ends_with(".Value") ||
                           record.key.schema.name().ends_with(".Key");
   if (action == Action::truncate) return statement;
   if (action == Action::write && row.type() != Type::structure)
-    return failure("the value must be a struct with a schema; for JSON, set value.converter.schemas.enable=true");
+    return failure(
+        "the value must be a struct with a schema; for JSON, set value.converter.schemas.enable=true. A SQL view "
+        "writes a schema if it is created WITH (FORMAT='AVRO')");
   HW_ASSIGN(const std::vector<Column> keys, key_columns(record, row, options));
   statement.columns = keys;
   statement.key_count = keys.size();
@@ -155,7 +160,7 @@ Result<Statement> Statement::plan(Action action, std::string table, const Record
       return failure(fmt::format("two fields are the column {}", printable(*name)));
     column.name = std::move(*name);
     if (column.source == Source::value_field && !options.placeholder.empty())
-      column.unavailable = postgres::unavailable_forms(column.schema, options.placeholder);
+      column.unavailable = cdc::unavailable_forms(column.schema, options.placeholder);
   }
   if (options.is_debezium) add_source_names(statement.columns, std::move(names), options);
   return statement;

@@ -9,12 +9,12 @@
 namespace highwater::connect::jdbc_sink {
 namespace {
 
-// Empty unless the record tells it.
-std::string_view operation_in(const Record& record) {
-  const auto& [schema, value] = record.value;
-  if (value.is_null() || !schema.name().ends_with(".Envelope")) return origins::header_text(record, operation_header);
-  const auto field = schema.field_index("op");
-  return field && value[*field].type() == Type::string ? value[*field].as_string() : "";
+// Zero unless the record tells it.
+char operation_in(const Record& record) {
+  if (!record.value.value.is_null() && cdc::is_envelope_name(record.value.schema.name()))
+    return cdc::operation_code(record.value);
+  const std::string_view code = origins::header_text(record, operation_header);
+  return code.size() == 1 ? code.front() : '\0';
 }
 
 }  // namespace
@@ -26,16 +26,16 @@ TaskResult<> UnappliedChanges::check_dropped() {
 TaskResult<> UnappliedChanges::check(const Record& record) {
   const bool only_adds = options_.only_adds_rows();
   if (!only_adds && (options_.truncates || !misses_truncates())) return {};
-  const std::string_view operation = operation_in(record);
-  const bool is_lost = operation == "u" || (operation == "d" && !options_.deletes);
+  const char operation = operation_in(record);
+  const bool is_lost = operation == 'u' || (operation == 'd' && !options_.deletes);
   // A table without a key is only sent again after a truncate event.
-  const bool is_resent = operation == "r" && !record.key.value.is_null() && !origins::is_snapshot_row(record);
+  const bool is_resent = operation == 'r' && !record.key.value.is_null() && !origins::is_snapshot_row(record);
   const bool ends_reread = !replaced_.empty() && !origins::header_text(record, reread_end_header).empty();
-  if (operation != "t" && !(only_adds && (is_lost || is_resent || ends_reread))) return {};
+  if (operation != 't' && !(only_adds && (is_lost || is_resent || ends_reread))) return {};
   const auto table = table_of(record, options_);
   if (!table) return {};
   const std::string origin = origins::origin_of(record).name;
-  if (operation == "t") HW_TRY(check_truncate(record, *table, origin));
+  if (operation == 't') HW_TRY(check_truncate(record, *table, origin));
   if (is_lost) HW_TRY(gaps_.report_surplus(*table, origin, "some were updated or deleted"));
   if (is_resent && !replaced_.contains(origin)) HW_TRY(gaps_.report_surplus(*table, origin, "some were sent again"));
   if (ends_reread) replaced_.erase(origin);

@@ -6,9 +6,9 @@
 #include <limits>
 #include <random>
 
-#include "connect/connectors/postgres/client/placeholder.h"
 #include "connect/connectors/postgres/source/column_type.h"
 #include "connect/connectors/postgres/source/position.h"
+#include "serde/cdc/placeholder.h"
 
 namespace highwater::connect::postgres_source {
 namespace {
@@ -115,7 +115,7 @@ TEST_CASE("every type that can be stored out of line has a placeholder of its sc
       for (const TypeInfo& info :
            {TypeInfo{name, -1, true}, TypeInfo{"numeric"}, TypeInfo{"numeric", (900 << 16) + 6}}) {
         const Schema schema = ColumnType::find(info, options).value().schema();
-        const Value marker = postgres::unavailable_value(schema, postgres::default_placeholder);
+        const Value marker = cdc::unavailable_value(schema, cdc::default_placeholder);
         CHECK(marker.type() == schema.type());
         if (schema.type() == Type::array) CHECK(marker[0].type() == schema.element().type());
       }

@@ -1,13 +1,15 @@
 // What stands for a TOAST value that an update left unchanged, and that PostgreSQL therefore did not send. The source
-// writes it, and the sink recognizes it.
+// writes it, and a copy keeps the value that it has.
 #pragma once
 
+#include <cstddef>
+#include <string>
 #include <string_view>
 #include <vector>
 
-#include "connect/api/record.h"
+#include "serde/cdc/members.h"
 
-namespace highwater::connect::postgres {
+namespace highwater::cdc {
 
 inline constexpr char default_placeholder[] = "__debezium_unavailable_value";
 
@@ -19,4 +21,19 @@ Value unavailable_hstore(std::string_view placeholder);
 // All that a field of this schema may have, also from older releases.
 std::vector<Value> unavailable_forms(const Schema& schema, std::string_view placeholder);
 
-}  // namespace highwater::connect::postgres
+// Finds them in rows as the source wrote them, with or without a schema.
+class Placeholders {
+ public:
+  // An empty text finds none.
+  explicit Placeholders(const std::string& text = default_placeholder);
+  // The indexes of such members, in ascending order.
+  std::vector<std::size_t> find(const TypedValue& row);
+
+ private:
+  std::string text_;
+  std::vector<Value> untyped_;  // its forms in JSON without a schema
+  Schema schema_;
+  std::vector<std::vector<Value>> typed_;  // for the fields of schema_
+};
+
+}  // namespace highwater::cdc

@@ -1,17 +1,19 @@
-#include "connect/connectors/postgres/client/placeholder.h"
+#include "serde/cdc/placeholder.h"
 
 #include <fmt/core.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
 
+#include <algorithm>
 #include <array>
 #include <bit>
 #include <cstdint>
 #include <vector>
 
+#include "common/foundation/crypto/base64.h"
 #include "common/foundation/json/json.h"
 
-namespace highwater::connect::postgres {
+namespace highwater::cdc {
 namespace {
 
 Value number_of(const Schema& schema, int number) {
@@ -103,4 +105,34 @@ std::vector<Value> unavailable_forms(const Schema& schema, std::string_view plac
   return forms;
 }
 
-}  // namespace highwater::connect::postgres
+Placeholders::Placeholders(const std::string& text) : text_(text) {
+  const Value encoded = Value::string(crypto::encode_base64(text));
+  const Value zero = Value::int64(0);
+  untyped_ = {encoded, Value::array({encoded}), unavailable_hstore(text),
+              Value::map({Value::string("wkb"), encoded, Value::string("srid"), zero}),
+              Value::map({Value::string("scale"), zero, Value::string("value"), encoded})};
+  const Schema uuids = Schema::array(Schema(Type::string).with_name("io.debezium.data.Uuid"));
+  for (const Schema& schema :
+       {Schema(Type::string), Schema(Type::float64), Schema::array(Type::string), Schema::array(Type::int64),
+        Schema::array(Type::float64), Schema::array(Type::boolean), Schema::map(Type::string, Type::string), uuids})
+    untyped_.push_back(unavailable_value(schema, text));
+}
+
+std::vector<std::size_t> Placeholders::find(const TypedValue& row) {
+  std::vector<std::size_t> found;
+  if (text_.empty() || !has_members(row.value, row.schema)) return found;
+  const bool is_typed = row.value.type() == Type::structure;
+  if (is_typed && row.schema != schema_) {
+    schema_ = row.schema;
+    typed_.clear();
+    for (const serde::Field& field : schema_.fields()) typed_.push_back(unavailable_forms(field.schema, text_));
+  }
+  for (std::size_t index = 0; index < row.value.size(); ++index) {
+    if (is_typed ? std::ranges::count(typed_[index], row.value[index]) > 0
+                 : std::ranges::count(untyped_, row.value.value(index)) > 0)
+      found.push_back(index);
+  }
+  return found;
+}
+
+}  // namespace highwater::cdc
