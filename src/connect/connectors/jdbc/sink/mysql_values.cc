@@ -15,6 +15,7 @@
 #include "common/foundation/base/whole_number.h"
 #include "connect/connectors/jdbc/sink/logical_types.h"
 #include "connect/connectors/mysql/client/quoting.h"
+#include "serde/cdc/types.h"
 #include "serde/datetime/calendar.h"
 
 namespace highwater::connect::jdbc_sink::my {
@@ -102,8 +103,7 @@ class Literal {
   // Called for a value that the column cannot hold exactly.
   Result<void> round() const {
     if (options_.may_round && !target_.is_key) return {};
-    return failure(fmt::format("a column of type {} would round it; change the column{}", target_.type,
-                               target_.is_key ? "" : ", or set highwater.allow.rounding=true"));
+    return failure(fmt::format("a column of type {} would round it; change the column", target_.type));
   }
 
   Result<void> append_logical(const Value& value, const LogicalType& type) {
@@ -182,7 +182,7 @@ class Literal {
     if (target_.kind == Kind::geometry) return misfit("text");
     if (is_temporal(target_.kind)) return append_time_text(text);
     if (target_.kind >= Kind::exact) {
-      if (target_.keeps_text && is_padded_number(text)) HW_TRY(round());
+      if (target_.keeps_text && cdc::is_padded_number(text)) HW_TRY(round());
       // MySQL would compare any other text as 0.
       const auto number = Decimal::parse(trim(text));
       return number ? append_number(*number) : misfit("text that is no number");
@@ -251,11 +251,22 @@ class Literal {
 
   // -- Numbers --
 
+  // A FLOAT(M,D) or DOUBLE(M,D) rounds in binary, so its own values, which a source sends, have more than D digits.
+  bool is_stored_unchanged(double number) const {
+    if (!target_.scale || (target_.kind != Kind::float32 && target_.kind != Kind::float64) ||
+        !(std::abs(number) <= std::numeric_limits<float>::max()))
+      return false;
+    const double factor = std::pow(10.0, *target_.scale), whole = std::floor(number);
+    const double rounded = whole + (std::rint((number - whole) * factor) / factor);
+    return (target_.kind == Kind::float32 ? double{static_cast<float>(rounded)} : rounded) == number;
+  }
+
   Result<void> append_float(const Value& value) {
     const double number = value.as_double();
     const bool is_single = value.type() == Type::float32;
     if (!target_.scale && std::isfinite(number) && target_.kind == (is_single ? Kind::float32 : Kind::float64))
       return append_double(number);
+    if (is_stored_unchanged(number)) return append_double(number);
     std::string text;
     is_single ? serde::append_float(text, static_cast<float>(number)) : serde::append_double(text, number);
     if (target_.kind == Kind::text || target_.kind == Kind::binary) return append_string(text);

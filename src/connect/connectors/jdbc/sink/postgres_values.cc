@@ -13,6 +13,7 @@
 #include "common/foundation/base/whole_number.h"
 #include "common/http/message.h"
 #include "connect/connectors/jdbc/sink/logical_types.h"
+#include "serde/cdc/types.h"
 #include "serde/datetime/calendar.h"
 
 namespace highwater::connect::jdbc_sink::pg {
@@ -339,7 +340,7 @@ void localize_money(std::string& out, std::size_t start, char decimal_point) {
 
 bool is_rounded(std::string_view text, const Target& target) {
   using Limit = Target::Limit;
-  if (target.kind == Kind::number && is_padded_number(text)) return true;
+  if (target.kind == Kind::number && cdc::is_padded_number(text)) return true;
   if (target.limit == Limit::padding) return false;
   if (target.limit == Limit::number || target.limit == Limit::single) {
     const auto number = serde::Decimal::parse(text);
@@ -469,7 +470,7 @@ Result<void> append_column_text(std::string& out, const Value& value, const Sche
                          : append_logical(out, value, schema, *type, target.kind, options));
   const bool is_same_float = target.limit == Target::Limit::single && value.type() == Type::float32;
   if (target.limit != Target::Limit::none && !is_same_float && is_rounded(std::string_view(out).substr(start), target))
-    return failure("its column would round it; change the column, or set highwater.allow.rounding=true");
+    return failure("its column would round it; change the column");
   if (target.kind == Kind::money) localize_money(out, start, target.decimal_point);
   return {};
 }
