@@ -17,6 +17,17 @@ class Repairs(VerifyTest):
         for seed in range(2):
             Repair(self, seed).check()
 
+    def test_a_key_with_padding(self):
+        self.postgres.run("""CREATE TABLE codes (k char(5), id int, n int, PRIMARY KEY (k, id)); CREATE TABLE codes_copy (LIKE codes INCLUDING ALL);
+                             INSERT INTO codes SELECT 'é', n, 0 FROM generate_series(1, 9) n""")
+        self.capture("codes", **{"topic.creation.default.partitions": 6, "topic.creation.default.replication.factor": 1})
+        self.lab.wait("the topic", lambda: "codes.public.codes" in self.lab.worker.get("/connectors/codes/topics").text)
+        self.lab.create("codes-copy", self.postgres.change_event_sink("codes_copy") | {"topics": "codes.public.codes"})
+        self.lab.wait("the copy", lambda: len(self.ids("codes_copy")) == 9)
+        self.postgres.run("UPDATE codes_copy SET n = 1 WHERE id < 9; UPDATE codes_copy SET id = 10 WHERE id = 9")
+        self.assertEqual(self.result("codes-copy", "--repair", "--delete-other-rows", "1")[0], "equal")
+        self.assertEqual(self.ids("codes_copy"), list(range(1, 10)))
+
     def test_an_archive_keeps_the_rows_whose_deletes_are_not_published(self):
         self.postgres.run("""CREATE TABLE log (id int PRIMARY KEY); INSERT INTO log VALUES (1), (2), (3);
                              CREATE PUBLICATION log FOR TABLE log WITH (publish = 'insert, update')""")

@@ -19,6 +19,22 @@ def transforms(**steps):
 
 
 class Verify(VerifyTest):
+    def test_lost_leading_zeros_of_a_varbit_are_a_difference(self):
+        self.postgres.run("CREATE TABLE masks (id int PRIMARY KEY, flags varbit); INSERT INTO masks VALUES (1, '0011'), (2, '10')")
+        self.capture("masks")
+        self.lab.create("masks-copy", self.postgres.change_event_sink("masks_copy") | {"topics": "masks.public.masks"})
+        self.lab.wait("the copy", lambda: len(self.postgres.rows("SELECT id FROM masks_copy")) == 2)
+        self.assertRegex(" ".join(self.result("masks-copy")), "^different.*flags")
+
+    def test_floats_with_a_scale_keep_their_columns(self):
+        self.mysql.sql("""CREATE TABLE rates (id int PRIMARY KEY, f float(8,2), d double(8,2)); CREATE TABLE rates_copy LIKE rates;
+                          INSERT INTO rates VALUES (1, 19.99, 1.14), (2, -0.01, -0.07), (3, 123456.78, 19.99)""")
+        self.lab.create("rates", self.mysql.source("rates", "shop.rates"))
+        self.lab.create("rates-copy", self.mysql.change_event_sink("rates_copy") | {"topics": "rates.shop.rates"})
+        self.lab.wait("the copy", lambda: self.mysql.value("SELECT count(*) FROM rates_copy") == 3)
+        self.assertEqual(*(self.mysql.sql(f"SELECT concat(f), concat(d) FROM {table} ORDER BY id") for table in ("rates", "rates_copy")))
+        self.assertEqual(self.result("rates-copy")[0], "equal")
+
     def test_the_commands_of_the_page_find_and_repair_each_kind_of_difference(self):
         self.postgres.run("""CREATE TABLE orders (id int PRIMARY KEY, amount numeric(10, 2), note text);
                              INSERT INTO orders SELECT n, n / 7.0, md5(n::text) FROM generate_series(1, 1000) n""")

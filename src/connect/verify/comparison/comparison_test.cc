@@ -233,6 +233,8 @@ TEST_CASE("values agree across types only if they are the same") {
   CHECK(agree({json}, R"({"b": 1.0, "a": [null]})", {text}, R"({"a":[null],"b":1})"));
   CHECK_FALSE(agree({json}, R"({"a": "1"})", {json}, R"({"a": 1})"));
   CHECK(agree({bytes}, "\xfb\xff", {text}, "-_8=", {.encoding = Encoding::base64_url}));
+  CHECK(!agree({bits, "varbit"}, "0011", {bits, "varbit"}, "11"));
+  CHECK(agree({bits, "varbit"}, "0011", {bits, "varbit"}, "0011"));
   CHECK(agree({bits}, "0100000001", {bytes}, std::string("\x01\x01", 2)));
   CHECK(agree({text, "", true}, R"({a,"b \"c",NULL,"NULL"})", {json}, R"(["a","b \"c",null,"NULL"])"));
   CHECK_FALSE(agree({text, "", true}, "{NULL}", {text, "", true}, R"({"NULL"})"));

@@ -479,6 +479,8 @@ Rules scalar_rules(const ColumnType& type, const ColumnType& copy_type, const Co
       rules.source.max_length = conversion.max_length;
       return rules;
     case Kind::bits:
+      // Leading zeros are a part of such a value.
+      if (type.name == "varbit" && (copy_type.name == "varbit" || is_text(copy))) return same_form(Form::text, true);
       rules = same_form(Form::bits, copy == Kind::bits || is_exact(copy) || (copy == Kind::bytes && !type.is_array));
       if (copy != Kind::bits) rules.copy.form = is_exact(copy) ? Form::bits_of_number : Form::bits_of_bytes;
       return rules;

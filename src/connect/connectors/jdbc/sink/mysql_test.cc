@@ -37,6 +37,8 @@ TEST_CASE("a number is written only if its column holds it exactly") {
   CHECK(literal_for("float", Value::float64(0.1)) == "0.10000000149011612E0");
   CHECK(literal_for("float", Value::float64(0.123456789)) == "refused");
   CHECK(literal_for("float(7,2)", Value::float32(1.125F)) == "refused");
+  CHECK(literal_for("float(8,2)", Value::float64(double{19.99F})) == "19.989999771118164E0");
+  CHECK(literal_for("double(8,2)", Value::float64(1 + 0.14)) == "1.1400000000000001E0");
   CHECK(literal_for("double", Value::float32(0.1F)) == "0.1E0");
   CHECK(literal_for("double", Value::int64((std::int64_t{1} << 53) + 1)) == "refused");
   CHECK(literal_for("double", Value::float64(std::numeric_limits<double>::quiet_NaN()), {.may_round = true}) ==

@@ -7,7 +7,7 @@
 
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
-#include "connect/connectors/postgres/client/placeholder.h"
+#include "serde/cdc/placeholder.h"
 
 namespace highwater::connect::postgres_source {
 namespace {
@@ -49,6 +49,19 @@ void set_schemas(const std::string& table, const ColumnInfo& info, const ColumnT
     field.key_schema = described(plain.with_default(type.first_key_default(info.default_expression)));
 }
 
+std::size_t padded_length_of(const TypeInfo& type) {
+  constexpr std::int32_t header_bytes = 4;
+  const bool is_padded = type.name == "bpchar" && !type.is_array && type.modifier > header_bytes;
+  return is_padded ? static_cast<std::size_t>(type.modifier - header_bytes) : 0;
+}
+
+std::string padded_to(std::string text, std::size_t length) {
+  const auto characters =
+      static_cast<std::size_t>(std::ranges::count_if(text, [](char byte) { return (byte & 0xc0) != 0x80; }));
+  text.append(length - std::min(length, characters), ' ');
+  return text;
+}
+
 // An unchanged value is in the old row, if that is complete.
 const Cell& current_cell(const Tuple& tuple, const Tuple* previous, std::size_t cell) {
   const bool takes_previous =
@@ -65,7 +78,7 @@ Result<Table> Table::create(const std::string& schema, const std::string& name, 
   std::vector<capture::ColumnInfo> fields;
   for (const ColumnInfo& info : columns) {
     const auto type = find_type(info, format, options);
-    cells.push_back({type, info.type.full_name(), info.is_identity});
+    cells.push_back({type, info.type.full_name(), info.is_identity, padded_length_of(info.type)});
     fields.push_back({.name = info.name,
                       .type_name = info.type.name,
                       .key_position = info.key_position,
@@ -94,8 +107,8 @@ Result<Value> Table::read_cell(const capture::Column& column, const Cell& cell) 
   }
   if (cell.kind == Cell::Kind::unchanged) {
     const std::string& placeholder = options_->types.placeholder;
-    if (known.type->is_hstore_text()) return postgres::unavailable_hstore(placeholder);
-    if (Value marker = postgres::unavailable_value(field, placeholder); !marker.is_null()) return marker;
+    if (known.type->is_hstore_text()) return cdc::unavailable_hstore(placeholder);
+    if (Value marker = cdc::unavailable_value(field, placeholder); !marker.is_null()) return marker;
   } else if (auto value = known.type->parse(cell.text)) {
     return std::move(*value);
   }
@@ -169,14 +182,24 @@ Result<void> Table::append_deletes(const capture::KeyList& keys, const postgres:
     HW_ASSIGN(Value key, read_key(&tuple, nullptr));
     found.insert(std::move(key));
   }
-  for (const std::vector<std::string>& texts : keys.values) {
+  // Returns whether the key was not known.
+  const auto append_delete = [&](const std::vector<std::string>& texts) -> Result<bool> {
     for (std::size_t part = 0; part < columns.size(); ++part)
       tuple[columns[part].cell] = {Cell::Kind::text, texts[places[part]]};
     capture::Change change{.operation = 'd'};
     HW_ASSIGN(change.before.key, read_key(&tuple, nullptr));
     HW_ASSIGN(change.before.value, read_value(&tuple, nullptr));
-    if (!options_->skips('d') && found.insert(change.before.key).second)
-      events_.append_events(std::move(change), source_block(origin), origin.now_us, records);
+    if (options_->skips('d') || !found.insert(change.before.key).second) return false;
+    events_.append_events(std::move(change), source_block(origin), origin.now_us, records);
+    return true;
+  };
+  for (const std::vector<std::string>& texts : keys.values) {
+    // Rows and their events have a char(N) with its spaces. A copy's column of text may have either spelling.
+    std::vector<std::string> padded = texts;
+    for (std::size_t part = 0; part < columns.size(); ++part)
+      padded[places[part]] = padded_to(texts[places[part]], cells_[columns[part].cell].padded_length);
+    HW_ASSIGN(const bool is_missing, append_delete(padded));
+    if (is_missing && padded != texts) HW_TRY(append_delete(texts));
   }
   return {};
 }

@@ -72,6 +72,7 @@ class Table {
     std::optional<ColumnType> type;  // nothing if it is left out
     std::string name;
     bool is_identity = false;
+    std::size_t padded_length = 0;  // of a char(N)
   };
 
   Table(capture::Table events, std::vector<CellType> cells, Value source, const Options& options)
