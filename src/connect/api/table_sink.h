@@ -55,6 +55,9 @@ class TableSinkContext : public SinkContext {
  public:
   // Logs something that does not stop the task, and shows it in the status as the last error.
   virtual void report_warning(std::string_view text) = 0;
+  // While the task starts: it then gets what transforms would hide of change events. Each has source_block_header. A
+  // truncate event that they drop or empty arrives whole, with its routed topic and operation_header.
+  virtual void keep_change_events() {}
 
   // The others are for put(). They may ask the cluster.
   virtual TaskResult<std::int32_t> partition_count(const std::string& topic) = 0;
@@ -83,6 +86,8 @@ class TableSinkContext : public SinkContext {
   virtual std::map<std::string, Properties> connector_configs() const = 0;
   // The records with reread_end_header or operation_header that a transform has dropped from those of this call.
   virtual std::span<const Record> dropped_events() const = 0;
+  // These partitions give no records until a later call leaves them out.
+  virtual void pause_reading(const kafka::Partitions& /*partitions*/) {}
   // Precedes a fatal error: the task has accepted the records before this one, so they are flushed and committed.
   virtual void stop_before(const Record& record) = 0;
   // Interrupts long work, so that the task stays in its group and can be stopped. Return this repeatable error: it

@@ -73,6 +73,30 @@ class Copies:
         self.expect_all_written("parent", 2)
         self.expect("SELECT parent.id FROM parent LEFT JOIN child ON up = parent.id", [(2,)])
 
+    def test_children_beyond_the_memory_limit_wait_unread_for_their_parents(self):
+        self.run_sql("CREATE TABLE buyer (id int PRIMARY KEY, n int); CREATE TABLE sale (id int PRIMARY KEY, up int, FOREIGN KEY (up) REFERENCES buyer (id))")
+        sales, buyers, count = self.prefix + "sale", self.prefix + "buyer", 800
+        long = INT | {"doc": "x" * 100_000}
+        self.lab.produce(buyers, [event(-1, n=0)])
+        self.copy("sale", [*(event(n, up=(long, n)) for n in range(count)), event(0), event(1, up=2)], **{
+            "topics": f"{sales},{buyers}", "collection.name.format": "${topic}", "transforms": "plain", "transforms.plain.regex": f"{self.prefix}(.*)",
+            "transforms.plain.type": "org.apache.kafka.connect.transforms.RegexRouter", "transforms.plain.replacement": "$1"})
+        self.lab.wait_for_trouble(sales, "is not read meanwhile")
+        self.lab.produce(buyers, [event(n, n=0) for n in range(count)])
+        self.expect("SELECT id, up FROM sale ORDER BY id", [(1, 2), *((n, n) for n in range(2, count))])
+
+    def test_rows_wait_for_later_rows_of_their_own_table(self):
+        self.run_sql("CREATE TABLE staff (id int PRIMARY KEY, boss int, body varchar(3), FOREIGN KEY (boss) REFERENCES staff (id))")
+        records = [*(event(n, boss=99, body="old") for n in range(20)), event(7, boss=8, body=PLACEHOLDER), event(9), event(99, boss=99, body="wider")]
+        self.copy("staff", records)
+        self.expect_all_written("staff", len(records))
+        self.expect("SELECT * FROM staff ORDER BY id", [*((n, 8 if n == 7 else 99, "old") for n in range(20) if n != 9), (99, 99, "wider")])
+
+    def test_many_rows_without_a_parent_fail_the_task(self):
+        self.run_sql("CREATE TABLE orphan (id int PRIMARY KEY, up int, FOREIGN KEY (up) REFERENCES orphan (id))")
+        self.copy("orphan", [event(n, up=99) for n in range(20)], **{"highwater.missing.row.timeout.ms": 1})
+        self.assertIn("offset 0", self.failure("orphan"))
+
     def test_columns_that_the_sink_created_follow_the_source(self):
         day, moment = named("int32", DEBEZIUM + "time.Date"), named("int64", DEBEZIUM + "time.MicroTimestamp")
         old = event(1, gone=(TEXT | {"parameters": {"__debezium.source.column.type": "VARCHAR"}}, "x"), n=1, f=({"type": "float"}, 0.5), at=(day, 1), code=7, strict=1, ok=({"type": "int16"}, 0), flag=({"type": "boolean"}, True))
@@ -188,6 +212,11 @@ class InPostgres(Copies, unittest.TestCase):
 
     def setUp(self):
         self.run_sql, self.quoted = self.target.run, '"{}"'.format
+
+    def test_rows_that_reference_each_other_are_written_together(self):
+        self.run_sql("CREATE TABLE ring (id int PRIMARY KEY, next int REFERENCES ring DEFERRABLE INITIALLY DEFERRED)")
+        self.copy("ring", [event(n, next=(n + 1) % 30) for n in range(30)], **{"batch.size": 5, "highwater.missing.row.timeout.ms": 3_600_000})
+        self.expect_all_written("ring", 30)
 
     def test_identity_columns_get_the_values_of_the_original(self):
         self.run_sql("CREATE TABLE counted (id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY, seq int GENERATED ALWAYS AS IDENTITY, n int)")

@@ -3,6 +3,8 @@
 #include <fmt/core.h>
 
 #include "common/http/message.h"
+#include "connect/api/change_headers.h"
+#include "serde/cdc/event.h"
 
 namespace highwater::connect {
 namespace {
@@ -65,10 +67,45 @@ Result<void, RecordError> Pipeline::decode(const kafka::Received& received, Reco
 }
 
 Result<Verdict, RecordError> Pipeline::transform(Record& record) {
+  if (!keeps_change_events_ || record.value.value.is_null() || !cdc::is_envelope(record.value))
+    return apply_all(record);
+  TypedValue source = cdc::member_named(record.value, "source");
+  auto verdict = cdc::operation_code(record.value) == 't' ? route_truncate(record) : apply_all(record);
+  record.headers.push_back({std::string(source_block_header), std::move(source)});
+  return verdict;
+}
+
+// Transforms of rows may fail on it. Only a drop by one that does not flatten events, such as a filter, is meant.
+Verdict Pipeline::route_truncate(Record& record) {
+  Record routed = record;
+  const auto is_marked = [&] {
+    return std::erase_if(routed.headers, [](const Header& header) { return header.key == operation_header; }) > 0;
+  };
+  bool is_lost = false;
   for (Step& step : steps_) {
-    const auto selected = step.predicate ? step.predicate->test(record) : true;
-    if (selected && *selected == step.config->negates) continue;
-    const auto verdict = selected ? step.transform->apply(record) : std::unexpected(selected.error());
+    const Result<Verdict> verdict = apply(step, routed);
+    if (verdict && *verdict == Verdict::keep) continue;
+    if (verdict && !is_marked() && !is_lost) return Verdict::drop;
+    is_lost = true;
+  }
+  if (is_lost || routed.value.value.is_null()) {
+    record.topic = std::move(routed.topic);
+    record.headers.push_back({std::string(operation_header), {Schema(Type::string), Value::string("t")}});
+  } else {
+    record = std::move(routed);
+  }
+  return Verdict::keep;
+}
+
+Result<Verdict> Pipeline::apply(Step& step, Record& record) {
+  const auto selected = step.predicate ? step.predicate->test(record) : true;
+  if (!selected) return std::unexpected(selected.error());
+  return *selected == step.config->negates ? Verdict::keep : step.transform->apply(record);
+}
+
+Result<Verdict, RecordError> Pipeline::apply_all(Record& record) {
+  for (Step& step : steps_) {
+    const Result<Verdict> verdict = apply(step, record);
     if (!verdict)
       return std::unexpected(
           RecordError{{.text = verdict.error().text}, "TRANSFORMATION", step.config->transform.type->name});

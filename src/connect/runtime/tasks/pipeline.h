@@ -38,6 +38,9 @@ class Pipeline {
     return steps_.empty() && passes_bytes_through(config_->key_converter) &&
            passes_bytes_through(config_->value_converter) && passes_bytes_through(config_->header_converter);
   }
+  // As TableSinkContext::keep_change_events().
+  void keep_change_events() { keeps_change_events_ = true; }
+  bool keeps_change_events() const { return keeps_change_events_; }
   void use_log(const Logger& log);
   // Ends blocking calls. Any thread may call it.
   void cancel();
@@ -50,11 +53,15 @@ class Pipeline {
   };
   explicit Pipeline(const ConnectorConfig& config) : config_(&config) {}
   std::unexpected<RecordError> blame(ConverterRole role, TaskError error) const;
+  static Result<Verdict> apply(Step& step, Record& record);
+  Result<Verdict, RecordError> apply_all(Record& record);
+  Verdict route_truncate(Record& record);
   Result<void, RecordError> encode_headers(const Record& record);
 
   const ConnectorConfig* config_;
   ConverterPtr key_, value_, header_;
   std::vector<Step> steps_;
+  bool keeps_change_events_ = false;
   std::vector<std::string> header_values_;
   std::vector<kafka::Header> headers_;
 };

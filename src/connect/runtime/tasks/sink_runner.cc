@@ -69,7 +69,20 @@ class SinkRunner final : public TaskRunner, public TableSinkContext {
   void report_warning(std::string_view text) override { warn(text); }
 
   TaskResult<std::unique_ptr<TopicReader>> open_reader() override {
-    return open_topic_reader(config(), environment_.runtime, log());
+    HW_ASSIGN(Pipeline pipeline, Pipeline::create(config()));
+    pipeline.use_log(log());
+    if (pipeline_.keeps_change_events()) pipeline.keep_change_events();
+    return open_topic_reader(config(), std::move(pipeline), environment_.runtime);
+  }
+
+  void keep_change_events() override { pipeline_.keep_change_events(); }
+
+  void pause_reading(const kafka::Partitions& partitions) override {
+    if (partitions == paused_) return;
+    paused_ = partitions;
+    static_cast<void>(consumer_->pause(paused_));
+    if (is_reading_) static_cast<void>(consumer_->resume(unpaused()));
+    has_new_pauses_ = true;
   }
 
   TaskResult<kafka::Offsets> committed_offsets(const kafka::Partitions& partitions) override {
@@ -180,6 +193,7 @@ class SinkRunner final : public TaskRunner, public TableSinkContext {
   void drop_task() {
     blocking([this] { task_.reset(); });
     dead_letters_.close();
+    paused_.clear();
     batch_.clear();
     commit_at_ms_ = never;
     if (!consumer_) return;
@@ -241,9 +255,15 @@ class SinkRunner final : public TaskRunner, public TableSinkContext {
     return {};
   }
 
+  kafka::Partitions unpaused() const {
+    kafka::Partitions partitions = assigned_;
+    for (const kafka::Partition& partition : paused_) partitions.erase(partition);
+    return partitions;
+  }
+
   void set_reading(bool reads) {
     if (std::exchange(is_reading_, reads) == reads) return;
-    static_cast<void>(reads ? consumer_->resume(assigned_) : consumer_->pause(assigned_));
+    static_cast<void>(reads ? consumer_->resume(unpaused()) : consumer_->pause(assigned_));
     lag_at_ms_ = 0;
   }
 
@@ -268,7 +288,7 @@ class SinkRunner final : public TaskRunner, public TableSinkContext {
     HW_TRY(delivered);
     if (monotonic_ms() >= commit_at_ms_) HW_TRY(commit());
     const std::int64_t lag_at_ms = update_lag();
-    if (has_records) return kafka::Task::at_once;
+    if (std::exchange(has_new_pauses_, false) || has_records) return kafka::Task::at_once;
     return std::min(time_until(std::min(commit_at_ms_, lag_at_ms)), task_->idle_limit());
   }
 
@@ -331,6 +351,7 @@ class SinkRunner final : public TaskRunner, public TableSinkContext {
     for (const kafka::Partition& partition : removed) {
       assigned_.erase(partition);
       unverified_.erase(partition);
+      paused_.erase(partition);
       commits_.on_lost(partition);
       is_in_batch = is_in_batch || batch_.ends.contains(partition);
     }
@@ -648,10 +669,12 @@ class SinkRunner final : public TaskRunner, public TableSinkContext {
   std::set<std::string> gap_topics_;  // that were logged
   kafka::Partitions assigned_;
   kafka::Partitions unverified_;  // of assigned_: not yet compared with the stored positions
+  kafka::Partitions paused_;      // of assigned_, by the task
   SinkCommits commits_;           // of assigned_
   Batch batch_;                   // pending only with a task
   bool is_reading_ = false;       // otherwise all of assigned_ is paused
   bool has_yielded_ = false;
+  bool has_new_pauses_ = false;  // so a poll must follow
   bool has_joined_ = false;
   bool is_consumer_broken_ = false;
   bool is_replacement_ = false;  // the task was created after an error, and has not flushed yet

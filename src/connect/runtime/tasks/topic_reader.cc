@@ -111,10 +111,8 @@ class KafkaTopicReader final : public TopicReader {
 
 }  // namespace
 
-TaskResult<std::unique_ptr<TopicReader>> open_topic_reader(const ConnectorConfig& config, const kafka::Runtime& runtime,
-                                                           const Logger& log) {
-  HW_ASSIGN(Pipeline pipeline, Pipeline::create(config));
-  pipeline.use_log(log);
+TaskResult<std::unique_ptr<TopicReader>> open_topic_reader(const ConnectorConfig& config, Pipeline pipeline,
+                                                           const kafka::Runtime& runtime) {
   kafka::Config settings =
       with_defaults(config.consumer, {{"isolation.level", "read_committed"},
                                       {"fetch.max.bytes", "4194304"},

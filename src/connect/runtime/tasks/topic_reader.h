@@ -7,11 +7,12 @@
 
 #include "connect/api/table_sink.h"
 #include "connect/runtime/config/connector_config.h"
+#include "connect/runtime/tasks/pipeline.h"
 
 namespace highwater::connect {
 
 // The arguments outlive the result.
-TaskResult<std::unique_ptr<TopicReader>> open_topic_reader(const ConnectorConfig& config, const kafka::Runtime& runtime,
-                                                           const Logger& log);
+TaskResult<std::unique_ptr<TopicReader>> open_topic_reader(const ConnectorConfig& config, Pipeline pipeline,
+                                                           const kafka::Runtime& runtime);
 
 }  // namespace highwater::connect

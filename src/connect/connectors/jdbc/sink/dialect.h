@@ -30,7 +30,8 @@ struct Refusal {
   std::optional<std::size_t> index;  // no earlier change is at fault, and with 0 that one is; may be unknown
   std::string reason;
   Cause cause = Cause::value;
-  std::string column;  // whose definition is at fault, if Database::widen() might help
+  std::string column;           // whose definition is at fault, if Database::widen() might help
+  bool is_foreign_key = false;  // of a conflict
 };
 
 struct Outcome {

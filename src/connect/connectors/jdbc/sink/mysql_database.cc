@@ -42,6 +42,8 @@ std::size_t name_start(std::string_view table) {
   return dot == std::string_view::npos ? 0 : dot + 2;
 }
 
+bool is_foreign_key_error(unsigned code) { return code == 1216 || code == 1217 || code == 1451 || code == 1452; }
+
 // Nothing unless it is a data exception, a violated constraint, an exception of a trigger, or such an error with a
 // general SQLSTATE.
 std::optional<Refusal::Cause> cause_of(unsigned code, std::string_view state) {
@@ -49,8 +51,7 @@ std::optional<Refusal::Cause> cause_of(unsigned code, std::string_view state) {
   const auto is_among = [&](std::initializer_list<unsigned> list) { return std::ranges::count(list, code) > 0; };
   // A column without a value or a default, also behind a view; no partition; an exhausted AUTO_INCREMENT.
   if (is_among({1364, 1423, 1526, 167, 1467})) return Cause::table;
-  // A duplicate key, or a foreign key.
-  if (is_among({codes::duplicate_key, 1586, my::other_row_error, 1216, 1217, 1451, 1452})) return Cause::conflict;
+  if (is_among({codes::duplicate_key, 1586, my::other_row_error}) || is_foreign_key_error(code)) return Cause::conflict;
   // Too large a row, invalid text, too deep JSON, and an invalid geometry.
   if (is_among({1118, 1300, 3157, 1416})) return Cause::value;
   // Truncated, mixed collations, text outside the character set, another SRID, a check, a view's check.
@@ -325,7 +326,7 @@ class MysqlDatabase final : public Database {
     const unsigned code = connection_->last_error_code();
     const auto cause = cause_of(code, connection_->last_sql_state());
     if (error.is_retriable() || !cause) return std::unexpected(error);
-    Refusal refusal{.reason = error.text, .cause = *cause};
+    Refusal refusal{.reason = error.text, .cause = *cause, .is_foreign_key = is_foreign_key_error(code)};
     if (options_.hides_values) refusal.reason = fmt::format("the server refused the row (error {})", code);
     if (code == my::other_row_error) refusal.reason = "a row with another key has its value in a unique index";
     // An insert that is delivered again, unless the server has chosen the key.

@@ -177,6 +177,7 @@ TaskResult<PostgresDatabase::Table> PostgresDatabase::describe(const std::string
                                                        .is_identity = found.is_always_identity,
                                                        .ignores_spelling = found.ignores_spelling && !found.is_array,
                                                        .takes_any_text = column.type == "bytea" && column.is_own()};
+    target.is_nullable = column.is_nullable;
     target.limit_digits(column.type);
     described.columns.push_back(column);
     described.state.columns.push_back(
@@ -509,6 +510,7 @@ std::string PostgresDatabase::exceeded_column(const Change& change, const Prepar
 Refusal PostgresDatabase::refusal_of(const postgres::Rows& error, const Step& step, Refusal::Cause cause,
                                      std::span<const Change> changes) const {
   Refusal refusal{step.change, error.error().text, cause};
+  refusal.is_foreign_key = error.sql_state() == foreign_key_violation || error.sql_state() == "23001";
   const bool has_advice =
       step.statement != nullptr &&
       (cause == Refusal::Cause::table || (cause == Refusal::Cause::narrow && step.statement->is_captured));
@@ -523,6 +525,10 @@ Refusal PostgresDatabase::refusal_of(const postgres::Rows& error, const Step& st
   if (options_->hides_values)
     refusal.reason = fmt::format("PostgreSQL refused the row (SQLSTATE {})", error.sql_state());
   refusal.reason += advice;
+  if (error.sql_state() == "23502" && step.change && std::ranges::count(changes[*step.change].key(), Value()) > 0)
+    refusal.reason +=
+        ". Its key has a null, as the NULL group of a view does. Use COALESCE in the view, or give the table UNIQUE "
+        "NULLS NOT DISTINCT in place of its primary key and NOT NULL";
   return refusal;
 }
 

@@ -9,6 +9,7 @@ namespace highwater::connect::jdbc_sink {
 namespace {
 
 constexpr std::size_t entry_overhead_bytes = 1024;
+constexpr std::size_t blocking_refusals = 4;
 
 // The original would keep its whole fetch response in memory.
 struct OwnedRecord {
@@ -47,7 +48,7 @@ WaitingChanges::RowId WaitingChanges::row_of(const Change& change) {
   return row;
 }
 
-void WaitingChanges::add(const Change& change, std::string conflict, Time now) {
+void WaitingChanges::add(const Change& change, std::string conflict, Time now, Queue queue) {
   const auto owned = std::make_shared<const OwnedRecord>(*change.record->origin);
   Entry entry{.number = next_number_++,
               .row = row_of(change),
@@ -56,19 +57,25 @@ void WaitingChanges::add(const Change& change, std::string conflict, Time now) {
               .origin = change.origin.name,
               .removes = change.statement->removes(),
               .is_captured = change.statement->is_captured,
+              .is_snapshot_row = origins::is_snapshot_row(*change.record),
+              .queue = queue,
               .since = now,
               .bytes = owned->bytes};
   entry.record.origin = {owned, &owned->received};
   by_row_.emplace(entry.row, entry.number);
-  bytes_ += entry.bytes;
-  conflicts_ += entry.conflict.empty() ? 0U : 1U;
+  enter(entry);
   entries_.emplace(next_number_ - 1, std::move(entry));
 }
 
-void WaitingChanges::on_applied(const Change& change) {
+void WaitingChanges::add_untried(const Change& change, Time now) {
+  add(change, queues_.at(change.statement->table).conflict, now, Queue::untried);
+}
+
+void WaitingChanges::on_applied(const Change& change, std::uint64_t own_number) {
   if (empty()) return;
   const RowId row = row_of(change);
-  for (auto next = by_row_.lower_bound({row, 0}); next != by_row_.end() && next->first == row;) {
+  for (auto next = by_row_.lower_bound({row, 0});
+       next != by_row_.end() && next->first == row && next->second <= own_number;) {
     const std::uint64_t number = (next++)->second;
     // The row of another origin may still be due.
     if (!entries_.at(number).removes && !origins::may_delete(change.origin, entries_.at(number).origin)) continue;
@@ -108,6 +115,10 @@ bool WaitingChanges::may_respell(const Entry& entry, std::int64_t steady_ms) con
 
 std::int64_t WaitingChanges::oldest_deadline_ms() const {
   const std::int64_t since_ms = oldest().since.steady_ms;
+  // Another task or sink may be loading the parent, which this one cannot see.
+  if (oldest().queue != Queue::none && oldest().is_captured)
+    return std::max({since_ms, backlog_ms_, loading_ms_}) +
+           ((oldest().is_snapshot_row ? max_timeouts : 1) * timeout_ms_);
   return std::min(std::max(since_ms, backlog_ms_) + timeout_ms_, since_ms + (max_timeouts * timeout_ms_));
 }
 
@@ -134,9 +145,78 @@ void WaitingChanges::erase(std::uint64_t number) {
   const auto found = entries_.find(number);
   const Entry& entry = found->second;
   by_row_.erase({entry.row, number});
-  bytes_ -= entry.bytes;
-  conflicts_ -= entry.conflict.empty() ? 0U : 1U;
+  leave(entry);
   entries_.erase(found);
+}
+
+// -- Queues --
+
+void WaitingChanges::enter(const Entry& entry) {
+  conflicts_ += entry.conflict.empty() ? 0U : 1U;
+  (entry.queue == Queue::none ? bytes_ : queued_bytes_[partition_of(entry.record)]) += entry.bytes;
+  if (entry.queue == Queue::none) return;
+  TableQueues& queues = queues_[entry.row.first];
+  (entry.queue == Queue::refused ? queues.refused : queues.untried).insert(entry.number);
+  if (entry.queue == Queue::refused) queues.conflict = entry.conflict;
+}
+
+void WaitingChanges::leave(const Entry& entry) {
+  conflicts_ -= entry.conflict.empty() ? 0U : 1U;
+  if (entry.queue == Queue::none) {
+    bytes_ -= entry.bytes;
+    return;
+  }
+  const auto bytes = queued_bytes_.find(partition_of(entry.record));
+  if ((bytes->second -= entry.bytes) == 0) queued_bytes_.erase(bytes);
+  TableQueues& queues = queues_.at(entry.row.first);
+  (entry.queue == Queue::refused ? queues.refused : queues.untried).erase(entry.number);
+  if (queues.refused.empty() && queues.untried.empty()) queues_.erase(entry.row.first);
+}
+
+bool WaitingChanges::is_blocked(const std::string& table) const {
+  const auto found = queues_.find(table);
+  return found != queues_.end() &&
+         (!found->second.untried.empty() || found->second.refused.size() >= blocking_refusals);
+}
+
+std::vector<std::string> WaitingChanges::blocked_tables() const {
+  std::vector<std::string> tables;
+  for (const auto& [table, queues] : queues_)
+    if (is_blocked(table)) tables.push_back(table);
+  return tables;
+}
+
+std::vector<const WaitingChanges::Entry*> WaitingChanges::next_of(const std::string& table, Queue queue,
+                                                                  std::size_t count) const {
+  const auto found = queues_.find(table);
+  if (found == queues_.end()) return {};
+  const std::set<std::uint64_t>& numbers = queue == Queue::refused ? found->second.refused : found->second.untried;
+  auto next = numbers.lower_bound(queue == Queue::refused ? found->second.next_refused : 0);
+  if (next == numbers.end()) next = numbers.begin();
+  std::vector<const Entry*> entries;
+  for (; next != numbers.end() && entries.size() < count; ++next) entries.push_back(&entries_.at(*next));
+  return entries;
+}
+
+void WaitingChanges::requeue(std::uint64_t number, std::string conflict, Queue queue) {
+  Entry& entry = entries_.at(number);
+  if (entry.queue == Queue::refused) {
+    // Newly refused ones must not keep the turn from returning to the oldest.
+    TableQueues& queues = queues_.at(entry.row.first);
+    if (queues.next_refused == 0) queues.last_of_turn = *queues.refused.rbegin();
+    queues.next_refused = number < queues.last_of_turn ? number + 1 : 0;
+  }
+  leave(entry);
+  entry.conflict = std::move(conflict);
+  entry.queue = queue;
+  enter(entry);
+}
+
+kafka::Partitions WaitingChanges::full_partitions() const {
+  kafka::Partitions full;
+  for (const auto& [partition, bytes] : queued_bytes_)
+    if (bytes > max_bytes / queued_bytes_.size()) full.insert(partition);
+  return full;
 }
 
 }  // namespace highwater::connect::jdbc_sink
