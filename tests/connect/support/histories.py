@@ -288,10 +288,10 @@ class Partitioned(Table):
 class History:
     """After DDL that changes values, half of the histories update all rows, and the others leave it to the source to read the table again."""
 
-    def __init__(self, seed, is_postgres):
+    def __init__(self, seed, is_postgres, takes_given_copy=True):
         self.seed, self.name, self.rng = seed, f"h{seed}", random.Random(seed)
         self.rewrites = rewrites = seed % 2 == 0
-        self.has_given_copy = self.rng.random() < 0.3
+        self.has_given_copy = self.rng.random() < 0.3 and takes_given_copy
         # Before release 18, PostgreSQL publishes no generated columns.
         generates = self.has_given_copy or not is_postgres
         # A generator of their own leaves the other histories as they are without these.

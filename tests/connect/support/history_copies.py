@@ -170,12 +170,18 @@ class Run:
                 "batch.size": history.rng.choice([1, 7, 3000]), "consumer.override.group.instance.id": history.name}
         return connectors
 
+    def read_copies(self, tables):
+        return self.database.read([(table.name, table) for table in tables], COPY)
+
+    def has_stopped(self, history):
+        return history.seed in self.failures
+
     def follow(self, histories, is_done, seconds=PATIENCE):
         """Until each is done or has a failed task. Returns the others."""
         deadline = time.monotonic() + seconds
         while True:
-            histories = [history for history in histories if history.seed not in self.failures]
-            copies = self.database.read([(table.name, table) for history in histories for table in history.tables], COPY)
+            histories = [history for history in histories if not self.has_stopped(history)]
+            copies = self.read_copies([table for history in histories for table in history.tables])
             histories = [history for history in histories if not all(table.name in copies and is_done(table, copies[table.name]) for table in history.tables)]
             if not histories or time.monotonic() > deadline:
                 return histories

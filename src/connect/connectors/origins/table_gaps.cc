@@ -15,11 +15,9 @@ namespace {
 constexpr std::int64_t gap_review_ms = 2000;       // a repair may have closed them
 constexpr std::int64_t no_gap_review_ms = 30'000;  // the worker stores some too
 
-std::string with_repair(std::string_view text) {
-  return fmt::format("{}. Run `highwater connector verify --repair`", text);
-}
-
 }  // namespace
+
+std::string TableGaps::with_repair(std::string_view text) const { return fmt::format("{}. {}", text, repair_); }
 
 void TableGaps::review(std::int64_t steady_ms) {
   stored_.clear();
@@ -53,6 +51,10 @@ TaskResult<> TableGaps::report_replacement(const std::string& table, Remedy reme
   return store({table, "replaced"}, remedy == Remedy::repair
                                         ? with_repair(text)
                                         : text + ". Stop the sink, empty the table, and reset the offsets");
+}
+
+TaskResult<> TableGaps::report_rows(const std::string& table, const std::string& cause, std::string_view text) {
+  return store_once({table, cause}, with_repair(text));
 }
 
 // -- Truncate events --
@@ -139,7 +141,8 @@ TaskResult<> TableGaps::check_adopted(const std::string& table, const std::strin
 
 // -- Keys --
 
-TaskResult<> TableGaps::check_key_order(const Record& record, const std::string& table, std::string_view origin) {
+TaskResult<> TableGaps::check_key_order(const Record& record, const std::string& table, std::string_view origin,
+                                        KeyOrder order) {
   // A tombstone does not tell its origin.
   if (!record.key.schema || origin.empty() || record.value.value.is_null()) return {};
   const kafka::Received& place = *record.origin;
@@ -155,7 +158,9 @@ TaskResult<> TableGaps::check_key_order(const Record& record, const std::string&
     const auto count = context_.partition_count(std::string(place.topic));
     if (!count) return count.error().is_retriable() ? repeatable(count.error().text) : fatal(count.error().text);
     const auto on_other = [&](std::int64_t other_ms) -> TaskResult<> {
-      if (context_.task_count() == 1 && place.timestamp > std::max(other_ms, history.latest_ms)) return {};
+      if (order == KeyOrder::by_arrival && context_.task_count() == 1 &&
+          place.timestamp > std::max(other_ms, history.latest_ms))
+        return {};
       return store({table, "key"}, with_repair(fmt::format("Rows may be outdated or not deleted: the keys in {} have "
                                                            "changed their schema, and with it their partitions",
                                                            place.topic)));

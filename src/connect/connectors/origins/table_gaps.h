@@ -20,6 +20,8 @@ class TableGaps {
  public:
   // The context outlives it.
   explicit TableGaps(TableSinkContext& context) : context_(context) {}
+  // For a target that `verify` cannot repair: the sentence, a constant, that ends the texts instead.
+  void use_repair(std::string_view advice) { repair_ = advice; }
 
   // At the end of each put(), and at review_ms() at the latest: shows the stored gaps in the status.
   void review(std::int64_t steady_ms);
@@ -28,6 +30,8 @@ class TableGaps {
   // For an empty table in the place of one that the sink has written.
   enum class Remedy : std::uint8_t { repair, reset };
   TaskResult<> report_replacement(const std::string& table, Remedy remedy);
+  // For rows that were skipped, or written with other values.
+  TaskResult<> report_rows(const std::string& table, const std::string& cause, std::string_view text);
 
   // -- Truncate events --
 
@@ -56,8 +60,10 @@ class TableGaps {
   // -- Keys --
 
   // For each change. A key of another schema has other bytes, and so another partition. This stores a gap unless all
-  // changes with the old schema are seen to come first.
-  TaskResult<> check_key_order(const Record& record, const std::string& table, std::string_view origin);
+  // changes with the old schema are seen to come first, which does not help a target that compares offsets.
+  enum class KeyOrder : std::uint8_t { by_arrival, by_offset };
+  TaskResult<> check_key_order(const Record& record, const std::string& table, std::string_view origin,
+                               KeyOrder order = KeyOrder::by_arrival);
   TaskResult<> report_respelling(const std::string& table);
 
   // -- Sinks that only add rows --
@@ -73,6 +79,7 @@ class TableGaps {
     std::int64_t latest_ms = 0;  // of the records' timestamps
   };
 
+  std::string with_repair(std::string_view text) const;
   // An empty text ends it.
   TaskResult<> store(const Id& id, const std::string& text);
   // Only once in a put().
@@ -82,6 +89,7 @@ class TableGaps {
                                  Topics topics);
 
   TableSinkContext& context_;
+  std::string_view repair_ = "Run `highwater connector verify --repair`";
   std::int64_t review_ms_ = 0;
   std::set<Id> stored_;                                 // in this put()
   std::set<Id> logged_;                                 // and not ended since

@@ -2,6 +2,7 @@
 #include "connect/connectors/web/client/target.h"
 #include "connect/connectors/web/elasticsearch/documents.h"
 #include "connect/connectors/web/elasticsearch/sink.h"
+#include "serde/cdc/placeholder.h"
 
 namespace highwater::connect {
 namespace {
@@ -28,6 +29,11 @@ std::vector<ConfigKey> bulk_sink_keys() {
       {"compact.map.entries", boolean, "true", "Write maps with string keys as objects."},
       {"external.version.header", string, unset, "Header with the document's version; by default the offset."},
       {"behavior.on.null.values", string, "fail", "What a tombstone does.", "fail,ignore,delete"},
+      {"truncate.enabled", boolean, unset,
+       "A truncate event removes the documents of its source table. By default it leaves a gap; with false it is "
+       "ignored."},
+      {"unavailable.value.placeholder", string, cdc::default_placeholder,
+       "Stands for an unchanged TOAST value, which the document keeps."},
       {"elastic.security.protocol", string, "PLAINTEXT", "SSL requires https URLs.", "PLAINTEXT,SSL"},
       HW_CONNECTOR_TLS_KEYS("elastic.https."),
       HW_CONNECTOR_JAVA_TLS_KEYS("elastic.https."),
@@ -80,6 +86,8 @@ void validate_bulk_sink(Config& config) {
   web::validate_proxy(config, "proxy.", "proxy.username");
   if (const auto indexes = elasticsearch::parse_index_map(config.list(elasticsearch::index_map_key)); !indexes)
     config.reject(elasticsearch::index_map_key, indexes.error().text);
+  if (config.flag("truncate.enabled") && config.flag("key.ignore"))
+    config.reject("truncate.enabled", "it needs the keys as document ids, so key.ignore must be false");
   const bool upserts = config.text("write.method") == "upsert" || config.text("index.write.method") == "upsert";
   if (upserts && !config.text("external.version.header").empty())
     config.reject("external.version.header", "upserts cannot have external versions");

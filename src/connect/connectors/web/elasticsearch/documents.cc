@@ -8,19 +8,27 @@
 #include "common/foundation/base/utf8.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/http/message.h"
+#include "connect/api/change_headers.h"
+#include "connect/connectors/origins/origin.h"
 
 namespace highwater::connect::elasticsearch {
 namespace {
 
 constexpr std::size_t max_id_bytes = 512;
 constexpr std::size_t max_index_bytes = 255;
+constexpr std::string_view upsert_start = R"({"doc_as_upsert":true,"doc":)";
 
 // Otherwise a map is a list of {"key", "value"}. Without a schema, a map is a JSON object.
 bool map_is_object(const Schema& schema, const DocumentOptions& options) {
   return !schema || (options.compacts_maps && schema.key().type() == Type::string);
 }
 
-void append_document(std::string& out, const Value& value, const Schema& schema, const DocumentOptions& options) {
+void append_document(std::string& out, const Value& value, const Schema& schema, const DocumentOptions& options,
+                     const Json& dates) {
+  if (dates.is_bool() && (value.type() == Type::date || value.type() == Type::int32)) {
+    out += std::to_string(std::clamp<std::int64_t>(value.as_int(), INT32_MIN, INT32_MAX) * day_ms);
+    return;
+  }
   if (!schema || value.type() != schema.type() || !serde::is_container(value.type()))
     return serde::append_json(out, value, schema);
   const bool is_object = value.type() == Type::map ? map_is_object(schema, options) : value.type() == Type::structure;
@@ -28,33 +36,20 @@ void append_document(std::string& out, const Value& value, const Schema& schema,
   for (std::size_t i = 0; i < value.size(); ++i) {
     if (i > 0) out += ',';
     if (value.type() == Type::array) {
-      append_document(out, value[i], schema.element(), options);
+      append_document(out, value[i], schema.element(), options, dates);
     } else if (value.type() == Type::structure) {
       append_json_string(out, schema.fields()[i].name);
-      append_document(out += ':', value[i], schema.fields()[i].schema, options);
+      append_document(out += ':', value[i], schema.fields()[i].schema, options, dates[schema.fields()[i].name]);
     } else if (is_object) {
       append_json_string(out, value.key(i).as_string());
-      append_document(out += ':', value.value(i), schema.value(), options);
+      append_document(out += ':', value.value(i), schema.value(), options, {});
     } else {
-      append_document(out += R"({"key":)", value.key(i), schema.key(), options);
-      append_document(out += R"(,"value":)", value.value(i), schema.value(), options);
+      append_document(out += R"({"key":)", value.key(i), schema.key(), options, dates["key"]);
+      append_document(out += R"(,"value":)", value.value(i), schema.value(), options, dates["value"]);
       out += '}';
     }
   }
   out += is_object ? '}' : ']';
-}
-
-Result<std::string> id_of_key(const Value& key) {
-  if (key.is_null()) return failure("the key is the document id and cannot be null; see key.ignore");
-  if (serde::is_integer(key.type())) return std::to_string(key.as_int());
-  if (key.type() != Type::string) {
-    return failure(fmt::format("a key of type {} cannot be a document id; use the transform ExtractField$Key",
-                               serde::type_name(key.type())));
-  }
-  const std::string_view id = key.as_string();
-  if (id.empty() || id.size() > max_id_bytes || !is_utf8(id))
-    return failure(fmt::format("a document id must be 1 to {} bytes of UTF-8", max_id_bytes));
-  return std::string(id);
 }
 
 Result<std::int64_t> version_of(const Record& record, const std::string& header_name) {
@@ -67,6 +62,13 @@ Result<std::int64_t> version_of(const Record& record, const std::string& header_
   }
   if (!number || *number < 0) return failure(fmt::format("the header {} has no version number", header_name));
   return *number;
+}
+
+void set_document(Action& action, const Json& document) {
+  action.lines.resize(action.lines.find('\n') + 1);
+  if (!action.is_versioned) action.lines += upsert_start;
+  document.dump_to(action.lines);
+  action.lines += action.is_versioned ? "\n" : "}\n";
 }
 
 const char* scalar_mapping(Type type) {
@@ -114,6 +116,32 @@ Result<std::string> index_name(std::string_view topic) {
   return name;
 }
 
+Result<std::string> index_of(const Record& record, const DocumentOptions& options) {
+  const auto mapped = options.indexes.find(record.topic);
+  return index_name(mapped == options.indexes.end() ? record.topic : mapped->second);
+}
+
+Result<std::string> id_of_key(const Value& key) {
+  if (key.is_null()) return failure("the key is the document id and cannot be null; see key.ignore");
+  if (serde::is_integer(key.type())) return std::to_string(key.as_int());
+  if (key.type() != Type::string) {
+    return failure(fmt::format("a key of type {} cannot be a document id; use the transform ExtractField$Key",
+                               serde::type_name(key.type())));
+  }
+  const std::string_view id = key.as_string();
+  if (id.empty() || id.size() > max_id_bytes || !is_utf8(id))
+    return failure(fmt::format("a document id must be 1 to {} bytes of UTF-8", max_id_bytes));
+  return std::string(id);
+}
+
+// Where keys are ignored, a whole event is a document like any other.
+bool is_truncate(const Record& record, const DocumentOptions& options) {
+  if (!record.key.value.is_null()) return false;
+  return origins::header_text(record, operation_header) == "t" ||
+         (options.uses_keys_of(record.topic) && cdc::operation_code(record.value) == 't' &&
+          cdc::is_envelope(record.value));
+}
+
 Result<IndexMap> parse_index_map(const std::vector<std::string>& entries) {
   IndexMap indexes;
   for (const std::string& entry : entries) {
@@ -143,18 +171,16 @@ Json mapping_of(const Schema& schema, const DocumentOptions& options) {
   return Json::object({{"properties", properties}});
 }
 
-Result<Action> make_action(const Record& record, const DocumentOptions& options) {
+Result<Action> make_action(const Record& record, const DocumentOptions& options, const Json& dates) {
   const Value& value = record.value.value;
   if (!value.is_null() && value.type() != Type::structure && value.type() != Type::map) {
     return failure(fmt::format("a value of type {} cannot be a document; for JSON, use JsonConverter",
                                serde::type_name(value.type())));
   }
-  const auto mapped = options.indexes.find(record.topic);
-  auto index = index_name(mapped == options.indexes.end() ? record.topic : mapped->second);
+  auto index = index_of(record, options);
   if (!index) return std::unexpected(index.error());
   Action action{.record = &record, .index = std::move(*index)};
-  const bool uses_key =
-      value.is_null() || !(options.ignores_keys || options.topics_ignoring_keys.contains(record.topic));
+  const bool uses_key = value.is_null() || options.uses_keys_of(record.topic);
   if (uses_key) {
     auto id = id_of_key(record.key.value);
     if (!id) return std::unexpected(id.error());
@@ -176,10 +202,39 @@ Result<Action> make_action(const Record& record, const DocumentOptions& options)
   }
   out += "}}\n";
   if (value.is_null()) return action;
-  if (is_update) out += R"({"doc_as_upsert":true,"doc":)";
-  append_document(out, value, record.value.schema, options);
+  if (is_update) out += upsert_start;
+  append_document(out, value, record.value.schema, options, dates);
   out += is_update ? "}\n" : "\n";
   return action;
+}
+
+// These are for actions whose id is a key, of which only upserts have no version.
+Json document_of(const Action& action) {
+  Json body = Json::parse(std::string_view(action.lines).substr(action.lines.find('\n') + 1)).value_or(Json());
+  if (action.is_versioned) return body;
+  return body["doc"];
+}
+
+void fill_unavailable(Action& action, const Json& former) {
+  Json document = document_of(action);
+  const auto filled = std::erase_if(action.unavailable, [&](const std::string& name) {
+    Json* own = document.find(name);
+    // The source had a long value, so null is not the one.
+    if (own == nullptr || former[name].is_null() || former[name] == *own) return false;
+    *own = former[name];
+    return true;
+  });
+  if (filled > 0) set_document(action, document);
+}
+
+void omit_unavailable(Action& action) {
+  Json document = document_of(action);
+  for (const std::string& name : action.unavailable) document.erase(name);
+  if (document.is_object()) set_document(action, document);
+}
+
+const Json& item_in(const Json& element) {
+  return element.members().empty() ? element : element.members().front().value;
 }
 
 namespace {

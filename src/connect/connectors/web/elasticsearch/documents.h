@@ -14,6 +14,7 @@
 namespace highwater::connect::elasticsearch {
 
 inline constexpr std::string_view index_map_key = "topic.to.external.resource.mapping";
+inline constexpr std::int64_t day_ms = 86'400'000;
 
 using IndexMap = std::map<std::string, std::string>;  // by topic
 
@@ -25,6 +26,8 @@ struct DocumentOptions {
   bool compacts_maps = true;
   std::string version_header;
   IndexMap indexes;
+
+  bool uses_keys_of(const std::string& topic) const { return !ignores_keys && !topics_ignoring_keys.contains(topic); }
 };
 
 struct Action {
@@ -33,17 +36,31 @@ struct Action {
   std::string id;
   std::string lines;  // of the bulk request
   bool is_versioned = false;
+  std::vector<std::string> unavailable;  // the fields that have a placeholder
 };
 
 Result<std::string> index_name(std::string_view topic);
+Result<std::string> index_of(const Record& record, const DocumentOptions& options);
+Result<std::string> id_of_key(const Value& key);
+// Whether it is a truncate event, whatever the transforms have made of it.
+bool is_truncate(const Record& record, const DocumentOptions& options);
 // Entries of TOPIC:INDEX.
 Result<IndexMap> parse_index_map(const std::vector<std::string>& entries);
 Json mapping_of(const Schema& schema, const DocumentOptions& options);
-// A tombstone becomes a delete. Checks what would fail a whole bulk request instead of one item.
-Result<Action> make_action(const Record& record, const DocumentOptions& options);
+// A tombstone becomes a delete. Checks what would fail a whole bulk request instead of one item. `dates` is as
+// in IndexFields.
+Result<Action> make_action(const Record& record, const DocumentOptions& options, const Json& dates = {});
+// Null for a delete.
+Json document_of(const Action& action);
+// Takes the unavailable fields from the document that the action replaces, as far as that has their values.
+void fill_unavailable(Action& action, const Json& former);
+// For an upsert, which then keeps what the index has.
+void omit_unavailable(Action& action);
+
+// The object under "index", "update" or "delete" in an element of a response's items.
+const Json& item_in(const Json& element);
 
 enum class Outcome : std::uint8_t { done, retry, reject, fail };
-// `item` is the object under "index", "update" or "delete" in the response.
 Outcome outcome_of(const Action& action, const Json& item);
 
 }  // namespace highwater::connect::elasticsearch

@@ -31,6 +31,29 @@ TEST_CASE("upserts and their deletes have no version, and an ignored key gives t
   CHECK(make_action(record_with({}, sample_document()), {.ignores_keys = true})->id == "orders+2+7");
 }
 
+TEST_CASE("a date is written in milliseconds only where the index reads those") {
+  const Schema schema = Schema::structure({{"a", Schema::array(Type::date)}, {"b", Type::date}});
+  const Record record =
+      record_with(Value::int64(5), {schema, Value::structure({Value::array({Value::date(-1)}), Value::date(2)})});
+  CHECK(document_of(*make_action(record, {}, Json::object({{"a", true}}))).dump() == R"({"a":[-86400000],"b":2})");
+}
+
+TEST_CASE("a placeholder gives way only to a value of the former document") {
+  const Schema schema = Schema::structure({{"a", Type::string}, {"b", Type::string}, {"c", Type::string}});
+  const Value placeholder = Value::string("p");
+  const Record record =
+      record_with(Value::int64(5), {schema, Value::structure({placeholder, placeholder, placeholder})});
+  for (const bool upserts : {false, true}) {
+    Action action = *make_action(record, {.upserts = upserts});
+    action.unavailable = {"a", "b", "c"};
+    fill_unavailable(action, Json::object({{"a", "long"}, {"b", "p"}}));
+    CHECK(document_of(action).dump() == R"({"a":"long","b":"p","c":"p"})");
+    CHECK(action.unavailable == std::vector<std::string>{"b", "c"});
+    omit_unavailable(action);
+    CHECK(document_of(action).dump() == R"({"a":"long"})");
+  }
+}
+
 TEST_CASE("ids and index names that would fail a whole request are refused") {
   CHECK(make_action(record_with(Value::string(std::string(512, 'k')), sample_document()), {}));
   for (const Value& key : {Value(), Value::string(""), Value::string(std::string(513, 'k')), Value::string("\xff")})

@@ -3,20 +3,32 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <chrono>
 #include <deque>
 #include <iterator>
+#include <map>
 #include <set>
+#include <unordered_map>
 
 #include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
 #include "common/http/url.h"
+#include "connect/api/change_headers.h"
+#include "connect/connectors/origins/removals.h"
 #include "connect/connectors/web/client/target.h"
+#include "connect/connectors/web/elasticsearch/document_remover.h"
 #include "connect/connectors/web/elasticsearch/documents.h"
+#include "connect/connectors/web/elasticsearch/index_fields.h"
+#include "connect/connectors/web/elasticsearch/unchanged_values.h"
+#include "serde/cdc/placeholder.h"
 
 namespace highwater::connect::elasticsearch {
 namespace {
 
-constexpr std::string_view server = "Elasticsearch";
-constexpr std::size_t max_known_indexes = 10'000;
+constexpr std::size_t max_known_schemas = 10'000;  // of all indexes
+constexpr std::string_view rebuild_advice =
+    "To rebuild the index, stop the sink, give it a new index and reset its offsets; take an incremental snapshot if "
+    "the topic lacks rows";
 
 DocumentOptions document_options(const Config& config) {
   const auto topics = config.list("topic.key.ignore");
@@ -29,91 +41,222 @@ DocumentOptions document_options(const Config& config) {
           .indexes = parse_index_map(config.list(index_map_key)).value_or(IndexMap())};
 }
 
-std::string item_error(const Json& item) {
-  const Json& error = item["error"];
-  return web::excerpt(fmt::format("{} returned {} {}: {}", server, item["status"].text(), error["type"].text(),
-                                  error["reason"].text()));
+std::int64_t steady_clock_ms() {
+  return std::chrono::duration_cast<Milliseconds>(std::chrono::steady_clock::now().time_since_epoch()).count();
 }
 
-class BulkSink final : public SinkTask {
+class BulkSink final : public SinkTask, private origins::RemovalTargets {
  public:
-  BulkSink(const Config& config, SinkContext& context, web::Target target)
+  BulkSink(const Config& config, TableSinkContext& context, web::Target target)
       : config_(config),
         context_(context),
-        target_(std::move(target)),
+        servers_(std::move(target), config.list("connection.url")),
         options_(document_options(config)),
-        urls_(config.list("connection.url")),
+        placeholders_(config.text("unavailable.value.placeholder")),
         max_actions_(static_cast<std::size_t>(config.integer("batch.size"))),
-        max_bytes_(config.integer("bulk.size.bytes") < 0
-                       ? SIZE_MAX
-                       : static_cast<std::size_t>(config.integer("bulk.size.bytes"))) {}
+        max_bytes_(config.integer("bulk.size.bytes") < 0 ? SIZE_MAX
+                                                         : static_cast<std::size_t>(config.integer("bulk.size.bytes"))),
+        truncates_(config.flag("truncate.enabled")) {
+    if (!options_.ignores_keys) context.keep_change_events();
+    removals_.gaps().use_repair(rebuild_advice);
+  }
 
   TaskResult<> put(std::span<Record> records) override {
+    if (is_sending_) HW_TRY(send_pending());
     for (; added_ < records.size(); ++added_) HW_TRY(add(records[added_]));
-    while (!pending_.empty()) HW_TRY(send_bulk());
+    HW_TRY(send_pending());
+    if (truncates_ && !has_dropped_events_)
+      for (const Record& record : context_.dropped_events()) removals_.add_reread_end(record);
+    has_dropped_events_ = !context_.dropped_events().empty();
+    HW_TRY(unchanged_.review(steady_clock_ms()));
+    HW_TRY(removals_.run());
     added_ = 0;
+    has_dropped_events_ = false;
     return {};
   }
 
+  Milliseconds idle_limit() const override {
+    return std::min(removals_.idle_limit(),
+                    Milliseconds(std::max<std::int64_t>(0, unchanged_.review_ms() - steady_clock_ms())));
+  }
+
+  TaskResult<> flush(kafka::Offsets& offsets) override {
+    unchanged_.hold_back(offsets);
+    removals_.hold_back(offsets);
+    return {};
+  }
+
+  void close(const kafka::Partitions& removed) override {
+    unchanged_.close(removed);
+    removals_.close(removed);
+  }
+
  private:
+  using FieldsBySchema = std::unordered_map<Schema, IndexFields, serde::SchemaHash>;
+
+  // Whether its document is the copy of a captured row.
+  bool is_copied(const Record& record) const {
+    return options_.uses_keys_of(record.topic) &&
+           (cdc::is_captured_schema(record.value.schema.name()) ||
+            std::ranges::count(record.headers, source_block_header, &Header::key) > 0);
+  }
+
+  TaskResult<> note_skipped(const Record& record) {
+    if (!is_copied(record) || record.value.value.is_null()) return {};
+    return removals_.gaps().report_rows(index_of(record, options_).value_or(record.topic), "skipped",
+                                        "Documents may be missing or outdated: the sink has skipped bad records");
+  }
+
   TaskResult<> reject_invalid(const Record& record, std::string_view reason) {
-    return config_.flag("drop.invalid.message") ? context_.discard(record, reason) : context_.reject(record, reason);
+    HW_TRY(config_.flag("drop.invalid.message") ? context_.discard(record, reason) : context_.reject(record, reason));
+    return note_skipped(record);
   }
 
   TaskResult<> reject_malformed(const Record& record, std::string_view reason) {
     const bool fails = config_.text("behavior.on.malformed.documents") == "fail";
-    return fails ? context_.reject(record, reason) : context_.discard(record, reason);
+    TaskResult<> skipped = fails ? context_.reject(record, reason) : context_.discard(record, reason);
+    if (skipped) return note_skipped(record);
+    if (!fails || skipped.error().is_retriable() || !is_copied(record)) return skipped;
+    // The worker's own error would advise skipping the record.
+    const kafka::Received& place = *record.origin;
+    return fatal(
+        fmt::format("Cannot write the record at topic {}, partition {}, offset {}: {}. The index needs a mapping that "
+                    "takes the column's old and new values. {}",
+                    place.topic, place.partition, place.offset, reason, rebuild_advice));
   }
 
+  // -- Truncate events --
+
+  TaskResult<> add_truncate(const Record& event) {
+    const auto index = index_of(event, options_);
+    if (!index || !options_.uses_keys_of(event.topic)) return {};
+    const std::string topic(event.origin->topic), origin = origins::origin_of(event).name;
+    if (!truncates_) {
+      if (config_.has("truncate.enabled") || config_.text("behavior.on.null.values") != "delete") return {};
+      return removals_.gaps().set_truncate(*index, origin, "truncate.enabled is not set");
+    }
+    if (const auto written = index_of_topic_.find(topic); written != index_of_topic_.end() && written->second != *index)
+      HW_TRY(removals_.gaps().report_rows(
+          topic, "routed",
+          "Old documents may remain after a truncate event: the topic's records go to other indexes than that event"));
+    if (!origins::header_text(event, reread_begin_header).empty()) return {};
+    return removals_.add_truncate(event, *index, origins::Removals::Timing::later,
+                                  "Copy the table into a new index, through a topic with one partition");
+  }
+
+  std::vector<std::string> tables_of(const Record& truncate) override {
+    const auto index = index_of(truncate, options_);
+    if (!index || !options_.uses_keys_of(truncate.topic)) return {};
+    return {*index};
+  }
+
+  std::unique_ptr<origins::RemovalTarget> open_target(const std::string& index, const Record& truncate,
+                                                      std::span<const std::int64_t> /*boundary*/) override {
+    return open_document_remover(index, truncate, options_, servers_);
+  }
+
+  // -- Documents --
+
+  // It may be repeated after an error.
   TaskResult<> add(const Record& record) {
+    if (truncates_) removals_.add_reread_end(record);
+    if (is_truncate(record, options_)) return add_truncate(record);
+    if (origins::is_for_other_sink(record, context_.connector_name())) return {};
     if (record.value.value.is_null()) {
       const std::string& behavior = config_.text("behavior.on.null.values");
       if (behavior == "fail") return reject_invalid(record, "the value is null; see behavior.on.null.values");
       if (behavior == "ignore" || record.key.value.is_null()) return {};
     }
-    auto action = make_action(record, options_);
+    const IndexFields* fields = known_fields(record);
+    auto action = fields != nullptr ? make_action(record, options_, fields->dates) : make_action(record, options_);
     if (!action) return reject_invalid(record, action.error().text);
-    if (!record.value.value.is_null() && !known_indexes_.contains(action->index)) {
-      if (auto prepared = prepare_index(action->index, record); !prepared) return prepared;
-      if (known_indexes_.size() == max_known_indexes) known_indexes_.clear();
-      known_indexes_.insert(action->index);
+    if (!record.value.value.is_null() && fields == nullptr) {
+      HW_TRY(learn_fields(action->index, record));
+      return add(record);
     }
+    if (!record.value.value.is_null() && options_.uses_keys_of(record.topic)) HW_TRY(check_row(*action, *fields));
     pending_.push_back(std::move(*action));
     return {};
   }
 
-  // Tries the servers in turn until one gives a response that is not transient.
-  TaskResult<http::Response> call(const char* method, const std::string& path, std::string_view body = {},
-                                  const char* content_type = "application/json") {
-    for (std::size_t failures = 1;; ++failures) {
-      auto response = target_.send({.method = method,
-                                    .url = web::without_final_slashes(urls_[current_url_]) + path,
-                                    .headers = {{"Content-Type", content_type}},
-                                    .body = body});
-      if (response && !web::is_transient(response->status)) return response;
-      current_url_ = (current_url_ + 1) % urls_.size();
-      if (response || failures == urls_.size()) return web::failure_of(response, server);
+  TaskResult<> check_row(Action& action, const IndexFields& fields) {
+    const Record& record = *action.record;
+    const auto& [schema, row] = record.value;
+    for (const std::size_t field : placeholders_.find(record.value))
+      action.unavailable.emplace_back(cdc::member_of(row, schema, field).name);
+    if (!is_copied(record)) return {};
+    if (truncates_) {
+      std::string& index = index_of_topic_.try_emplace(std::string(record.origin->topic), action.index).first->second;
+      if (index != action.index) index.clear();
     }
+    if (const auto field = fields.changed_field(row)) {
+      HW_TRY(removals_.gaps().report_rows(
+          action.index, "type",
+          fmt::format("Searches find other values in {} than the documents have: the type of that field in the mapping "
+                      "drops leading zeros or fractions, so a new index needs another",
+                      printable(schema.fields()[*field].name))));
+    }
+    if (!options_.version_header.empty()) return {};
+    using enum origins::TableGaps::KeyOrder;
+    return removals_.gaps().check_key_order(record, action.index, origins::origin_of(record).name,
+                                            action.is_versioned ? by_offset : by_arrival);
+  }
+
+  // -- Indexes --
+
+  const IndexFields* known_fields(const Record& record) const {
+    const auto index = indexes_.find(index_of(record, options_).value_or(""));
+    if (index == indexes_.end()) return nullptr;
+    const auto found = index->second.find(record.value.schema);
+    return found == index->second.end() ? nullptr : &found->second;
+  }
+
+  TaskResult<> learn_fields(const std::string& index, const Record& record) {
+    const bool is_known = indexes_.contains(index);
+    if (!is_known) HW_TRY(prepare_index(index, record));
+    IndexFields fields;
+    if (IndexFields::matter_for(record.value.schema)) {
+      if (is_known) HW_TRY(send_pending());  // their new fields extend the mapping
+      HW_ASSIGN(fields, IndexFields::read(servers_, index, record.value.schema));
+    }
+    for (const std::string& path : fields.dates_in_days) {
+      context_.report_warning(
+          fmt::format("The date {} is written in days, because the index {} has such dates or the sink may not search "
+                      "it. Unless an ingest pipeline converts them, searches read them as milliseconds. {}",
+                      printable(path), index, rebuild_advice));
+    }
+    if (++learned_schemas_ % max_known_schemas == 0) indexes_.clear();
+    indexes_[index][record.value.schema] = std::move(fields);
+    return {};
   }
 
   // The mapping comes second, so that one from an index template is kept.
   TaskResult<> prepare_index(const std::string& index, const Record& record) {
     const std::string path = "/" + http::escape(index);
-    auto response = call("HEAD", path);
-    if (response && response->status == 404) response = call("PUT", path, "{}");
+    auto response = servers_.call("HEAD", path);
+    if (response && response->status == 404) response = servers_.call("PUT", path, "{}");
     if (!response) return std::unexpected(response.error());
-    if (!response->ok() &&
-        Json::parse(response->body).value_or(Json())["error"]["type"].text() != "resource_already_exists_exception")
+    if (!response->ok() && body_of(*response)["error"]["type"].text() != "resource_already_exists_exception")
       return fatal(fmt::format("cannot use the index {}: {}", index, web::describe(server, *response)));
     if (config_.flag("schema.ignore") || record.value.schema.type() != Type::structure ||
         std::ranges::count(config_.list("topic.schema.ignore"), record.topic) > 0)
       return {};
-    response = call("GET", path + "/_mapping");
+    response = servers_.call("GET", path + "/_mapping");
     if (response && response->ok() && !response->body.contains(R"("properties")"))
-      response = call("PUT", path + "/_mapping", mapping_of(record.value.schema, options_).dump());
+      response = servers_.call("PUT", path + "/_mapping", mapping_of(record.value.schema, options_).dump());
     if (!response) return std::unexpected(response.error());
     if (response->ok()) return {};
     return fatal(fmt::format("cannot set the mapping of the index {}: {}", index, web::describe(server, *response)));
+  }
+
+  // -- Requests --
+
+  TaskResult<> send_pending() {
+    if (!is_sending_) HW_TRY(unchanged_.fill(pending_, steady_clock_ms()));
+    is_sending_ = true;
+    while (!pending_.empty()) HW_TRY(send_bulk());
+    is_sending_ = false;
+    return {};
   }
 
   TaskResult<> send_bulk() {
@@ -122,7 +265,7 @@ class BulkSink final : public SinkTask {
     while (count < std::min(pending_.size(), max_actions_) &&
            (count == 0 || body.size() + pending_[count].lines.size() <= max_bytes_))
       body += pending_[count++].lines;
-    const auto response = call("POST", "/_bulk?filter_path=items.*.status,items.*.error", body, "application/x-ndjson");
+    const auto response = servers_.bulk(body);
     if (!response) return std::unexpected(response.error());
     if (response->status == 413) return handle_too_large(count, body.size());
     if (!response->ok()) return fatal(web::describe(server, *response));
@@ -139,7 +282,10 @@ class BulkSink final : public SinkTask {
     }
     const Record& record = *pending_.front().record;
     pending_.pop_front();
-    return context_.reject(record, fmt::format("{} refuses a request of {} bytes as too large", server, bytes));
+    HW_TRY(context_.reject(
+        record, fmt::format("{} refuses a request of {} bytes as too large; raise its http.max_content_length", server,
+                            bytes)));
+    return note_skipped(record);
   }
 
   TaskResult<> handle_items(std::span<const Json> items) {
@@ -147,7 +293,7 @@ class BulkSink final : public SinkTask {
     std::set<std::pair<std::string, std::string>> repeated_documents;
     std::string reason;
     for (const Json& wrapper : items) {
-      const Json& item = wrapper.members().empty() ? wrapper : wrapper.members().front().value;
+      const Json& item = item_in(wrapper);
       Action action = std::move(pending_.front());
       pending_.pop_front();
       const Outcome outcome = outcome_of(action, item);
@@ -168,16 +314,22 @@ class BulkSink final : public SinkTask {
   }
 
   const Config& config_;
-  SinkContext& context_;
-  web::Target target_;
+  TableSinkContext& context_;
+  Servers servers_;
   DocumentOptions options_;
-  std::vector<std::string> urls_;
-  std::size_t current_url_ = 0;
+  cdc::Placeholders placeholders_;
   std::size_t max_actions_;
   std::size_t max_bytes_;
-  std::set<std::string> known_indexes_;
+  bool truncates_;
+  origins::Removals removals_{context_, *this};
+  UnchangedValues unchanged_{servers_, removals_.gaps()};
+  std::map<std::string, FieldsBySchema> indexes_;  // that are prepared
+  std::size_t learned_schemas_ = 0;
+  std::map<std::string, std::string> index_of_topic_;  // empty if it has several
   // A repeated put() continues with these.
   std::size_t added_ = 0;
+  bool has_dropped_events_ = false;  // and has noted them
+  bool is_sending_ = false;          // so pending_ has its unchanged values
   std::deque<Action> pending_;
 };
 
@@ -201,7 +353,7 @@ TaskResult<std::unique_ptr<SinkTask>> start_sink(const Config& config, SinkConte
   }
   auto target = web::Target::create(config, "elastic.https.", std::move(options), context);
   if (!target) return std::unexpected(target.error());
-  return std::make_unique<BulkSink>(config, context, std::move(*target));
+  return std::make_unique<BulkSink>(config, dynamic_cast<TableSinkContext&>(context), std::move(*target));
 }
 
 }  // namespace highwater::connect::elasticsearch

@@ -1,0 +1,32 @@
+// What the mapping of an index means for the records of one schema.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "connect/connectors/web/elasticsearch/servers.h"
+#include "serde/cdc/types.h"
+
+namespace highwater::connect::elasticsearch {
+
+struct IndexFields {
+  // Nested as a document, with true for each date that the index reads as milliseconds.
+  Json dates;
+  // Paths of other such dates. Earlier documents have days there, so new ones keep that unit.
+  std::vector<std::string> dates_in_days;
+  // The fields of a captured row that the index converts to numbers.
+  std::vector<std::pair<std::size_t, cdc::NumberColumn>> numbers;
+
+  // Whether the result of read() can differ from the default.
+  static bool matter_for(const Schema& schema);
+  // A user who may not read the mapping gets the default.
+  static TaskResult<IndexFields> read(Servers& servers, const std::string& index, const Schema& schema);
+
+  // The first field in which searches would find another value than the row has.
+  std::optional<std::size_t> changed_field(const Value& row) const;
+};
+
+}  // namespace highwater::connect::elasticsearch

@@ -1,0 +1,45 @@
+"""The Elasticsearch sink keeps unchanged long values, and lists what it cannot apply. tests/connect/interop/search_copies_test.py has a real server."""
+
+import json
+import unittest
+
+from tests.connect.support.search_copies import PLACEHOLDER, UNWRAP, gaps_of
+from tests.harness.connect.connector_fixture import Lab, with_schema, worker_settings
+from tests.harness.connect.connector_mocks import Mock, elasticsearch
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform
+
+
+def event(op, key=None, **row):
+    after, source = with_schema(row), with_schema({"name": "shop", "schema": "public", "table": "t"})
+    fields = [after["schema"] | {"field": "after", "name": "t.Value", "optional": True}, source["schema"] | {"field": "source"}, {"field": "op", "type": "string"}]
+    return with_schema({"id": key}) if key else "", {"schema": {"type": "struct", "name": "t.Envelope", "fields": fields},
+                                                     "payload": {"after": row or None, "source": source["payload"], "op": op}}
+
+
+class Changes(unittest.TestCase):
+    def respond(self, request):
+        if request.path == "/_mget":
+            return 200, {"docs": [{"_source": self.documents.get(wanted["_id"])} for wanted in json.loads(request.body)["docs"]]}
+        if request.path != "/_bulk":
+            return 200, {"t": {"mappings": {"properties": {"n": {"type": "long"}}}}}
+        lines = [json.loads(line) for line in request.body.splitlines()]
+        self.documents |= {action["index"]["_id"]: document for action, document in zip(lines[::2], lines[1::2])}
+        return 200, {"items": [{"index": {"status": 200}}] * (len(lines) // 2)}
+
+    def test_long_values_stay_and_the_rest_is_listed(self):
+        self.documents = {"1": {"n": 0, "body": "stored"}}
+        platform, server = self.enterContext(Platform(BINARY)), self.enterContext(Mock(self.respond, [("_mget", (503, ""))]))
+        lab = Lab(platform.bootstrap, platform.start("connect", worker_settings("search")))
+        lab.produce("t", [event("u", 1, n=1, body=PLACEHOLDER), event("c", 2, n=0, body="new"), event("u", 2, n=2, body=PLACEHOLDER)])
+        lab.create_sink("t", UNWRAP | {"connector.class": elasticsearch()["connector.class"], "connection.url": server.url, "behavior.on.null.values": "delete"})
+        lab.wait("the updates", lambda: self.documents.get("2", {}).get("n") == 2)
+        self.assertEqual((self.documents, gaps_of(lab, "t")), ({"1": {"n": 1, "body": "stored"}, "2": {"n": 2, "body": "new"}}, []))
+        lab.produce("t", [event("t"), event("u", 3, n="007", body=PLACEHOLDER)])
+        for words in ("truncate.enabled is not set", "other values in n", "a placeholder in body"):
+            lab.wait(words, lambda words=words: words in str(gaps_of(lab, "t")), interval=0.2)
+        self.assertNotIn("--repair", str(gaps_of(lab, "t")))
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,114 @@
+"""Copies of PostgreSQL's tables in a real Elasticsearch. HIGHWATER_EARLIER names the `highwater` of a release that wrote dates as days."""
+
+import json
+import os
+import unittest
+
+from tests.connect.support.search_copies import UNWRAP, gaps_of, routed
+from tests.harness.connect.connect_api import offsets
+from tests.harness.connect.connector_fixture import Lab, worker_settings
+from tests.harness.databases.postgres import Postgres
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform
+from tests.harness.storage.targets import Search
+
+EARLIER = os.environ.get("HIGHWATER_EARLIER")
+LONG = "(SELECT string_agg(md5(k::text), '') FROM generate_series(1, 200) k)"
+TRUNCATES = {"truncate.enabled": "true"}
+
+
+class Copies(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.search, cls.postgres = cls.enterClassContext(Search()), cls.enterClassContext(Postgres())
+
+    def setUp(self):
+        self.platform = self.enterContext(Platform(BINARY, {"group.initial.rebalance.delay.ms": 0}))
+        self.lab = Lab(self.platform.bootstrap, self.platform.start("connect", worker_settings("search")))
+
+    def capture(self, name, partitions=1):
+        """Returns the topic of the table."""
+        topic = f"{name}.public.{name}"
+        self.platform.tool("topic", "create", topic, "--partitions", str(partitions))
+        self.lab.create(name, self.postgres.source(name, f"public.{name}") | {"highwater.copy": "true", "time.precision.mode": "connect"})
+        return topic
+
+    def copy(self, name, topic, config):
+        self.lab.create(name, self.search.sink() | UNWRAP | {"topics": topic} | config)
+
+    def expect(self, query, *indexes):
+        rows = {str(row["id"]): row for row in self.postgres.rows(query)}
+        for index in indexes:
+            self.lab.wait(f"{query} in {index}", lambda index=index: self.search.documents(index) == rows, interval=0.3)
+
+    def test_long_values_truncates_and_rereads_with_several_tasks(self):
+        self.postgres.run(f"CREATE TABLE a (id int PRIMARY KEY, n int, body text); INSERT INTO a SELECT n, 0, CASE WHEN n < 50 THEN n || {LONG} END FROM generate_series(1, 1200) n")
+        topic = self.capture("a", partitions=3)
+        self.copy("replaced", topic, TRUNCATES | {"tasks.max": 2})
+        self.copy("merged", topic, TRUNCATES | routed(".*", "merged") | {"write.method": "upsert"})
+        for sql in ("", "UPDATE a SET n = 1 WHERE id < 99; UPDATE a SET n = 2 WHERE id < 9", "UPDATE a SET id = -id WHERE id < 3",
+                    "BEGIN; CREATE TABLE b (LIKE a INCLUDING ALL); INSERT INTO b SELECT * FROM a WHERE id < 30; DROP TABLE a; ALTER TABLE b RENAME TO a; COMMIT",
+                    "TRUNCATE a; INSERT INTO a VALUES (7, 7, 'new')", "INSERT INTO a VALUES (8, 8, 'again')"):
+            self.postgres.run(sql)
+            self.expect("SELECT * FROM a", topic, "merged")
+        self.assertEqual(gaps_of(self.lab, "replaced") + gaps_of(self.lab, "merged"), [])
+
+    def test_after_retention_only_an_index_with_the_full_name_is_emptied(self):
+        self.postgres.run("CREATE TABLE c (id int PRIMARY KEY); INSERT INTO c VALUES (1), (2)")
+        topic = self.capture("c")
+        self.copy("own", topic, TRUNCATES)
+        self.copy("shared", topic, TRUNCATES | routed(".*", "c"))
+        self.expect("SELECT * FROM c", topic, "c")
+        plan = os.path.join(self.platform.folder, "expired.json")
+        with open(plan, "w", encoding="utf-8") as file:
+            json.dump({"version": 1, "partitions": [{"topic": topic, "partition": 0, "offset": -1}]}, file)
+        self.platform.tool("delete-records", "--offset-json-file", plan)
+        self.postgres.run("INSERT INTO c VALUES (3); TRUNCATE c; INSERT INTO c VALUES (4)")
+        self.expect("SELECT * FROM c", topic)
+        self.lab.wait_for_trouble("shared", "the origin of 2 of its rows is unknown")
+        self.expect("SELECT unnest(ARRAY[1, 2, 4]) AS id", "c")
+
+    def test_a_date_is_found_and_a_changed_type_is_named(self):
+        self.postgres.run("CREATE TABLE d (id int PRIMARY KEY, day date, zip int); INSERT INTO d VALUES (1, '2024-03-04', 1), (2, '1960-01-02', 2), (3, '1990-01-02', 3)")
+        topic = self.capture("d")
+        self.copy("dates", topic, TRUNCATES)
+        self.lab.wait("the rows", lambda: len(self.search.documents(topic)) == 3, interval=0.3)
+        for row in self.postgres.rows("SELECT * FROM d"):
+            found = self.search.post(f"/{topic}/_search", {"query": {"range": {"day": {"gte": row["day"], "lte": row["day"]}}}}).json()
+            self.assertEqual([hit["_id"] for hit in found["hits"]["hits"]], [str(row["id"])])
+        self.postgres.run("ALTER TABLE d ALTER zip TYPE text; UPDATE d SET zip = '01234'")
+        self.lab.wait_for_trouble("dates", "other values in zip")
+        self.postgres.run("UPDATE d SET zip = 'SW1'")
+        trace = self.lab.wait_for_failure("dates")
+        self.assertIn("To rebuild the index", trace)
+        self.assertNotIn("errors.tolerance", trace)
+
+    @unittest.skipUnless(EARLIER, "needs HIGHWATER_EARLIER")
+    def test_an_index_of_an_earlier_release_continues_in_both_directions(self):
+        def switch_to(platform):
+            self.lab.worker.stop()
+            self.lab.worker = platform.start("connect", worker_settings("search"))
+
+        old, query = self.enterContext(Platform(EARLIER, bootstrap=self.platform.bootstrap)), "SELECT id, n, body, day - '1970-01-01' AS day FROM e"
+        switch_to(old)
+        self.postgres.run(f"CREATE TABLE e (id int PRIMARY KEY, n int, body text, day date); INSERT INTO e SELECT n, 0, {LONG}, '2024-03-04' FROM generate_series(1, 3) n")
+        topic = self.capture("e")
+        self.copy("kept", topic, {})
+        self.expect(query, topic)
+        self.lab.wait("the offset", lambda: offsets(self.lab.worker, "kept"))
+        switch_to(self.platform)
+        self.postgres.run("UPDATE e SET n = 1 WHERE id = 1; DELETE FROM e WHERE id = 2")
+        self.expect(query, topic)
+        self.lab.wait_for_trouble("kept", "is written in days")
+        self.lab.remove("kept")
+        self.copy("kept", topic, TRUNCATES)
+        self.postgres.run("TRUNCATE e; INSERT INTO e VALUES (9, 0, 'new', '2024-03-05')")
+        self.expect(query, topic)
+        self.assertEqual(gaps_of(self.lab, "kept"), [])
+        switch_to(old)
+        self.postgres.run("UPDATE e SET n = 2")
+        self.expect(query, topic)
+
+
+if __name__ == "__main__":
+    unittest.main(warnings="ignore")
