@@ -22,10 +22,11 @@ std::optional<Position> Position::from_json(const Json& offset) {
   return position;
 }
 
+// Without lsn_proc, which Debezium takes for a change that it has sent. If a change begins at our position, it would
+// skip that transaction up to there (WalPositionLocator).
 Json Position::to_json() const {
   Json offset = Json::object({{"lsn", lsn},
                               {"lsn_commit", lsn},
-                              {"lsn_proc", lsn},
                               {"ts_usec", capture::wall_clock_us()},
                               {"open_commit", open_commit},
                               {"open_changes", changes},
