@@ -298,8 +298,7 @@ TaskResult<> ChangeStream::start_rows(const StoredRows& rows) {
     if (!formats)
       return fatal(
           fmt::format("The rows of {} at {} do not fit its definition: {}. The table was changed without the "
-                      "binlog, or the schema history is wrong; use snapshot.mode=recovery, or reset the "
-                      "connector's offsets",
+                      "binlog, or the schema history is wrong; use snapshot.mode=recovery, which keeps the offset",
                       id.to_string(), coordinates().text(), formats.error().text));
     const bool has_events = options_.captures(id) && !table->definition().is_sequence;
     if (has_events) HW_TRY(check_repeats(*table));

@@ -32,7 +32,7 @@ std::unexpected<TaskError> History::error_of(std::string_view action, const kafk
 std::unexpected<TaskError> History::unusable(std::string_view problem) const {
   return fatal(
       fmt::format("The schema history topic {} {}. It must be kept without a limit on time or size. Rebuild "
-                  "it with snapshot.mode=recovery, or reset the connector's offsets",
+                  "it with snapshot.mode=recovery, which keeps the offset",
                   options_.history_topic, problem));
 }
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "common/foundation/base/try.h"
+#include "connect/connectors/capture/remedies.h"
 #include "connect/connectors/mysql/schema/names.h"
 #include "connect/connectors/mysql/source/labels.h"
 
@@ -38,8 +39,8 @@ TaskResult<> Schemas::rebuild(mysql::Connection& connection, const Position& pos
     if (options_.reads(id))
       return fatal(
           fmt::format("The schema history cannot be rebuilt, because {} was changed at {}, after the offset "
-                      "{}; reset the connector's offsets to take a new snapshot",
-                      id.to_string(), at.text(), position.at.text()));
+                      "{}. Restore its topic from a backup, or else {}",
+                      id.to_string(), at.text(), position.at.text(), capture::reset_remedy));
     definitions.erase(id);
   }
   HW_TRY(reset(definitions, position));
@@ -155,8 +156,8 @@ TaskResult<bool> Schemas::was_temporary(const Statement& statement, const Effect
   HW_TRY(gaps_.report(
       id.to_string(),
       fmt::format("The statement at {} has altered either {} or a temporary table of that name, and the server's "
-                  "definition does not tell which; reset the connector's offsets to take a new snapshot",
-                  at.text(), id.to_string())));
+                  "definition does not tell which; {}",
+                  at.text(), id.to_string(), capture::reset_remedy)));
   return false;
 }
 
@@ -247,10 +248,8 @@ TaskResult<> Schemas::fetch(const TableId& id, const Position& position) {
   HW_ASSIGN(const std::string ddl, show_create(connection, id));
   HW_ASSIGN(const auto changed, find_changed_tables(connection, position, server_, options_, context_));
   if (const auto change = changed.find(id); change != changed.end())
-    return fatal(
-        fmt::format("The server's present one does not apply, because the table was changed at {}; reset the "
-                    "connector's offsets to take a new snapshot",
-                    change->second.text()));
+    return fatal(fmt::format("The server's present one does not apply, because the table was changed at {}; {}",
+                             change->second.text(), capture::reset_remedy));
   context_.log().info("Took the definition of {} from the server", id.to_string());
   HW_TRY(add(id, ddl, position));
   if (!catalog_.find(id)) return fatal("The server's present one cannot be read");
@@ -308,8 +307,7 @@ TaskResult<> Schemas::fetch_labels(const TableId& id, const mysql_schema::Column
   // Such labels can change without a visible difference.
   HW_ASSIGN(const auto changed, find_changed_tables(connection, position, server_, options_, context_));
   if (const auto change = changed.find(id); change != changed.end())
-    return fatal(fmt::format("The table was changed at {}; reset the connector's offsets to take a new snapshot",
-                             change->second.text()));
+    return fatal(fmt::format("The table was changed at {}; {}", change->second.text(), capture::reset_remedy));
   catalog_.set_labels(id, column.name, std::move(labels));
   return {};
 }

@@ -1,5 +1,6 @@
 #include "connect/connectors/mysql/source/source.h"
 
+#include <fmt/core.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -10,6 +11,7 @@
 
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/whole_number.h"
+#include "connect/connectors/capture/remedies.h"
 #include "connect/connectors/mysql/catalog/catalog.h"
 #include "connect/connectors/mysql/client/tls_files.h"
 #include "connect/connectors/mysql/source/added_tables.h"
@@ -123,9 +125,9 @@ class BinlogSource final : public CaptureTask {
   }
 
   static TaskResult<> on_gap(const TaskError& error) {
-    return fatal(error.text +
-                 ". Reset the connector's offsets, or set snapshot.mode=when_needed. Only with "
-                 "highwater.copy=true does a copy lose the rows that were deleted meanwhile");
+    return fatal(fmt::format(
+        "{}. If the earlier server, or a replica with GTIDs, has that binlog, point the connector to it. {}",
+        error.text, capture::lost_log_remedy));
   }
   // The next task takes the snapshot.
   TaskResult<> on_later_gap(const TaskError& error) const {

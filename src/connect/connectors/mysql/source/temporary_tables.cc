@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "common/foundation/base/try.h"
+#include "connect/connectors/capture/remedies.h"
 #include "connect/connectors/mysql/schema/names.h"
 
 namespace highwater::connect::mysql_source {
@@ -108,7 +109,7 @@ TaskResult<> TemporaryTables::refuse_if_captured(const Effect& effect, const Coo
       HW_TRY(report(id,
                     fmt::format("The statement at {} names {}, and uses both temporary and other tables", at.text(),
                                 id.to_string()),
-                    "reset the connector's offsets to take a new snapshot"));
+                    capture::reset_remedy));
   return {};
 }
 

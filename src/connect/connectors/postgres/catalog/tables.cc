@@ -70,8 +70,13 @@ JOIN pg_attribute pa ON pa.attrelid = confrelid AND pa.attnum = parent
 WHERE contype = 'f' AND {} IN (conrelid, confrelid) ORDER BY k.oid, place)";
 
 constexpr std::string_view slot_query = R"(
-SELECT confirmed_flush_lsn - '0/0', restart_lsn - '0/0', plugin = 'pgoutput' AND database = current_database(), active, wal_status = 'lost'
+SELECT confirmed_flush_lsn - '0/0', restart_lsn - '0/0', database = current_database(), active, wal_status = 'lost', plugin
 FROM pg_replication_slots WHERE slot_name = {})";
+
+constexpr std::string_view earlier_slots_query = R"(
+SELECT slot_name FROM pg_replication_slots
+WHERE database = current_database() AND NOT active AND wal_status <> 'lost' AND restart_lsn - '0/0' <= {0}
+ORDER BY abs(confirmed_flush_lsn - '0/0' - {0}))";
 
 // A slot does not say which publication it reads. Only the command of an active reader does.
 constexpr std::string_view other_readers_query = R"(
@@ -210,7 +215,13 @@ TaskResult<std::optional<Publication>> find_publication(postgres::Connection& co
 TaskResult<std::optional<Slot>> find_slot(postgres::Connection& connection, std::string_view name) {
   HW_ASSIGN(const postgres::Rows rows, connection.query(fmt::format(slot_query, quote_literal(name))));
   if (rows.size() == 0) return std::nullopt;
-  return Slot{rows.integer(0, 0), rows.integer(0, 1), rows.flag(0, 2), rows.flag(0, 3), rows.flag(0, 4)};
+  return Slot{rows.integer(0, 0), rows.integer(0, 1), rows.flag(0, 2),
+              rows.flag(0, 3),    rows.flag(0, 4),    rows.text(0, 5)};
+}
+
+TaskResult<std::string> find_slot_before(postgres::Connection& connection, std::int64_t position) {
+  HW_ASSIGN(const postgres::Rows rows, connection.query(fmt::format(earlier_slots_query, position)));
+  return rows.text(0, 0);
 }
 
 TaskResult<std::string> find_other_reader(postgres::Connection& connection, std::string_view slot,

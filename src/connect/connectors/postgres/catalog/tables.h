@@ -122,12 +122,17 @@ TaskResult<std::optional<Publication>> find_publication(postgres::Connection& co
 struct Slot {
   std::int64_t confirmed = 0;
   std::int64_t restart = 0;
-  bool is_usable = false;  // of this database, and for pgoutput
+  bool is_in_database = false;  // that of the connection
   bool is_active = false;
   bool is_lost = false;
+  std::string plugin;
+
+  bool has_other_plugin() const { return is_in_database && plugin != "pgoutput"; }
 };
 
 TaskResult<std::optional<Slot>> find_slot(postgres::Connection& connection, std::string_view name);
+// An idle slot of this database that has the changes after `position`; empty if there is none.
+TaskResult<std::string> find_slot_before(postgres::Connection& connection, std::int64_t position);
 // Another slot that may read the publication; empty if there is none.
 TaskResult<std::string> find_other_reader(postgres::Connection& connection, std::string_view slot,
                                           std::string_view publication);

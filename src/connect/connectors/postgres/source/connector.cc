@@ -1,9 +1,9 @@
 // The keys of Debezium's PostgreSQL connector, from release 0.9 to 3.3.
 #include "connect/connectors/capture/keys.h"
-#include "connect/connectors/postgres/client/placeholder.h"
 #include "connect/connectors/postgres/source/obstacles.h"
 #include "connect/connectors/postgres/source/position.h"
 #include "connect/connectors/postgres/source/source.h"
+#include "serde/cdc/placeholder.h"
 
 namespace highwater::connect {
 namespace {
@@ -57,7 +57,7 @@ Keys capture_keys() {
       {"interval.handling.mode", string, "numeric", "The type of interval.", "numeric,string"},
       {"hstore.handling.mode", string, "json", "The type of hstore.", "json,map"},
       {"highwater.text.types", list, unset, "Patterns of the types to write as PostgreSQL's text, as in timetz,_int4."},
-      {"unavailable.value.placeholder", string, postgres::default_placeholder, "Stands for an unchanged TOAST value."},
+      {"unavailable.value.placeholder", string, cdc::default_placeholder, "Stands for an unchanged TOAST value."},
   };
 }
 
@@ -145,6 +145,7 @@ TaskResult<> check_database(Config& config, TaskContext& context) {
   const postgres_source::Options options(config);
   postgres_source::Findings findings;
   TaskResult<> checked = postgres_source::find_obstacles(options, context, findings);
+  if (!findings.slot_problem.empty()) config.warn("slot.name", "cannot be used yet: " + findings.slot_problem);
   options.report_obstacles(config, std::move(findings.obstacles), std::move(findings.risks));
   return checked;
 }

@@ -23,7 +23,13 @@ class Inspection {
   TaskResult<> check_server(const TaskContext& context) {
     HW_ASSIGN(const std::string problem, check_wal_level(connection_));
     if (!problem.empty()) findings_.obstacles.push_back(problem);
-    if (const auto opened = open_replication(options_, context); !opened && !opened.error().is_retriable())
+    HW_ASSIGN(const auto slot, postgres_catalog::find_slot(connection_, options_.slot));
+    Options probed = options_;
+    if (slot && slot->has_other_plugin()) {
+      findings_.slot_problem = describe_other_plugin(options_.slot, slot->plugin);
+      probed.slot.clear();
+    }
+    if (const auto opened = open_replication(probed, context); !opened && !opened.error().is_retriable())
       findings_.obstacles.push_back("The connector cannot use replication: " + opened.error().text);
     HW_ASSIGN(publication_, postgres_catalog::find_publication(connection_, options_.publication));
     if (!publication_ && options_.publication_mode == "disabled")

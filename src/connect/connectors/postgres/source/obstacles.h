@@ -12,6 +12,7 @@ namespace highwater::connect::postgres_source {
 struct Findings {
   std::vector<std::string> obstacles;
   std::vector<std::string> risks;  // they depend on the data, or concern tables that the user may not care about
+  std::string slot_problem;        // that a migration solves
 };
 
 // After an error, `findings` has those that were found until then.

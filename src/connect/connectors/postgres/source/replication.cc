@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include "common/foundation/base/try.h"
+#include "connect/connectors/capture/remedies.h"
 #include "connect/connectors/postgres/catalog/tables.h"
 
 namespace highwater::connect::postgres_source {
@@ -11,15 +12,17 @@ namespace {
 TaskResult<std::optional<Slot>> find_slot(postgres::Connection& connection, const std::string& name) {
   HW_ASSIGN(const auto slot, postgres_catalog::find_slot(connection, name));
   if (!slot) return std::nullopt;
-  if (!slot->is_usable)
+  if (!slot->is_in_database)
     return fatal(
-        fmt::format("the replication slot {} belongs to another database or plugin; choose another slot.name", name));
+        fmt::format("the replication slot {} belongs to another database; correct database.dbname, or give a "
+                    "new connector its own slot.name",
+                    name));
+  if (slot->has_other_plugin() && !slot->is_lost) return fatal(describe_other_plugin(name, slot->plugin));
   // Until its reader has gone, the slot may advance beyond the offset that this task has read.
   if (slot->is_active) return retriable(fmt::format("the replication slot {} is active for another connection", name));
   if (slot->is_lost)
-    return fatal(fmt::format(
-        "the replication slot {} was invalidated and changes are lost; drop it and reset the connector's offsets",
-        name));
+    return fatal(fmt::format("the replication slot {} was invalidated and changes are lost; drop it and {}", name,
+                             capture::reset_remedy));
   return Slot{slot->confirmed, slot->restart};
 }
 
@@ -43,6 +46,14 @@ TaskResult<Server> inspect_server(postgres::Connection& connection, const Option
 }
 
 }  // namespace
+
+std::string describe_other_plugin(std::string_view slot, std::string_view plugin) {
+  return fmt::format(
+      "the replication slot {} has the plugin {}, and only pgoutput can be read. Keep the slot, which holds the unsent "
+      "changes: run the connector on Apache's worker, and move it with `highwater connector migrate`, which converts "
+      "the slot. Only a new connector should take another slot.name",
+      slot, plugin);
+}
 
 TaskResult<std::string> check_wal_level(postgres::Connection& connection) {
   HW_ASSIGN(const postgres::Rows level, connection.query("SHOW wal_level"));

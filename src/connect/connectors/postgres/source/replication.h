@@ -15,6 +15,8 @@ struct Replication {
 
 // The problem; empty if there is none.
 TaskResult<std::string> check_wal_level(postgres::Connection& connection);
+// With the remedy.
+std::string describe_other_plugin(std::string_view slot, std::string_view plugin);
 // A slot in use is a retriable error.
 TaskResult<Replication> open_replication(const Options& options, const TaskContext& context);
 // Returns the name of the slot's snapshot, which lasts while the connection is idle.

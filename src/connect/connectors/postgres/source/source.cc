@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "common/foundation/base/try.h"
+#include "connect/connectors/capture/remedies.h"
 #include "connect/connectors/capture/signal_topic.h"
 #include "connect/connectors/postgres/source/change_stream.h"
 #include "connect/connectors/postgres/source/obstacles.h"
@@ -62,7 +63,7 @@ class ChangeSource final : public CaptureTask {
       // The slot that an interrupted snapshot has created is beyond the offset, like one that Debezium has advanced.
       stored->is_own = stored->is_own || may_repeat_snapshot();
       if (const std::string gap = find_gap(*stored, replication.server, options_.slot); !gap.empty()) {
-        HW_TRY(allow_new_snapshot(gap));
+        HW_TRY(allow_new_snapshot(gap, find_earlier_slot(connection, *stored, replication.server)));
         stored.reset();
         incremental_.forget_transactions();
         has_gap = true;
@@ -181,13 +182,25 @@ class ChangeSource final : public CaptureTask {
     return {};
   }
 
+  // Another slot that the connector could continue with, as after a change of slot.name; empty if there is none.
+  std::string find_earlier_slot(postgres::Connection& connection, const Position& position, Server server) const {
+    server.slot = Slot{0, 0};
+    if (!find_gap(position, server, "").empty()) return "";
+    const std::string name = postgres_catalog::find_slot_before(connection, position.lsn).value_or("");
+    return name == options_.slot ? "" : name;
+  }
+
   bool may_repeat_snapshot() const { return options_.snapshot_mode == "when_needed"; }
 
-  TaskResult<> allow_new_snapshot(const std::string& gap) const {
+  TaskResult<> allow_new_snapshot(const std::string& gap, const std::string& earlier_slot = "") const {
     if (!may_repeat_snapshot())
-      return fatal(gap +
-                   "; reset the connector's offsets, or set snapshot.mode=when_needed. Only with "
-                   "highwater.copy=true does a copy lose the rows that were deleted meanwhile");
+      return fatal(fmt::format(
+          "{}. {} {}", gap,
+          earlier_slot.empty()
+              ? "If another server has the connector's slot, point the connector to it."
+              : fmt::format("If the connector has used the slot {0}, set slot.name={0} to continue without a loss.",
+                            earlier_slot),
+          capture::lost_log_remedy));
     context_.log().warn("Taking a new snapshot{}, because {}",
                         options_.is_copy ? "" : ", which does not show deleted rows", gap);
     return {};

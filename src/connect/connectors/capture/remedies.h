@@ -1,0 +1,16 @@
+// Advice that the errors of both sources share. An error names it after every step that loses nothing.
+#pragma once
+
+#include <string_view>
+
+namespace highwater::connect::capture {
+
+// A snapshot alone does not show deletes.
+inline constexpr std::string_view reset_remedy =
+    "reset the connector's offsets to take a new snapshot, with highwater.copy=true so that copies lose the rows that "
+    "were deleted meanwhile";
+inline constexpr std::string_view lost_log_remedy =
+    "Otherwise set snapshot.mode=when_needed, with highwater.copy=true so that copies lose the rows that were deleted "
+    "meanwhile";
+
+}  // namespace highwater::connect::capture
