@@ -39,8 +39,8 @@ def pip(folder, *packages):
     subprocess.run([sys.executable, "-m", "pip", "install", "-q", "--target", folder, *packages], check=True)
 
 
-def debezium(folder, *connectors):
-    maven(folder, *(f"io.debezium:debezium-connector-{name}:{DEBEZIUM}" for name in connectors))
+def debezium(folder, *connectors, release=DEBEZIUM):
+    maven(folder, *(f"io.debezium:debezium-connector-{name}:{release}" for name in connectors))
     for name in ("annotations", "core", "databind"):  # these conflict with the worker's
         os.remove(*glob.glob(f"{folder}/libs/jackson-{name}-*.jar"))
 
@@ -100,8 +100,11 @@ INSTALLERS = {
     "hdfs": lambda folder: maven(folder, *(f"org.apache.hadoop:hadoop-{name}:3.5.0" for name in ("common", "hdfs", "hdfs-client"))),
     "debezium": lambda folder: debezium(folder, "postgres", "jdbc"),
     "debezium-mysql": lambda folder: debezium(folder, "mysql", "mariadb"),
+    "debezium-2.7": lambda folder: debezium(folder, "postgres", "mysql", "jdbc", release="2.7.0.Final"),
+    "connect-3.7": lambda folder: maven(folder, *(f"org.apache.kafka:connect-{name}:3.7.2" for name in ("runtime", "file")), "org.slf4j:slf4j-reload4j:1.7.36"),
     "mysql": lambda folder: conda(folder, "mysql-server=8.4"),
     "mysql-5.7": lambda folder: conda(folder, "mysql=5.7.20"),
+    "mysql-8.0": lambda folder: conda(folder, "mysql-server=8.0"),
     "mysql-9.6": lambda folder: conda(folder, "mysql-server=9.6"),
     "postgres-18": lambda folder: conda(folder, "postgresql=18", "pgvector"),
     "iceberg-catalog": iceberg_catalog,
@@ -110,6 +113,7 @@ INSTALLERS = {
     "spark": lambda folder: maven(folder, "org.apache.spark:spark-sql_2.12:3.5.7", f"org.apache.iceberg:iceberg-spark-runtime-3.5_2.12:{ICEBERG}"),
     "duckdb-cli": lambda folder: pip(folder, f"duckdb-cli=={DUCKDB}"),
     "duckdb": lambda folder: pip(folder, f"duckdb=={DUCKDB}"),
+    "duckdb-tpch": lambda folder: pip(folder, f"duckdb=={DUCKDB}", f"duckdb-extension-tpch=={DUCKDB}"),
     "confluent-kafka": lambda folder: pip(folder, "confluent-kafka==2.16.2"),
     "flink": flink,
     "flink-1.20": lambda folder: maven(folder, *(f"org.apache.flink:flink-{name}:1.20.1" for name in ("clients", "streaming-java", "connector-base")),
@@ -119,6 +123,8 @@ INSTALLERS = {
     "kafka-4.4": lambda folder: maven(folder, "org.apache.kafka:kafka-clients:4.4.0", "org.slf4j:slf4j-reload4j:1.7.36"),
     "kafkajs": lambda folder: npm(folder, "kafkajs@2.2.4"),
     "django": lambda folder: pip(folder, "django==5.2.*", "psycopg[binary]==3.2.*", "pymysql==1.1.*"),
+    "postgres-drivers": lambda folder: pip(folder, "psycopg[binary]==3.3.*", "psycopg2-binary==2.9.*", "sqlalchemy==2.1.*", "pandas==3.1.*"),
+    "pgjdbc": lambda folder: maven(folder, "org.postgresql:postgresql:42.7.7"),
     "flyway": flyway,
     "avro": lambda folder: pip(folder, "avro==1.12.0"),
     "opensearch": lambda folder: conda(folder, "opensearch=3.5.0"),
@@ -145,6 +151,7 @@ def make_importable(name: str, first: bool = False) -> str:
 
 
 if __name__ == "__main__":
-    not_for_connectors = ("azurite", "fake-gcs-server", "keycloak", "duckdb", "flink", "flink-1.20", "kafka-2.8", "kafka-3.9", "kafka-4.4", "kafkajs")
+    not_for_connectors = ("azurite", "fake-gcs-server", "keycloak", "duckdb", "duckdb-tpch", "flink", "flink-1.20", "kafka-2.8", "kafka-3.9", "kafka-4.4", "kafkajs",
+                          "postgres-drivers", "pgjdbc")
     for package in sys.argv[1:] or [name for name in INSTALLERS if name not in not_for_connectors]:
         installed(package)

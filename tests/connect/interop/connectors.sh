@@ -1,12 +1,13 @@
 #!/usr/bin/env bash
 # connectors.sh [PART...] | parts: the connectors against real servers, and beside Debezium. The default is every part.
-# Needs Debian's postgresql, pgbouncer, mariadb-server and percona-toolkit, Java 17, Maven, micromamba and pip.
+# Needs Debian's postgresql with its decoderbufs, pgbouncer, mariadb-server and percona-toolkit, Java 17, Maven, micromamba and pip.
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
 parts=(targets iceberg postgres mysql histories debezium upgrades pipelines migrations)
 
 part_targets() {
   python3 -m tests.connect.interop.real_targets_test
+  python3 -m tests.connect.interop.search_copies_test
   python3 -m tests.connect.interop.minio_access_test
   python3 -m tests.connect.interop.package_pipeline
 }
@@ -37,13 +38,17 @@ part_mysql() {
   done
 }
 
-part_histories() { python3 -m tests.connect.support.history_copies; }
+part_histories() {
+  python3 -m tests.connect.support.history_copies
+  python3 -m tests.connect.interop.search_histories
+}
 
 part_debezium() {
   local check
   for check in debezium_events mysql_events mysql_handover debezium_histories; do
     python3 -m tests.connect.interop.$check --jars "$jars"
   done
+  python3 -m tests.connect.interop.apache_migration
 }
 
 part_upgrades() {

@@ -22,4 +22,8 @@ class ApacheWorker(Server, Http):
         main = "org.apache.kafka.connect.cli." + ("ConnectStandalone" if connector_files else "ConnectDistributed")
         Server.__init__(self, [*java, main, config, *connector_files], port, config.replace(".properties", ".log"), START_SECONDS)
         platform.processes.append(self)
-        until(START_SECONDS, "Apache's worker being healthy", lambda: time.sleep(0.1) or self.get("/health").status == 200)
+        until(START_SECONDS, "Apache's worker being healthy", lambda: time.sleep(0.1) or self.is_healthy())
+
+    def is_healthy(self):
+        status = self.get("/health").status  # since Kafka 3.9
+        return (self.get("/connectors").status if status == 404 else status) == 200

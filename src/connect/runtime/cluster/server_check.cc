@@ -1,33 +1,13 @@
 #include "connect/runtime/cluster/server_check.h"
 
+#include "connect/runtime/cluster/check_context.h"
 #include "connect/runtime/cluster/copy_check.h"
 #include "connect/runtime/tasks/source_offsets.h"
 
 namespace highwater::connect {
 namespace {
 
-constexpr std::int64_t check_limit_ms = 8000;
-
-class CheckContext final : public TaskContext {
- public:
-  explicit CheckContext(const ConnectorConfig& config) : config_(config) {}
-
-  const std::string& connector_name() const override { return config_.common.text("name"); }
-  int task_index() const override { return 0; }
-  int task_count() const override { return 1; }
-  const Logger& log() const override { return log_; }
-  const AllowedPaths& files() const override { return config_.files; }
-  bool is_cancelled() const override { return monotonic_ms() > deadline_ms_; }
-  TaskResult<> back_off(std::string_view reason, Milliseconds /*at_least*/) override {
-    return retriable(std::string(reason));
-  }
-  void request_commit() override {}
-
- private:
-  const ConnectorConfig& config_;
-  Logger log_{silent_log_sink(), "validation"};
-  std::int64_t deadline_ms_ = monotonic_ms() + check_limit_ms;
-};
+constexpr Milliseconds check_limit{8000};
 
 bool has_source_offsets(const TaskEnvironment& environment, const ConnectorConfig& config) {
   if (config.type->is_sink()) return false;
@@ -52,7 +32,7 @@ void add_errors(const TaskEnvironment& environment, const Properties& given, con
 void check_server(const TaskEnvironment& environment, const Properties& given, ConnectorConfig& parsed) {
   if (!parsed.errors.empty() || parsed.type->check_server == nullptr) return;
   Config config = parsed.own;
-  CheckContext context(parsed);
+  CheckContext context(parsed, check_limit);
   if (const TaskResult<> checked = parsed.type->check_server(config, context); !checked) {
     const std::string cause = context.is_cancelled() ? "it did not answer in time" : checked.error().text;
     parsed.warnings.emplace("connector.class",

@@ -87,6 +87,7 @@ Json connector_status(const Api& api, const std::string& name, const ConnectorSt
 
 void add_config_routes(Api& api);
 void add_status_routes(Api& api);
+void add_migration_routes(Api& api);
 void add_offset_routes(Api& api);
 void add_plugin_routes(Api& api);
 void add_use_routes(Api& api);

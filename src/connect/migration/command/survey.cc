@@ -1,0 +1,146 @@
+#include "connect/migration/command/survey.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <map>
+
+#include "common/foundation/base/try.h"
+#include "common/http/url.h"
+#include "common/io/linux/wait.h"
+#include "connect/api/config.h"
+
+namespace highwater::connect::migration {
+namespace {
+
+using services::Endpoint;
+using Instances = std::map<std::string, Instance>;
+
+Properties properties_of(const Json& object) {
+  Properties properties;
+  for (const auto& [key, value] : object.members())
+    if (!value.is_null()) properties[key] = value.text();
+  return properties;
+}
+
+Result<Cluster> read_cluster(const Endpoint& worker) {
+  Cluster cluster;
+  HW_ASSIGN(cluster.root, call_worker(worker, "GET", "/"));
+  HW_ASSIGN(const Json plugins, call_worker(worker, "GET", "/connector-plugins?connectorsOnly=false"));
+  // A worker takes the newest of several.
+  for (const Json& plugin : plugins.items())
+    if (std::string& known = cluster.versions[plugin["class"].text()];
+        parse_release(plugin["version"].text()) > parse_release(known))
+      known = plugin["version"].text();
+  return cluster;
+}
+
+// Apache's expanded list omits a connector without a status, and the plan must list each.
+Result<Instances> read_instances(const Endpoint& worker) {
+  HW_ASSIGN(const Json names, call_worker(worker, "GET", "/connectors"));
+  Instances instances;
+  for (const Json& name : names.items()) {
+    const std::string path = "/connectors/" + http::escape(name.text());
+    const auto config = call_worker(worker, "GET", path + "/config");
+    const auto status = config ? call_worker(worker, "GET", path + "/status") : config;
+    if (!status && status.error().cause != Failure::Cause::not_found) return std::unexpected(status.error());
+    if (config) instances[name.text()] = {properties_of(*config), status.value_or(Json())};
+  }
+  return instances;
+}
+
+Result<Assessment> assess(const Endpoint& worker, const std::string& name, const Properties& config,
+                          const Json& offsets) {
+  const std::string_view type = trimmed_value(config, "connector.class");
+  const std::string plugin = "/connector-plugins/" + http::escape(type);
+  Assessment assessment;
+  if (const auto keys = call_worker(worker, "GET", plugin + "/config");
+      !keys && keys.error().cause == Failure::Cause::not_found) {
+    assessment.errors["connector.class"] = fmt::format("Highwater does not have the class {}.", type);
+    return assessment;
+  }
+  HW_ASSIGN(const Json validated, call_worker(worker, "PUT", plugin + "/config/validate", config_json(config)));
+  for (const Json& key : validated["configs"].items()) {
+    const Json& value = key["value"];
+    if (value["errors"].size() > 0) assessment.errors[value["name"].text()] = value["errors"].at(0).text();
+    if (key["definition"]["group"].text() == warnings_group)
+      assessment.warnings[value["name"].text()] = key["definition"]["documentation"].text();
+  }
+  if (!assessment.errors.empty()) return assessment;
+  HW_ASSIGN(const Json checked, call_worker(worker, "POST", "/migrations/" + http::escape(name) + "/check",
+                                            Json::object({{"config", config_json(config)}, {"offsets", offsets}})));
+  for (const Json& text : checked["obstacles"].items()) assessment.obstacles.push_back(text.text());
+  for (const Json& text : checked["notes"].items()) assessment.notes.push_back(text.text());
+  return assessment;
+}
+
+void examine(const Workers& workers, const Cluster& old_cluster, Direction direction, Evidence& evidence) {
+  if (direction == Direction::back) {
+    if (evidence.on_new) evidence.offsets = fetch_offsets(workers.new_worker, evidence.name);
+  } else if (evidence.is_unstarted()) {
+    if (has_offsets_api(old_cluster)) evidence.offsets = fetch_offsets(workers.old_worker, evidence.name);
+    const auto assessed = assess(workers.new_worker, evidence.name, translate(*evidence.on_old, old_cluster).config,
+                                 evidence.offsets.value_or(Json()));
+    evidence.assessment = assessed ? *assessed : Assessment{.obstacles = {assessed.error().text}};
+  }
+}
+
+}  // namespace
+
+Result<Survey> survey_clusters(const Workers& workers, std::optional<Properties> old_settings,
+                               const std::vector<std::string>& names, Direction direction) {
+  auto old_cluster = read_cluster(workers.old_worker);
+  if (!old_cluster) return failure(replace_all(old_cluster.error().text, "--url", "--from"));
+  Survey survey{.old_cluster = std::move(*old_cluster)};
+  survey.old_cluster.settings = std::move(old_settings);
+  HW_ASSIGN(survey.new_cluster, read_cluster(workers.new_worker));
+  const auto stored = call_worker(workers.new_worker, "GET", "/migrations");
+  if (!stored && stored.error().code != 0) return std::unexpected(stored.error());
+  if (!stored)
+    return failure(fmt::format("The worker at {} cannot take over connectors. {}", workers.new_worker.url,
+                               survey.new_cluster.is_highwater()
+                                   ? "Upgrade it."
+                                   : "Name Highwater's worker with --url, and Apache's with --from, also for --back."));
+  survey.new_cluster.settings = properties_of((*stored)["settings"]);
+  HW_ASSIGN(const Instances on_old, read_instances(workers.old_worker));
+  HW_ASSIGN(const Instances on_new, read_instances(workers.new_worker));
+  std::set<std::string> known;
+  for (const auto& entry : on_old) known.insert(entry.first);
+  for (const auto& entry : (*stored)["connectors"].members())
+    if (direction == Direction::back && on_new.contains(entry.key)) known.insert(entry.key);
+  for (const std::string& name : names.empty() ? known : std::set(names.begin(), names.end())) {
+    if (!known.contains(name)) return failure(fmt::format("{} has no connector {}.", workers.old_worker.url, name));
+    Evidence evidence{.name = name, .progress = Progress::from_json((*stored)["connectors"][name])};
+    if (on_old.contains(name)) evidence.on_old = on_old.at(name);
+    if (on_new.contains(name)) evidence.on_new = on_new.at(name);
+    examine(workers, survey.old_cluster, direction, evidence);
+    survey.connectors.push_back(std::move(evidence));
+  }
+  return survey;
+}
+
+Result<Json> call_worker(const Endpoint& worker, std::string_view method, const std::string& path, const Json& body) {
+  constexpr Duration delay = Duration::from_ms(200);
+  for (Retry retry({delay, delay}, io::deadline_after(std::chrono::seconds(30)));;) {
+    auto response = worker.call(method, path, body);
+    if (response) return response;
+    // Foreign text: Apache's worker refuses reads with the status 500 while it expects a rebalance.
+    const bool is_rebalancing = response.error().code == 409 || response.error().text.contains("rebalance is expected");
+
+    if (!is_rebalancing || !io::wait_to_retry(retry)) return response;
+  }
+}
+
+Result<Json> fetch_offsets(const Endpoint& worker, const std::string& name) {
+  HW_ASSIGN(const Json body, call_worker(worker, "GET", "/connectors/" + http::escape(name) + "/offsets"));
+  if (!body["offsets"].is_array()) return failure(worker.url + " did not respond with offsets.");
+  return body["offsets"];
+}
+
+Json config_json(const Properties& config) {
+  Json object = Json::object();
+  for (const auto& [key, value] : config) object.add(key, value);
+  return object;
+}
+
+}  // namespace highwater::connect::migration

@@ -1,0 +1,33 @@
+// Collects the evidence for a plan from the two clusters. It changes nothing.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "cli/service_client/endpoint.h"
+#include "connect/migration/plan/plan.h"
+
+namespace highwater::connect::migration {
+
+struct Workers {
+  const services::Endpoint& old_worker;
+  const services::Endpoint& new_worker;
+};
+
+struct Survey {
+  Cluster old_cluster, new_cluster;
+  std::vector<Evidence> connectors;  // by name
+};
+
+// Without `names`, of all connectors.
+Result<Survey> survey_clusters(const Workers& workers, std::optional<Properties> old_settings,
+                               const std::vector<std::string>& names, Direction direction);
+
+// As Endpoint::call(), but waits for the end of a rebalance.
+Result<Json> call_worker(const services::Endpoint& worker, std::string_view method, const std::string& path,
+                         const Json& body = {});
+// As an array.
+Result<Json> fetch_offsets(const services::Endpoint& worker, const std::string& name);
+Json config_json(const Properties& config);
+
+}  // namespace highwater::connect::migration

@@ -1,0 +1,73 @@
+// What a migration knows of the old cluster, which the connectors leave, and of the new one, which is Highwater's.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "common/foundation/base/properties.h"
+#include "common/foundation/json/json.h"
+
+namespace highwater::connect::migration {
+
+using Release = std::pair<int, int>;  // major and minor
+// Of a text such as 2.7.4.Final.
+std::optional<Release> parse_release(std::string_view version);
+
+struct Cluster {
+  Json root;            // GET /
+  Properties versions;  // of the plug-ins, by class
+  // Of the old cluster, if the user gave its file. Of the new one, those that GET /migrations shows.
+  std::optional<Properties> settings;
+
+  bool is_highwater() const { return root["commit"].text().starts_with("highwater-"); }
+};
+
+// A connector on one cluster.
+struct Instance {
+  Properties config;
+  Json status;
+
+  const std::string& state() const { return status["connector"]["state"].text(); }
+  bool is_sink() const { return status["type"] == "sink"; }
+  // Whether the connector or one of its tasks is running, paused or restarting.
+  bool is_active() const;
+};
+
+// Tells whose offsets are valid while both instances are stopped: the new one's from `starting` to `returning`.
+enum class Phase : std::uint8_t { none, preparing, stopping, starting, moved, returning, resuming };
+
+// The new cluster stores it before the steps of each phase; see docs/formats/connect-migration.md.
+struct Progress {
+  Phase phase = Phase::none;
+  std::string state;                  // that the connector gets where it arrives
+  std::set<std::string> edited_keys;  // in which the two configurations differ on purpose
+  Json mark;                          // what the worker has noted in the step `prepare`
+
+  static Progress from_json(const Json& json);
+  Json to_json() const;
+};
+
+// What the new cluster says of a configuration.
+struct Assessment {
+  Properties errors, warnings;  // by key
+  std::vector<std::string> obstacles;
+  std::vector<std::string> notes;
+};
+
+struct Evidence {
+  std::string name;
+  std::optional<Instance> on_old, on_new;
+  Progress progress;
+  Result<Json> offsets;   // where it is to leave, as an array
+  Assessment assessment;  // only if is_unstarted()
+
+  // Whether a move would begin with its first step.
+  bool is_unstarted() const;
+};
+
+}  // namespace highwater::connect::migration

@@ -1,0 +1,28 @@
+// The configuration with which a connector does on the new cluster what it did on the old one. The releases in which
+// Debezium's defaults and events changed are those of its source tags, from 1.0 to 3.4.
+#pragma once
+
+#include <set>
+#include <string>
+#include <vector>
+
+#include "connect/migration/plan/evidence.h"
+
+namespace highwater::connect::migration {
+
+struct AddedSetting {
+  std::string key, value, why;
+};
+
+struct Translation {
+  Properties config;
+  std::string version;  // of the connector's plug-in; empty if it is unknown
+  std::vector<AddedSetting> added;
+  std::set<std::string> edited_keys;     // added or removed
+  std::vector<std::string> differences;  // that consumers see all the same
+  std::vector<std::string> obstacles;
+};
+
+Translation translate(const Instance& connector, const Cluster& old_cluster);
+
+}  // namespace highwater::connect::migration

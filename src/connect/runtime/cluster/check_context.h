@@ -1,0 +1,30 @@
+// The context of a connector's code that runs for a request instead of in a task. It is cancelled after `limit`.
+#pragma once
+
+#include "connect/runtime/tasks/task_runner.h"
+
+namespace highwater::connect {
+
+class CheckContext final : public TaskContext {
+ public:
+  CheckContext(const ConnectorConfig& config, Milliseconds limit)
+      : config_(config), deadline_ms_(monotonic_ms() + limit.count()) {}
+
+  const std::string& connector_name() const override { return config_.common.text("name"); }
+  int task_index() const override { return 0; }
+  int task_count() const override { return 1; }
+  const Logger& log() const override { return log_; }
+  const AllowedPaths& files() const override { return config_.files; }
+  bool is_cancelled() const override { return monotonic_ms() > deadline_ms_; }
+  TaskResult<> back_off(std::string_view reason, Milliseconds /*at_least*/) override {
+    return retriable(std::string(reason));
+  }
+  void request_commit() override {}
+
+ private:
+  const ConnectorConfig& config_;
+  Logger log_{silent_log_sink(), "validation"};
+  std::int64_t deadline_ms_;
+};
+
+}  // namespace highwater::connect

@@ -1,0 +1,151 @@
+// The worker's part of `highwater connector migrate`: it stores each connector's progress, and takes the steps that
+// need its secrets and its access to Kafka and to databases. Only operators may use these routes.
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <array>
+
+#include "common/foundation/base/try.h"
+#include "common/protocol/api/error_code.h"
+#include "connect/connectors/postgres/source/handover.h"
+#include "connect/migration/plan/worker_settings.h"
+#include "connect/runtime/cluster/check_context.h"
+#include "connect/runtime/rest/api.h"
+#include "connect/runtime/tasks/sink_positions.h"
+
+namespace highwater::connect {
+namespace {
+
+using http::Request;
+
+constexpr const char* progress_owner = "highwater.migration:";  // in the offset store, in place of a connector's name
+constexpr std::size_t max_progress_bytes = 64 << 10;
+constexpr Milliseconds handover_limit{45'000};
+// In the order of Handover::Step.
+constexpr std::array<std::string_view, 6> handover_steps{"check",     "prepare",   "idle",
+                                                         "take-over", "hand-back", "release"};
+
+Reply list_migrations(Api& api, const Request& /*request*/) {
+  const auto stored = api.environment().offsets.read(progress_owner);
+  if (!stored) return api_error(503, stored.error().text);
+  Json connectors = Json::object();
+  for (const auto& [id, entry] : *stored) connectors.add(entry.partition["connector"].text(), entry.offset);
+  const WorkerConfig& worker = api.environment().worker;
+  Json settings =
+      Json::object({{"consumer.auto.offset.reset", "earliest"}, {"consumer.isolation.level", "read_committed"}});
+  if (worker.exactly_once == ExactlyOnce::enabled) settings.add("exactly.once.source.support", "enabled");
+  for (const auto& [prefix, client] : {std::pair{"producer.", &worker.producer}, {"consumer.", &worker.consumer}})
+    for (const auto& [key, value] : *client)
+      if (migration::is_portable_client_key(prefix + key)) settings.set(prefix + key, worker.secrets.redact(value));
+  return ok(Json::object({{"settings", settings}, {"connectors", connectors}}));
+}
+
+Reply store_progress(Api& api, const Request& request) {
+  HW_ASSIGN(const Json body, parse_body(request));
+  if (request.body.size() > max_progress_bytes) return api_error(413, "The progress of a migration may have 64 KiB");
+  const SourceOffset entry{Json::object({{"connector", request.parameter("name")}}), body.size() == 0 ? Json() : body};
+  const auto written = api.environment().offsets.write(progress_owner, {&entry, 1});
+  return written ? no_body(204) : api_error(503, written.error().text);
+}
+
+TaskResult<kafka::Admin> open_handover_admin(const TaskEnvironment& environment, const ConnectorConfig& config) {
+  auto admin =
+      kafka::Admin::open(with_defaults(config.admin, {{"default.api.timeout.ms", "30000"}}), environment.runtime);
+  if (!admin) return fatal(admin.error().text);
+  return std::move(*admin);
+}
+
+TaskResult<> hand_over_sink(const TaskEnvironment& environment, const ConnectorConfig& config, Handover& handover) {
+  // After a later move, what the other cluster has read meanwhile would look skipped.
+  if (handover.step == Handover::Step::release)
+    if (const auto cleared = SinkPositions(environment.offsets, config).clear(); !cleared)
+      return retriable(cleared.error().text);
+  if (handover.step != Handover::Step::check && handover.step != Handover::Step::idle) return {};
+  if (config.type->stores_positions)
+    handover.notes.emplace_back(
+        "If it has run here before, first delete its directory in _commits, whose offsets would apply.");
+  HW_ASSIGN(kafka::Admin admin, open_handover_admin(environment, config));
+  const auto group = admin.describe_group(config.group());
+  if (!group && group.error().code != api::wire_code(api::ErrorCode::group_id_not_found))
+    return retriable(fmt::format("the group {} cannot be read: {}", config.group(), group.error().text));
+  if (group && !group->members.empty())
+    handover.awaited = fmt::format("the members of the group {} to leave", config.group());
+  return {};
+}
+
+// Debezium may keep its schema history in a file, in a database or in another Kafka cluster.
+TaskResult<> check_schema_history(const TaskEnvironment& environment, const ConnectorConfig& config,
+                                  const std::string& topic, Handover& handover) {
+  HW_ASSIGN(kafka::Admin admin, open_handover_admin(environment, config));
+  const kafka::Partition partition{topic, 0};
+  const auto first = admin.with({.retries = 0}).list_offsets({partition}, kafka::earliest).at(partition);
+  const auto end = first ? admin.list_offsets({partition}, kafka::latest).at(partition) : first;
+  if (end && *end > *first) {
+    handover.notes.push_back(fmt::format("It continues the schema history in the topic {}.", topic));
+  } else {
+    handover.obstacles.push_back(
+        fmt::format("The new worker finds no schema history in the topic {}{}. Move the history into that topic of "
+                    "this Kafka cluster first.",
+                    topic, end ? "" : ": " + end.error().text));
+  }
+  return {};
+}
+
+TaskResult<> hand_over_source(const TaskEnvironment& environment, ConnectorConfig& config, Handover& handover) {
+  CheckContext context(config, handover_limit);
+  const ConnectorClass& type = *config.type;
+  if (type.name.ends_with(".PostgresConnector")) return postgres_source::hand_over(config.own, context, handover);
+  if (handover.step != Handover::Step::check) return {};
+  if (type.check_server != nullptr) HW_TRY(type.check_server(config.own, context));
+  for (const SourceOffset& offset : handover.offsets)
+    if (const auto valid = type.validate_offset != nullptr ? type.validate_offset(offset) : Result<void>(); !valid)
+      return fatal("an offset is not valid here: " + valid.error().text);
+  if (!type.name.starts_with("io.debezium.") || type.other_topics == nullptr || handover.offsets.empty()) return {};
+  const OtherTopics topics = type.other_topics(config.own);
+  for (const std::string& topic : topics.state) HW_TRY(check_schema_history(environment, config, topic, handover));
+  return {};
+}
+
+Reply take_handover_step(Api& api, const Request& request) {
+  const auto step = std::ranges::find(handover_steps, request.parameter("step"));
+  if (step == handover_steps.end()) return api_error(404, "A migration has no such step");
+  HW_ASSIGN(const Json body, parse_body(request));
+  HW_ASSIGN(Properties given, parse_config(body["config"]));
+  given["name"] = request.parameter("name");
+  ConnectorConfig config = parse_connector_config(given, api.environment().worker);
+  if (!config.errors.empty()) return api_error(400, config.error_text());
+  Handover handover{.step = static_cast<Handover::Step>(step - handover_steps.begin()),
+                    .is_from_apache = body["apache"] == true,
+                    .mark = body["mark"]};
+  for (const Json& entry : body["offsets"].items())
+    if (!entry["offset"].is_null()) handover.offsets.push_back({entry["partition"], entry["offset"]});
+  const TaskResult<> taken = config.type->is_sink() ? hand_over_sink(api.environment(), config, handover)
+                                                    : hand_over_source(api.environment(), config, handover);
+  if (!taken && (!taken.error().is_retriable() || handover.step == Handover::Step::check))
+    return api_error(500, "On the new worker: " + config.secrets.redact(taken.error().text));
+  if (!taken) handover.awaited = "the end of an error: " + taken.error().text;
+  Json offsets = Json::array();
+  for (const auto& [partition, offset] : handover.offsets)
+    offsets.push(Json::object({{"partition", partition}, {"offset", offset}}));
+  const auto redacted = [&](const std::vector<std::string>& texts) {
+    Json list = Json::array();
+    for (const std::string& text : texts) list.push(config.secrets.redact(text));
+    return list;
+  };
+  return ok(Json::object({{"offsets", offsets},
+                          {"mark", handover.mark},
+                          {"awaited", config.secrets.redact(handover.awaited)},
+                          {"obstacles", redacted(handover.obstacles)},
+                          {"notes", redacted(handover.notes)}}));
+}
+
+}  // namespace
+
+// Without {connector} in their paths, they need the right on the cluster.
+void add_migration_routes(Api& api) {
+  api.add("GET", "/migrations", RouteKind::change, list_migrations);
+  api.add("PUT", "/migrations/{name}", RouteKind::change, store_progress);
+  api.add("POST", "/migrations/{name}/{step}", RouteKind::change, take_handover_step);
+}
+
+}  // namespace highwater::connect

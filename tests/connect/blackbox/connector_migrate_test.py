@@ -1,0 +1,166 @@
+"""`highwater connector migrate` between two of our clusters. interop/apache_migration.py has Apache's worker and Debezium."""
+
+import json
+import os
+import subprocess
+import unittest
+
+from tests.connect.support.migrations import KILLED, Migration, running_on
+from tests.harness.cases.page_runner import commands_of
+from tests.harness.connect.connect_api import JSON, SINK, SOURCE, append, cluster_settings, offsets, status, wait_for_lines, wait_for_states
+from tests.harness.connect.connector_fixture import PLAIN, Lab
+from tests.harness.databases.postgres import PROGRAMS, Postgres
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform, write_properties
+from tests.harness.waiting import PATIENCE
+from tests.harness.wire.kafka_wire import crc32c
+
+FILE_PROVIDER = "org.apache.kafka.common.config.provider.FileConfigProvider"
+
+
+class Migrate(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.platform = platform = cls.enterClassContext(Platform(BINARY, {"group.initial.rebalance.delay.ms": "0"}))
+        cls.files = f"{platform.folder}/files"
+        os.mkdir(cls.files)
+        cls.provider = {"config.providers": "file", "config.providers.file.class": FILE_PROVIDER, "config.providers.file.param.allowed.paths": f"{cls.files}/secrets"}
+        write_properties(f"{cls.files}/secrets", {"topic": "secret"})
+        old = cluster_settings("old") | cls.provider | {"highwater.file.allowed.paths": platform.folder, "producer.linger.ms": "2"}
+        cls.old = Lab(platform.bootstrap, platform.start("connect", old))
+        cls.new = Lab(platform.bootstrap, platform.start("connect", cluster_settings("new") | {"highwater.file.allowed.paths": cls.files, "value.converter": JSON}))
+        worker_file = write_properties(f"{platform.folder}/connect-distributed.properties", old)
+        cls.migration = cls.enterClassContext(Migration(cls.old.worker, cls.new.worker, "--worker-config", worker_file))
+
+    def tearDown(self):
+        for worker in (self.old.worker, self.new.worker):
+            for name in worker.get("/connectors").json():
+                worker.delete(f"/connectors/{name}")
+
+    def copy_file(self, name):
+        """Through the connectors NAME and NAME-sink."""
+        self.lines, self.path = [], f"{self.files}/{name}"
+        self.write()
+        self.old.create(name, {"connector.class": SOURCE, "file": self.path, "topic": name})
+        self.old.wait_for_records(name, 1)
+        self.old.create(f"{name}-sink", {"connector.class": SINK, "file": f"{self.path}.out", "topics": name})
+        self.check_copy()
+
+    def write(self):
+        self.lines.append(str(len(self.lines)))
+        append(self.path, self.lines[-1] + "\n")
+
+    def check_copy(self):
+        self.write()
+        self.assertEqual(wait_for_lines(f"{self.path}.out", len(self.lines)), self.lines)
+
+    def test_a_move_that_is_killed_after_each_step_copies_each_line_once(self):
+        self.copy_file("killed")
+        for lab, arguments in ((self.new, ()), (self.old, ("--back",))):
+            self.assertGreater(self.migration.execute_with_kills(*arguments, between=self.write), 16)
+            self.check_copy()
+            self.assertEqual(running_on(lab.worker), {"killed", "killed-sink"})
+        self.assertEqual(self.new.worker.get("/connectors").json(), [])
+
+    def test_an_interrupted_move_is_undone(self):
+        self.copy_file("undone")
+        for last in ("/prepare", "/offsets", "/resume"):
+            self.migration.run("--execute", statuses=(KILLED,), kills_after=lambda step, last=last: step[2].endswith(last))
+            self.write()
+            self.migration.run("--execute", "--back")
+            self.check_copy()
+            self.assertEqual(self.new.worker.get("/connectors").json(), [])
+
+    def test_a_repetition_respects_what_the_user_did_after_the_move(self):
+        self.copy_file("kept")
+        self.old.worker.put("/connectors/kept-sink/pause")
+        wait_for_states(self.old.worker, "kept-sink", "PAUSED", "PAUSED")
+        self.migration.run("--execute")
+        self.assertEqual(status(self.new.worker, "kept-sink")["connector"]["state"], "PAUSED")
+        self.new.worker.put("/connectors/kept-sink/resume")
+        self.check_copy()
+        self.new.worker.put("/connectors/kept/stop")
+        wait_for_states(self.new.worker, "kept", "STOPPED")
+        self.assertIn("kept has moved", self.migration.run("--execute"))
+        self.assertEqual(offsets(self.new.worker, "kept"), [{"position": os.path.getsize(self.path)}])
+        self.new.worker.request("PATCH", "/connectors/kept/config", {"topic": "other"})
+        self.assertIn("differ in topic", self.migration.run("--execute", "--back", "--connector", "kept", statuses=(1,)))
+        wait_for_states(self.new.worker, "kept", "STOPPED")
+        same = self.platform.command("connector", "migrate", "--from", self.new.worker.url, "--url", self.new.worker.url, "--back", "--execute")
+        self.assertIn("the same Connect cluster", same.stderr)
+        self.old.worker.put("/connectors/kept/resume")
+        wait_for_states(self.old.worker, "kept", "RUNNING", "RUNNING")
+        self.assertIn("resumed on the old cluster", self.migration.run("--execute", statuses=(1,)))
+
+    def test_the_plan_names_the_missing_worker_settings(self):
+        self.old.create("outside", {"connector.class": SINK, "file": f"{self.platform.folder}/outside", "topics": f"${{file:{self.files}/secrets:topic}}"})
+        plan = json.loads(self.migration.run("-o", "json", "--execute"))
+        self.assertEqual(plan["worker_settings"], self.provider | {"highwater.file.allowed.paths": self.platform.folder, "producer.linger.ms": "2"})
+        self.assertEqual(plan["connectors"][0]["action"], "stay")
+        self.assertEqual(self.new.worker.get("/connectors").json(), [])
+        self.assertIn("has no connector missing", self.migration.run("--connector", "missing", statuses=(1,)))
+
+    def test_the_commands_of_the_manual_run(self):
+        self.copy_file("orders")
+        script = commands_of("connect-migration.md").replace("http://apache:8083", self.old.worker.url)
+        environment = os.environ | {"PATH": f"{os.path.dirname(BINARY)}:{os.environ['PATH']}", "HIGHWATER_CONNECT_URL": self.new.worker.url}
+        subprocess.run(["bash", "-ec", script], cwd=self.platform.folder, env=environment, check=True, stdout=subprocess.DEVNULL, timeout=PATIENCE)
+        self.check_copy()
+        self.assertEqual((running_on(self.old.worker), running_on(self.new.worker)), ({"orders"}, {"orders-sink"}))
+
+    def test_validation_warns_of_the_changed_default_for_deletes(self):
+        config = {"name": "a", "connector.class": SINK, "topics": "a", "transforms": "row", "transforms.row.type": "io.debezium.transforms.ExtractNewRecordState"}
+        route = f"/connector-plugins/{SINK}/config/validate"
+        self.assertIn("Debezium before 3.2", self.new.worker.put(route, config).text)
+        self.assertNotIn("Debezium before 3.2", self.new.worker.put(route, config | {"transforms.row.drop.tombstones": "false"}).text)
+
+    @unittest.skipUnless(PROGRAMS, "needs Debian's postgresql")
+    def test_a_slot_of_another_plugin_is_converted_once_its_older_changes_are_delivered(self):
+        """The test sets the offsets that Debezium would commit."""
+        database = self.enterContext(Postgres())
+        database.run("CREATE TABLE t (id int PRIMARY KEY); CREATE TABLE keyless (n int)")
+        start = int(database.run("SELECT lsn - '0/0' FROM pg_create_logical_replication_slot('slot', 'test_decoding')"))
+        config = database.source("slot", "public.*") | PLAIN
+        self.old.create("slot", config)
+        self.assertIn("highwater connector migrate", self.old.wait_for_failure("slot"))
+        self.assertIn("refuse updates of public.keyless", self.migration.plan()["slot"]["reasons"][0])
+        database.run("DROP TABLE keyless")
+        self.old.worker.put("/connectors/slot/stop")
+        wait_for_states(self.old.worker, "slot", "STOPPED")
+
+        def commit(lsn, transaction=0):
+            entry = {"partition": {"server": "slot"}, "offset": {"lsn": lsn, "lsn_proc": lsn, "lsn_commit": start, "txId": transaction}}
+            self.assertEqual(self.old.worker.request("PATCH", "/connectors/slot/offsets", {"offsets": [entry]}).status, 200)
+
+        commit(start)
+        with database.transaction("INSERT INTO t VALUES (1), (2)"):
+            self.assertIn("PostgreSQL's transaction", self.migration.run("--execute", "--timeout", "1", statuses=(1,)))
+        first, second = map(int, database.run("SELECT lsn - '0/0' FROM pg_logical_slot_peek_changes('slot', NULL, NULL) WHERE data ~ 'INSERT'").split())
+        transaction = int(database.run("SELECT xmin FROM t LIMIT 1"))
+        for incomplete in ((first, transaction), (second, transaction - 1)):
+            commit(*incomplete)
+            self.assertIn("Waited 1 s", self.migration.run("--execute", "--timeout", "1", statuses=(1,)))
+        commit(second, transaction)
+        self.migration.run("--execute", statuses=(KILLED,), kills_after=lambda step: step[2].endswith("/stop"))
+        database.run("DELETE FROM t WHERE id = 1")
+        self.migration.run("--execute")
+        self.new.create("slot", config | {"slot.name": "other"})
+        self.new.worker.put("/connectors/slot/resume")
+        self.assertIn("set slot.name=slot", self.new.wait_for_failure("slot"))
+        self.new.create("slot", config)
+        wait_for_states(self.new.worker, "slot", "RUNNING", "RUNNING")
+        event = json.loads(self.new.wait_for_records("slot.public.t", 1)[0]["payload"])
+        self.assertEqual((event["op"], event["before"]), ("d", {"id": 1}))
+        self.new.worker.put("/connectors/slot/stop")
+        wait_for_states(self.new.worker, "slot", "STOPPED")
+        self.assertNotIn("lsn_proc", offsets(self.new.worker, "slot")[0], "Debezium would skip the changes of a transaction up to there")
+        # As if the worker had died in the middle of the conversion.
+        database.run(f"SELECT pg_copy_logical_replication_slot('slot', 'highwater_move_{crc32c(b'slot'):08x}', false, 'test_decoding')")
+        self.new.wait("an idle slot", lambda: not database.rows("SELECT 1 FROM pg_replication_slots WHERE active"))
+        database.run("SELECT pg_drop_replication_slot('slot')")
+        self.migration.run("--execute", "--back")
+        self.assertEqual(database.run("SELECT slot_name, plugin FROM pg_replication_slots"), "slot|test_decoding")
+
+
+if __name__ == "__main__":
+    unittest.main()
