@@ -11,7 +11,8 @@ SourcePtr Catalog::find_source(const std::string& name) const {
 
 SqlResult<SourcePtr> Catalog::require_source(const std::string& name, Position position) const {
   if (SourcePtr source = find_source(name)) return source;
-  return invalid("The stream or table " + quote_identifier(name) + " does not exist." + suggest_key(name, sources),
+  return invalid(ErrorCause::unknown_source,
+                 "The stream or table " + quote_identifier(name) + " does not exist." + suggest_key(name, sources),
                  position);
 }
 

@@ -97,12 +97,14 @@ class SourceBuilder {
                 .is_view = statement.is_view} {}
 
   SqlResult<Definition> declared() {
-    if (statement_.read_only && statement_.or_replace)
-      return invalid("A SOURCE stream or table cannot be created with OR REPLACE.");
+    const SourcePtr existing = context_.catalog.find_source(source_.name);
+    if (statement_.read_only && statement_.or_replace && !(existing && existing->read_only))
+      return invalid("A SOURCE stream or table cannot be created with OR REPLACE, unless it exists as one.");
     if (source_.topic.empty()) return invalid("The WITH clause must set KAFKA_TOPIC.");
     HW_ASSIGN(source_.columns, context_.catalog.resolve(statement_.columns));
     HW_ASSIGN(source_.window, read_source_window(with_));
     for (const RecordPart part : {RecordPart::key, RecordPart::value}) HW_TRY(choose_format(part, nullptr));
+    HW_TRY(read_envelope());
     HW_TRY(choose_topic(std::nullopt));
     for (const RecordPart part : {RecordPart::key, RecordPart::value}) HW_TRY(infer(part));
     if (source_.columns.empty())
@@ -227,7 +229,8 @@ class SourceBuilder {
     if (!expires && with_.has("RETENTION_MS"))
       return invalid("A table without windows has no RETENTION_MS.", with_.position("RETENTION_MS"));
     std::string policy = expires ? "compact,delete" : "compact";
-    if (source_.kind == SourceKind::stream) policy = "delete";
+    // A compacted topic would refuse truncate events, which have no key.
+    if (source_.kind == SourceKind::stream || source_.has_envelope) policy = "delete";
     if (with_.has("CLEANUP_POLICY") && with_.text("CLEANUP_POLICY") != policy) {
       return invalid(fmt::format("The CLEANUP_POLICY of such a source is always '{}'.", policy),
                      with_.position("CLEANUP_POLICY"));
@@ -243,8 +246,22 @@ class SourceBuilder {
         static_cast<std::int32_t>(with_.number("PARTITIONS").value_or(topic.partitions));
     topic.replicas = static_cast<std::int32_t>(with_.number("REPLICAS").value_or(topic.replicas));
     if (!expires || with_.has("RETENTION_MS")) topic.retention_ms = with_.number("RETENTION_MS");
+    if (source_.has_envelope) topic.retention_ms = -1;
     topic.cleanup_policy = policy;
     topic.is_result = source_.derived;
+    return {};
+  }
+
+  SqlResult<void> read_envelope() {
+    source_.has_envelope = with_.has("ENVELOPE");
+    if (!source_.has_envelope) return {};
+    const Position at = with_.position("ENVELOPE");
+    if (upper_case(with_.text("ENVELOPE")) != "DEBEZIUM") return invalid("ENVELOPE must be 'DEBEZIUM'.", at);
+    if (source_.kind != SourceKind::table || source_.window || with_.has("WRAP_SINGLE_VALUE"))
+      return invalid("ENVELOPE needs a table without WINDOW_TYPE and WRAP_SINGLE_VALUE.", at);
+    for (const FormatKind kind : {source_.key_format.kind, source_.value_format.kind})
+      if (kind != FormatKind::json && !uses_registry(kind))
+        return invalid("ENVELOPE needs JSON, JSON_SR, AVRO or PROTOBUF for both key and value. Set FORMAT.", at);
     return {};
   }
 
@@ -257,8 +274,8 @@ class SourceBuilder {
       return {};
     }
     if (!uses_registry(format.kind)) return {};
-    format.unwrapped =
-        has_optional_wrapping(format.kind) && (part == RecordPart::key || with_.flag("WRAP_SINGLE_VALUE") == false);
+    format.unwrapped = !source_.has_envelope && has_optional_wrapping(format.kind) &&
+                       (part == RecordPart::key || with_.flag("WRAP_SINGLE_VALUE") == false);
     HW_ASSIGN(const Columns columns,
               infer_columns(source_, part, context_.environment.registry(), pending_source(source_.topic)));
     for (const Column& column : columns) {
@@ -272,6 +289,7 @@ class SourceBuilder {
   }
 
   SqlResult<void> choose_wrapping() {
+    if (source_.has_envelope) return {};
     source_.key_format.unwrapped = source_.columns_of(RecordPart::key).size() == 1 &&
                                    has_optional_wrapping(source_.key_format.kind) &&
                                    !(source_.is_view && source_.kind == SourceKind::table);
@@ -309,6 +327,9 @@ class SourceBuilder {
 
 SqlResult<Definition> altered(const Statement& statement, const Catalog& catalog) {
   HW_ASSIGN(const SourcePtr existing, require_source_of_kind(statement, catalog));
+  if (existing->read_only)
+    return invalid(fmt::format("Cannot alter {}: it is read-only. Use CREATE OR REPLACE SOURCE {}.",
+                               quote_identifier(existing->name), to_sql(existing->kind)));
   if (existing->value_format.unwrapped) return invalid("An unwrapped value cannot hold a second column.");
   HW_ASSIGN(const Columns added, catalog.resolve(statement.columns));
   Source source = *existing;

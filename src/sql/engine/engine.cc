@@ -6,9 +6,11 @@
 #include <set>
 
 #include "common/foundation/base/whole_number.h"
+#include "sql/engine/compatibility.h"
 #include "sql/engine/definitions.h"
 #include "sql/engine/function_definition.h"
 #include "sql/engine/lookups.h"
+#include "sql/engine/rebuild.h"
 #include "sql/engine/source_rules.h"
 #include "sql/engine/with_clause.h"
 #include "sql/execution/topology.h"
@@ -47,6 +49,45 @@ SqlResult<void> check_query_limit(std::size_t count, const Properties& propertie
       "At most {} persistent queries may run. Terminate one, or raise ksql.query.persistent.active.limit.", *limit));
 }
 
+// Whether a release before Format::postgres_sql would refuse or misread the definition.
+bool needs_new_format(const SourcePtr& existing, const Source& source) {
+  if (source.has_envelope) return true;
+  return existing && (existing->read_only ||
+                      !(schema_text(source.columns) + ",").starts_with(schema_text(existing->columns) + ","));
+}
+
+// Lets `query` go on with the state of `running`. `number` is that of the command.
+SqlResult<void> take_over(const PersistentQuery& running, Command::Format format, std::uint64_t number,
+                          PersistentQuery& query) {
+  const std::set<std::string> redefined = redefined_functions(running.functions, query.functions);
+  HW_TRY(check_upgrade(*running.plan, *query.plan, redefined));
+  const bool is_revised =
+      format >= Command::Format::standard_sql && changes_stored_results(*running.plan, *query.plan, redefined);
+  const auto revised = std::make_shared<Plan>(*query.plan);
+  revised->revision = is_revised ? number : running.plan->revision;
+  query.plan = revised;
+  query.sequence = running.sequence;
+  query.paused = running.paused;
+  query.topic_ids = running.topic_ids;
+  query.stage = running.stage;
+  query.predecessor = running.predecessor;
+  query.is_replaced = running.is_replaced || !redefined.empty() ||
+                      to_sql(running.plan->analysis.query) != to_sql(query.plan->analysis.query) ||
+                      running.plan->text() != query.plan->text();
+  return {};
+}
+
+// For the earlier rows that a replacement in place leaves as they are.
+std::string earlier_rows_warning(const PersistentQuery& running, const PersistentQuery& query) {
+  const std::string name = quote_identifier(query.target->name);
+  if (stores_shorter_rows(*running.plan, *query.plan->analysis.sources[0].source))
+    return fmt::format("{} cannot be computed again, so its earlier rows have NULL for its source's new columns.",
+                       name);
+  if (query.target->is_view && query.target->kind == SourceKind::stream && running.plan->text() != query.plan->text())
+    return fmt::format("{} is a stream, so its earlier rows stay as they are.", name);
+  return {};
+}
+
 template <class T>
 SqlResult<T> located(SqlResult<T> result, Position position) {
   if (!result && result.error().position.line == 0) result.error().position = position;
@@ -76,20 +117,35 @@ Json Command::to_json() const {
     Json& modes = json.add("lookups", Json::object());
     for (const auto& [name, mode] : lookups) modes.add(name, mode == LookupMode::complete ? "complete" : "recomputed");
   }
+  Json& offsets = json.add("startOffsets", Json::array());
+  for (const ReadStart& start : starts)
+    offsets.push(Json::array({start.topic, start.partition, start.offset, start.topic_id}));
+  if (!topic_ids.empty()) {
+    Json& ids = json.add("topicIds", Json::object());
+    for (const auto& [topic, id] : topic_ids) ids.add(topic, id);
+  }
+  if (rebuilds) json.add("rebuilds", true);
+  if (renews) json.add("renews", true);
+  if (stage) json.add("stage", stage == QueryStage::live ? "live" : "publishing");
   return json;
 }
 
 SqlResult<Command> Command::from_json(const Json& json) {
   const auto has_format = [&](Format known) { return json["format"].as_int() == static_cast<int>(known); };
   if (!has_format(Format::original) && !has_format(Format::with_functions) && !has_format(Format::with_relations) &&
-      !has_format(Format::changes_owner) && !has_format(Format::standard_sql))
+      !has_format(Format::changes_owner) && !has_format(Format::standard_sql) && !has_format(Format::postgres_sql))
     return invalid("The command was written by a newer release or another product.");
   Command command{.statement = json["statement"].text(),
                   .query_id = json["queryId"].text(),
                   .user = json["user"].text(),
                   .grants = json[json.contains("grants") ? "grants" : "ownerAccount"],
                   .replaces = json["replaces"] == Json(true),
-                  .format = static_cast<Format>(json["format"].as_int().value_or(0))};
+                  .format = static_cast<Format>(json["format"].as_int().value_or(0)),
+                  .rebuilds = json["rebuilds"] == Json(true),
+                  .renews = json["renews"] == Json(true)};
+  if (json.contains("stage"))
+    command.stage = json["stage"].text() == "live" ? QueryStage::live : QueryStage::publishing;
+  for (const auto& [topic, id] : json["topicIds"].members()) command.topic_ids[topic] = id.text();
   for (const Json::Member& member : json["properties"].members()) command.properties[member.key] = member.value.text();
   for (const auto& [name, count] : json["partitions"].members())
     command.partitions[name] = static_cast<std::int32_t>(count.as_int().value_or(1));
@@ -173,15 +229,16 @@ SqlResult<PartitionCounts> changed_partitions(const Query& query, const Catalog&
 }
 
 // A replacement keeps the counts by which the query's repartition topics were created.
-SqlResult<PartitionCounts> Engine::choose_partitions(const Statement& statement, const std::string& query_id,
+SqlResult<PartitionCounts> Engine::choose_partitions(const Statement& statement, const Command& command,
                                                      Environment& environment) const {
   if (!statement.query) return PartitionCounts();
   const PersistentQuery* running = statement.or_replace ? query_of(statement.name) : nullptr;
-  if (const auto named = queries_.find(query_id); named != queries_.end()) running = &named->second;
-  if (running == nullptr) return changed_partitions(*statement.query, catalog_, environment);
+  if (const auto named = queries_.find(command.query_id); named != queries_.end()) running = &named->second;
+  if (running == nullptr || command.rebuilds)
+    return changed_partitions(*statement.query, latest_catalog(), environment);
   PartitionCounts counts;
   for (const auto& [alias, source] : running->plan->analysis.sources) {
-    const SourcePtr declared = catalog_.find_source(source->name);
+    const SourcePtr declared = latest_source(source->name);
     if (declared && declared->partitions != source->partitions) counts[source->name] = source->partitions;
   }
   return counts;
@@ -191,19 +248,19 @@ SqlResult<Command> Engine::prepare(const Statement& statement, const Properties&
                                    Effects effects) const {
   Command command{.statement = statement.text, .properties = properties};
   if (changes_function(statement.kind)) command.format = Command::Format::with_functions;
-  return complete(std::move(command), statement, environment, effects);
+  return choose_replacement(std::move(command), statement, environment, effects);
 }
 
 SqlResult<Command> Engine::prepare_replacement(Statement statement, const std::string& query_id,
                                                const Properties& properties, Environment& environment,
                                                Effects effects) const {
   make_replacing(statement);
-  return complete({.statement = statement.text,
-                   .properties = properties,
-                   .query_id = query_id,
-                   .replaces = true,
-                   .format = Command::Format::with_functions},
-                  statement, environment, effects);
+  return choose_replacement({.statement = statement.text,
+                             .properties = properties,
+                             .query_id = query_id,
+                             .replaces = true,
+                             .format = Command::Format::with_functions},
+                            statement, environment, effects);
 }
 
 SqlResult<void> Engine::check_new_name(const Statement& statement) const {
@@ -214,7 +271,7 @@ SqlResult<void> Engine::check_new_name(const Statement& statement) const {
   if (defines_source(statement)) return check_room(catalog_.sources, max_sources, "streams and tables");
   if (statement.kind == StatementKind::create_type) return check_room(catalog_.types, max_custom_types, "custom types");
   if (!changes_function(statement.kind) || catalog_.functions.contains(statement.name)) return {};
-  if (function_kind(statement.name) != FunctionKind::unknown || statement.name == "MAP" || statement.name == "STRUCT")
+  if (is_reserved_function(statement.name) || statement.name == "MAP" || statement.name == "STRUCT")
     return invalid(statement.name + " is a built-in function.", statement.position);
   if (statement.kind == StatementKind::drop_function) return {};
   return check_room(catalog_.functions, max_defined_functions, "defined functions");
@@ -225,48 +282,80 @@ SqlResult<Command> Engine::complete(Command command, const Statement& statement,
   HW_TRY(check_new_name(statement));
   const Properties& properties = command.properties;
   // An earlier release might skip such a statement for its syntax or functions, or plan it differently.
-  if (starts_query(statement) || statement.body) command.format = Command::Format::standard_sql;
+  if (starts_query(statement) || statement.body) command.format = Command::Format::postgres_sql;
   std::optional<Definition> definition;
   if (statement.or_replace && property_or(properties, "ksql.create.or.replace.enabled", "") == "false")
     return invalid("ksql.create.or.replace.enabled is false.", statement.position);
   if (defines_source(statement) && statement.conditional && catalog_.find_source(statement.name)) return command;
-  HW_ASSIGN(command.partitions, choose_partitions(statement, command.query_id, environment));
+  HW_ASSIGN(command.partitions, choose_partitions(statement, command, environment));
   if (starts_query(statement) && command.query_id.empty()) {
     HW_ASSIGN(command.query_id, choose_query_id(statement));
     if (!queries_.contains(command.query_id)) HW_TRY(check_query_limit(queries_.size() + 1, properties));
   }
-  if (defines_source(statement)) {
-    const Catalog current = with_partitions(catalog_, command.partitions);
+  if (command.renews && statement.read_only) {
+    // Inferred columns stay as they are.
+    const auto source = std::make_shared<Source>(*latest_source(statement.name));
+    HW_ASSIGN(const auto topic, environment.describe_topic(source->topic));
+    if (topic) source->partitions = topic->partitions;
+    command.source = source;
+  } else if (defines_source(statement)) {
+    const Catalog current = catalog_for(command);
     const DefinitionContext context{current, properties, environment, effects, plan_version(command)};
     HW_ASSIGN(definition, located(define(statement, context), statement.position));
     command.source = std::make_shared<Source>(definition->source);
+    if (needs_new_format(catalog_.find_source(statement.name), *command.source))
+      command.format = Command::Format::postgres_sql;
   }
   // Nothing is created for a command that could not be read back and applied.
   HW_ASSIGN(const Command stored, Command::from_json(command.to_json()));
   Engine changed = *this;
   HW_TRY(located(changed.dispatch(statement, stored), statement.position));
   if (const auto started = changed.queries_.find(command.query_id); started != changed.queries_.end()) {
-    const Plan& plan = *started->second.plan;
-    const auto is_result = [this](const std::string& topic) {
-      return std::ranges::any_of(queries_, [&](const auto& entry) {
-        return !entry.second.target->read_only && entry.second.target->topic == topic;
-      });
-    };
-    if (!queries_.contains(command.query_id)) {
-      HW_TRY(located(check_shared_results(plan, is_result), statement.position));
-      if (effects == Effects::perform) command.java_partitioned = find_java_partitioned(plan, environment);
-      HW_ASSIGN(
-          command.lookups,
-          located(choose_lookup_modes(plan, QueryUse::persistent, properties, *this, environment), statement.position));
-    }
-    if (defines_source(statement) && (started->second.is_replaced || !queries_.contains(command.query_id)))
+    const bool has_new_state = command.rebuilds || !queries_.contains(command.query_id);
+    if (has_new_state)
+      HW_TRY(located(describe_new_state(*started->second.latest().plan, environment, effects, command),
+                     statement.position));
+    if (defines_source(statement) && (started->second.is_replaced || has_new_state))
       HW_TRY(located(check_not_recomputed(statement.name, *this), statement.position));
   }
   if (definition && effects == Effects::perform) {
     HW_TRY(located(create_resources(*definition, environment), statement.position));
     command.source = std::make_shared<Source>(definition->source);
   }
+  command.properties.erase(std::string(accept_loss_property));
   return command;
+}
+
+SqlResult<void> Engine::describe_new_state(const Plan& plan, Environment& environment, Effects effects,
+                                           Command& command) const {
+  const auto is_result = [this](const std::string& topic) {
+    return std::ranges::any_of(queries_, [&](const auto& entry) {
+      return !entry.second.target->read_only && entry.second.target->topic == topic;
+    });
+  };
+  HW_TRY(check_shared_results(plan, is_result));
+  if (command.rebuilds) HW_TRY(check_rebuild(plan, environment, command));
+  if (effects == Effects::perform) note_topic_ids(plan, environment, command);
+  // A sample may miss the keys that have moved since the table was first built.
+  if (effects == Effects::perform && !command.rebuilds)
+    command.java_partitioned = find_java_partitioned(plan, environment);
+  const Properties properties =
+      command.source ? with_default_start(command.properties, *command.source) : command.properties;
+  HW_ASSIGN(command.lookups, choose_lookup_modes(plan, QueryUse::persistent, properties, *this, environment));
+  return {};
+}
+
+// A query would go on with NULL for a column that is gone.
+SqlResult<void> Engine::check_readers(const Source& replacement) const {
+  for (const auto& [id, query] : queries_) {
+    for (const PlanPtr& plan : {query.plan, query.latest().plan})
+      for (const Column& column : columns_read(*plan, replacement.name))
+        if (replacement.find(column.name) == nullptr)
+          return invalid(
+              fmt::format("Cannot remove {0} from {1} while a query reads it. DESCRIBE {1} EXTENDED lists them.",
+                          quote_identifier(column.name), quote_identifier(replacement.name)));
+  }
+  return {};
 }
 
 std::vector<std::string> Engine::topics_named_by(const Statement& statement) const {
@@ -279,6 +368,7 @@ std::vector<std::string> Engine::topics_named_by(const Statement& statement) con
 
 SqlResult<Applied> Engine::apply(const Command& command) {
   if (command.format == Command::Format::changes_owner) return change_owner(command);
+  if (command.stage) return advance(command);
   HW_ASSIGN(Statement statement, parse_statement({command.statement}));
   if (command.replaces) make_replacing(statement);
   std::vector<std::string> topics = topics_named_by(statement);
@@ -286,7 +376,7 @@ SqlResult<Applied> Engine::apply(const Command& command) {
   ++applied_;
   if (command.source) topics = {command.source->topic};
   if (const auto started = queries_.find(command.query_id); started != queries_.end())
-    topics = started->second.topics();
+    topics = started->second.latest().topics();
   applied.topics = std::move(topics);
   return applied;
 }
@@ -323,19 +413,20 @@ SqlResult<Applied> Engine::define_source(const Statement& statement, const Comma
         fmt::format("{} {} already exists.", kind_word(existing->kind), quote_identifier(statement.name));
     // ksqlDB's Java client recognizes the warning by its first two words.
     if (statement.conditional) return Applied{.message = "Cannot add it again. " + text, .changed = false};
-    return invalid(text + " Drop it, or use CREATE OR REPLACE.");
+    return invalid(ErrorCause::duplicate_source, text + " Drop it, or use CREATE OR REPLACE.");
   }
   if (!command.source) return invalid("The command has no definition of its source.");
   const auto source = std::make_shared<Source>(*command.source);
   source->statement = alters && existing ? existing->statement + "\n" + statement.text : statement.text;
   HW_TRY(check_source(*source));
   if (existing) HW_TRY(check_replacement(*existing, *source));
+  if (existing && existing->is_view) HW_TRY(check_readers(*source));
   source->disorder = existing ? existing->disorder : 0;
   source->order = existing ? existing->order : RowOrder::by_time;
   Applied applied{kind_word(source->kind) + (alters ? " " + source->name + " altered." : " created")};
   if (starts_query(statement)) {
     HW_ASSIGN(applied, start_query(statement, command, source));
-    const Plan& plan = *queries_.at(command.query_id).plan;
+    const Plan& plan = *queries_.at(command.query_id).latest().plan;
     source->window_lifetime = plan.window_lifetime;
     const ResultTiming timing = result_timing(plan);
     source->disorder = std::max(source->disorder, timing.disorder);
@@ -345,19 +436,26 @@ SqlResult<Applied> Engine::define_source(const Statement& statement, const Comma
     if (existing)
       std::erase_if(source->time_columns,
                     [&](const std::string& name) { return !existing->time_columns.contains(name); });
-    source->skips_versions = lacks_versions(plan) || (existing && existing->skips_versions);
+    source->skips_versions =
+        lacks_versions(plan) || (existing && existing->skips_versions) || (command.rebuilds && source->derived);
   } else if (const PersistentQuery* writer = query_of(source->name)) {
     return invalid(fmt::format("Query {} defines this source. Use CREATE OR REPLACE ... AS SELECT.", writer->id));
   }
-  catalog_.sources[source->name] = source;
+  next_sources_.erase(source->name);
+  (command.rebuilds ? next_sources_ : catalog_.sources)[source->name] = source;
   source_owners_.emplace(source->name, command.user);
   return applied;
 }
 
-// The command that first created a query decides about its stores and topics.
+// The command that created a query's state decides about its stores and topics. A renewal must not change results.
 PlanVersion Engine::plan_version(const Command& command) const {
-  if (const auto running = queries_.find(command.query_id); running != queries_.end())
-    return running->second.plan->rules.version;
+  if (const auto found = queries_.find(command.query_id); found != queries_.end()) {
+    const PersistentQuery& running = found->second;
+    if (!command.rebuilds) return running.plan->rules.version;
+    if (command.renews && running.kind != PersistentQuery::Kind::source_table)
+      return running.latest().plan->rules.version;
+  }
+  if (command.format == Command::Format::postgres_sql) return PlanVersion::postgres;
   if (command.format == Command::Format::standard_sql) return PlanVersion::standard;
   return command.format == Command::Format::with_relations ? PlanVersion::ordered : PlanVersion::original;
 }
@@ -369,39 +467,38 @@ SqlResult<Applied> Engine::start_query(const Statement& statement, const Command
                         .target = target,
                         .sequence = applied_,
                         .creator = command.user,
-                        .grants = command.grants};
+                        .grants = command.grants,
+                        .topic_ids = command.topic_ids};
   if (statement.kind == StatementKind::insert_select) query.kind = PersistentQuery::Kind::insert;
   if (statement.query) {
-    const Catalog current = with_partitions(catalog_, command.partitions);
+    const Catalog current = catalog_for(command);
     HW_ASSIGN(query.plan, plan_query(*statement.query, current, command.properties, QueryUse::persistent, target.get(),
                                      plan_version(command)));
     HW_ASSIGN(query.plan, with_lookups(*query.plan, command));
     HW_TRY(check_sink(*query.plan, *target));
-    query.functions = functions_called_by(*statement.query, catalog_);
-    query.types = types_named_in(statement.text, catalog_);
+    query.functions = functions_called_by(*statement.query, current);
+    query.types = types_named_in(statement.text, current);
   } else {
     query.kind = PersistentQuery::Kind::source_table;
     HW_ASSIGN(query.plan, plan_source_table(target, command.properties, plan_version(command)));
     HW_ASSIGN(query.plan, with_lookups(*query.plan, command));
   }
-  if (const auto running = queries_.find(query.id); running != queries_.end()) {
+  Applied applied{.message = "Created query with ID " + command.query_id, .warnings = query.plan->warnings()};
+  const auto running = queries_.find(query.id);
+  if (running == queries_.end() && command.rebuilds) return invalid(fmt::format("Unknown query id {}.", query.id));
+  if (running != queries_.end() && !command.rebuilds) {
     if (!statement.or_replace) return invalid(fmt::format("A query with the id {} already exists.", query.id));
-    const std::set<std::string> redefined = redefined_functions(running->second.functions, query.functions);
-    HW_TRY(check_upgrade(*running->second.plan, *query.plan, redefined));
-    const bool is_revised = command.format == Command::Format::standard_sql &&
-                            changes_stored_results(*running->second.plan, *query.plan, redefined);
-    const auto revised = std::make_shared<Plan>(*query.plan);
-    revised->revision = is_revised ? applied_ : running->second.plan->revision;
-    query.plan = revised;
-    query.sequence = running->second.sequence;
-    query.paused = running->second.paused;
-    query.is_replaced = running->second.is_replaced || !redefined.empty() ||
-                        to_sql(running->second.plan->analysis.query) != to_sql(query.plan->analysis.query) ||
-                        running->second.plan->text() != query.plan->text();
+    HW_TRY(take_over(running->second, command.format, applied_, query));
+    if (std::string warning = earlier_rows_warning(running->second, query); !warning.empty())
+      applied.warnings.push_back(std::move(warning));
   }
   ask_for_versions(*query.plan, command.lookups);
-  Applied applied{.message = "Created query with ID " + command.query_id, .warnings = query.plan->warnings()};
-  queries_[command.query_id] = std::move(query);
+  if (command.rebuilds) {
+    query.stage = QueryStage::building;
+    running->second.successor = std::make_shared<PersistentQuery>(std::move(query));
+  } else {
+    queries_[command.query_id] = std::move(query);
+  }
   return applied;
 }
 
@@ -421,6 +518,7 @@ SqlResult<Applied> Engine::drop_source(const Statement& statement) {
   if (statement.delete_topic) HW_TRY(check_topic_deletion(*source, catalog_));
   if (own != nullptr) queries_.erase(queries_.find(own->id));
   catalog_.sources.erase(source->name);
+  next_sources_.erase(source->name);
   source_owners_.erase(source->name);
   return Applied{.message = fmt::format("Source `{}` (topic: {}) was dropped.", source->name, source->topic),
                  .topic_to_delete = statement.delete_topic ? source : nullptr};
@@ -479,6 +577,8 @@ SqlResult<Applied> Engine::change_owner(const Command& command) {
   const auto found = queries_.find(command.query_id);
   if (found == queries_.end()) return invalid(fmt::format("Unknown query id {}.", command.query_id));
   PersistentQuery& query = found->second;
+  if (query.successor && command.user != query.creator)
+    return invalid(fmt::format("Query {} is being replaced. Hand it over afterwards, or replace it again.", query.id));
   if (query.kind == PersistentQuery::Kind::create_as_select && source_owner(query.target->name) == query.creator)
     source_owners_[query.target->name] = command.user;
   query.creator = command.user;
@@ -499,6 +599,7 @@ SqlResult<Applied> Engine::control_queries(const Statement& statement) {
   };
   if (statement.kind == StatementKind::terminate) {
     std::erase_if(queries_, selected);
+    std::erase_if(next_sources_, [this](const auto& entry) { return query_of(entry.first) == nullptr; });
     return Applied{"Query terminated."};
   }
   const bool paused = statement.kind == StatementKind::pause;
@@ -523,7 +624,7 @@ SqlResult<PersistentQuery> Engine::explain(const Statement& statement, const Pro
   if (command.query_id.empty()) return invalid("This statement starts no query.", inner.position);
   Engine copy = *this;
   HW_TRY(copy.dispatch(inner, command));
-  query = copy.queries_[command.query_id];
+  query = copy.queries_[command.query_id].latest();
   query.id.clear();
   return query;
 }

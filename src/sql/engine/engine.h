@@ -32,6 +32,14 @@ enum class LookupMode : std::uint8_t {
 };
 using LookupModes = std::map<std::string, LookupMode>;  // by the table's name
 
+// Of a query that replaces another one with new state (docs/decisions/0036-replacing-a-view.md).
+enum class QueryStage : std::uint8_t {
+  live,
+  building,    // beside the earlier query, into a staging topic
+  publishing,  // it answers pull queries, and is paused until the table's topic has its rows
+};
+enum class RenewalCause : std::uint8_t { wider_column, added_partitions };
+
 struct Command {
   // A release that cannot apply a command must stop there, because skipping it would change the ids of later queries.
   // The even numbers are the signed forms. `changes_owner` has no statement, only `query_id`, `user` and `grants`.
@@ -41,6 +49,7 @@ struct Command {
     with_relations = 5,
     changes_owner = 7,
     standard_sql = 9,
+    postgres_sql = 11,
   };
 
   std::string statement;
@@ -54,8 +63,15 @@ struct Command {
   Format format = Format::original;
   LookupModes lookups;
   std::set<std::string> java_partitioned;  // see Plan
-  std::vector<ReadStart> starts;           // the command log adds them, so to_json() leaves them out
+  std::vector<ReadStart> starts;
+  Properties topic_ids;             // of the sources of a table's new state, by topic
+  bool rebuilds = false;            // the replacement starts with new state, as the running query's successor
+  bool renews = false;              // a server repeats the query's statement, because a source has changed
+  std::optional<QueryStage> stage;  // instead of a statement: the replacement of `query_id` enters this stage
 
+  static Command advancing(std::string query_id, QueryStage stage) {
+    return {.query_id = std::move(query_id), .format = Format::postgres_sql, .stage = stage};
+  }
   Json to_json() const;
   static SqlResult<Command> from_json(const Json& json);
 };
@@ -69,7 +85,7 @@ struct PersistentQuery {
   Properties properties;
   SourcePtr target;                   // the sink; a source_table query only materializes it
   std::shared_ptr<const Plan> plan;   // a different one after CREATE OR REPLACE
-  std::uint64_t sequence = 0;         // of the command that first created it; tells apart two uses of one QUERY_ID
+  std::uint64_t sequence = 0;         // of the command that created or rebuilt it; names its state
   DefinedFunctions functions;         // that the plan calls directly
   std::map<std::string, Type> types;  // the custom types that the statement may name
   bool paused = false;
@@ -77,10 +93,19 @@ struct PersistentQuery {
   std::uint64_t resumes = 0;  // each RESUME also restarts a query that has failed
   std::string creator;        // the owner: Command::user of its current statement, or of a later change
   Json grants;                // Command::grants of the same
+  Properties topic_ids;
+  QueryStage stage = QueryStage::live;
+  std::shared_ptr<const PersistentQuery> successor;  // it is building, has the same id, and has no successor
+  std::optional<std::uint64_t> predecessor;          // the sequence of the query that it has succeeded
 
   // Of its sources and its target.
   std::vector<std::string> topics() const;
-  bool uses(const std::string& source) const { return target->name == source || plan->reads(source); }
+  bool uses(const std::string& source) const {
+    return target->name == source || plan->reads(source) || latest().plan->reads(source);
+  }
+  // The version that the last statement has defined.
+  const PersistentQuery& latest() const { return successor ? *successor : *this; }
+  bool is_being_replaced() const { return successor || stage == QueryStage::publishing; }
 };
 
 struct Applied {
@@ -116,6 +141,9 @@ class Engine {
   // The same as if it had OR REPLACE. `query_id` is the running query that an INSERT INTO replaces.
   SqlResult<Command> prepare_replacement(Statement statement, const std::string& query_id, const Properties& properties,
                                          Environment& environment, Effects effects) const;
+  // The query's own statement again, for a source that has changed. The query must exist.
+  SqlResult<Command> prepare_renewal(const std::string& query_id, RenewalCause cause, Environment& environment,
+                                     Effects effects) const;
   // Changes nothing if it fails.
   SqlResult<Applied> apply(const Command& command);
 
@@ -124,6 +152,9 @@ class Engine {
                                      Environment& environment) const;
 
   const Catalog& catalog() const { return catalog_; }
+  // With the tables that are being rebuilt as they will be. New persistent queries are planned with these.
+  Catalog latest_catalog() const;
+  SourcePtr latest_source(const std::string& name) const;
   const std::map<std::string, PersistentQuery>& queries() const { return queries_; }
   // The query that CREATE ... AS SELECT or CREATE SOURCE TABLE started for a source, or null.
   const PersistentQuery* query_of(const std::string& source) const;
@@ -137,9 +168,21 @@ class Engine {
  private:
   SqlResult<Command> complete(Command command, const Statement& statement, Environment& environment,
                               Effects effects) const;
+  SqlResult<void> describe_new_state(const Plan& plan, Environment& environment, Effects effects,
+                                     Command& command) const;
+  SqlResult<void> check_readers(const Source& replacement) const;
+  // These six are in rebuild.cc.
+  SqlResult<Command> choose_replacement(Command command, const Statement& statement, Environment& environment,
+                                        Effects effects) const;
+  bool may_rebuild(const Statement& statement) const;
+  bool prefers_rebuild(const Statement& statement) const;
+  SqlResult<void> check_rebuild(const Plan& plan, Environment& environment, Command& command) const;
+  Catalog catalog_for(const Command& command) const;
+  SqlResult<Applied> advance(const Command& command);
+
   SqlResult<void> check_new_name(const Statement& statement) const;
   SqlResult<std::string> choose_query_id(const Statement& statement) const;
-  SqlResult<PartitionCounts> choose_partitions(const Statement& statement, const std::string& query_id,
+  SqlResult<PartitionCounts> choose_partitions(const Statement& statement, const Command& command,
                                                Environment& environment) const;
   SqlResult<PersistentQuery> require_query(const Statement& statement) const;
   std::vector<std::string> topics_named_by(const Statement& statement) const;
@@ -157,6 +200,7 @@ class Engine {
   SqlResult<Applied> control_queries(const Statement& statement);
 
   Catalog catalog_;
+  std::map<std::string, SourcePtr> next_sources_;  // the target of each successor, by name
   std::map<std::string, PersistentQuery> queries_;
   Properties source_owners_, type_owners_, function_owners_;  // an entry for each name in catalog_
   Properties system_properties_;

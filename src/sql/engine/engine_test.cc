@@ -201,11 +201,11 @@ TEST_CASE("earlier releases stop only at the commands that they cannot apply") {
   EngineFixture fixture;
   const auto format = [&](const char* text) { return fixture.prepare(text).value().to_json()["format"].as_int(); };
   CHECK(format("CREATE TYPE t AS INT;") == 1);
-  CHECK(format("CREATE FUNCTION f() RETURNS INT RETURN 1;") == 9);
+  CHECK(format("CREATE FUNCTION f() RETURNS INT RETURN 1;") == 11);
   CHECK(format("DROP FUNCTION IF EXISTS f;") == 3);
   CHECK(format(stream_named("a").c_str()) == 1);
   REQUIRE(fixture.run(stream_named("a")) == "ok");
-  CHECK(format("CREATE STREAM c AS SELECT * FROM a;") == 9);
+  CHECK(format("CREATE STREAM c AS SELECT * FROM a;") == 11);
 }
 
 }  // namespace highwater::sql

@@ -14,9 +14,10 @@ struct TopicSettings {
   std::int32_t partitions = 1;
   std::int32_t replicas = -1;  // -1: the brokers' default
   std::optional<std::int64_t> retention_ms;
-  std::string cleanup_policy;   // only read by create_topic()
+  std::string cleanup_policy;   // empty if unknown
   std::int64_t history_ms = 0;  // for how long neither retention nor compaction removes a record; 0 if unknown
   bool is_result = false;       // only read by create_topic(): a query writes it
+  std::string id;               // only set by describe_topic()
 };
 
 // Which records a topic has.

@@ -173,7 +173,7 @@ class LookupChooser {
     const std::string name = quote_identifier(table->name);
     if (writer == nullptr || writer->kind != PersistentQuery::Kind::create_as_select)
       return invalid(fmt::format("no running query defines {}.", name));
-    if (writer->is_replaced || writer->plan->is_legacy)
+    if (writer->is_replaced || writer->successor || writer->plan->is_legacy)
       return invalid(fmt::format("the query of {} was replaced, or created by an early release.", name));
     if (!is_reproducible(*writer)) return invalid(fmt::format("{} depends on the wall clock or on chance.", name));
     modes[table->name] = LookupMode::recomputed;
@@ -259,13 +259,16 @@ SqlResult<void> check_not_recomputed(const std::string& table, const Engine& eng
   return {};
 }
 
-// A replacement keeps the stores and the start of the running query.
+// A replacement in place keeps the stores and the start of the running query.
 SqlResult<PlanPtr> Engine::with_lookups(const Plan& planned, const Command& command) const {
   const auto plan = std::make_shared<Plan>(planned);
-  if (const auto running = queries_.find(command.query_id); running != queries_.end()) {
+  const auto running = queries_.find(command.query_id);
+  if (running != queries_.end()) {
+    if (running->second.plan->versions == Versions::kept) plan->versions = Versions::kept;
+    plan->is_looked_up = running->second.plan->is_looked_up;
+  }
+  if (running != queries_.end() && !command.rebuilds) {
     const Plan& before = *running->second.plan;
-    if (before.versions == Versions::kept) plan->versions = Versions::kept;
-    plan->is_looked_up = before.is_looked_up;
     plan->starts = before.starts;
     plan->java_partitioned = before.java_partitioned;
     for (const auto& [name, table] : before.recomputed) add_recomputed(*plan, name, table);
@@ -282,7 +285,7 @@ SqlResult<PlanPtr> Engine::with_lookups(const Plan& planned, const Command& comm
   if (command.source && command.source->read_only) return plan;  // a source table writes no versions
   const std::string skips = property_or(command.properties, versions_property, "");
   if (skips == "true" && plan->versions != Versions::kept) plan->versions = Versions::skipped;
-  if (skips == "false" && !queries_.contains(command.query_id)) plan->versions = Versions::kept;
+  if (skips == "false" && (running == queries_.end() || command.rebuilds)) plan->versions = Versions::kept;
   return plan;
 }
 

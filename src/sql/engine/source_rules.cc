@@ -4,9 +4,10 @@
 
 #include <algorithm>
 
+#include "sql/engine/compatibility.h"
 #include "sql/execution/source_reader.h"
 #include "sql/formats/schemas.h"
-#include "sql/plan/step_order.h"
+#include "sql/plan/final_group.h"
 
 namespace highwater::sql {
 namespace {
@@ -96,7 +97,8 @@ SqlResult<void> check_replacement(const Source& existing, const Source& replacem
   const auto refuse = [&](std::string_view why) {
     return invalid(fmt::format("Cannot change {}: {}.", quote_identifier(existing.name), why));
   };
-  if (existing.read_only) return refuse("it is read-only");
+  if (existing.read_only && !replacement.read_only) return refuse("it is read-only");
+  if (existing.has_envelope != replacement.has_envelope) return refuse("its ENVELOPE must stay the same");
   if (existing.is_view != replacement.is_view)
     return refuse("a materialized view and another source cannot replace each other");
   if (existing.kind != replacement.kind) return refuse("a stream and a table cannot replace each other");
@@ -109,23 +111,24 @@ SqlResult<void> check_replacement(const Source& existing, const Source& replacem
       existing.timestamp_format != replacement.timestamp_format) {
     return refuse("its timestamp column must stay the same");
   }
-  const std::string before = schema_text(existing.columns);
-  if (!(schema_text(replacement.columns) + ",").starts_with(before + ",") ||
-      existing.columns_of(RecordPart::key).size() != replacement.columns_of(RecordPart::key).size()) {
-    return refuse("only value columns may be added, after " + before);
-  }
+  if (const auto fits = check_compatible_columns(existing, replacement); !fits) return refuse(fits.error().text);
   return {};
 }
 
 SqlResult<void> check_upgrade(const Plan& running, const Plan& replacement, const std::set<std::string>& redefined) {
   const Analysis& before = running.analysis;
   const Analysis& after = replacement.analysis;
-  if (redefined.empty() && to_sql(before.query) == to_sql(after.query) && running.text() == replacement.text())
+  const bool has_other_types = std::ranges::any_of(
+      after.sources, [&](const AliasedSource& read) { return reads_changed_type(running, *read.source); });
+  if (redefined.empty() && !has_other_types && to_sql(before.query) == to_sql(after.query) &&
+      running.text() == replacement.text())
     return {};
+  if (redefined.empty() && running.rules.is_view && keeps_state(running, replacement)) return {};
   const auto refuse = [](std::string_view why) {
     return invalid(
         fmt::format("The running query cannot be changed in place, because {}. Drop it and create it again.", why));
   };
+  if (has_other_types && !running.is_stateless()) return refuse("it has stored a column with its earlier type");
   const Source& source = *before.sources[0].source;
   if (only_filters_table(running) && only_filters_table(replacement)) {
     if (text_without_filters(running) == text_without_filters(replacement)) return {};
@@ -148,7 +151,8 @@ SqlResult<void> check_upgrade(const Plan& running, const Plan& replacement, cons
 }
 
 bool changes_stored_results(const Plan& running, const Plan& replacement, const std::set<std::string>& redefined) {
-  if (only_filters_table(running)) return running.text() != replacement.text() || !redefined.empty();
+  if (only_filters_table(running) || final_group(running))
+    return running.text() != replacement.text() || !redefined.empty();
   if (running.analysis.kind != SourceKind::table || !running.rules.is_ksql) return false;
   const auto after_store = [](const Analysis& analysis) {
     std::vector<ExprPtr> all{analysis.query.group_by.empty() ? analysis.query.where : analysis.query.having};

@@ -9,7 +9,7 @@
 namespace highwater::sql {
 
 SqlResult<void> check_source(const Source& source);
-// A replacement may only add value columns at the end.
+// A replacement must be able to read the records that the topic has.
 SqlResult<void> check_replacement(const Source& existing, const Source& replacement);
 // A replaced query continues with the offsets and the state of the running one. `redefined` names the functions that
 // both call with different definitions.

@@ -159,14 +159,15 @@ SqlResult<std::optional<TopicSettings>> ClusterEnvironment::describe_topic(const
   const auto facts = admin_.describe_topic(name);
   if (!facts && is_unknown_topic(facts.error())) return std::nullopt;
   if (!facts) return cluster_error(fmt::format("Cannot describe topic '{}'", name), facts.error());
-  TopicSettings settings{.partitions = static_cast<std::int32_t>(facts->partitions.size())};
+  TopicSettings settings{.partitions = static_cast<std::int32_t>(facts->partitions.size()), .id = facts->id};
   if (!facts->partitions.empty()) settings.replicas = static_cast<std::int32_t>(facts->partitions[0].replicas.size());
   // Without DESCRIBE_CONFIGS the retention stays unknown.
   auto config = admin_.describe_settings(kafka::Owner::topic, name);
   if (!config) return settings;
   const auto text = [&](const char* key) { return (*config)[key].value.value_or(""); };
   settings.retention_ms = whole_number<std::int64_t>(text("retention.ms"));
-  const std::int64_t history = text("cleanup.policy").contains("compact")
+  settings.cleanup_policy = text("cleanup.policy");
+  const std::int64_t history = settings.cleanup_policy.contains("compact")
                                    ? whole_number<std::int64_t>(text(compaction_lag_key)).value_or(0)
                                    : settings.retention_ms.value_or(0);
   settings.history_ms = history < 0 ? max_history_ms : std::min(history, max_history_ms);

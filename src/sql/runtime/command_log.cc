@@ -31,19 +31,7 @@ Json to_json(const Submission& submission, const std::string& request) {
   json.add("request", request);
   if (!submission.result_topic_id.empty()) json.add("resultTopicId", submission.result_topic_id);
   if (!submission.note.is_null()) json.add("table", submission.note);
-  Json& offsets = json.add("startOffsets", Json::array());
-  for (const auto& [partition, position] : submission.start_offsets)
-    offsets.push(Json::array({partition.topic, partition.index, position.offset, position.topic_id}));
   return json;
-}
-
-std::shared_ptr<const StartPositions> decode_offsets(const Json& list) {
-  auto offsets = std::make_shared<StartPositions>();
-  for (const Json& entry : list.items()) {
-    const auto index = static_cast<std::int32_t>(entry.at(1).as_int().value_or(0));
-    (*offsets)[{entry.at(0).text(), index}] = {entry.at(3).text(), entry.at(2).as_int().value_or(0)};
-  }
-  return offsets;
 }
 
 }  // namespace
@@ -180,7 +168,6 @@ void CommandLog::apply(const kafka::Received& record, const Command& command, co
                                record.offset};
   if (!outcome.applied)
     logger_.error("Skipping the command at offset {}: {}", record.offset, outcome.applied.error().message());
-  if (is_new_query) state_.start_offsets[command.query_id] = decode_offsets(json["startOffsets"]);
   if (outcome.applied && outcome.applied->topic_to_delete)
     state_.result_topics.erase(outcome.applied->topic_to_delete->topic);
   if (const auto query = state_.engine.queries().find(command.query_id);
@@ -190,8 +177,11 @@ void CommandLog::apply(const kafka::Received& record, const Command& command, co
     state_.table_writers.erase(outcome.applied->topic_to_delete->topic);
   if (is_new_query && state_.engine.queries().contains(command.query_id))
     note_new_writer(state_.engine.queries().at(command.query_id), json["resultTopicId"].text());
-  std::erase_if(state_.start_offsets,
-                [&](const auto& entry) { return !state_.engine.queries().contains(entry.first); });
+  if (outcome.applied && command.stage) {
+    const PersistentQuery& query = state_.engine.queries().at(command.query_id);
+    if (query.target->derived && state_.table_writers.contains(query.target->topic))
+      state_.table_writers.at(query.target->topic).group = application_id(settings_, query);
+  }
   state_.sequence = record.offset;
   snapshot_.reset();
   if (is_own) own_outcome_ = outcome;

@@ -32,8 +32,6 @@ struct TableWriter {
 
 struct LogState {
   Engine engine;
-  // By query id: where the inputs ended when a query with auto.offset.reset=latest was created.
-  std::map<std::string, std::shared_ptr<const StartPositions>> start_offsets;
   std::set<std::string> result_topics;  // that a query writes or has written
   std::int64_t sequence = -1;           // the offset of the last command
   // By topic.
@@ -46,7 +44,6 @@ using LogStatePtr = std::shared_ptr<const LogState>;
 struct Submission {
   std::string id;  // "stream/`ORDERS`/create"
   Command command;
-  StartPositions start_offsets;
   std::string result_topic_id;  // for a new query of a table, unless that topic has rows of others
   Json note;                    // see CommandLog::note_table()
 };

@@ -183,6 +183,17 @@ SqlResult<void> note_end(const std::string& topic, const std::string& group, Com
   return commands.note_table(topic, group, ends);
 }
 
+// The rows of a stream cannot be deleted. Several running queries may share a topic on purpose.
+std::string stream_warning(const Source& stream, const LogState& state, Clients& clients) {
+  if (!state.result_topics.contains(stream.topic) || state.count_writers(stream.topic) > 0) return {};
+  const auto extent = ClusterEnvironment(clients, nullptr).describe_extent(stream.topic, 0).value_or(std::nullopt);
+  if (!extent || extent->starts == extent->ends) return {};
+  return fmt::format(
+      "Topic '{}' has the rows of an earlier query, which the readers of {} get too. To start empty, drop it with "
+      "DELETE TOPIC, or choose another KAFKA_TOPIC.",
+      stream.topic, quote_identifier(stream.name));
+}
+
 }  // namespace
 
 void note_ended_tables(const LogState& before, CommandLog& commands, Clients& clients, const Logger& log) {
@@ -209,8 +220,8 @@ SqlResult<void> note_inserted_rows(const std::string& topic, CommandLog& command
 
 SqlResult<FormerRows> delete_former_rows(const Source& table, const ServerSettings& settings, CommandLog& commands,
                                          Clients& clients) {
-  if (table.kind != SourceKind::table) return FormerRows();
   const kafka::BlockingScope blocking;
+  if (table.kind != SourceKind::table) return FormerRows{.warning = stream_warning(table, *commands.state(), clients)};
   const SqlResult<std::size_t> deleted = FormerRowDeleter(table.topic, settings, commands, clients).run();
   if (deleted) return FormerRows{*deleted};
   if (deleted.error().kind == ErrorKind::unavailable) {

@@ -12,7 +12,7 @@ namespace highwater::sql {
 
 struct FormerRows {
   std::size_t deleted = 0;
-  std::string warning;  // why the topic may keep rows that the new table does not have
+  std::string warning;  // why the topic may keep rows that the new table or stream does not have
 };
 
 // Call it after a command, with the state before it. Notes where the results of the tables end whose queries it has

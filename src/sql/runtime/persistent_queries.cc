@@ -16,7 +16,9 @@ namespace highwater::sql {
 namespace {
 
 // A topic that a recomputed table reads is read from the earliest position that a step needs.
-StartPositions first_positions(const Plan& plan, StartPositions own) {
+StartPositions first_positions(const Plan& plan) {
+  StartPositions own;
+  for (const ReadStart& start : plan.starts) own[{start.topic, start.partition}] = {start.topic_id, start.offset};
   if (plan.recomputed.empty()) return own;
   std::map<std::string, StartPositions> by_topic;
   for (const auto& [source, reader] : source_reads(plan)) {
@@ -65,8 +67,8 @@ void PersistentQueries::list_stopped() {
   std::set<std::string> ids;
   const LogStatePtr state = commands_.state();
   for (const auto& [id, query] : state->engine.queries())
-    if (const auto entry = entries_.find(id);
-        entry != entries_.end() && entry->second.sequence == query.sequence && entry->second.supervisor->lacks_topic())
+    if (const auto entry = entries_.find({id, query.sequence});
+        entry != entries_.end() && entry->second.supervisor->lacks_topic())
       ids.insert(application_id(settings_, query));
   if (ids != *stopped_) stopped_ = std::make_shared<std::set<std::string>>(std::move(ids));
 }
@@ -91,7 +93,8 @@ void PersistentQueries::stop() {
 // Of queries that were terminated while this server was down.
 void PersistentQueries::delete_unused_directories(const LogState& state) const {
   std::set<std::string> used;
-  for (const auto& [id, query] : state.engine.queries()) used.insert(application_id(settings_, query));
+  for (const auto& [id, query] : state.engine.queries())
+    used.insert({application_id(settings_, query), application_id(settings_, query.latest())});
   std::error_code error;
   for (std::filesystem::directory_iterator entry(settings_.streams.at("state.dir"), error), end; !error && entry != end;
        entry.increment(error)) {
@@ -104,16 +107,14 @@ void PersistentQueries::delete_unused_directories(const LogState& state) const {
   }
 }
 
-PersistentQueries::Entry PersistentQueries::create(const PersistentQuery& query, const LogState& state,
-                                                   const streams::Writers& writers) {
+PersistentQueries::Entry PersistentQueries::create(const PersistentQuery& query, const streams::Writers& writers) {
   servers_.start();
-  streams::ApplicationOptions options{
-      .memory = memory_, .start_positions = first_positions(*query.plan, *state.start_offsets.at(query.id))};
+  streams::ApplicationOptions options{.memory = memory_, .start_positions = first_positions(*query.plan)};
   options.on_change = starter_.waker();
   options.writers = writers;
   return {std::make_shared<QuerySupervisor>(settings_, query, holds_.contains(query.id) ? holds_.at(query.id) : "",
                                             std::move(options), processing_log_.for_query(query.id), log_),
-          query.sequence,
+          query.stage,
           query.plan,
           query.paused,
           query.resumes,
@@ -122,16 +123,21 @@ PersistentQueries::Entry PersistentQueries::create(const PersistentQuery& query,
 
 void PersistentQueries::update(Entry& entry, const PersistentQuery& query, streams::Writers writers) {
   if (entry.writers != writers) entry.supervisor->set_writers(entry.writers = std::move(writers));
-  if (entry.plan == query.plan && entry.paused == query.paused && entry.resumes == query.resumes) return;
+  if (entry.plan == query.plan && entry.paused == query.paused && entry.resumes == query.resumes &&
+      entry.stage == query.stage)
+    return;
   if (entry.plan != query.plan) replaced_.push_back(entry.supervisor);
-  entry = {entry.supervisor, query.sequence, query.plan, query.paused, query.resumes, entry.writers};
+  entry = {entry.supervisor, query.stage, query.plan, query.paused, query.resumes, entry.writers};
   entry.supervisor->update(query);
 }
 
 PersistentQueries::Entries::iterator PersistentQueries::terminate(Entries::iterator entry) {
   terminated_.emplace_back(entry->second.supervisor)->terminate();
-  holds_.erase(entry->first);
-  return entries_.erase(entry);
+  const std::string id = entry->first.first;
+  const auto next = entries_.erase(entry);
+  if (const auto other = entries_.lower_bound({id, 0}); other == entries_.end() || other->first.first != id)
+    holds_.erase(id);
+  return next;
 }
 
 // It runs after every command, so it walks both maps together.
@@ -141,27 +147,53 @@ void PersistentQueries::reconcile() {
   const LogStatePtr state = commands_.state();
   const TopicWriters topics(settings_, *state, stopped_);
   auto entry = entries_.begin();
-  for (const auto& [id, query] : state->engine.queries()) {
-    while (entry != entries_.end() &&
-           (entry->first < id || (entry->first == id && entry->second.sequence != query.sequence)))
-      entry = terminate(entry);
+  const auto keep = [&](const PersistentQuery& query) {
+    const Entries::key_type key{query.id, query.sequence};
+    while (entry != entries_.end() && entry->first < key) entry = terminate(entry);
     streams::Writers writers = topics.upstream_of(*query.plan);
-    if (entry == entries_.end() || entry->first != id)
-      entry = entries_.emplace_hint(entry, id, create(query, *state, writers));
+    if (entry == entries_.end() || entry->first != key)
+      entry = entries_.emplace_hint(entry, key, create(query, writers));
     update(entry->second, query, std::move(writers));
     ++entry;
+  };
+  for (const auto& [id, query] : state->engine.queries()) {
+    keep(query);
+    if (!query.successor) continue;
+    PersistentQuery successor = *query.successor;
+    successor.paused = query.paused;
+    successor.resumes = query.resumes;
+    keep(successor);
   }
   while (entry != entries_.end()) entry = terminate(entry);
   const Instant passed = io::deadline_after(kafka::Milliseconds(0));
   std::erase_if(replaced_, [&](const SupervisorPtr& supervisor) { return supervisor->wait_until_current(passed); });
   std::erase_if(terminated_, [](const SupervisorPtr& supervisor) { return supervisor->is_finished(); });
+  if (on_reconciled_) on_reconciled_();
 }
 
 void PersistentQueries::hold(const std::string& query_id, const std::string& reason) {
   const std::lock_guard lock(mutex_);
   const bool has_changed = std::exchange(holds_[query_id], reason) != reason;
   if (reason.empty()) holds_.erase(query_id);
-  if (has_changed && entries_.contains(query_id)) entries_.at(query_id).supervisor->hold(reason);
+  if (!has_changed) return;
+  for (auto entry = entries_.lower_bound({query_id, 0}); entry != entries_.end() && entry->first.first == query_id;
+       ++entry)
+    entry->second.supervisor->hold(reason);
+}
+
+void PersistentQueries::warn(const PersistentQuery& query, const std::string& text) const {
+  if (const auto supervisor = find(query)) supervisor->warn(text);
+}
+
+bool PersistentQueries::is_outdated(const PersistentQuery& query) const {
+  const LogStatePtr state = commands_.state();
+  const auto found = state->engine.queries().find(query.id);
+  return found == state->engine.queries().end() || found->second.plan != query.plan;
+}
+
+bool PersistentQueries::has_moved_keys(const PersistentQuery& query) const {
+  const auto supervisor = find(query);
+  return supervisor && supervisor->has_moved_keys();
 }
 
 void PersistentQueries::settle() {
@@ -176,8 +208,8 @@ void PersistentQueries::settle() {
 
 PersistentQueries::SupervisorPtr PersistentQueries::find(const PersistentQuery& query) const {
   const std::lock_guard lock(mutex_);
-  const auto found = entries_.find(query.id);
-  return found == entries_.end() || found->second.sequence != query.sequence ? nullptr : found->second.supervisor;
+  const auto found = entries_.find({query.id, query.sequence});
+  return found == entries_.end() ? nullptr : found->second.supervisor;
 }
 
 RunningQueryPtr PersistentQueries::running(const PersistentQuery& query) const {

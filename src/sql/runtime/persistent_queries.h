@@ -32,6 +32,15 @@ class PersistentQueries {
   // not end it. It may precede the query's start, and ends with the query. Does not block.
   void hold(const std::string& query_id, const std::string& reason);
 
+  // Before start(). `notify` runs after each command and when keys have moved, and must not block.
+  void on_reconciled(std::function<void()> notify) { on_reconciled_ = std::move(notify); }
+  // Adds a warning to the query's status on this server.
+  void warn(const PersistentQuery& query, const std::string& text) const;
+
+  // Whether a later command has replaced or ended this version of the query.
+  bool is_outdated(const PersistentQuery& query) const;
+  // Whether it has failed here because a topic has other partitions than its state.
+  bool has_moved_keys(const PersistentQuery& query) const;
   // Null unless this version of the query runs here.
   RunningQueryPtr running(const PersistentQuery& query) const;
   QueryReport report(const PersistentQuery& query) const;
@@ -44,18 +53,18 @@ class PersistentQueries {
   // The part of a query that commands change, so that reconcile() need not call every supervisor.
   struct Entry {
     SupervisorPtr supervisor;
-    std::uint64_t sequence = 0;
+    QueryStage stage = QueryStage::live;
     PlanPtr plan;
     bool paused = false;
     std::uint64_t resumes = 0;
     streams::Writers writers;
   };
-  using Entries = std::map<std::string, Entry>;  // by query id
+  using Entries = std::map<std::pair<std::string, std::uint64_t>, Entry>;  // by query id and sequence
 
   kafka::Milliseconds activate();
   void list_stopped();
   // These need the lock.
-  Entry create(const PersistentQuery& query, const LogState& state, const streams::Writers& writers);
+  Entry create(const PersistentQuery& query, const streams::Writers& writers);
   void update(Entry& entry, const PersistentQuery& query, streams::Writers writers);
   Entries::iterator terminate(Entries::iterator entry);
 
@@ -75,6 +84,7 @@ class PersistentQueries {
   std::map<std::string, std::string> holds_;  // reasons by query id; none is empty
   ApplicationIds stopped_ = std::make_shared<std::set<std::string>>();
   bool is_active_ = false;
+  std::function<void()> on_reconciled_;
   kafka::Task starter_;  // also runs when a query loses or regains a topic
 };
 

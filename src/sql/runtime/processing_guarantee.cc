@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <set>
 
+#include "sql/engine/rebuild.h"
 #include "sql/runtime/cluster.h"
 #include "sql/runtime/query_supervisor.h"
 #include "streams/runtime/settings.h"
@@ -59,6 +60,7 @@ SqlResult<void> choose_guarantee(Command& command, const Engine& engine, const S
 }
 
 bool has_properties(const PersistentQuery& query, Properties properties) {
+  properties.erase(std::string(accept_loss_property));
   inherit_guarantee(query, properties);
   return query.properties == properties;
 }

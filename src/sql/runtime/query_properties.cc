@@ -5,6 +5,7 @@
 #include "common/foundation/base/whole_number.h"
 #include "common/http/message.h"
 #include "sql/catalog/catalog.h"
+#include "sql/engine/rebuild.h"
 #include "sql/plan/event_time.h"
 
 namespace highwater::sql {
@@ -54,6 +55,7 @@ constexpr std::int64_t max_buffer_bytes = 256 << 20;
 
 // The clients check their own settings in the server's file. A request may also leave out their prefixes.
 constexpr PropertyRule request_rules[] = {
+    {accept_loss_property, "false", boolean},
     {"highwater.owner", "", "*"},
     {"consumer.fetch.max.bytes", "", "", 0, max_buffer_bytes},
     {"consumer.fetch.max.wait.ms", "", "", 0, 10'000},

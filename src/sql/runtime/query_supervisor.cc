@@ -9,6 +9,7 @@
 #include "common/io/linux/wait.h"
 #include "sql/plan/event_time.h"
 #include "sql/plan/step_order.h"
+#include "sql/runtime/staged_rows.h"
 #include "streams/runtime/job_runner.h"
 
 namespace highwater::sql {
@@ -95,7 +96,7 @@ QuerySupervisor::QuerySupervisor(const ServerSettings& settings, PersistentQuery
     : settings_(settings),
       options_(std::move(options)),
       on_topic_change_(options_.on_change),
-      processing_log_(std::move(processing_log)),
+      processing_log_(record_errors_.counting(std::move(processing_log))),
       log_(std::move(log)),
       query_(std::move(query)),
       hold_reason_(std::move(hold_reason)),
@@ -133,7 +134,10 @@ void QuerySupervisor::set_writers(const streams::Writers& writers) {
 }
 
 void QuerySupervisor::apply_pause() {
-  if (running_) is_paused() ? running_->application.pause() : running_->application.resume();
+  if (!running_) return;
+  // An outdated version may have another sink, so it must not resume before it is closed.
+  if (is_paused()) return running_->application.pause();
+  if (!is_outdated(running_->plan)) running_->application.resume();
 }
 
 void QuerySupervisor::terminate() {
@@ -172,9 +176,16 @@ bool QuerySupervisor::lacks_topic() const {
   return lacks_topic_;
 }
 
+bool QuerySupervisor::has_moved_keys() const {
+  const std::lock_guard lock(mutex_);
+  return has_moved_keys_;
+}
+
 void QuerySupervisor::note_error(const std::optional<kafka::Error>& error) {
   const bool lacks = error && streams::is_missing_topic(*error);
   if (std::exchange(lacks_topic_, lacks) != lacks && on_topic_change_) on_topic_change_();
+  const bool has_moved = error && streams::has_moved_keys(*error);
+  if (std::exchange(has_moved_keys_, has_moved) != has_moved && on_topic_change_) on_topic_change_();
 }
 
 RunningQueryPtr QuerySupervisor::running() const {
@@ -184,7 +195,8 @@ RunningQueryPtr QuerySupervisor::running() const {
 
 QueryReport QuerySupervisor::report() const {
   const std::lock_guard lock(mutex_);
-  QueryReport report{{}, supervisor_.status(), hold_reason_, errors_, warnings_, warning_count_, counts_};
+  QueryReport report{{},        supervisor_.status(), hold_reason_, errors_,
+                     warnings_, warning_count_,       counts_,      record_errors_.get()};
   if (running_) {
     report.status = running_->application.status();
     report.counts += counts_of(*running_, report.status);
@@ -228,8 +240,12 @@ Milliseconds QuerySupervisor::step() {
 
 kafka::Result<RunningQueryPtr> QuerySupervisor::open(const PersistentQuery& query,
                                                      streams::ApplicationOptions options) {
-  SqlResult<Topology> topology =
-      persistent_topology(*query.plan, *query.target, {settings_.registry_for(query), processing_log_});
+  ExecutionContext context{settings_.registry_for(query), processing_log_};
+  if (query.stage == QueryStage::building && query.kind != PersistentQuery::Kind::source_table) {
+    HW_TRY(create_staging_topic(settings_, query));
+    context.sink_topic = staging_topic(settings_, query);
+  }
+  SqlResult<Topology> topology = persistent_topology(*query.plan, *query.target, context);
   if (!topology) return std::unexpected(kafka::Error{.text = topology.error().text});
   options.on_error = topology->on_error;
   options.starts_paused = query.paused;
@@ -293,7 +309,9 @@ void QuerySupervisor::on_error(const kafka::Error& error) {
   const supervisor::Now now = read_clocks();
   std::string text = error.text;
   if (streams::has_moved_keys(error)) {
-    text += ". The query has stopped: drop it, and create it again with auto.offset.reset set to earliest";
+    text +=
+        ". The query has stopped. Unless EXPLAIN shows its replacement, drop it, and create it again with "
+        "auto.offset.reset set to earliest";
   } else if (!restarts) {
     text += ". The query has stopped: repair this and RESUME it, or create it again";
   }
@@ -333,13 +351,14 @@ Milliseconds QuerySupervisor::delete_state(Lock& lock) {
       !removed)
     log_.warn("Cannot delete the local state of query {}: {}", query.id, removed.error().text);
   const SqlResult<Topology> topology = persistent_topology(*query.plan, *query.target, {settings_.registry});
-  const kafka::Result<void> deleted =
+  kafka::Result<void> deleted =
       topology ? streams::Application::delete_cluster_state(topology->graph, config, settings_.runtime)
                : std::unexpected(kafka::Error{.text = topology.error().text});
+  if (deleted) deleted = delete_staging_topic(settings_, query);
   lock.lock();
   if (!deleted && !is_stopping_ && !io::has_passed(deadline)) return deletion_retry;
   if (deleted) {
-    log_.info("Terminated query {}", query.id);
+    log_.info("Terminated query {} with the group {}", query.id, config.at("application.id"));
   } else {
     log_.warn("Cannot delete the group and topics {}*: {}", config.at("application.id"), deleted.error().text);
   }

@@ -14,6 +14,7 @@
 #include "common/machines/supervisor/supervisor.h"
 #include "sql/engine/engine.h"
 #include "sql/execution/topology.h"
+#include "sql/runtime/record_errors.h"
 #include "sql/runtime/settings.h"
 
 namespace highwater::sql {
@@ -80,12 +81,13 @@ struct QueryReport {
   std::deque<QueryMessage> errors;    // the last ten
   std::deque<QueryMessage> warnings;  // the last ten
   std::uint64_t warning_count = 0;
-  RecordCounts counts;  // over all restarts
+  RecordCounts counts;         // over all restarts
+  RecordErrors record_errors;  // the same
 };
 
 class QuerySupervisor {
  public:
-  // `options.on_change` is called when lacks_topic() changes.
+  // `options.on_change` is called when lacks_topic() or has_moved_keys() changes.
   QuerySupervisor(const ServerSettings& settings, PersistentQuery query, std::string hold_reason,
                   streams::ApplicationOptions options, ProcessingLog processing_log, Logger log);
   ~QuerySupervisor() { close(); }
@@ -104,6 +106,8 @@ class QuerySupervisor {
   bool is_finished() const;
   // Whether a topic of the query was deleted, so that it cannot write anything.
   bool lacks_topic() const;
+  bool has_moved_keys() const;
+  void warn(const std::string& text);
 
   // Null while the query starts or waits for a restart.
   RunningQueryPtr running() const;
@@ -122,15 +126,19 @@ class QuerySupervisor {
   void on_error(const kafka::Error& error);
   void note_error(const std::optional<kafka::Error>& error);
   void apply_pause();
-  bool is_paused() const { return query_.paused || !hold_reason_.empty(); }
+  // A hold concerns the owner of the running query, whom a successor may replace.
+  bool is_paused() const {
+    return query_.paused || query_.stage == QueryStage::publishing ||
+           (query_.stage == QueryStage::live && !hold_reason_.empty());
+  }
   bool is_outdated(const PlanPtr& plan) const { return is_stopping_ || is_terminated_ || query_.plan != plan; }
 
   kafka::Result<RunningQueryPtr> open(const PersistentQuery& query, streams::ApplicationOptions options);
-  void warn(const std::string& text);
 
   const ServerSettings& settings_;
   streams::ApplicationOptions options_;  // the lock guards its writers
   std::function<void()> on_topic_change_;
+  RecordErrorCounter record_errors_;
   ProcessingLog processing_log_;
   Logger log_;
 
@@ -147,6 +155,7 @@ class QuerySupervisor {
   std::uint64_t warning_count_ = 0;
   RecordCounts counts_;  // of the applications that have closed
   bool lacks_topic_ = false;
+  bool has_moved_keys_ = false;
   std::optional<Instant> deletion_deadline_;  // once the local state is deleted
   bool is_terminated_ = false;
   bool is_stopping_ = false;

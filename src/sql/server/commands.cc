@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "service/host/group_account.h"
+#include "sql/engine/rebuild.h"
 #include "sql/runtime/former_rows.h"
 #include "sql/runtime/processing_guarantee.h"
 #include "sql/runtime/query_properties.h"
@@ -96,7 +97,7 @@ SqlResult<void> check_permissions(const Session& session, const Command& command
   if (const PersistentQuery& query = engine.queries().at(command.query_id);
       query.kind != PersistentQuery::Kind::source_table)
     HW_TRY(session.backend.settings.check_writable(query.target->topic));
-  return Rights(*session.user, engine).to_run(engine.queries().at(command.query_id));
+  return Rights(*session.user, engine).to_run(engine.queries().at(command.query_id).latest());
 }
 
 // The engine registers a schema before it creates the topic, so a denial must come first. The cluster decides, because
@@ -158,7 +159,8 @@ SqlResult<Validated> validate_one(const Session& session, const Statement& state
   HW_TRY(check_permissions(session, command, applied, engine));
   if (owner != session.user) {
     if (command.source) HW_TRY(require(*owner, Operation::describe, command.source->topic));
-    if (!command.query_id.empty()) HW_TRY(Rights(*owner, engine).to_run(engine.queries().at(command.query_id)));
+    if (!command.query_id.empty())
+      HW_TRY(Rights(*owner, engine).to_run(engine.queries().at(command.query_id).latest()));
   }
   if (command.source) HW_TRY(check_may_create(session, command.source->topic));
   return Validated{std::move(applied), std::move(owner)};
@@ -175,6 +177,33 @@ std::string compaction_note(const Engine& engine, const std::string& query_id, C
   if (history_ms(*query->second.target) > 0 || std::ranges::none_of(query->second.plan->analysis.sources, has_history))
     return "";
   return ". Its topic has no min.compaction.lag.ms, so a stream that joins this table later may miss old versions";
+}
+
+// The readers of a source take its wider columns before the statement returns, so that they skip no later record.
+void renew_readers(Session& session, const Statement& statement, Applied& applied) {
+  for (const auto& [id, query] : session.engine().queries()) {
+    if (!query.latest().plan->reads(statement.name)) continue;
+    const SqlResult<void> renewed = session.backend.replacements.follow_columns(query, session.engine());
+    if (!renewed && renewed.error().kind != ErrorKind::unavailable && session.rights().to_describe(query.latest()))
+      applied.warnings.push_back(renewed.error().text);
+  }
+  session.state = session.backend.commands.state();
+}
+
+// So that the next statement finds a small view replaced.
+void await_replacement(Session& session, const PersistentQuery& query, Applied& applied) {
+  const std::string name = quote_identifier(query.target->name);
+  if (query.target->derived && !session.state->table_writers.contains(query.target->topic))
+    applied.warnings.push_back(
+        fmt::format("Topic '{}' may have rows of other writers, so it keeps those that {} no longer has.",
+                    query.target->topic, name));
+  // `apply` does not wait for each of its views in turn.
+  if (session.replaced_query || !session.backend.replacements.await(query.id))
+    applied.warnings.push_back(
+        fmt::format("{} is being rebuilt, and keeps its earlier definition until the new one has caught up. EXPLAIN "
+                    "{}; shows the progress.",
+                    name, query.id));
+  session.state = session.backend.commands.state();
 }
 
 SqlResult<Json> run_one(Session& session, const Statement& statement) {
@@ -203,7 +232,7 @@ SqlResult<Json> run_one(Session& session, const Statement& statement) {
     const std::string& id = submission.command.query_id;
     if (id.empty()) return submission;
     HW_TRY(choose_guarantee(submission.command, engine, backend.settings, backend.context.log()));
-    HW_ASSIGN(submission.command.grants, backend.owners.record(*valid.owner, copy.queries().at(id)));
+    HW_ASSIGN(submission.command.grants, backend.owners.record(*valid.owner, copy.queries().at(id).latest()));
     if (!engine.queries().contains(id)) HW_TRY(describe_new_query(*session.clients, copy.queries().at(id), submission));
     if (!former.warning.empty()) submission.result_topic_id.clear();
     return submission;
@@ -216,8 +245,13 @@ SqlResult<Json> run_one(Session& session, const Statement& statement) {
   if (!former.warning.empty()) applied.warnings.push_back(former.warning);
   if (const auto started = session.engine().queries().find(outcome.query_id);
       statement.query && started != session.engine().queries().end())
-    if (std::string warning = repeats_warning(started->second, session.engine(), backend.settings); !warning.empty())
+    if (std::string warning = repeats_warning(started->second.latest(), session.engine(), backend.settings);
+        !warning.empty())
       applied.warnings.push_back(std::move(warning));
+  if (statement.or_replace && names_source(statement.kind)) renew_readers(session, statement, applied);
+  if (const auto rebuilt = copy.queries().find(outcome.query_id);
+      rebuilt != copy.queries().end() && rebuilt->second.successor)
+    await_replacement(session, rebuilt->second, applied);
   backend.queries.settle();
   if (statement.kind == Kind::terminate || statement.kind == Kind::drop_source)
     note_ended_tables(*before, backend.commands, *backend.own_clients, backend.context.log());
@@ -252,16 +286,19 @@ std::string command_id(const Statement& statement) {
 
 SqlResult<void> describe_new_query(Clients& clients, const PersistentQuery& query, Submission& submission) {
   // So that it sees every record that is written after its statement has returned, however late it starts.
-  StartPositions& ends = submission.start_offsets;
+  StartPositions ends;
+  const Properties properties = with_default_start(query.properties, *query.target);
   for (const auto& [alias, source] : query.plan->analysis.sources) {
     if (query.kind == PersistentQuery::Kind::source_table) continue;
-    const bool reads_all = reads_from_beginning(*source, query.properties);
+    const bool reads_all = reads_from_beginning(*source, properties);
     // A later lookup must find out whether the streams still have all that went into a table.
     if (reads_all && (source->kind == SourceKind::table || query.target->kind == SourceKind::stream)) continue;
     HW_ASSIGN(StartPositions found, clients.end_of(source->topic, reads_all ? kafka::earliest : kafka::latest));
     ends.merge(found);
   }
-  std::erase_if(ends, [](const auto& entry) { return entry.second.offset == 0; });
+  for (const auto& [partition, start] : ends)
+    if (start.offset != 0)
+      submission.command.starts.push_back({partition.topic, partition.index, start.offset, start.topic_id});
   if (query.kind == PersistentQuery::Kind::create_as_select && query.target->kind == SourceKind::table) {
     if (const auto facts = clients.admin().describe_topic(query.target->topic)) submission.result_topic_id = facts->id;
   }

@@ -73,12 +73,12 @@ class DefinitionComparer {
     if (statement.kind == Kind::create_type) return compare_type(statement);
     if (statement.kind == Kind::create_function) return compare_function(statement);
     if (statement.kind == Kind::insert_select) return compare_insert(statement, declared.query_id);
-    const SourcePtr existing = engine().catalog().find_source(statement.name);
+    const SourcePtr existing = engine().latest_source(statement.name);
     if (!existing) return statement.query ? started("create", {statement}) : validated("create", {{statement}});
     if (statement.kind == Kind::alter_source) return compare_alter(statement, *existing);
     if (!statement.query) return compare_source(statement, *existing);
     const PersistentQuery* query = engine().query_of(statement.name);
-    return query != nullptr ? compare_query(statement, *query) : started("replace", replacing(statement));
+    return query != nullptr ? compare_query(statement, query->latest()) : started("replace", replacing(statement));
   }
 
  private:
@@ -174,7 +174,7 @@ class DefinitionComparer {
     // The first holds also after the server's defaults have changed.
     const bool has_overrides = overrides_of(query, session_) == overrides ||
                                has_properties(query, with_defaults(overrides, engine(), session_.backend.settings));
-    if (has_overrides && is_current(query, statement, engine().catalog())) return DefinitionChange();
+    if (has_overrides && is_current(query, statement, engine())) return DefinitionChange();
     const bool is_unedited = has_overrides && normalized(query.statement) == normalized(statement.text);
     const std::string id = query.id;
     HW_TRY(session_.rights().to_control(query, Kind::terminate));

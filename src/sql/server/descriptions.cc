@@ -121,6 +121,12 @@ void add_health(const QueryStatus& status, Json& json) {
     warnings.push(Json::object({{"timestamp", time}, {"message", text}, {"host", host}}));
 }
 
+void add_replacement(const Session& session, const PersistentQuery& query, Json& json) {
+  const bool is_shown = query.is_being_replaced() && session.rights().to_describe(query.latest());
+  json.add("replacement", is_shown ? Json(query.latest().statement) : Json());
+  json.add("replacementProgress", is_shown ? Json(session.backend.replacements.progress(query.id)) : Json());
+}
+
 SqlResult<Json> query_description(const Session& session, const PersistentQuery& query, const QueryStatus& status) {
   const ServerSettings& settings = session.backend.settings;
   const bool is_running = !query.id.empty();
@@ -147,6 +153,7 @@ SqlResult<Json> query_description(const Session& session, const PersistentQuery&
   Json& properties = json.add("overriddenProperties", Json::object());
   for (const auto& [name, value] : query.properties) properties.add(name, value);
   add_health(status, json);
+  add_replacement(session, query, json);
   json.add("problem", problem_json(query, status));
   return json;
 }

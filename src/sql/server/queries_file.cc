@@ -190,7 +190,7 @@ class FilePlanner {
     const auto id = query_ids_.find(&statement);
     if (id != query_ids_.end() && !catalog().sources.at(statement.name)->read_only)
       return continue_query(std::move(change), id->second);
-    const SourcePtr existing = creates_source(statement.kind) ? catalog().find_source(statement.name) : nullptr;
+    const SourcePtr existing = creates_source(statement.kind) ? engine_.latest_source(statement.name) : nullptr;
     if (existing && !statement.query && is_declared_as(*existing, statement, catalog())) {
       if (id != query_ids_.end() && engine_.queries().at(id->second).properties != change.properties)
         plan_.warnings.push_back(fmt::format("Query {} of a source table keeps its earlier properties.", id->second));
@@ -219,9 +219,9 @@ class FilePlanner {
   }
 
   SqlResult<void> continue_query(FileChange change, const std::string& id) {
-    if (const PersistentQuery& query = engine_.queries().at(id); !change.statement.query ||
-                                                                 !is_current(query, change.statement, catalog()) ||
-                                                                 !has_properties(query, change.properties)) {
+    if (const PersistentQuery& query = engine_.queries().at(id).latest();
+        !change.statement.query || !is_current(query, change.statement, engine_) ||
+        !has_properties(query, change.properties)) {
       change.replaces = true;
       if (change.statement.kind == Kind::insert_select) change.query_id = id;
       SqlResult<void> replaced = add(std::move(change));

@@ -51,9 +51,10 @@ bool is_declared_as(const Source& source, const Statement& statement, const Cata
          });
 }
 
-bool is_current(const PersistentQuery& query, const Statement& statement, const Catalog& catalog) {
+bool is_current(const PersistentQuery& query, const Statement& statement, const Engine& engine) {
+  const Catalog& catalog = engine.catalog();
   const auto has_same_columns = [&](const SourcePtr& source) {
-    return schema_text(source->columns) == schema_text(catalog.sources.at(source->name)->columns);
+    return schema_text(source->columns) == schema_text(engine.latest_source(source->name)->columns);
   };
   const DefinedFunctions functions = functions_called_by(*statement.query, catalog);
   return normalized(query.statement) == normalized(statement.text) &&

@@ -20,6 +20,6 @@ bool is_unused(const std::string& source, const Engine& engine);
 // For a statement without a query. Inferred columns stay as they were when the statement first ran.
 bool is_declared_as(const Source& source, const Statement& statement, const Catalog& catalog);
 // Whether the query has this text, and the catalog's present columns, types and functions.
-bool is_current(const PersistentQuery& query, const Statement& statement, const Catalog& catalog);
+bool is_current(const PersistentQuery& query, const Statement& statement, const Engine& engine);
 
 }  // namespace highwater::sql

@@ -128,6 +128,10 @@ class CaseRunner {
     HW_ASSIGN(const Command prepared, engine_.prepare(statement, properties_, cluster_));
     HW_ASSIGN(const Command command, Command::from_json(prepared.to_json()));
     HW_ASSIGN(const Applied applied, engine_.apply(command));
+    // No input has been read yet.
+    for (const QueryStage stage : {QueryStage::publishing, QueryStage::live})
+      if (command.rebuilds && engine_.queries().at(command.query_id).is_being_replaced())
+        HW_TRY(engine_.apply(Command::advancing(command.query_id, stage)));
     if (command.source) {
       SourcePtr& first = cluster_.topics()[command.source->topic].source;
       if (!first || first->name == command.source->name) first = command.source;

@@ -30,6 +30,7 @@ class RepeatNode final : public Node {
     if (cursor_.is_done) return;
     // Otherwise a later update could take a row that was never emitted for the old one.
     task_.flush();
+    if (task_.has_deferred_work()) return;
     for (std::size_t count = 0; !cursor_.is_done && count < repeated_rows_per_interval;) {
       for (const StoredEntry& entry : rows_.next_page(cursor_)) {
         const Event event{.key = keys_.decode(entry.key),
@@ -41,6 +42,7 @@ class RepeatNode final : public Node {
       }
       count += cursor_.page_entries;
     }
+    task_.flush();  // a query that finds the revision must find its rows
     if (cursor_.is_done) done_.put(revision_key, {}, revision_, 0);
     task_.request_commit();
   }
@@ -63,8 +65,8 @@ NodeId Graph::repeat_rows(NodeId table, std::string store, std::uint64_t revisio
   // As a child of the table, a node with stores would keep it from combining its updates.
   const NodeId input = (*body_)[table].parents.front();
   const std::size_t rows = (*body_)[table].stores.front();
-  const std::size_t done = body_->add_store(
-      {.name = std::move(store), .format = raw_format(), .is_queryable = false, .is_auxiliary = true}, "repeat");
+  const std::size_t done =
+      body_->add_store({.name = std::move(store), .format = raw_format(), .is_auxiliary = true}, "repeat");
   return body_->add(
       {.kind = "repeat", .parents = {input}, .create = node_factory<RepeatNode>(revision), .stores = {rows, done}});
 }

@@ -200,7 +200,8 @@ void Worker::warn_of_empty_stores(Task& task) const {
       return entry.first.subtopology == task.options().subtopology &&
              (other.task->store(store).offset() > 0 || restorer_.lag(other) > 0);
     };
-    if (std::ranges::any_of(tasks_, has_changelog)) continue;
+    // An auxiliary store may have been added later.
+    if (task.store(store).definition().is_auxiliary || std::ranges::any_of(tasks_, has_changelog)) continue;
     instance_.warn(
         fmt::format("Partition {} of store '{}' starts empty after the group's offsets. If its changelog was "
                     "deleted, earlier records are missing from it",

@@ -104,8 +104,8 @@ class Standard(ResultsTest):
             eventually(f"the rows {where}", lambda rows=expected: self.pulled("SELECT w FROM chosen;") == [[w] for w in rows])
         self.write("parts", 0, ("0", {"w": 7}, 2000), ("1", {"w": 0}, 2000), ("2", None, 2000), ("3", {"w": 1}, 2000))
         eventually("the changes", lambda: self.pulled("SELECT * FROM chosen;") == [["0", 7]])
-        refusal = self.sql.post("/ksql", {"ksql": f"{view} WHERE ROWTIME > 0;"})
-        self.assertIn("reads the same columns", refusal.text)
+        self.create(f"{view} WHERE ROWTIME > 0;")
+        eventually("the rebuilt rows", lambda: self.pulled("SELECT w FROM chosen;") == [[0], [1], [7]])
 
 
 if __name__ == "__main__":

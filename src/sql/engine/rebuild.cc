@@ -1,0 +1,231 @@
+#include "sql/engine/rebuild.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "sql/engine/compatibility.h"
+#include "sql/syntax/parser.h"
+
+namespace highwater::sql {
+namespace {
+
+constexpr const char* offset_reset_property = "auto.offset.reset";
+
+std::int64_t first_offset(const Plan& plan, const std::string& topic, std::int32_t partition) {
+  for (const ReadStart& start : plan.starts)
+    if (start.topic == topic && start.partition == partition) return start.offset;
+  return 0;
+}
+
+bool is_recreated(const PersistentQuery& query, const std::string& topic, const TopicExtent& extent) {
+  return property_or(query.topic_ids, topic, extent.id) != extent.id;
+}
+
+bool lacks_history(const PersistentQuery& query, const Source& source, const TopicExtent& extent,
+                   std::string_view cleanup_policy) {
+  if (is_recreated(query, source.topic, extent)) return true;
+  // Compaction leaves the rows of a table, and does not show what it has removed from a stream.
+  if (source.kind == SourceKind::table && cleanup_policy == "compact") return false;
+  const std::vector<std::int64_t>& intact_from =
+      source.kind == SourceKind::stream && cleanup_policy.contains("compact") ? extent.ends : extent.starts;
+  for (std::size_t i = 0; i < intact_from.size(); ++i)
+    if (intact_from[i] > first_offset(*query.plan, source.topic, static_cast<std::int32_t>(i))) return true;
+  return false;
+}
+
+}  // namespace
+
+Properties with_default_start(Properties properties, const Source& target) {
+  if (target.is_view) properties.emplace(offset_reset_property, "earliest");
+  return properties;
+}
+
+void note_topic_ids(const Plan& plan, Environment& environment, Command& command) {
+  if (plan.analysis.kind != SourceKind::table) return;
+  for (const auto& [alias, source] : plan.analysis.sources)
+    if (const auto topic = environment.describe_topic(source->topic); topic && *topic && !(*topic)->id.empty())
+      command.topic_ids[source->topic] = (*topic)->id;
+}
+
+SqlResult<std::string> choose_rebuild_starts(const PersistentQuery& running, const Plan& plan, Environment& environment,
+                                             Command& command) {
+  const bool keeps_start = command.renews || !running.target->is_view ||
+                           property_or(command.properties, offset_reset_property, "") == "latest";
+  std::string lost;
+  std::set<std::string> seen;
+  for (const AliasedSource& read : plan.analysis.sources) {
+    const std::string& topic = read.source->topic;
+    HW_ASSIGN(const auto extent, environment.describe_extent(topic, 0));
+    HW_ASSIGN(const auto settings, environment.describe_topic(topic));
+    if (!extent || !settings) continue;
+    const bool was_read = std::ranges::any_of(running.plan->analysis.sources,
+                                              [&](const AliasedSource& it) { return it.source->topic == topic; });
+    if (was_read && lacks_history(running, *read.source, *extent, settings->cleanup_policy)) lost = topic;
+    if (!seen.insert(topic).second) continue;
+    for (std::size_t i = 0; i < extent->starts.size(); ++i) {
+      const auto partition = static_cast<std::int32_t>(i);
+      std::int64_t offset = extent->starts[i];
+      if (!was_read && property_or(command.properties, offset_reset_property, "") == "latest") offset = extent->ends[i];
+      if (keeps_start && !is_recreated(running, topic, *extent))
+        offset = std::max(offset, first_offset(*running.plan, topic, partition));
+      if (offset > 0) command.starts.push_back({topic, partition, offset, extent->id});
+    }
+  }
+  return lost;
+}
+
+std::string find_widened_input(const PersistentQuery& query, const Engine& engine) {
+  for (const auto& [alias, source] : query.plan->analysis.sources) {
+    const SourcePtr current = engine.latest_source(source->name);
+    if (!current || current == source) continue;
+    if (const std::string column = widened_column(*query.plan, *current); !column.empty())
+      return fmt::format("{} of {}", quote_identifier(column), quote_identifier(source->name));
+  }
+  return {};
+}
+
+SqlResult<void> check_added_partitions(const PersistentQuery& query, Environment& environment) {
+  if (query.target->kind != SourceKind::table) return invalid("A stream cannot take its earlier results back.");
+  if (query.kind != PersistentQuery::Kind::source_table && query.plan->rules.version < PlanVersion::standard)
+    return invalid("An early release created it.");
+  bool has_grown = false;
+  for (const auto& [alias, source] : query.plan->analysis.sources) {
+    HW_ASSIGN(const auto topic, environment.describe_topic(source->topic));
+    if (!topic || topic->partitions <= source->partitions) continue;
+    // No plan repartitions these.
+    if (source->derived || source->window)
+      return invalid(fmt::format("{} is a query's result, or has windows.", quote_identifier(source->name)));
+    has_grown = true;
+  }
+  return has_grown ? SqlResult<void>() : invalid("None of its sources has more partitions than before.");
+}
+
+SourcePtr Engine::latest_source(const std::string& name) const {
+  const auto found = next_sources_.find(name);
+  return found != next_sources_.end() ? found->second : catalog_.find_source(name);
+}
+
+Catalog Engine::latest_catalog() const {
+  Catalog latest = catalog_;
+  for (const auto& [name, source] : next_sources_) latest.sources[name] = source;
+  return latest;
+}
+
+// A renewal keeps the meaning of `*`, and of the functions and types that the statement names.
+Catalog Engine::catalog_for(const Command& command) const {
+  Catalog catalog = with_partitions(latest_catalog(), command.partitions);
+  const auto found = queries_.find(command.query_id);
+  if (!command.renews || found == queries_.end()) return catalog;
+  const PersistentQuery& query = found->second.latest();
+  catalog.functions = query.functions;
+  catalog.types = query.types;
+  for (const auto& [alias, read] : query.plan->analysis.sources) {
+    const SourcePtr current = catalog.find_source(read->name);
+    if (!current) continue;
+    const auto source = std::make_shared<Source>(*current);
+    source->columns.clear();
+    for (const Column& column : read->columns)
+      if (const Column* now = current->find(column.name))
+        source->columns.push_back(has_wider_number(column.type, now->type) ? *now : column);
+    catalog.sources[source->name] = source;
+  }
+  return catalog;
+}
+
+bool Engine::may_rebuild(const Statement& statement) const {
+  const PersistentQuery* running = query_of(statement.name);
+  if (running == nullptr || !statement.or_replace || running->target->kind != SourceKind::table) return false;
+  // Otherwise ksqlDB's statements keep ksqlDB's limits.
+  return running->target->is_view ||
+         std::ranges::any_of(running->plan->analysis.sources, [&](const AliasedSource& read) {
+           return reads_changed_type(*running->plan, *latest_source(read.source->name));
+         });
+}
+
+// A table that is replaced in place would have NULL for the new columns in its stored rows.
+bool Engine::prefers_rebuild(const Statement& statement) const {
+  const PersistentQuery* running = query_of(statement.name);
+  if (running == nullptr || !statement.or_replace) return false;
+  return running->kind == PersistentQuery::Kind::source_table ||
+         stores_shorter_rows(*running->plan, *latest_source(running->plan->analysis.sources[0].source->name));
+}
+
+SqlResult<Command> Engine::prepare_renewal(const std::string& query_id, RenewalCause cause, Environment& environment,
+                                           Effects effects) const {
+  const PersistentQuery& query = queries_.at(query_id).latest();
+  HW_ASSIGN(Statement statement, parse_statement({query.statement}));
+  statement.or_replace = true;
+  statement.conditional = false;
+  Command command{.statement = query.statement,
+                  .properties = query.properties,
+                  .query_id = query_id,
+                  .user = query.creator,
+                  .grants = query.grants,
+                  .replaces = true,
+                  .rebuilds = cause == RenewalCause::added_partitions,
+                  .renews = true};
+  if (!command.rebuilds) return choose_replacement(std::move(command), statement, environment, effects);
+  HW_TRY(check_added_partitions(query, environment));
+  return complete(std::move(command), statement, environment, effects);
+}
+
+SqlResult<Command> Engine::choose_replacement(Command command, const Statement& statement, Environment& environment,
+                                              Effects effects) const {
+  const auto is_final = [](const SqlResult<Command>& result) {
+    return result || result.error().kind != ErrorKind::invalid;
+  };
+  Command rebuilding = command;
+  rebuilding.rebuilds = true;
+  const bool defines_table = statement.kind == StatementKind::create_as_select || statement.read_only;
+  if (defines_table && prefers_rebuild(statement)) {
+    SqlResult<Command> rebuilt = complete(rebuilding, statement, environment, effects);
+    if (is_final(rebuilt) || statement.read_only) return rebuilt;
+  }
+  SqlResult<Command> in_place = complete(std::move(command), statement, environment, effects);
+  if (is_final(in_place) || !defines_table || !may_rebuild(statement)) return in_place;
+  return complete(std::move(rebuilding), statement, environment, effects);
+}
+
+SqlResult<void> Engine::check_rebuild(const Plan& plan, Environment& environment, Command& command) const {
+  const PersistentQuery& running = queries_.at(command.query_id);
+  const std::string name = quote_identifier(running.target->name);
+  HW_ASSIGN(const std::string lost,
+            choose_rebuild_starts(command.renews ? running.latest() : running, plan, environment, command));
+  if (lost.empty() || property_or(command.properties, accept_loss_property, "") == "true") return {};
+  const std::string remedy =
+      command.renews
+          ? ""
+          : fmt::format(" To compute it from the remaining records, first SET '{}' = 'true';", accept_loss_property);
+  return invalid(fmt::format(
+      "{} would have to be computed again, and would lose what has expired or was removed from topic '{}'.{}", name,
+      lost, remedy));
+}
+
+SqlResult<Applied> Engine::advance(const Command& command) {
+  const auto found = queries_.find(command.query_id);
+  if (found == queries_.end()) return invalid(fmt::format("Unknown query id {}.", command.query_id));
+  PersistentQuery& query = found->second;
+  if (command.stage == QueryStage::live && query.stage == QueryStage::publishing) {
+    query.stage = QueryStage::live;
+  } else if (command.stage == QueryStage::publishing && query.stage == QueryStage::live && query.successor) {
+    PersistentQuery next = *query.successor;
+    // Another plan object restarts the query, now with the table's own topic.
+    const auto plan = std::make_shared<Plan>(*next.plan);
+    plan->is_looked_up = query.plan->is_looked_up;
+    next.plan = plan;
+    next.stage = next.kind == PersistentQuery::Kind::source_table ? QueryStage::live : QueryStage::publishing;
+    next.predecessor = query.sequence;
+    next.paused = query.paused;
+    next.resumes = query.resumes;
+    catalog_.sources[next.target->name] = next.target;
+    next_sources_.erase(next.target->name);
+    query = std::move(next);
+  } else {
+    return invalid(fmt::format("Query {} is at another stage.", query.id));
+  }
+  ++applied_;
+  return Applied{.message = fmt::format("Query {} was replaced.", query.id), .topics = query.topics()};
+}
+
+}  // namespace highwater::sql

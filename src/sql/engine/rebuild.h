@@ -1,0 +1,27 @@
+// What a rebuild of a table reads (docs/decisions/0036-replacing-a-view.md), and when a query needs one.
+#pragma once
+
+#include "sql/engine/engine.h"
+
+namespace highwater::sql {
+
+// It applies to one statement, and is not stored.
+inline constexpr std::string_view accept_loss_property = "highwater.accept.loss";
+
+// A view reads all its input, unless the user has set another start.
+Properties with_default_start(Properties properties, const Source& target);
+
+// Sets Command::topic_ids for a new state of `plan`.
+void note_topic_ids(const Plan& plan, Environment& environment, Command& command);
+
+// Sets Command::starts. Returns a topic that no longer has all that `running` has read of it, or nothing.
+SqlResult<std::string> choose_rebuild_starts(const PersistentQuery& running, const Plan& plan, Environment& environment,
+                                             Command& command);
+
+// Says which column of the query's sources has become wider than it reads it, or nothing.
+std::string find_widened_input(const PersistentQuery& query, const Engine& engine);
+
+// Whether a rebuild repairs a query whose keys have moved.
+SqlResult<void> check_added_partitions(const PersistentQuery& query, Environment& environment);
+
+}  // namespace highwater::sql
