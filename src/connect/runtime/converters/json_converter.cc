@@ -5,7 +5,7 @@
 #include "connect/api/and_then.h"
 #include "connect/api/change_headers.h"
 #include "connect/runtime/converters/converter.h"
-#include "connect/runtime/converters/envelope_schema.h"
+#include "serde/plain/envelope_schema.h"
 
 namespace highwater::connect {
 namespace {
@@ -25,7 +25,7 @@ class JsonConverter final : public Converter {
                  .fractions_as_double = true} {
     if (!has_envelope_) fixed_ = make_reader({});
     if (!has_envelope_ || config.text("schema.content").empty()) return;
-    const auto schema = and_then(Json::parse(config.text("schema.content")), from_envelope_schema);
+    const auto schema = and_then(Json::parse(config.text("schema.content")), serde::from_envelope_schema);
     if (schema) {
       fixed_ = make_reader(*schema);
     } else {
@@ -104,7 +104,7 @@ class JsonConverter final : public Converter {
   Result<const Reader*> reader_for(std::string_view text) {
     auto found = readers_.find(text);
     if (found == readers_.end()) {
-      const auto schema = and_then(Json::parse(text, {.max_depth = serde::max_depth}), from_envelope_schema);
+      const auto schema = and_then(Json::parse(text, {.max_depth = serde::max_depth}), serde::from_envelope_schema);
       if (!schema) return std::unexpected(schema.error());
       if (readers_.size() >= cache_size_ || reader_bytes_ > max_cached_schema_bytes) {
         readers_.clear();
@@ -129,7 +129,9 @@ class JsonConverter final : public Converter {
     if (writers_.size() >= cache_size_) writers_.clear();
     Writer writer{{}, serde::json_encoder(schema, options_for(schema))};
     if (has_envelope_)
-      writer.prefix.append(schema_start).append(to_envelope_schema(schema, options_).dump()).append(payload_start);
+      writer.prefix.append(schema_start)
+          .append(serde::to_envelope_schema(schema, options_).dump())
+          .append(payload_start);
     return writers_.emplace(schema, std::move(writer)).first->second;
   }
 

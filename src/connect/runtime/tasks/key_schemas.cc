@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "common/foundation/base/try.h"
-#include "connect/runtime/converters/envelope_schema.h"
+#include "serde/plain/envelope_schema.h"
 
 namespace highwater::connect {
 namespace {
@@ -15,7 +15,7 @@ namespace {
 // FNV-1a, which stays the same between versions.
 std::string key_schema_digest(const Schema& schema) {
   std::uint64_t hash = 0xcbf29ce484222325;
-  for (const char byte : to_envelope_schema(schema, {.decimals_as_base64 = true}).dump())
+  for (const char byte : serde::to_envelope_schema(schema, {.decimals_as_base64 = true}).dump())
     hash = (hash ^ static_cast<unsigned char>(byte)) * 0x100000001b3;
   return fmt::format("{:016x}", hash);
 }
