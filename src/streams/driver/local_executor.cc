@@ -36,6 +36,7 @@ class LocalExecutorBody final : public TaskHost {
     }
     for (LocalTask* local : all_) {
       local->task.start();
+      for (; local->task.has_deferred_work(); has_unflushed_ = options_.combines_updates) local->task.resume_work();
       note_error(local->task);
     }
   }
@@ -211,6 +212,9 @@ class LocalExecutorBody final : public TaskHost {
     return tasks_.at(global_subtopology).front().task.read(store, key, value);
   }
   std::int64_t wall_clock() override { return now_; }
+  std::int32_t partition_of(std::size_t topic, std::string_view key) override {
+    return options_.partitioner ? options_.partitioner(key, topics_[topic].partitions) : 0;
+  }
 
  private:
   struct LocalTask {

@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <deque>
 
-#include "streams/operators/task.h"
+#include "streams/operators/task_context.h"
 
 namespace highwater::streams {
 namespace {
@@ -70,7 +70,7 @@ class ProcessorStore final : public StateStore {
   std::size_t depth_ = 0;
 };
 
-class NodeContext final : public ProcessorContext {
+class NodeContext final : public TaskContext {
  public:
   NodeContext(Task& task, Node& node, const NodeSpec& spec) : task_(task), node_(node) {
     for (const std::size_t index : spec.stores) {
@@ -99,10 +99,22 @@ class NodeContext final : public ProcessorContext {
   void count_out_of_order() override { ++task_.counters().out_of_order; }
   void count_missed_lookup() override { ++task_.counters().missed_lookups; }
   std::int64_t watermark() const override { return task_.time_limit(); }
+  Task& task() override { return task_; }
+  void on_flush(std::function<void()> flush) override { flush_ = std::move(flush); }
+  void flush_before_next_time() override { task_.flush_before_next_time(node_); }
+  void defer(Priority priority, std::function<bool()> resume) override {
+    const std::int64_t index = &node_.spec() - task_.plan().graph.nodes.data();
+    task_.defer(priority == Priority::last ? -index : index, std::move(resume));
+  }
+
+  void flush() const {
+    if (flush_) flush_();
+  }
 
  private:
   Task& task_;
   Node& node_;
+  std::function<void()> flush_;
   std::map<std::string_view, ProcessorStore> stores_;
 };
 
@@ -113,6 +125,7 @@ class ProcessorNode final : public Node {
 
   void start() override { function_ = factory_(context_); }
   void process(const Event& event, Side) override { function_(event); }
+  void flush() override { context_.flush(); }
 
  private:
   ProcessorFactory factory_;

@@ -34,6 +34,7 @@ Task::~Task() = default;
 
 void Task::stop() {
   punctuations_.clear();
+  deferred_.clear();
   closing_nodes_.clear();
   unflushed_.clear();
   for (auto& sources : sources_) sources.clear();
@@ -138,6 +139,14 @@ void Task::advance_to(std::int64_t time) {
 void Task::finish_record() {
   if (!punctuations_.empty()) punctuate(Clock::stream_time, stream_time_);
   if (!error_) ++counters_.consumed;
+  steps_ = 0;
+}
+
+void Task::resume_work() {
+  const auto next = std::prev(deferred_.end());
+  steps_ = 0;
+  if (error_ || next->second()) deferred_.erase(next);
+  steps_ = 0;
 }
 
 void Task::process(std::size_t input, std::int64_t order_time) {
@@ -180,7 +189,7 @@ std::size_t Task::process_all(std::size_t input, std::span<const kafka::Received
   const bool uses_batches = source.selector && records.size() >= min_batch_records;
   current_input_ = input;
   std::size_t done = 0;
-  for (bool goes_on = true; goes_on && done < records.size() && !error_; goes_on = !is_over()) {
+  for (bool goes_on = true; goes_on && done < records.size() && !error_ && !has_deferred_work(); goes_on = !is_over()) {
     const std::size_t count = uses_batches ? process_batch(source, records.subspan(done), is_over) : 0;
     done += count;
     if (count > 0 || error_) continue;

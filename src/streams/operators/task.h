@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <list>
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -31,6 +32,8 @@ class TaskHost {
   virtual void check_partition(std::size_t /*topic*/, std::string_view /*key*/) {}
   // Empty if it is unknown.
   virtual std::string_view topic_id(std::size_t) { return {}; }
+  // Where send() puts a record with this key.
+  virtual std::int32_t partition_of(std::size_t /*topic*/, std::string_view /*key*/) { return 0; }
 
  protected:
   ~TaskHost() = default;
@@ -119,6 +122,7 @@ struct TaskOptions {
   ErrorHandler on_error;
   bool mimics_test_driver = false;  // outer joins look for unmatched records only when Kafka's TopologyTestDriver does
   bool skips_versions = false;      // combines updates until flush() even if a join could ask for them
+  bool is_exactly_once = false;
 };
 
 struct TaskCounters {
@@ -164,7 +168,7 @@ class Task {
   // `order_time` is the one that the record's writer has told, if any (see Lateness).
   void process(std::size_t input, std::int64_t order_time = -1);
   // Prepares and processes records until an error or `is_over`, and returns the number of those that succeeded.
-  // Where the graph has a Selector, it works in batches. It stops before a record that jumps().
+  // Where the graph has a Selector, it works in batches. It stops before a record that jumps(), and at deferred work.
   std::size_t process_all(std::size_t input, std::span<const kafka::Received> records,
                           const std::function<bool()>& is_over);
   // See Node::extracts_time() and Node::peek_time().
@@ -174,6 +178,17 @@ class Task {
   bool punctuate(Clock clock, std::int64_t now);
   std::optional<std::int64_t> next_punctuation(Clock clock) const;
   void flush();
+  // See TaskContext::defer(). The highest priority goes first, and identifies the node.
+  void defer(std::int64_t priority, std::function<bool()> resume) {
+    deferred_.try_emplace(priority, std::move(resume));
+  }
+  std::size_t deferring_nodes() const { return deferred_.size(); }
+  // If so, its host calls resume_work() instead of giving it records.
+  bool has_deferred_work() const { return !deferred_.empty(); }
+  void resume_work();
+  // Counts a step of work, such as one partner in a join. False asks the operator to defer the rest. Only a transaction
+  // can expire, and only it stores progress atomically. Windows would close before the deferred rows reach them.
+  bool may_continue() { return ++steps_ <= max_steps || !options_.is_exactly_once || subtopology_.closes_windows; }
   // Closes the windows that the stream time `limit` would close, in time order. After this and flush(), no result with
   // a lower order time is held back. Returns a later limit at which to call it again, if results are still held back.
   std::optional<std::int64_t> close_windows(std::int64_t limit);
@@ -237,6 +252,8 @@ class Task {
   bool take_commit_request() { return std::exchange(wants_commit_, false); }
 
  private:
+  static constexpr std::uint64_t max_steps = 2'048;
+
   struct PreparedSource {
     Node* node;
     const Event* event = nullptr;
@@ -269,6 +286,8 @@ class Task {
   std::vector<Node*> unflushed_;
   std::vector<std::vector<PreparedSource>> sources_;  // by input
   std::list<Punctuation> punctuations_;               // a punctuator may schedule another
+  std::map<std::int64_t, std::function<bool()>> deferred_;
+  std::uint64_t steps_ = 0;  // since the last record or resume_work()
   std::int64_t stream_time_ = -1;
   std::int64_t record_time_ = -1;
   std::int64_t latest_ordered_time_ = max_time;

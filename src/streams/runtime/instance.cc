@@ -86,7 +86,8 @@ Result<std::shared_ptr<SharedTask>> Instance::open_task(TaskId id, const TopicLa
                                                     .storage = shared->storage.get(),
                                                     .combines_updates = settings.cache_bytes > 0,
                                                     .on_error = options.on_error,
-                                                    .skips_versions = settings.skips_versions},
+                                                    .skips_versions = settings.skips_versions,
+                                                    .is_exactly_once = settings.is_exactly_once},
                                         host);
   return shared;
 }

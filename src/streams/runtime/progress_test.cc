@@ -377,6 +377,19 @@ TEST_CASE("an open window upstream holds the frontier, and a writer that waits f
   CHECK(tracker.holder("c").value().application == "first");
 }
 
+TEST_CASE("a writer with unfinished work counts only as far as its last finished commit") {
+  ProgressTracker tracker({.inputs = {{"c", 0}}, .writers = {{"c", {"join"}}}});
+  const auto complete_at = [&](std::int64_t finished) {
+    Statement busy = Statement::decode(stated(5, "c", {}, {.is_unfinished = true}).metadata).value();
+    busy.finished = finished;
+    observe_once(tracker, 2, {{"join", kafka::CommittedOffsets{{{"b", 0}, {5, busy.encode()}}}}});
+    return tracker.frontier({"c", 0}).value().complete;
+  };
+  CHECK(complete_at(-1) == 0);
+  CHECK(complete_at(4) == 0);
+  CHECK(complete_at(5) == 2);
+}
+
 TEST_CASE("a writer that holds only later records back delays no earlier one") {
   using Group = kafka::CommittedOffsets;
   ProgressTracker tracker({.inputs = {{"c", 0}}, .writers = {{"c", {"second"}}}});

@@ -89,6 +89,7 @@ void ProgressTracker::set_offsets(const std::string& application, const Result<k
     std::optional<Statement> statement = Statement::decode(committed.metadata);
     Report& report = upstream.reports[partition] = {committed.offset};
     if (statement) report = {committed.offset, statement->task, statement->waiting, !statement->cursors.empty()};
+    if (statement && report.task.is_unfinished) report = {statement->finished, report.task, {}, report.has_cursors};
     if (statement) statements.emplace_back(partition.topic, std::move(*statement));
   }
   upstream.routes = current_routes(statements);

@@ -65,11 +65,12 @@ bool Route::feeds(std::string_view topic) const { return !outputs || outputs->co
 
 std::string Statement::encode() const {
   std::string text = fmt::format(
-      "{};{};{};{};{};{};{}{}{}{}{}{}{};{};{};{};{};{};{};{};{};", statement_format, topology, generation, inputs,
+      "{};{};{};{};{};{};{}{}{}{}{}{}{}{};{};{};{};{};{};{};{};{};", statement_format, topology, generation, inputs,
       route.subtopology, route.partitions, route.is_internal ? "i" : "", route.keeps_order ? "o" : "",
       task.mixes ? "m" : "", task.retimes ? "r" : "", task.regresses ? "b" : "", task.writes_stream ? "s" : "",
-      task.has_outliers ? "j" : "", task.time, task.held == max_time ? -1 : std::max<std::int64_t>(task.held, 0),
-      task.newest, task.disorder, waiting.end, waiting.time, list_text(route.outputs), list_text(route.writers));
+      task.has_outliers ? "j" : "", task.is_unfinished ? fmt::format("u{}", finished) : "", task.time,
+      task.held == max_time ? -1 : std::max<std::int64_t>(task.held, 0), task.newest, task.disorder, waiting.end,
+      waiting.time, list_text(route.outputs), list_text(route.writers));
   for (const auto& [index, value] : cursors) fmt::format_to(std::back_inserter(text), "{}:{},", index, value);
   if (task.dropped >= 0) fmt::format_to(std::back_inserter(text), ";{}", task.dropped);
   return text;
@@ -90,6 +91,9 @@ std::optional<Statement> Statement::decode(std::string_view text) {
   read.task.regresses = flags.contains('b');
   read.task.writes_stream = flags.contains('s');
   read.task.has_outliers = flags.contains('j');
+  read.task.is_unfinished = flags.contains('u');
+  if (read.task.is_unfinished)
+    read.finished = whole_number<std::int64_t>(flags.substr(flags.find('u') + 1)).value_or(-1);
   for (std::int64_t* time : {&read.task.time, &read.task.held, &read.task.newest})
     if (!take_number(text, ';', *time, std::int64_t{-1})) return std::nullopt;
   if (read.task.held < 0) read.task.held = max_time;

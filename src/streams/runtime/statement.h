@@ -40,6 +40,7 @@ struct TaskTime {
   bool writes_stream = false;    // as Subtopology::has_stream_sink
   bool has_outliers = false;     // it has processed a record without advancing to its time, which was in the past
   std::int64_t dropped = -1;     // until its first result, in place of `time`, which would be a bound for the results
+  bool is_unfinished = false;    // a record before its offsets has results that are still to come
 
   bool operator==(const TaskTime&) const = default;
 };
@@ -64,6 +65,10 @@ struct Statement {
   TaskTime task = {};
   Cursors cursors = {};  // at most max_stated_lanes + 1
   Waiting waiting = {};
+  std::int64_t finished = -1;  // if the task is_unfinished: the offset of its last commit that was not
+
+  // The offset before which all records have their results.
+  std::int64_t finished_offset(std::int64_t committed) const { return task.is_unfinished ? finished : committed; }
 
   // ASCII, within the brokers' default limit of 4096 bytes.
   std::string encode() const;

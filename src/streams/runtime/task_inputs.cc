@@ -265,6 +265,7 @@ bool TaskInputs::may_process(const Task& task, const TaskInput& next, std::int64
 TaskInputs::Outcome TaskInputs::process(Task& task, std::int64_t now, std::int64_t max_idle_ms, TimeSlice& slice,
                                         int max_records) {
   for (int count = 0; count < max_records && !task.error(); ++count) {
+    if (task.has_deferred_work()) break;
     TaskInput* next = nullptr;
     for (const bool is_table : {false, true})
       for (TaskInput& input : partitions)
@@ -288,6 +289,7 @@ TaskInputs::Outcome TaskInputs::process(Task& task, std::int64_t now, std::int64
 }
 
 std::optional<TaskInputs::Drained> TaskInputs::drained(const Task& task) const {
+  if (task.has_deferred_work()) return std::nullopt;
   Drained times;
   for (const TaskInput& input : partitions) {
     const std::optional<Frontier>& latest = input.progress.latest();

@@ -36,6 +36,7 @@ struct TaskInput {
   std::int64_t fetched = -1;  // the consumer's position
   std::int64_t seen = -1;     // the highest `fetched`
   std::int64_t committed = -1;
+  std::int64_t finished = -1;     // see Statement
   std::int64_t stated_seen = -1;  // at the last commit
   std::int64_t end = -1;          // as last listed; what a fetch reports says nothing about the other inputs
   std::int64_t lag = 0;           // of `fetched`, as the last fetch reported it

@@ -47,7 +47,12 @@ const TaskTime& TaskOutput::state_time() {
   // Only a result shows whether the task changes timestamps.
   if (reached >= 0 && time_.newest >= 0) time_.time = std::min(reached, now);
   time_.dropped = time_.newest >= 0 ? -1 : std::max(time_.dropped, std::min(reached, now));
+  time_.is_unfinished = task_->has_deferred_work();
   return time_;
+}
+
+std::int32_t TaskOutput::partition_of(std::size_t topic, std::string_view key) {
+  return client::partition_of_key(as_bytes(key), topics_.topics[topic].partitions);
 }
 
 void TaskOutput::note_timestamp(std::size_t topic, std::int64_t timestamp) {

@@ -43,6 +43,7 @@ class TaskOutput final : public TaskHost {
   bool is_too_far_ahead(std::int64_t timestamp) override;
   void check_partition(std::size_t topic, std::string_view key) override;
   std::string_view topic_id(std::size_t topic) override { return topics_.topics[topic].id; }
+  std::int32_t partition_of(std::size_t topic, std::string_view key) override;
 
  private:
   void note_timestamp(std::size_t topic, std::int64_t timestamp);

@@ -123,6 +123,21 @@ void Worker::process_subtopology(std::int32_t subtopology, std::int64_t now) {
   }
 }
 
+void Worker::resume_work(OwnedTask& owned) {
+  Task& task = *owned.shared->task;
+  if (!task.has_deferred_work()) return;
+  TimeSlice slice = time_slice();
+  do {
+    task.resume_work();
+  } while (task.has_deferred_work() && !slice.is_over());
+  // Otherwise every commit of a busy task could find it unfinished, and its readers would wait forever.
+  const auto is_stated = [](const TaskInput& input) { return input.finished == input.committed; };
+  if (!task.has_deferred_work() && !std::ranges::all_of(owned.inputs.partitions, is_stated)) task.request_commit();
+  has_uncommitted_work_ = has_uncommitted_input_ = true;
+  active_at_ = monotonic_ms();
+  run_again_in(0);
+}
+
 void Worker::process() {
   const std::int64_t now = monotonic_ms();
   const std::int64_t wall_clock = wall_clock_ms();
@@ -136,6 +151,7 @@ void Worker::process() {
     if (owned.shared->role == Role::active && !is_paused_) {
       has_uncommitted_work_ |= task.punctuate(Clock::wall_clock, wall_clock);
       if (const auto due = task.next_punctuation(Clock::wall_clock)) run_again_in(*due - wall_clock);
+      resume_work(owned);
       wants_commit |= task.take_commit_request();
     }
     if (task.counters().consumed > 0) {
@@ -322,7 +338,10 @@ void Worker::publish() {
     TaskStatus entry{id.subtopology, id.partition, task.shared->role, restorer_.lag(*task.shared)};
     for (const TaskInput& input : task.inputs.partitions) {
       const std::int64_t end = std::max(input.end, input.fetched + consumer_->lag(input.partition).value_or(0));
-      entry.inputs.push_back({input.partition, input.position(), input.committed, end});
+      // A task with deferred work has not caught up.
+      const std::int64_t limit = task.shared->task->has_deferred_work() && end > 0 ? end - 1 : max_time;
+      entry.inputs.push_back(
+          {input.partition, std::min(input.position(), limit), std::min(input.committed, limit), end});
     }
     status.tasks.push_back(std::move(entry));
     if (task.shared->role == Role::active) task.shared->task->list_held(status.held);

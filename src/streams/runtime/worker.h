@@ -133,6 +133,7 @@ class Worker final : public Job {
   void poll();
   void process();
   void process_subtopology(std::int32_t subtopology, std::int64_t now);
+  void resume_work(OwnedTask& owned);
   TimeSlice time_slice() const;
   std::size_t queue_limit() const;
   void update_pauses();

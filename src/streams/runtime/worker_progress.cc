@@ -147,6 +147,7 @@ kafka::CommittedOffsets Worker::state_progress() {
     const std::lock_guard lock(owned.shared->mutex);
     owned.shared->task->flush();
     statement.task = owned.output->state_time();
+    if (statement.task.is_unfinished) run_again_in(0);
     if (!ok(owned.shared->check())) break;
     for (TaskInput& input : owned.inputs.partitions) {
       if (input.position() < 0 || input.partition.topic == replaced_topic_) continue;
@@ -158,6 +159,8 @@ kafka::CommittedOffsets Worker::state_progress() {
       if (statement.waiting.time != max_time)
         statement.waiting.time = statement.task.newest < 0 ? -1 : std::min(statement.waiting.time, wall_clock_ms());
       input.stated_seen = input.seen;
+      if (!statement.task.is_unfinished) input.finished = input.position();
+      statement.finished = input.finished;
       offsets[input.partition] = {input.position(), statement.encode()};
     }
   }
