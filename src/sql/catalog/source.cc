@@ -125,6 +125,7 @@ Json source_to_json(const Source& source) {
   if (source.window)
     json.add("window", Json::object({{"type", to_sql(source.window->kind)}, {"size", source.window->size}}));
   if (source.is_view) json.add("view", true);
+  if (source.has_envelope) json.add("envelope", "DEBEZIUM");
   return json;
 }
 
@@ -137,7 +138,8 @@ SqlResult<Source> source_from_json(const Json& json) {
                 .timestamp_format = json["timestampFormat"].text(),
                 .read_only = json["readOnly"].as_bool().value_or(false),
                 .derived = json["derived"].as_bool().value_or(false),
-                .is_view = json["view"].as_bool().value_or(false)};
+                .is_view = json["view"].as_bool().value_or(false),
+                .has_envelope = json.contains("envelope")};
   if (source.name.empty() || source.topic.empty() || source.partitions < 1)
     return invalid("The stored source is incomplete.");
   HW_ASSIGN(source.columns, parse_schema(json["schema"].text()));

@@ -87,8 +87,9 @@ struct Source {
   std::string timestamp_column;
   std::string timestamp_format;
   bool read_only = false;
-  bool derived = false;  // created AS SELECT
-  bool is_view = false;  // created as a MATERIALIZED VIEW
+  bool derived = false;       // created AS SELECT
+  bool is_view = false;       // created as a MATERIALIZED VIEW
+  bool has_envelope = false;  // its records are change events, and its columns those of their rows
   std::string statement;
   // These follow from the query of a derived source, in milliseconds.
   std::optional<std::int64_t> window_lifetime;  // see Plan

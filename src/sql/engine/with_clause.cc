@@ -40,7 +40,7 @@ std::vector<std::string_view> property_names(StatementKind kind) {
                                          "WRAP_SINGLE_VALUE",
                                          "CLEANUP_POLICY"};
   for (const NumericProperty& property : numeric_properties) names.push_back(property.name);
-  if (kind == StatementKind::create_source) names.insert(names.end(), {"WINDOW_TYPE", "WINDOW_SIZE"});
+  if (kind == StatementKind::create_source) names.insert(names.end(), {"WINDOW_TYPE", "WINDOW_SIZE", "ENVELOPE"});
   return names;
 }
 

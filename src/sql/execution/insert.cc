@@ -15,6 +15,10 @@ Scope constant_scope(const Catalog& catalog) {
 }
 
 SqlResult<void> check_takes_values(const Source& target, Position position) {
+  if (target.has_envelope)
+    return invalid(
+        fmt::format("Cannot insert values into {}: its rows come from a database.", quote_identifier(target.name)),
+        position);
   if (!target.read_only && !target.window) return {};
   return invalid(fmt::format("Cannot insert values into {}: it is {}.", quote_identifier(target.name),
                              target.read_only ? "read-only" : "windowed"),
@@ -204,6 +208,7 @@ SqlResult<DeletedKeys> evaluate_delete(const Statement& statement, const Catalog
   };
   if (table->kind == SourceKind::stream) return refuse("it is a stream, whose records never change");
   if (table->read_only) return refuse("it is read-only");
+  if (table->has_envelope) return refuse("its rows come from a database");
   if (table->window) return refuse("it is windowed");
   // The row would stay in the state of the query.
   if (table->derived) return refuse("it is the result of a query. Delete from the query's source");

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <set>
 
+#include "sql/formats/change_event_format.h"
 #include "sql/formats/model.h"
 #include "sql/formats/registry_denial.h"
 
@@ -47,6 +48,21 @@ bool format_holds(FormatKind format, const Type& type) {
   return !type.is_nested() && !type.is(TypeKind::boolean) && !type.is(TypeKind::decimal);
 }
 
+// The row of a change event repeats the key's fields.
+serde::Schema captured_fields(const Source& source, RecordPart part, serde::Schema record) {
+  if (part == RecordPart::value) {
+    const auto after = record.field_index("after");
+    record = after ? record.fields()[*after].schema : serde::Schema();
+  }
+  if (record.type() != serde::Type::structure) return {};
+  std::vector<serde::Field> fields;
+  for (const serde::Field& field : record.fields())
+    if (part == RecordPart::key ||
+        (source.find(field.name) == nullptr && source.find(upper_case(field.name)) == nullptr))
+      fields.push_back({field.name, with_logical_types(field.schema)});
+  return serde::Schema::structure(std::move(fields));
+}
+
 SqlResult<Columns> columns_of_schema(const Source& source, RecordPart part, const serde::ParsedSchema& schema,
                                      NameCase names) {
   const DataFormat& format = source.format_of(part);
@@ -56,7 +72,8 @@ SqlResult<Columns> columns_of_schema(const Source& source, RecordPart part, cons
                                format_name(format.kind)));
   }
   HW_ASSIGN(const serde::Schema model, about_schema(source, part, schema.to_model(translation_options(source, part))));
-  const std::optional<Type> type = to_type(model, names);
+  const std::optional<Type> type = to_type(source.has_envelope ? captured_fields(source, part, model) : model, names);
+  if (!type && source.has_envelope) return invalid(subject + " is not that of a change event. Remove ENVELOPE.");
   if (!type) return invalid(subject + " has no SQL type. Declare the columns.");
   const ColumnRole role = part == RecordPart::key ? ColumnRole::key : ColumnRole::value;
   if (format.unwrapped) return Columns{{part == RecordPart::key ? "ROWKEY" : "ROWVAL", *type, role}};
@@ -64,7 +81,7 @@ SqlResult<Columns> columns_of_schema(const Source& source, RecordPart part, cons
     return invalid(subject + " is not a record. A single value needs WRAP_SINGLE_VALUE=false.");
   Columns columns;
   for (const Type::Field& field : type->fields()) columns.push_back({field.name, field.type, role});
-  if (columns.empty()) return invalid(subject + " has no field with a SQL type.");
+  if (columns.empty() && !source.has_envelope) return invalid(subject + " has no field with a SQL type.");
   return columns;
 }
 
@@ -152,7 +169,7 @@ SqlResult<void> check_registry(const Source& source, RecordPart part, const Regi
 }
 
 SqlResult<void> register_schema(Source& source, RecordPart part, const RegistryPtr& registry) {
-  if (!needs_schema(source, part)) return {};
+  if (!needs_schema(source, part) || source.has_envelope) return {};
   DataFormat& format = source.format_of(part);
   if (!registry) return no_registry(format.kind);
   if (const auto latest = registry->by_version(source.subject(part)); !source.derived && !is_missing(latest)) {

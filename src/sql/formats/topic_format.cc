@@ -9,13 +9,6 @@
 namespace highwater::sql {
 namespace {
 
-constexpr std::size_t schema_id_prefix_bytes = 5;
-
-std::unexpected<streams::Error> record_error(const serde::Error& error) {
-  if (!error.is_retriable()) return bad_record(error.text);
-  return std::unexpected(streams::Error{.kind = streams::Error::Kind::unreachable, .text = error.text});
-}
-
 class TopicCodec final : public RowCodec, public streams::HeaderCodec {
  public:
   TopicCodec(const Source& source, RecordPart part, const Columns& wanted, const RegistryPtr& registry)
@@ -54,8 +47,8 @@ class TopicCodec final : public RowCodec, public streams::HeaderCodec {
   streams::Result<bool> encode(const void* object, std::string& out) override {
     const Row& row = row_at(object);
     if (!has_columns_ || (row.size() == 1 && row[0].is_null() && (bare_ || !holds_null_))) return false;
-    if (!encoder_) return record_error(encoder_.error());
-    if (const auto written = write(row, out); !written) return record_error(written.error());
+    if (!encoder_) return codec_error(encoder_.error());
+    if (const auto written = write(row, out); !written) return codec_error(written.error());
     return true;
   }
 
@@ -63,13 +56,11 @@ class TopicCodec final : public RowCodec, public streams::HeaderCodec {
     Row& row = *static_cast<Row*>(object);
     row.resize(positions_.size());
     if (!has_columns_) return part_ == RecordPart::value;
-    if (!decoder_) return record_error(decoder_.error());
-    // JSON also reads what was written as JSON_SR.
-    if (format_.kind == FormatKind::json && bytes.size() > schema_id_prefix_bytes && bytes[0] == 0)
-      bytes.remove_prefix(schema_id_prefix_bytes);
+    if (!decoder_) return codec_error(decoder_.error());
+    if (format_.kind == FormatKind::json) bytes = without_schema_id(bytes);
     if (json_reader_ && json_reader_->read(bytes, row)) return is_present(row);
     serde::Result<Value> value = deserializer_ ? decode_with_registry(bytes) : (*decoder_)->decode(bytes);
-    if (!value) return record_error(value.error());
+    if (!value) return codec_error(value.error());
     if (value->is_null()) return false;
     const std::span<Value> fields = bare_ ? std::span(&*value, 1) : value->mutable_items();
     for (std::size_t i = 0; i < row.size(); ++i) row[i] = std::move(fields[positions_[i]]);
@@ -172,6 +163,11 @@ streams::Format topic_format(const Source& source, const RegistryPtr& registry, 
       {streams::make_header_codec<TopicCodec>(source, RecordPart::key, source.columns_of(RecordPart::key), registry),
        streams::make_header_codec<TopicCodec>(source, RecordPart::value, values, registry)},
       source.window);
+}
+
+std::unexpected<streams::Error> codec_error(const serde::Error& error) {
+  if (!error.is_retriable()) return bad_record(error.text);
+  return std::unexpected(streams::Error{.kind = streams::Error::Kind::unreachable, .text = error.text});
 }
 
 streams::Format with_window(streams::Format format, const std::optional<SourceWindow>& window) {

@@ -12,6 +12,14 @@ namespace highwater::sql {
 // A failure of the registry is an error of the kind `unreachable`.
 streams::Format topic_format(const Source& source, const RegistryPtr& registry, const Columns* decoded = nullptr);
 
+std::unexpected<streams::Error> codec_error(const serde::Error& error);
+
+// JSON also reads what was written as JSON_SR.
+inline std::string_view without_schema_id(std::string_view json) {
+  constexpr std::size_t prefix_bytes = 5;
+  return json.size() > prefix_bytes && json[0] == 0 ? json.substr(prefix_bytes) : json;
+}
+
 streams::Format with_window(streams::Format format, const std::optional<SourceWindow>& window);
 
 }  // namespace highwater::sql

@@ -6,7 +6,9 @@
 
 #include "common/io/linux/clock.h"
 #include "common/io/linux/wait.h"
+#include "sql/execution/captured_table.h"
 #include "sql/execution/source_reader.h"
+#include "sql/formats/change_event_format.h"
 #include "sql/runtime/topic_reader.h"
 #include "streams/operators/header_codec.h"
 
@@ -15,9 +17,11 @@ namespace highwater::sql {
 std::function<std::int64_t(const kafka::Received&)> event_time_reader(const Source& source,
                                                                       const RegistryPtr& registry) {
   const Columns decoded = decoded_columns(source, {});
-  const auto extract = timestamp_extractor(source, decoded).value_or(nullptr);
+  auto extract = timestamp_extractor(source, decoded).value_or(nullptr);
   if (!extract) return {};
-  const streams::Format format = topic_format(source, registry, &decoded);
+  if (source.has_envelope) extract = for_change_events(std::move(extract));
+  const streams::Format format =
+      source.has_envelope ? change_event_format(source, registry, decoded) : topic_format(source, registry, &decoded);
   const auto headers = std::make_shared<streams::HeaderSpan>();
   const std::shared_ptr<streams::Codec> keys = streams::clone_reading(format.key, *headers);
   const std::shared_ptr<streams::Codec> values = streams::clone_reading(format.value, *headers);

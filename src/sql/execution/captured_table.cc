@@ -1,0 +1,278 @@
+#include "sql/execution/captured_table.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <ranges>
+
+#include "serde/cdc/headers.h"
+#include "sql/execution/keyed_state.h"
+#include "sql/formats/change_event_format.h"
+#include "sql/formats/internal_format.h"
+#include "streams/operators/task_context.h"
+
+namespace highwater::sql {
+namespace {
+
+using streams::Event;
+using streams::TaskContext;
+
+// What the copy needs of a record (docs/formats/sql.md).
+struct CapturedChange {
+  static constexpr std::size_t width = 6;
+
+  cdc::Operation operation = cdc::Operation::remove;
+  Value data;  // the row, or a truncate's offset for each partition
+  Value topic_id;
+  std::int64_t partition = 0;
+  std::int64_t offset = 0;
+  Value key_change;  // as in ChangeFacts
+
+  Row to_row() const {
+    return {Value::int32(std::to_underlying(operation)),
+            data,
+            topic_id,
+            Value::int64(partition),
+            Value::int64(offset),
+            key_change};
+  }
+  static CapturedChange of(const Row& row) {
+    return {static_cast<cdc::Operation>(row[0].as_int()), row[1], row[2], row[3].as_int(), row[4].as_int(), row[5]};
+  }
+  // Of a truncate: whether the other record is known to precede it.
+  bool covers(const CapturedChange& other) const {
+    const auto index = static_cast<std::size_t>(other.partition);
+    return topic_id == other.topic_id && index < data.items().size() && other.offset < data[index].as_int();
+  }
+};
+
+// Runs in the tasks of the source, which know the place of a record.
+class ChangeReader {
+ public:
+  ChangeReader(streams::ProcessorContext& context, const CapturedTable& table, const ProcessingLog& log)
+      : context_(TaskContext::of(context)),
+        table_(table),
+        log_(log),
+        topic_(context_.topic_named(table.source->topic)) {}
+
+  void process(const Event& event) {
+    if (cdc::is_for_other_sink(find_header(event.headers, cdc::repair_header).value_or(""), "")) return;
+    const ChangeFacts facts = ChangeFacts::of(event.value);
+    CapturedChange change{.operation = facts.operation,
+                          .topic_id = Value::string(context_.task().host().topic_id(topic_)),
+                          .partition = event.origin->partition,
+                          .offset = event.origin->offset,
+                          .key_change = facts.key_change};
+    if (!facts.problem.is_null()) report(facts.problem.as_string(), *event.origin);
+    if (change.operation == cdc::Operation::truncate) {
+      change.data = boundary_of(event, change.topic_id.as_string());
+    } else if (event.key == nullptr) {
+      return context_.drop(streams::DropCause::null_key);
+    } else if (change.operation == cdc::Operation::upsert) {
+      change.data = Value::structure(row_at(table_.reader(event)));
+    }
+    const Row row = change.to_row();
+    context_.forward({.key = event.key, .value = &row, .timestamp = event.timestamp, .origin = event.origin});
+  }
+
+ private:
+  void report(std::string_view problem, const kafka::Received& record) const {
+    log_({.text = fmt::format("{} (input {}-{}, offset {})", problem, record.topic, record.partition, record.offset),
+          .is_of_value = true});
+  }
+
+  Value boundary_of(const Event& event, std::string_view topic_id) const {
+    const auto ends = cdc::parse_partition_ends(find_header(event.headers, cdc::partition_ends_header).value_or(""));
+    cdc::TruncatePlace place{topic_id, table_.source->partitions, event.origin->partition, event.origin->offset};
+    if (ends && topic_id.empty()) place.topic_id = ends->topic_id;  // a push query does not know it
+    if (ends) place.partition_count = std::max(place.partition_count, static_cast<std::int32_t>(ends->offsets.size()));
+    const auto offsets = cdc::truncate_boundary(ends, place);
+    if (!offsets) {
+      report(
+          "A truncate event does not say where the other partitions ended, so the timestamps decide which rows it "
+          "removes",
+          *event.origin);
+      return {};
+    }
+    Row items;
+    for (const std::int64_t offset : *offsets) items.push_back(Value::int64(offset));
+    return Value::array(std::move(items));
+  }
+
+  TaskContext& context_;
+  CapturedTable table_;
+  ProcessingLog log_;
+  std::size_t topic_ = 0;
+};
+
+bool has_unavailable(const Value& value) {
+  return value.type() == serde::Type::structure ? std::ranges::any_of(value.items(), has_unavailable)
+                                                : is_unavailable(value);
+}
+
+// Where `earlier` has no such member, the result is NULL.
+Value with_earlier_values(const Value& value, const Value& earlier) {
+  if (is_unavailable(value)) return earlier;
+  if (!has_unavailable(value)) return value;
+  Row members;
+  for (std::size_t i = 0; i < value.size(); ++i)
+    members.push_back(with_earlier_values(value[i], i < earlier.items().size() ? earlier[i] : Value()));
+  return Value::structure(std::move(members));
+}
+
+class TableCopy {
+ public:
+  TableCopy(streams::ProcessorContext& context, const CapturedTable& table, const ProcessingLog& log)
+      : context_(TaskContext::of(context)),
+        state_(context, table.name, std::nullopt),
+        table_(table),
+        key_width_(table.source->columns_of(RecordPart::key).size()),
+        log_(log) {
+    state_.open({});
+    truncate_ = load("t");
+    if (!state_.get("s").empty()) defer();
+  }
+
+  void process(const Event& event) {
+    if (event.value == nullptr) return context_.drop(streams::DropCause::null_value);
+    CapturedChange change = CapturedChange::of(row_at(event.value));
+    if (change.operation == cdc::Operation::truncate) return truncate(change, event.timestamp);
+    if (truncate_ && truncate_->covers(change)) return;
+    std::string name = "r";
+    append_row(name, event.key);
+    if (change.operation == cdc::Operation::remove) return remove(name, change, event.timestamp);
+    if (!change.key_change.is_null()) take_moved_row(name, change);
+    if (const auto stored = has_unavailable(change.data) ? load(name) : std::nullopt)
+      change.data = with_earlier_values(change.data, stored->data);
+    if (has_unavailable(change.data)) {
+      log_({.text =
+                fmt::format("An update omits a large value, which is NULL until the query reads an event that has it "
+                            "(input {}-{}, offset {})",
+                            table_.source->topic, change.partition, change.offset),
+            .is_of_value = true});
+    }
+    write(name, &change, event.timestamp);
+  }
+
+ private:
+  std::optional<CapturedChange> decode(std::string_view bytes) {
+    if (bytes.empty()) return std::nullopt;
+    return CapturedChange::of(state_.decode(bytes, CapturedChange::width, stored_));
+  }
+  std::optional<CapturedChange> load(std::string_view name) { return decode(state_.get(name)); }
+  void save(std::string_view name, const CapturedChange* change) {
+    bytes_.clear();
+    if (change != nullptr) encode_internal(change->to_row(), bytes_);
+    state_.put(name, bytes_);
+  }
+
+  void write(std::string_view name, const CapturedChange* change, std::int64_t timestamp) {
+    save(name, change);
+    name.remove_prefix(1);
+    Event event{.key = take_row(name, key_width_, key_, context_), .timestamp = timestamp};
+    if (change != nullptr) {
+      const Value known = with_earlier_values(change->data, {});
+      row_.assign(known.items().begin(), known.items().end());
+      row_.resize(table_.width);
+      event.value = &row_;
+    }
+    context_.forward(event);
+  }
+
+  // The two halves of a key's update may come in either order. The first leaves an entry for the second.
+  static std::string link_name(char tag, const CapturedChange& change) {
+    std::string name(1, tag);
+    return name.append(change.key_change.as_string());
+  }
+
+  void take_moved_row(const std::string& name, CapturedChange& change) {
+    const std::optional<CapturedChange> moved = load(link_name('d', change));
+    if (!moved) return state_.put(link_name('c', change), name);
+    if (!moved->data.is_null()) change.data = with_earlier_values(change.data, moved->data);
+    save(link_name('d', change), nullptr);
+  }
+
+  void remove(const std::string& name, const CapturedChange& change, std::int64_t timestamp) {
+    const std::optional<CapturedChange> stored = load(name);
+    // Also without a stored row: the client of a push query may know it.
+    write(name, nullptr, timestamp);
+    if (change.key_change.is_null()) return;
+    const std::string new_name(state_.get(link_name('c', change)));
+    if (new_name.empty()) return save(link_name('d', change), stored ? &*stored : &change);
+    save(link_name('c', change), nullptr);
+    std::optional<CapturedChange> created = load(new_name);
+    if (!stored || !created || !has_unavailable(created->data)) return;
+    created->data = with_earlier_values(created->data, stored->data);
+    write(new_name, &*created, timestamp);
+  }
+
+  void truncate(const CapturedChange& change, std::int64_t timestamp) {
+    save("t", &truncate_.emplace(change));
+    save_sweep(timestamp, "r");
+    if (!sweep()) defer();
+  }
+
+  void defer() {
+    context_.defer(TaskContext::Priority::before_parents, [this] { return sweep(); });
+  }
+
+  void save_sweep(std::int64_t timestamp, std::string_view next) {
+    bytes_.clear();
+    append_number(bytes_, timestamp);
+    state_.put("s", bytes_.append(next));
+  }
+
+  // Removes the rows from before the last truncate. Returns whether it has finished.
+  bool sweep() {
+    std::string_view progress = state_.get("s");
+    const std::int64_t timestamp = take_number(progress);
+    const CapturedChange last = truncate_.value_or(CapturedChange());
+    bool is_done = true;
+    state_.scan(std::string(progress), [&](std::string_view name, std::string_view value) {
+      is_done = context_.task().may_continue();
+      const CapturedChange row = decode(value).value_or(CapturedChange());
+      if (!is_done) {
+        save_sweep(timestamp, name);
+      } else if (last.data.is_null() || row.topic_id != last.topic_id || last.covers(row)) {
+        write(name, nullptr, timestamp);
+      }
+      return is_done;
+    });
+    if (is_done) state_.put("s", {});
+    return is_done;
+  }
+
+  TaskContext& context_;
+  KeyedState state_;
+  CapturedTable table_;
+  std::size_t key_width_;
+  ProcessingLog log_;
+  std::optional<CapturedChange> truncate_;  // the last one
+  Row key_, row_, stored_;
+  std::string bytes_;
+};
+
+}  // namespace
+
+streams::NodeId add_captured_table(const CapturedTable& table, streams::NodeId events, const OperatorContext& context) {
+  streams::Graph& graph = context.graph;
+  const Source& source = *table.source;
+  streams::NodeId node = add_operator<ChangeReader>(graph, events, "", table, context.log);
+  // Also from a single partition, since the topic may get more.
+  node = graph.repartition(
+      node, table.name + "-events",
+      {internal_codec(source.columns_of(RecordPart::key).size()), internal_codec(CapturedChange::width)}, 1);
+  graph.require_order(node);
+  node = add_operator<TableCopy>(graph, node, table.name, table, context.log);
+  return source.partitions == 1 ? node : graph.repartition(node, table.name + "-rows", table.format, source.partitions);
+}
+
+streams::TimestampExtractor for_change_events(streams::TimestampExtractor extractor) {
+  if (!extractor) return {};
+  return [extract = std::move(extractor)](const Event& event) -> streams::Result<std::int64_t> {
+    if (ChangeFacts::of(event.value).operation != cdc::Operation::upsert) return event.timestamp;
+    return extract(event);
+  };
+}
+
+}  // namespace highwater::sql

@@ -1,0 +1,269 @@
+#include "sql/formats/change_event_format.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "serde/cdc/headers.h"
+#include "serde/cdc/placeholder.h"
+#include "serde/cdc/types.h"
+#include "serde/plain/conversion.h"
+#include "serde/plain/envelope_schema.h"
+#include "serde/plain/field_index.h"
+#include "sql/formats/model.h"
+#include "sql/formats/schema_header.h"
+
+namespace highwater::sql {
+namespace {
+
+constexpr std::string_view unavailable_mark = "\xffhighwater.unavailable";
+// For a number without a declared scale.
+constexpr int variable_precision = 64, variable_scale = 20;
+
+// Reads a record with the names and types of its writer.
+class WrittenRecordReader {
+ public:
+  WrittenRecordReader(const Source& source, RecordPart part, const RegistryPtr& registry)
+      : topic_(source.topic), part_(serde_part(part)), kind_(source.format_of(part).kind) {
+    if (!uses_registry(kind_) || !registry) return;
+    deserializer_.emplace(registry, serde::DeserializerOptions{.format = schema_format(kind_),
+                                                               .translation = translation_options(source, part)});
+  }
+
+  serde::Result<serde::TypedValue> read(std::string_view bytes, streams::HeaderSpan headers) {
+    if (deserializer_) return deserializer_->deserialize(bytes, schema_header(headers, part_), {topic_, part_});
+    if (uses_registry(kind_))
+      return std::unexpected(
+          serde::Error{serde::Error::Kind::unreachable, "ksql.schema.registry.url is not set on this server"});
+    bytes = without_schema_id(bytes);
+    if (!prefix_.empty() && bytes.starts_with(prefix_) && bytes.ends_with('}'))
+      return read_payload(bytes.substr(prefix_.size(), bytes.size() - prefix_.size() - 1));
+    HW_ASSIGN(Value value, plain_->decode(bytes));
+    const bool has_schema = value.type() == serde::Type::map && value.size() == 2 && value.find("schema") != nullptr &&
+                            value.find("payload") != nullptr;
+    if (has_schema) return read_with_schema(bytes);
+    return serde::TypedValue{{}, std::move(value)};
+  }
+
+ private:
+  serde::Result<serde::TypedValue> read_with_schema(std::string_view bytes) {
+    const auto json = Json::parse(bytes);
+    if (!json) return serde::record_error(json.error().text);
+    const auto schema = serde::from_envelope_schema((*json)["schema"]);
+    if (!schema) return serde::record_error("invalid schema: " + schema.error().text);
+    schema_ = *schema;
+    typed_ = serde::json_decoder(schema_, {.decimals_as_base64 = true});
+    prefix_ = R"({"schema":)" + (*json)["schema"].dump() + R"(,"payload":)";
+    return read_payload((*json)["payload"].dump());
+  }
+
+  serde::Result<serde::TypedValue> read_payload(std::string_view text) const {
+    HW_ASSIGN(Value value, typed_->decode(text));
+    return serde::TypedValue{schema_, std::move(value)};
+  }
+
+  std::string topic_;
+  serde::RecordPart part_;
+  FormatKind kind_;
+  std::optional<serde::Deserializer> deserializer_;
+  serde::DecoderPtr plain_ = serde::json_decoder();
+  std::string prefix_;  // of JSON records with the last schema, to which the next two belong
+  serde::Schema schema_;
+  serde::DecoderPtr typed_;
+};
+
+serde::Result<Value> convert_captured(const Value& value, const serde::Schema& written, const serde::Schema& target) {
+  const serde::CodecOptions options{.ignore_case = true, .lenient = true};
+  if (value.is_null()) return value;
+  if (value.type() == serde::Type::array && target.type() == serde::Type::array) {
+    Row items;
+    for (const Value& item : value.items()) {
+      HW_ASSIGN(items.emplace_back(), convert_captured(item, cdc::item_schema(written, 0), target.element()));
+    }
+    return Value::array(std::move(items));
+  }
+  if (const auto time = serde::is_temporal(target.type()) ? cdc::time_type_of(written) : std::nullopt) {
+    const std::optional<Value> converted = cdc::model_value(value, *time);
+    if (!converted || converted->type() != target.type())
+      return serde::record_error(fmt::format("a value of {} does not fit the column's type", written.name()));
+    return *converted;
+  }
+  const auto column = serde::is_integer(target.type()) ? cdc::NumberColumn::integers : cdc::NumberColumn::fractions;
+  const bool is_number =
+      serde::is_integer(target.type()) || serde::is_float(target.type()) || target.type() == serde::Type::decimal;
+  if (is_number && cdc::changes_as_number(value, column))
+    return serde::record_error("the column's type would change the value");
+  if (!cdc::is_variable_decimal(written) || target.type() == serde::Type::structure)
+    return serde::convert(value, written, target, options);
+  std::optional<serde::Decimal> number = cdc::variable_decimal(value);
+  if (number && target.type() == serde::Type::decimal)
+    number = number->with_scale(target.scale(), serde::Rounding::half_up);
+  if (!number) return serde::record_error("the number is malformed");
+  return convert_captured(Value::decimal(*number), {}, target);
+}
+
+bool would_be_rounded(const cdc::Member& member, const serde::Schema& target) {
+  constexpr std::int64_t millisecond_ns = 1'000'000;
+  if (target.type() == serde::Type::decimal && cdc::is_variable_decimal(member.schema))
+    return !cdc::variable_decimal(member.value).value_or(serde::Decimal()).with_scale(target.scale());
+  const std::optional<cdc::TimeType> time = cdc::time_type_of(member.schema);
+  if (!time || !serde::is_temporal(target.type()) || member.value.is_null()) return false;
+  if (time->unit_ns > 0) return member.value.as_int() % std::max<std::int64_t>(millisecond_ns / time->unit_ns, 1) != 0;
+  std::string_view fraction = member.value.as_string();
+  fraction.remove_prefix(std::min(fraction.find('.'), fraction.size()));
+  return fraction.substr(0, fraction.find_first_not_of(".0123456789")).find_first_not_of('0', 4) !=
+         std::string_view::npos;
+}
+
+// An exact match comes first.
+std::optional<std::size_t> captured_member(const serde::TypedValue& row, std::string_view name) {
+  std::optional<std::size_t> found;
+  for (std::size_t i = 0; i < row.value.size(); ++i) {
+    const std::string_view other = cdc::member_of(row.value, row.schema, i).name;
+    if (other == name) return i;
+    if (!found && serde::equal_ignoring_case(other, name)) found = i;
+  }
+  return found;
+}
+
+class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
+ public:
+  ChangeEventCodec(const Source& source, RecordPart part, const Columns& columns, const RegistryPtr& registry)
+      : reader_(source, part, registry), part_(part), unwraps_(source.has_envelope) {
+    for (const Column& column : columns) fields_.push_back({column.name, to_schema(column.type)});
+  }
+
+  std::unique_ptr<Codec> clone() const override { return std::make_unique<ChangeEventCodec>(*this); }
+  std::unique_ptr<Codec> clone_reading(const streams::HeaderSpan& current) const override {
+    auto copy = std::make_unique<ChangeEventCodec>(*this);
+    copy->headers_ = &current;
+    return copy;
+  }
+  bool replaces_header(std::string_view) const override { return false; }
+  streams::Result<bool> encode(const void*, std::string&) override { return bad_record("SQL writes no change events"); }
+
+  streams::Result<bool> decode(std::string_view bytes, void* object) override {
+    const streams::HeaderSpan headers = headers_ != nullptr ? *headers_ : streams::HeaderSpan();
+    const serde::Result<serde::TypedValue> record = reader_.read(bytes, headers);
+    if (!record) return codec_error(record.error());
+    if (record->value.is_null()) return false;
+    if (!cdc::has_members(record->value, record->schema)) return bad_record("expected a struct");
+    problem_.clear();
+    Row& row = *static_cast<Row*>(object);
+    return part_ == RecordPart::key ? read_key(*record, row) : read_event(*record, headers, row);
+  }
+
+ private:
+  // With other columns than the events' own, different rows would have one key.
+  streams::Result<bool> read_key(const serde::TypedValue& key, Row& row) {
+    const auto is_there = [&](const serde::Field& field) { return captured_member(key, field.name).has_value(); };
+    if (key.value.size() != fields_.size() || !std::ranges::all_of(fields_, is_there))
+      return bad_record("the PRIMARY KEY columns are not the fields of the record's key");
+    row = convert_row(key, fields_, {});
+    if (!problem_.empty()) return bad_record(problem_);
+    return true;
+  }
+
+  streams::Result<bool> read_event(const serde::TypedValue& record, streams::HeaderSpan headers, Row& row) {
+    const bool has_new_key = find_header(headers, cdc::old_key_header).has_value();
+    Result<cdc::Event> event = cdc::Event{.may_have_placeholders = false};
+    if (cdc::is_envelope(record)) {
+      event = cdc::read_envelope(record, has_new_key ? cdc::Key::changed : cdc::Key::same);
+    } else if (unwraps_) {
+      return bad_record("the record is not a change event");
+    }
+    if (!event) return bad_record(event.error().text);
+    row = event->operation == cdc::Operation::upsert ? columns_of(record, *event) : Row(fields_.size());
+    row.push_back(Value::int32(std::to_underlying(event->operation)));
+    // Only PostgreSQL omits values. Both events have the position of their update.
+    const bool changes_key = has_new_key || find_header(headers, cdc::new_key_header);
+    const auto position = changes_key ? cdc::find_member(record.value, record.schema, "source.lsn") : std::nullopt;
+    row.push_back(position ? Value::bytes(serde::to_json(position->value)) : Value());
+    row.push_back(problem_.empty() ? Value() : Value::string(problem_));
+    return true;
+  }
+
+  Row columns_of(const serde::TypedValue& record, const cdc::Event& event) {
+    const auto omitted = event.may_have_placeholders ? placeholders_.find(event.row) : std::vector<std::size_t>();
+    if (unwraps_) return convert_row(event.row, fields_, omitted);
+    Row row;
+    for (const serde::Field& field : fields_) {
+      const bool is_new_row = field.name == "AFTER" && !event.row.value.is_null();
+      row.push_back(is_new_row ? Value::structure(convert_row(event.row, field.schema.fields(), omitted))
+                               : convert_row(record, {&field, 1}, {})[0]);
+    }
+    return row;
+  }
+
+  // A value that does not fit becomes NULL. Skipping the event would leave all columns outdated.
+  Row convert_row(const serde::TypedValue& written, std::span<const serde::Field> fields,
+                  std::span<const std::size_t> omitted) {
+    Row row(fields.size());
+    if (!cdc::has_members(written.value, written.schema)) {
+      problem_ = "the row of the change event is not a struct";
+      return row;
+    }
+    for (std::size_t i = 0; i < fields.size(); ++i) {
+      const std::optional<std::size_t> index = captured_member(written, fields[i].name);
+      if (!index) continue;
+      serde::Result<Value> value =
+          std::ranges::count(omitted, *index) > 0
+              ? Value::bytes(unavailable_mark)
+              : convert_member(cdc::member_of(written.value, written.schema, *index), fields[i].schema);
+      if (!value) problem_ = fmt::format("column {}: {}", fields[i].name, value.error().text);
+      row[i] = std::move(value).value_or(Value());
+    }
+    return row;
+  }
+
+  serde::Result<Value> convert_member(const cdc::Member& member, const serde::Schema& target) const {
+    const bool is_time = target.type() == serde::Type::timestamp || target.type() == serde::Type::time;
+    if (unwraps_ && is_time && serde::is_integer(member.value.type()) && !cdc::time_type_of(member.schema))
+      return serde::record_error("no schema gives the unit of this time; declare it as BIGINT");
+    if (part_ == RecordPart::key && would_be_rounded(member, target))
+      return serde::record_error("a key cannot be rounded; declare it as STRING");
+    return convert_captured(member.value, member.schema, target);
+  }
+
+  WrittenRecordReader reader_;
+  RecordPart part_;
+  bool unwraps_;
+  std::vector<serde::Field> fields_;
+  cdc::Placeholders placeholders_;
+  const streams::HeaderSpan* headers_ = nullptr;  // of the record that is being decoded
+  std::string problem_;                           // of that record
+};
+
+}  // namespace
+
+streams::Format change_event_format(const Source& source, const RegistryPtr& registry, const Columns& decoded) {
+  const auto codec = [&](RecordPart part, const Columns& columns) {
+    return streams::make_header_codec<ChangeEventCodec>(source, part, columns, registry);
+  };
+  return {source.has_envelope ? codec(RecordPart::key, source.columns_of(RecordPart::key))
+                              : topic_format(source, registry).key,
+          codec(RecordPart::value, decoded)};
+}
+
+ChangeFacts ChangeFacts::of(const void* value) {
+  if (value == nullptr) return {};
+  const std::span<const Value> facts = std::span(row_at(value)).last(3);
+  return {static_cast<cdc::Operation>(facts[0].as_int()), facts[1], facts[2]};
+}
+
+bool is_unavailable(const Value& value) {
+  return value.type() == serde::Type::bytes && value.as_string() == unavailable_mark;
+}
+
+serde::Schema with_logical_types(const serde::Schema& schema) {
+  if (const auto time = cdc::time_type_of(schema)) return cdc::model_type(*time);
+  if (cdc::is_variable_decimal(schema)) return serde::Schema::decimal(variable_precision, variable_scale);
+  return schema.type() == serde::Type::array ? serde::Schema::array(with_logical_types(schema.element())) : schema;
+}
+
+std::optional<std::string_view> find_header(streams::HeaderSpan headers, std::string_view name) {
+  const auto found = std::ranges::find(headers, name, &streams::Header::key);
+  return found != headers.end() ? std::optional(found->value.value_or("")) : std::nullopt;
+}
+
+}  // namespace highwater::sql

@@ -1,0 +1,33 @@
+// Decodes change events in Debezium's format: with a registry, as JSON with Connect's schemas, or as plain JSON.
+#pragma once
+
+#include <optional>
+#include <string_view>
+
+#include "serde/cdc/event.h"
+#include "sql/formats/topic_format.h"
+
+namespace highwater::sql {
+
+// A value is a Row of `decoded`, followed by its ChangeFacts. The columns are those of the new row if the source
+// has_envelope, and otherwise those of the event. It cannot encode.
+streams::Format change_event_format(const Source& source, const RegistryPtr& registry, const Columns& decoded);
+
+struct ChangeFacts {
+  cdc::Operation operation = cdc::Operation::remove;
+  serde::Value key_change;  // bytes that only the delete and the create of one update of a key share; else null
+  serde::Value problem;     // why a column is NULL although the event has a value; else null
+
+  // Null is a tombstone.
+  static ChangeFacts of(const void* value);
+};
+
+// Whether it stands for a value that an update has left unchanged, and that the database did not send.
+bool is_unavailable(const serde::Value& value);
+
+// Replaces Debezium's times and numbers by the types that they mean.
+serde::Schema with_logical_types(const serde::Schema& schema);
+
+std::optional<std::string_view> find_header(std::span<const streams::Header> headers, std::string_view name);
+
+}  // namespace highwater::sql
