@@ -181,6 +181,21 @@ std::string_view take_text(std::string_view& in) {
   return text;
 }
 
+void append_row(std::string& out, const void* row) {
+  const std::size_t start = out.size();
+  if (row != nullptr) encode_internal(row_at(row), out);
+  std::string size;
+  append_number(size, static_cast<std::int64_t>(out.size() - start));
+  out.insert(start, size);
+}
+
+const Row* take_row(std::string_view& in, std::size_t width, Row& row, streams::ProcessorContext& context) {
+  const std::string_view bytes = take_text(in);
+  if (bytes.empty()) return nullptr;
+  if (const auto decoded = decode_internal(bytes, width, row); !decoded) context.fail(decoded.error().text);
+  return &row;
+}
+
 void append_digest(std::string& out, std::string_view bytes) {
   const XXH128_hash_t digest = XXH3_128bits(bytes.data(), bytes.size());
   append_fixed(out, static_cast<std::int64_t>(digest.high64));

@@ -58,6 +58,9 @@ void append_number(std::string& out, std::int64_t number);
 std::int64_t take_number(std::string_view& in);
 void append_text(std::string& out, std::string_view text);
 std::string_view take_text(std::string_view& in);
+// The row may be null. take_row() fails the query if the bytes are no such row.
+void append_row(std::string& out, const void* row);
+const Row* take_row(std::string_view& in, std::size_t width, Row& row, streams::ProcessorContext& context);
 
 // 128 bits that stand for a row's bytes.
 void append_digest(std::string& out, std::string_view bytes);
@@ -71,13 +74,14 @@ Step with_delay(Step step, const streams::Graph& graph, streams::NodeId input) {
   return step;
 }
 
-// Each task gets an Operator, constructed from its context and copies of the arguments.
+// Each task gets an Operator, constructed from its context and copies of the arguments. An empty name gives no store.
 template <class Operator, class... Arguments>
 streams::NodeId add_operator(streams::Graph& graph, streams::NodeId input, const std::string& store,
                              Arguments... arguments) {
   const auto create = [... held = std::move(arguments)](streams::ProcessorContext& context) {
     return [own = std::make_shared<Operator>(context, held...)](const streams::Event& event) { own->process(event); };
   };
+  if (store.empty()) return graph.process(input, create);
   return graph.process(input, create, {KeyedState::spec(store)});
 }
 

@@ -27,6 +27,7 @@ struct StepInput {
 struct OperatorContext {
   streams::Graph& graph;
   const ProcessingLog& log;
+  bool may_combine = false;  // see find_combining_steps()
 };
 
 // Applies the function to the old and the new row; null removes one. A change that changes nothing is dropped.
@@ -38,7 +39,9 @@ streams::NodeId add_latest(const LatestStep& step, const StepInput& input, const
 streams::NodeId add_result(const Step& step, const StepInput& input, const OperatorContext& context);
 streams::NodeId add_row_join(const RowJoinStep& step, const StepInput& left, const StepInput& right,
                              const OperatorContext& context);
-streams::NodeId add_group(const GroupStep& step, const StepInput& input, const OperatorContext& context);
+// With a `revision`, it also emits each stored group once as an addition; see Graph::repeat_rows().
+streams::NodeId add_group(const GroupStep& step, const StepInput& input, const OperatorContext& context,
+                          std::uint64_t revision);
 streams::NodeId add_rank(const RankStep& step, const StepInput& input, const OperatorContext& context);
 
 streams::NodeId add_changing_over(const OverStep& step, const StepInput& input, const OperatorContext& context);

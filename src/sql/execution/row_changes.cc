@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "sql/execution/combined_changes.h"
 #include "sql/execution/keyed_state.h"
 #include "sql/execution/relational_operators.h"
 #include "sql/execution/row_functions.h"
@@ -228,6 +229,8 @@ NodeId add_rowtime(const StepInput& input, const OperatorContext& context) {
 NodeId add_exchange(const ExchangeStep& step, const StepInput& input, const OperatorContext& context) {
   streams::Graph& graph = context.graph;
   NodeId node = graph.transform(input.node, row_exchanger(step, input.changes, context.log));
+  if (input.changes && context.may_combine && !step.topic.empty())
+    node = add_change_combiner({node, step.key.size(), step.columns.size(), true}, graph);
   if (input.changes) return step.topic.empty() ? node : repartition_changes(graph, node, step);
   const streams::Format format{internal_codec(step.key.size()), internal_codec(step.columns.size())};
   if (!step.topic.empty()) node = graph.repartition(node, step.topic, format, step.partitions);

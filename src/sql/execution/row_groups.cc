@@ -4,12 +4,14 @@
 #include <algorithm>
 #include <map>
 
+#include "common/foundation/base/check.h"
 #include "sql/execution/keyed_state.h"
 #include "sql/execution/relational_operators.h"
 #include "sql/execution/row_functions.h"
 #include "sql/execution/timer_queue.h"
 #include "sql/expression/gated_aggregate.h"
 #include "sql/formats/internal_format.h"
+#include "streams/operators/task_context.h"
 
 namespace highwater::sql {
 namespace {
@@ -73,10 +75,10 @@ class GroupOperator {
     if (has_existed) {
       state_.decode(stored, calls_.size(), states_);
     } else {
-      timers_.start(row_at(event.key), event.timestamp);
       states_.clear();
       for (const GroupCall& call : calls_) states_.push_back(call.aggregate.function->initial());
     }
+    if (rows == 0 && event.value != nullptr) timers_.start(row_at(event.key), event.timestamp);
     const void* before = has_existed ? results(event, old_) : nullptr;
     for (std::size_t i = 0; i < calls_.size(); ++i) update(i, removed, event.value);
     rows += (event.value != nullptr ? 1 : 0) - (removed != nullptr ? 1 : 0);
@@ -267,6 +269,60 @@ void select_window_marks(streams::Aggregator& aggregator, std::size_t width) {
   };
 }
 
+// The library's aggregate drops an event without a value.
+constexpr char no_row = 0;
+
+// Sends the aggregate of the empty key an event that adds nothing, unless it has its row.
+NodeId add_initial_event(const GroupStep& step, NodeId input, const void* value, streams::Graph& graph) {
+  const auto create = [name = graph.body().scoped(step.store), value](streams::ProcessorContext& processor) {
+    streams::TaskContext& context = streams::TaskContext::of(processor);
+    streams::Task& task = context.task();
+    std::string key;
+    encode_internal({}, key);
+    const std::size_t topic = context.topic_named(name + "-repartition");
+    const auto is_missing = [&](std::size_t index) {
+      return task.store(index).definition().name == name && task.store(index).find(key, {}) == nullptr;
+    };
+    HW_CHECK(topic < task.plan().graph.topics.size());
+    if (task.host().partition_of(topic, key) == context.partition() &&
+        std::ranges::any_of(task.subtopology().stores, is_missing)) {
+      context.defer(streams::TaskContext::Priority::before_parents, [&context, value] {
+        const Row empty;
+        context.forward({.key = &empty, .value = value});
+        return true;
+      });
+    }
+    return [](const Event&) {};
+  };
+  return graph.merge(input, graph.process(input, create));
+}
+
+// Turns those entries of GroupOperator's store that are groups into additions.
+streams::Transform stored_group_reader(const GroupStep& step, std::size_t key_width) {
+  return [calls = step.calls, key_width](const Event& entry, streams::Output& out) {
+    Row key, states;
+    std::string name;
+    if (decode_internal(text_at(entry.key), key_width, key)) encode_internal(key, name);
+    std::string_view stored = text_at(entry.value);
+    take_number(stored);
+    const std::int64_t timestamp = take_number(stored);
+    if (name != text_at(entry.key) || !decode_internal(stored, calls.size(), states)) return;
+    Row row = key;
+    for (std::size_t i = 0; i < calls.size(); ++i) row.push_back(calls[i].aggregate.function->result(states[i]));
+    out.forward({.key = &key, .value = &row, .timestamp = timestamp});
+  };
+}
+
+NodeId add_group_operator(const GroupStep& step, const StepInput& input, const OperatorContext& context,
+                          std::uint64_t revision) {
+  streams::Graph& graph = context.graph;
+  NodeId node = step.starts_with_row ? add_initial_event(step, input.node, nullptr, graph) : input.node;
+  node = add_operator<GroupOperator>(graph, node, step.store, with_delay(step, graph, node), input, context.log);
+  if (revision == 0) return node;
+  return graph.merge(
+      node, graph.transform(graph.repeat_rows(node, "revision", revision), stored_group_reader(step, input.key_width)));
+}
+
 NodeId add_closing_aggregate(const ClosingWindow& closing, NodeId input, const streams::Aggregator& aggregator,
                              const streams::StoreSpec& store, streams::Graph& graph) {
   const NodeId windowed = graph.transform(input, [closing](Event event, streams::Output& out) {
@@ -293,11 +349,11 @@ streams::Windows aggregate_windows(const WindowClause& window, Emit emit) {
       .is_final = emit == Emit::final};
 }
 
-NodeId add_group(const GroupStep& step, const StepInput& input, const OperatorContext& context) {
+NodeId add_group(const GroupStep& step, const StepInput& input, const OperatorContext& context,
+                 std::uint64_t revision) {
   streams::Graph& graph = context.graph;
   if (input.changes || step.ttl || (step.expiry && !step.closing))
-    return add_operator<GroupOperator>(graph, input.node, step.store, with_delay(step, graph, input.node), input,
-                                       context.log);
+    return add_group_operator(step, input, context, revision);
   AggregateStep plain{.window = step.window, .is_final = step.emit == Emit::final};
   for (const GroupCall& call : step.calls)
     plain.aggregates.push_back(gated(call, input.width + plain.aggregates.size()));
@@ -310,15 +366,25 @@ NodeId add_group(const GroupStep& step, const StepInput& input, const OperatorCo
                                           context.log);
     if (step.window) select_window_marks(aggregator, input.width);
   }
+  if (step.starts_with_row) {
+    node = add_initial_event(step, node, &no_row, graph);
+    aggregator.add = [add = aggregator.add](const Event& event, void* state) {
+      if (event.value != &no_row) add(event, state);
+    };
+  }
   const streams::StoreSpec store{step.store, {internal_codec(input.key_width), aggregate_codec(plain)}};
   if (step.closing)
     return graph.map_table(add_closing_aggregate(*step.closing, node, aggregator, store, graph),
                            aggregate_reader(plain));
   node = step.window ? graph.aggregate_windows(node, aggregate_windows(*step.window, step.emit), aggregator, store)
                      : graph.aggregate(node, aggregator, store);
+  const NodeId stored = node;
   node = graph.map_table(node, aggregate_reader(plain));
   // A filter makes the aggregate send old values.
-  return plain.is_final ? node : graph.filter_table(node, [](const Event&) { return true; });
+  if (!plain.is_final) node = graph.filter_table(node, [](const Event&) { return true; });
+  if (revision == 0) return node;
+  return graph.merge(
+      node, add_change_mapper(graph, graph.repeat_rows(stored, "revision", revision), aggregate_reader(plain)));
 }
 
 }  // namespace highwater::sql

@@ -5,8 +5,10 @@
 #include "sql/execution/keyed_state.h"
 #include "sql/execution/relational_operators.h"
 #include "sql/execution/row_functions.h"
+#include "sql/execution/stored_queue.h"
 #include "sql/execution/timer_queue.h"
 #include "sql/formats/internal_format.h"
+#include "streams/operators/task_context.h"
 
 namespace highwater::sql {
 namespace {
@@ -44,13 +46,17 @@ struct SidedChange {
   const void* new_row = nullptr;
 };
 
-// Stores the rows of both sides as two numbered lists under their key, so that finding partners needs no scan.
+// Stores the rows of both sides as two numbered lists under their key, so that finding partners needs no scan. A change
+// with many partners is deferred. Later ones queue up behind it, so the lists stay as they are until it has finished.
 class JoinOperator {
  public:
   JoinOperator(streams::ProcessorContext& context, const RowJoinStep& step, const StepInput& left,
                const StepInput& right, const ProcessingLog& log)
-      : context_(context),
+      : context_(streams::TaskContext::of(context)),
+        task_(context_.task()),
         state_(context, step.name, step.expiry),
+        deferred_(*context.store(step.name), 'j'),
+        key_width_(left.key_width),
         timers_(context, step.name, step.ttl, left.key_width),
         old_pair_(step, left, right, log),
         new_pair_(old_pair_),
@@ -59,33 +65,28 @@ class JoinOperator {
         changes_(left.changes || right.changes || step.kind != JoinKind::inner),
         keeps_right_rows_(step.keeps_right_rows),
         retracts_expired_(changes_ && !step.has_time_bounds),
-        expiry_(step.expiry) {}
+        expiry_(step.expiry) {
+    if (!deferred_.empty()) defer();
+  }
 
   void process(const Event& event) {
-    const SidedChange& change = *static_cast<const SidedChange*>(event.value);
-    timers_.advance(event.timestamp, [&](const Row& key, std::int64_t horizon) {
-      event_ = {.key = &key, .timestamp = event.timestamp};
-      return sweep(horizon);
-    });
-    event_ = event;
-    is_right_ = change.is_right;
-    if (std::ranges::any_of(row_at(event.key), &Value::is_null)) {
-      emit_alone(change.old_row, change.new_row);
-      return emit_held();
-    }
-    if (!state_.open(row_at(event.key))) return context_.drop(streams::DropCause::expired);
-    const std::int64_t stored_time = load_sizes();
-    if (changes_) take_later_time(event_, stored_time, context_, expiry_);
-    if (expires(own()) && std::ranges::none_of(sides_, [this](const Side& it) { return expires(it) && it.size > 0; }))
-      timers_.start(row_at(event.key), event_.timestamp);
-    const void* old_row = change.old_row != nullptr && retract(change.old_row) ? change.old_row : nullptr;
-    const std::int64_t partners = match(old_row, change.new_row);
-    if (change.new_row != nullptr) add(change.new_row, partners);
-    save_sizes(event_.timestamp);
-    emit_held();
+    SidedChange change = *static_cast<const SidedChange*>(event.value);
+    Progress progress;
+    if (deferred_.empty() && apply(event, change, progress)) return;
+    deferred_.push(encode_deferred(event, change, progress));
+    defer();
   }
 
  private:
+  enum class Deferral : std::uint8_t { forbidden, allowed };
+  // Of a change.
+  struct Progress {
+    bool has_started = false;  // its old row has left the list
+    std::int64_t index = 0;    // the next entry of the other side, and the next copy of that
+    std::int64_t copy = 0;
+    std::int64_t old_partners = 0;  // in the entries before it
+    std::int64_t new_partners = 0;
+  };
   struct Side {
     char tag;
     std::size_t width;
@@ -101,6 +102,80 @@ class JoinOperator {
   };
 
   Side& own() { return sides_[is_right_ ? 1 : 0]; }
+
+  // Returns whether it has finished. It removes an unknown old row from `change`.
+  bool apply(const Event& event, SidedChange& change, Progress& progress) {
+    const bool starts = !std::exchange(progress.has_started, true);
+    if (starts) {
+      timers_.advance(event.timestamp, [&](const Row& key, std::int64_t horizon) {
+        event_ = {.key = &key, .timestamp = event.timestamp};
+        return sweep(horizon);
+      });
+    }
+    event_ = event;
+    is_right_ = change.is_right;
+    if (std::ranges::any_of(row_at(event.key), &Value::is_null)) {
+      emit_alone(change.old_row, change.new_row);
+      emit_held();
+      return true;
+    }
+    if (!state_.open(row_at(event.key))) {
+      context_.drop(streams::DropCause::expired);
+      return true;
+    }
+    const std::int64_t stored_time = load_sizes();
+    if (starts) {
+      start(change, stored_time);
+    } else {
+      event_.timestamp = stored_time;
+    }
+    const bool is_done =
+        match(change.old_row, change.new_row, progress, changes_ ? Deferral::allowed : Deferral::forbidden);
+    if (is_done && change.new_row != nullptr) add(change.new_row, progress.new_partners);
+    save_sizes(event_.timestamp);
+    emit_held();
+    return is_done;
+  }
+
+  void start(SidedChange& change, std::int64_t stored_time) {
+    if (changes_) take_later_time(event_, stored_time, context_, expiry_);
+    if (expires(own()) && std::ranges::none_of(sides_, [this](const Side& it) { return expires(it) && it.size > 0; }))
+      timers_.start(row_at(event_.key), event_.timestamp);
+    if (change.old_row != nullptr && !retract(change.old_row)) change.old_row = nullptr;
+  }
+
+  void defer() {
+    context_.defer(streams::TaskContext::Priority::before_parents, [this] { return resume(); });
+  }
+
+  static std::string encode_deferred(const Event& event, const SidedChange& change, const Progress& progress) {
+    std::string out;
+    for (const std::int64_t number :
+         {event.timestamp, std::int64_t{change.is_right}, std::int64_t{progress.has_started}, progress.index,
+          progress.copy, progress.old_partners, progress.new_partners})
+      append_number(out, number);
+    for (const void* row : {event.key, change.old_row, change.new_row}) append_row(out, row);
+    return out;
+  }
+
+  bool resume() {
+    for (Row key, old_row, new_row; !deferred_.empty() && task_.may_continue(); deferred_.pop()) {
+      const std::string stored = deferred_.front();
+      std::string_view in = stored;
+      const Event event{.key = &key, .timestamp = take_number(in)};
+      SidedChange change{.is_right = take_number(in) != 0};
+      Progress progress{take_number(in) != 0, take_number(in), take_number(in), take_number(in), take_number(in)};
+      const std::size_t width = sides_[change.is_right ? 1 : 0].width;
+      if (take_row(in, key_width_, key, context_) == nullptr) context_.fail("A deferred change of a join is corrupt");
+      change.old_row = take_row(in, width, old_row, context_);
+      change.new_row = take_row(in, width, new_row, context_);
+      if (task_.error()) return false;
+      if (apply(event, change, progress)) continue;
+      deferred_.replace_front(encode_deferred(event, change, progress));
+      return false;
+    }
+    return deferred_.empty();
+  }
 
   // Returns the timestamp of the key's last result, if those change.
   std::int64_t load_sizes() {
@@ -121,7 +196,8 @@ class JoinOperator {
   void retract_expired(const Row& row, std::int64_t partners) {
     const Side& other = sides_[is_right_ ? 0 : 1];
     if (!expires(other)) {
-      match(&row, nullptr);
+      Progress progress;
+      match(&row, nullptr, progress, Deferral::forbidden);
       return;
     }
     old_pair_.set(is_right_, &row);
@@ -225,36 +301,39 @@ class JoinOperator {
     state_.put(entry_name(own(), own().size), {});
   }
 
-  // Replaces the pairs of the old row by those of the new one, and returns their number.
-  std::int64_t match(const void* old_row, const void* new_row) {
+  // Replaces the pairs of the old row by those of the new one, and returns whether it has finished.
+  bool match(const void* old_row, const void* new_row, Progress& progress, Deferral deferral) {
     const Side& other = sides_[is_right_ ? 0 : 1];
-    bool had_partner = false;
-    std::int64_t partners = 0;
+    const auto must_stop = [&] { return deferral == Deferral::allowed && !task_.may_continue(); };
     const auto pairs = [&](RowPair& pair, const void* row) {
       if (row == nullptr) return false;
       pair.set(is_right_, row);
       pair.set(!is_right_, &partner_row_);
       return pair.matches();
     };
-    for (std::int64_t index = 0; index < other.size; ++index) {
-      load(other, index, partner_);
+    for (; progress.index < other.size; ++progress.index, progress.copy = 0) {
+      if (must_stop()) return false;
+      load(other, progress.index, partner_);
       state_.decode(partner_.row, other.width, partner_row_);
       const bool matched = pairs(old_pair_, old_row);
       const bool matches = pairs(new_pair_, new_row);
-      had_partner = had_partner || matched;
-      if (matches) partners += partner_.copies;
       const Row* before = matched ? &old_pair_.row() : nullptr;
       const Row* after = matches ? &new_pair_.row() : nullptr;
       if (other.is_kept && matched != matches) {
         if (partner_.partners == 0) before = alone(old_pair_, !is_right_, &partner_row_);
         partner_.partners += matches ? 1 : -1;
         if (partner_.partners == 0) after = alone(new_pair_, !is_right_, &partner_row_);
-        save(other, index, partner_);
       }
-      for (std::int64_t copy = 0; copy < partner_.copies; ++copy) emit(before, after);
+      while ((matched || matches) && progress.copy < partner_.copies) {
+        emit(before, after);
+        if (++progress.copy < partner_.copies && must_stop()) return false;
+      }
+      if (other.is_kept && matched != matches) save(other, progress.index, partner_);
+      if (matched) progress.old_partners += partner_.copies;
+      if (matches) progress.new_partners += partner_.copies;
     }
-    emit_alone(had_partner ? nullptr : old_row, partners > 0 ? nullptr : new_row);
-    return partners;
+    emit_alone(progress.old_partners > 0 ? nullptr : old_row, progress.new_partners > 0 ? nullptr : new_row);
+    return true;
   }
 
   static const Row* alone(RowPair& pair, bool is_right, const void* row) {
@@ -287,8 +366,11 @@ class JoinOperator {
     if (std::exchange(is_holding_, false)) context_.forward(with_change(event_, &held_, nullptr));
   }
 
-  streams::ProcessorContext& context_;
+  streams::TaskContext& context_;
+  streams::Task& task_;
   KeyedState state_;
+  StoredQueue deferred_;
+  std::size_t key_width_;
   KeyTimers timers_;
   RowPair old_pair_, new_pair_;
   std::array<Side, 2> sides_;

@@ -1,10 +1,12 @@
 // OVER in any order, over any rows. A partition's rows are stored in order with their results, and indexed in reverse.
-// A change reads the rows whose frames it touches, and replaces the results that differ.
+// A change reads the rows whose frames it touches, and replaces the results that differ. With a rank or a running
+// total, those are all later rows, so the changes of a commit share one pass if the task may combine them.
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <map>
 
+#include "sql/execution/combined_changes.h"
 #include "sql/execution/keyed_state.h"
 #include "sql/execution/relational_operators.h"
 #include "sql/execution/row_functions.h"
@@ -16,6 +18,8 @@ namespace {
 using streams::Event;
 
 constexpr std::size_t max_touched_rows = 1'000'000;
+// In the partitions that wait for a commit, which must not take long.
+constexpr std::int64_t max_outdated_rows = 50'000;
 // A row's name is its sort key, followed by its digest and the number of its copy.
 constexpr std::size_t identity_size = 16 + 9;
 
@@ -37,7 +41,7 @@ struct Reach {
 class OverOperator {
  public:
   OverOperator(streams::ProcessorContext& context, const OverStep& step, const StepInput& input,
-               const ProcessingLog& log)
+               const ProcessingLog& log, bool may_combine)
       : context_(context),
         state_(context, step.store, step.expiry),
         step_(step),
@@ -51,14 +55,17 @@ class OverOperator {
       later_.is_unbounded = later_.is_unbounded || !frame.end;
       has_running_state_ = has_running_state_ || !frame.start;
     }
+    streams::TaskContext& own = streams::TaskContext::of(context);
+    combines_ = may_combine && has_running_state_ && !step.limit && combines_per_commit(own.task());
+    own.on_flush([this] { flush(); });
   }
 
   void process(Event event) {
+    batch_ = combines_ ? &batch_of(row_at(event.key)) : &single_;
     if (!state_.open(row_at(event.key))) return context_.drop(streams::DropCause::expired);
     std::string_view stored = state_.get({});
     std::int64_t size = take_number(stored);
     take_later_time(event, take_number(stored), context_, step_.expiry);
-    changed_.clear();
     const std::string removed = changes_ ? apply(event.old_value, -1) : "";
     const std::string added = apply(event.value, 1);
     size += (added.empty() ? 0 : 1) - (removed.empty() ? 0 : 1);
@@ -69,12 +76,16 @@ class OverOperator {
     }
     state_.put({}, value_);
     // An updated row is replaced, so that a table by its own key never lacks it.
-    if (!removed.empty() && !added.empty() && removed != added)
-      changed_[added].before = std::exchange(changed_[removed].before, std::nullopt);
-    const auto pointer = [](const std::optional<Row>& row) { return row ? &*row : nullptr; };
-    for (const auto& [name, change] : changed_)
-      if (change.before != change.after)
-        context_.forward(with_change(event, pointer(change.before), pointer(change.after)));
+    std::map<std::string, Change>& changes = batch_->changes;
+    if (!removed.empty() && !added.empty() && removed != added && !changes[added].before)
+      changes[added].before = std::exchange(changes[removed].before, std::nullopt);
+    if (combines_) {
+      outdated_rows_ += size + 1 - std::exchange(batch_->size, size + 1);
+      batch_->timestamp = std::max(batch_->timestamp, event.timestamp);
+      return;
+    }
+    for (const auto& [name, change] : changes) emit(event, change);
+    changes.clear();
   }
 
  private:
@@ -97,6 +108,46 @@ class OverOperator {
     std::optional<Row> before;
     std::optional<Row> after;
   };
+  // The changes of one partition that are not emitted yet.
+  struct Batch {
+    std::map<std::string, Change> changes;  // by name
+    // The others only if it combines.
+    Row key;
+    std::optional<Entry> first;  // of the rows that were added or removed: the results from there on are outdated
+    std::int64_t size = 0;
+    std::int64_t timestamp = 0;
+  };
+
+  Batch& batch_of(const Row& key) {
+    std::string name;
+    encode_internal(key, name);
+    const auto found = batches_.find(name);
+    if (found != batches_.end() && std::ssize(found->second.changes) < max_outdated_rows) return found->second;
+    if (found != batches_.end() || outdated_rows_ > max_outdated_rows) flush();
+    return batches_[name] = {.key = key};
+  }
+
+  // Deletions go first, since a new row may take the place of a deleted one in a table.
+  void flush() {
+    for (auto& [name, batch] : batches_) {
+      if (!batch.first) continue;
+      batch_ = &batch;
+      state_.open(batch.key);
+      update_around(*batch.first, !state_.get("a" + batch.first->name).empty());
+    }
+    for (const bool adds : {false, true})
+      for (const auto& [name, batch] : batches_)
+        for (const auto& [row, change] : batch.changes)
+          if (change.after.has_value() == adds) emit({.key = &batch.key, .timestamp = batch.timestamp}, change);
+    batches_.clear();
+    outdated_rows_ = 0;
+  }
+
+  void emit(const Event& event, const Change& change) {
+    const auto pointer = [](const std::optional<Row>& row) { return row ? &*row : nullptr; };
+    if (change.before != change.after)
+      context_.forward(with_change(event, pointer(change.before), pointer(change.after)));
+  }
 
   static std::string reversed(std::string_view name) {
     std::string inverse(name);
@@ -148,10 +199,12 @@ class OverOperator {
     if (sign > 0) {
       save(own);
     } else {
-      changed_[own.name].before = decode(own.name, state_.get("a" + own.name)).output();
+      batch_->changes.try_emplace(own.name, Change{decode(own.name, state_.get("a" + own.name)).output()});
       state_.put("a" + own.name, {});
     }
-    if (step_.limit) {
+    if (combines_) {
+      if (!batch_->first || own.name < batch_->first->name) batch_->first = own;
+    } else if (step_.limit) {
       update_first_rows();
     } else {
       update_around(own, sign > 0);
@@ -234,7 +287,7 @@ class OverOperator {
       Entry& entry = entries[i];
       if (step_.limit && rows[i].results[0].as_int() > *step_.limit) rows[i].results.clear();
       if (entry.running == rows[i].running && entry.results == rows[i].results) continue;
-      Change& change = changed_.try_emplace(entry.name, Change{entry.output()}).first->second;
+      Change& change = batch_->changes.try_emplace(entry.name, Change{entry.output()}).first->second;
       entry.running = std::move(rows[i].running);
       entry.results = std::move(rows[i].results);
       change.after = entry.output();
@@ -250,7 +303,11 @@ class OverOperator {
   std::vector<streams::Mapper> arguments_;
   Reach earlier_, later_;
   bool has_running_state_ = false;
-  std::map<std::string, Change> changed_;  // by name
+  bool combines_ = false;
+  Batch single_;                          // if it does not
+  std::map<std::string, Batch> batches_;  // by key
+  Batch* batch_ = nullptr;                // that of the open key
+  std::int64_t outdated_rows_ = 0;        // the sum of their sizes
   Row parts_;
   std::string value_;
 };
@@ -259,7 +316,7 @@ class OverOperator {
 
 streams::NodeId add_changing_over(const OverStep& step, const StepInput& input, const OperatorContext& context) {
   return add_operator<OverOperator>(context.graph, input.node, step.store, with_delay(step, context.graph, input.node),
-                                    input, context.log);
+                                    input, context.log, context.may_combine);
 }
 
 }  // namespace highwater::sql

@@ -7,13 +7,19 @@
 #include <functional>
 #include <map>
 
+#include "sql/execution/captured_table.h"
+#include "sql/execution/combined_changes.h"
 #include "sql/execution/pass_through.h"
 #include "sql/execution/recomputed_rows.h"
 #include "sql/execution/relational_operators.h"
 #include "sql/execution/row_functions.h"
 #include "sql/execution/source_reader.h"
+#include "sql/execution/task_steps.h"
 #include "sql/execution/union_cycles.h"
+#include "sql/formats/change_event_format.h"
 #include "sql/formats/internal_format.h"
+#include "sql/plan/change_events.h"
+#include "sql/plan/final_group.h"
 #include "sql/plan/row_order.h"
 #include "sql/plan/shared_topics.h"
 
@@ -25,7 +31,7 @@ using streams::Milliseconds;
 using streams::NodeId;
 using streams::Output;
 
-void log_record_error(const streams::RecordError& error, const ProcessingLog& log) {
+void log_record_error(const streams::RecordError& error, streams::ErrorAction action, const ProcessingLog& log) {
   using Stage = streams::RecordError::Stage;
   using Kind = ProcessingError::Kind;
   std::string text = error.error.text;
@@ -43,6 +49,7 @@ void log_record_error(const streams::RecordError& error, const ProcessingLog& lo
     entry.target = of_key ? "key" : "value";
     if (decoding && error.record != nullptr) entry.record = of_key ? error.record->key : error.record->value;
   }
+  entry.is_fatal = action == streams::ErrorAction::fail;
   log(entry);
 }
 
@@ -50,12 +57,13 @@ streams::ErrorHandler error_handler(const Plan& plan, const ProcessingLog& log) 
   return [log, on_timestamp = plan.fails_on_invalid_timestamp, on_input = plan.fails_on_undecodable_record,
           on_output = plan.fails_on_production_error](const streams::RecordError& error) {
     using Stage = streams::RecordError::Stage;
-    log_record_error(error, log);
     bool fails = error.stage == Stage::timestamp ? on_timestamp : on_output;
     if (error.stage == Stage::decode_key || error.stage == Stage::decode_value) fails = on_input;
     // While the registry is down, skipping would lose good records.
-    return fails || error.error.kind == streams::Error::Kind::unreachable ? streams::ErrorAction::fail
-                                                                          : streams::ErrorAction::skip;
+    const auto action = fails || error.error.kind == streams::Error::Kind::unreachable ? streams::ErrorAction::fail
+                                                                                       : streams::ErrorAction::skip;
+    log_record_error(error, action, log);
+    return action;
   };
 }
 
@@ -112,6 +120,7 @@ class TopologyBuilder {
 
   SqlResult<Topology> persistent(const Source& target) {
     passed_ = find_pass_through(plan_, target);
+    may_combine_ = find_combining_steps(plan_, orders_);
     HW_TRY(add_steps());
     Topology topology{.on_error = error_handler(plan_, context_.log)};
     if (plan_.revision > 0 && !plan_.is_relational) add_repeated_rows();
@@ -284,7 +293,7 @@ class TopologyBuilder {
     const auto built = shared_.tables.find(source.name);
     HW_ASSIGN(NodeId node,
               built == shared_.tables.end()
-                  ? read_topic(read)
+                  ? read_topic(read, step)
                   : map_stream(built->second, row_reader(source, source.columns_of(RecordPart::value), read.columns)));
     // A recomputed table may share a topic with any other step, and a task cannot wait for itself.
     if (shared_.query.recomputed.empty() && (plan_.is_legacy || !meets_own_repartition(plan_, source)) &&
@@ -306,16 +315,25 @@ class TopologyBuilder {
     return delay.count() > 0 ? add_update_delay(graph_, updates, rows, delay) : updates;
   }
 
-  SqlResult<NodeId> read_topic(const ReadStep& read) {
+  SqlResult<NodeId> read_topic(const ReadStep& read, const Step& step) {
     const Source& source = *read.source;
     const Columns decoded = decoded_columns(source, read.columns);
     HW_ASSIGN(auto timestamp, timestamp_extractor(source, decoded));
+    const bool is_captured = reads_change_events(plan_, source);
+    if (is_captured) timestamp = for_change_events(std::move(timestamp));
     if (read.ignores_time) timestamp = [](const Event&) { return std::int64_t{0}; };
-    const streams::Format format = with_pass_through(topic_format(source, context_.registry, &decoded), passed_);
+    const streams::Format format = is_captured
+                                       ? change_event_format(source, context_.registry, decoded)
+                                       : with_pass_through(topic_format(source, context_.registry, &decoded), passed_);
     NodeId node = graph_.source(source.topic, format, std::move(timestamp));
     if (source.disorder > 0 && !plan_.is_legacy && !read.ignores_time)
       graph_.declare_disorder(node, Milliseconds(source.disorder));
     if (!shared_.query.recomputed.empty()) graph_.start_at(node, start_positions(plan_, source.topic));
+    if (is_captured) {
+      return add_captured_table({read.source, fmt::format("capture-{}", ++captured_tables_),
+                                 row_reader(source, decoded, read.columns), read.columns.size(), stored_format(step)},
+                                node, operators());
+    }
     streams::Mapper reader;
     if (schema_text(decoded) != schema_text(read.columns)) reader = row_reader(source, decoded, read.columns);
     if (reader) node = map_stream(node, reader);
@@ -334,7 +352,7 @@ class TopologyBuilder {
 
   NodeId add(const RepartitionStep& repartition, const Step& step) {
     if (plan_.omits(repartition)) {
-      if (shared_.query.recomputed.empty())
+      if (shared_.query.recomputed.empty() && !reads_change_events(plan_, *repartition.of_source))
         graph_.check_partitioning(repartition.of_source->topic, repartition.accepts_other_partitioners);
       return input(step);
     }
@@ -399,7 +417,7 @@ class TopologyBuilder {
   NodeId add(const FilterStep& filter, const Step& step) {
     const streams::Predicate keep = row_predicate(filter.predicate, context_.log);
     after_store_.emplace_back([keep](const Event& event) { return keep(event) ? event.value : nullptr; });
-    if (repeats_changes()) return filter_revised(input(step), keep);
+    if (repeats_changes() && nodes_.size() > final_group(plan_).value_or(0)) return filter_revised(input(step), keep);
     if (step.changes) return add_change_mapper(graph_, input(step), after_store_.back());
     // The old row may have passed the condition of a replaced query, so the result's store decides about deletions.
     if (!source_store_.empty()) return map_stream(input(step), after_store_.back());
@@ -452,10 +470,12 @@ class TopologyBuilder {
     const NodeId table = graph_.to_table(input(step), store);
     // A filter makes the table send old values.
     const NodeId changed = graph_.filter_table(table, [](const Event&) { return true; });
-    return repeats_changes() ? graph_.merge(changed, graph_.repeat_rows(table, "revision", plan_.revision)) : changed;
+    return repeats_changes() && !final_group(plan_)
+               ? graph_.merge(changed, graph_.repeat_rows(table, "revision", plan_.revision))
+               : changed;
   }
 
-  // CREATE OR REPLACE has changed the filter of an extended query, whose only state is its source's rows.
+  // CREATE OR REPLACE has changed what an extended query makes of its final_group(), or else of its source's rows.
   bool repeats_changes() const { return plan_.is_relational && plan_.revision > 0 && prefix_.empty(); }
 
   // Any row may have passed the replaced condition, so each that fails is deleted.
@@ -470,7 +490,8 @@ class TopologyBuilder {
     const Step& from = plan_.steps[step.inputs[side]];
     return {nodes_[step.inputs[side]], from.key_width, from.width, from.changes};
   }
-  OperatorContext operators() { return {graph_, context_.log}; }
+  OperatorContext operators() { return {graph_, context_.log, may_combine()}; }
+  bool may_combine() const { return nodes_.size() < may_combine_.size() && may_combine_[nodes_.size()]; }
 
   NodeId add(const RowtimeStep&, const Step& step) { return add_rowtime(rows(step), operators()); }
   NodeId add(ExchangeStep exchange, const Step& step) {
@@ -478,7 +499,10 @@ class TopologyBuilder {
     return add_exchange(exchange, rows(step), operators());
   }
   NodeId add(const LatestStep& it, const Step& step) { return add_latest(it, rows(step), operators()); }
-  NodeId add(const GroupStep& it, const Step& step) { return add_group(it, ordered_rows(step, it.store), operators()); }
+  NodeId add(const GroupStep& it, const Step& step) {
+    const bool repeats = repeats_changes() && final_group(plan_) == nodes_.size();
+    return add_group(it, ordered_rows(step, it.store), operators(), repeats ? plan_.revision : 0);
+  }
   NodeId add(const RankStep& it, const Step& step) { return add_rank(it, ordered_rows(step, it.store), operators()); }
   NodeId add(const OverStep& it, const Step& step) {
     return (step.changes ? add_changing_over : add_stream_over)(it, ordered_rows(step, it.store), operators());
@@ -501,6 +525,9 @@ class TopologyBuilder {
     for (std::size_t side = 0; side < sides.size(); ++side) {
       if (is_looked_up_[nodes_.size()] || (aligns && graph_.disorder(sides[side].node) < delay))
         sides[side] = delayed_rows(step, side, it.name + (side == 0 ? "-left" : "-right"), delay);
+      // Each version of a total meets all rows, so a join that has fallen behind must skip some.
+      if (may_combine() && has_total(plan_, step.inputs[side]))
+        sides[side].node = add_change_combiner(sides[side], graph_);
     }
     return add_row_join(it, sides[0], sides[1], operators());
   }
@@ -542,7 +569,8 @@ class TopologyBuilder {
   SqlResult<void> add_sink(const Source& target) {
     HW_ASSIGN(const NodeId node, with_result_time(target));
     const streams::Format format = with_pass_through(topic_format(target, context_.registry), passed_);
-    const NodeId sink = graph_.name(graph_.sink(node, target.topic, format), "SINK");
+    const std::string& topic = context_.sink_topic.empty() ? target.topic : context_.sink_topic;
+    const NodeId sink = graph_.name(graph_.sink(node, topic, format), "SINK");
     // Otherwise one record from the future would stop the query. In a table, all later results of its key would be
     // skipped.
     if (plan_.fails_on_production_error || (target.kind == SourceKind::table && !target.window))
@@ -561,6 +589,11 @@ class TopologyBuilder {
   void add_result_store() {
     store_ = "result";
     after_store_.clear();
+    // After a replacement, the store passes on each update, so the buffer combines those of the groups.
+    if (const auto shared = result_buffer_store(plan_); shared || (repeats_changes() && final_group(plan_))) {
+      const Step& result = plan_.steps.back();
+      nodes_.push_back(add_result_buffer({nodes_.back(), result.key_width, result.width}, shared.value_or(""), graph_));
+    }
     const NodeId stored = graph_.to_table(
         nodes_.back(), {store_, stored_format(plan_.steps.back()), Milliseconds(plan_.window_lifetime.value_or(0))});
     if (!source_store_.empty() && plan_.analysis.query.where) drop_absent_deletions(stored);
@@ -598,6 +631,8 @@ class TopologyBuilder {
   std::vector<MissingSources> missing_;  // by join
   std::vector<bool> is_looked_up_;       // by step
   std::vector<StepOrder> orders_;        // by step
+  std::vector<bool> may_combine_;        // by step; only in a persistent query
+  int captured_tables_ = 0;
   std::optional<PassThrough> passed_;
   std::vector<NodeId> nodes_;                  // by step
   std::map<NodeId, streams::Mapper> readers_;  // the nodes with a source's rows, and their row_reader() if any

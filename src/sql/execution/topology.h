@@ -40,6 +40,7 @@ struct Topology {
 struct ExecutionContext {
   RegistryPtr registry;
   ProcessingLog log = [](const ProcessingError&) {};
+  std::string sink_topic = {};  // instead of the target's, whose subjects still apply
 };
 
 SqlResult<Topology> persistent_topology(const Plan& plan, const Source& target, const ExecutionContext& context);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/foundation/base/whole_number.h"
+#include "sql/plan/step_order.h"
 
 namespace highwater::sql {
 namespace {
@@ -185,6 +186,23 @@ std::optional<TimeBounds> find_time_bounds(const Exprs& terms, const RelationNod
   if (!lowest || !highest) return std::nullopt;
   return TimeBounds{{std::max<std::int64_t>(-*lowest, 0), std::max<std::int64_t>(*highest, 0)},
                     is_exact && *lowest <= 0 && *highest >= 0};
+}
+
+void keep_windows_of_view(Plan& plan, const TimeToLive& ttl) {
+  // These windows have an end of their own, which the statement has asked for.
+  const auto closes = [](const Step& step) {
+    const auto* group = std::get_if<GroupStep>(&step.operation);
+    return step.partitioning.window || (group != nullptr && (group->window || group->closing));
+  };
+  if (!plan.rules.is_view || plan.rules.version < PlanVersion::postgres || std::ranges::any_of(plan.steps, closes))
+    return;
+  const auto extend = [&](auto& operation) {
+    if constexpr (requires { operation.expiry; }) {
+      if (!ttl) operation.expiry.reset();
+      if (operation.expiry) operation.expiry->lifetime += std::max<std::int64_t>(*ttl - state_grace, 0);
+    }
+  };
+  for (Step& step : plan.steps) std::visit(extend, step.operation);
 }
 
 TimeToLive state_ttl(const Properties& properties) {

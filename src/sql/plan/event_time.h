@@ -44,4 +44,7 @@ std::optional<TimeBounds> find_time_bounds(const Exprs& terms, const RelationNod
 inline constexpr std::string_view state_ttl_property = "highwater.state.ttl.ms";
 TimeToLive state_ttl(const Properties& properties);
 
+// A view covers all its input in any order, so its windows of TUMBLE and HOP expire only after a time to live.
+void keep_windows_of_view(Plan& plan, const TimeToLive& ttl);
+
 }  // namespace highwater::sql

@@ -1,0 +1,212 @@
+#include "sql/execution/combined_changes.h"
+
+#include <algorithm>
+#include <unordered_map>
+#include <vector>
+
+#include "sql/execution/keyed_state.h"
+#include "sql/execution/stored_queue.h"
+
+namespace highwater::sql {
+namespace {
+
+using streams::Event;
+using streams::TaskContext;
+
+constexpr std::size_t max_combined_bytes = 2 << 20;  // of one operator in one task
+constexpr std::size_t combined_entry_overhead = 128;
+
+// The changes keep the order of their first parts, so no row is retracted before it was added.
+class ChangeCombiner {
+ public:
+  ChangeCombiner(streams::ProcessorContext& context, const StepInput& input)
+      : context_(TaskContext::of(context)), input_(input), is_enabled_(combines_per_commit(context_.task())) {
+    context_.on_flush([this] { flush(); });
+  }
+
+  void process(const Event& event) {
+    if (!is_enabled_) return context_.forward(event);
+    const Slice before = append(event.key, event.old_value);
+    const auto found = event.old_value != nullptr ? by_new_row_.find(hash_of(before)) : by_new_row_.end();
+    std::size_t index = changes_.size();
+    if (found != by_new_row_.end() && text_of(changes_[found->second].after) == text_of(before)) {
+      index = found->second;
+      by_new_row_.erase(found);
+      bytes_.resize(before.start);
+    } else {
+      changes_.push_back({.before = before});
+    }
+    Change& change = changes_[index];
+    change.after = append(event.key, event.value);
+    change.timestamp = std::max(change.timestamp, event.timestamp);
+    if (event.value != nullptr) by_new_row_[hash_of(change.after)] = index;
+    if (bytes_.size() + (changes_.size() * combined_entry_overhead) > max_combined_bytes) flush();
+  }
+
+ private:
+  // A key and a row in bytes_; empty for a missing row.
+  struct Slice {
+    std::size_t start = 0;
+    std::size_t size = 0;
+  };
+  struct Change {
+    Slice before;
+    Slice after;
+    std::int64_t timestamp = 0;
+  };
+
+  std::string_view text_of(Slice slice) const { return std::string_view(bytes_).substr(slice.start, slice.size); }
+  std::size_t hash_of(Slice slice) const { return std::hash<std::string_view>()(text_of(slice)); }
+
+  Slice append(const void* key, const void* row) {
+    const std::size_t start = bytes_.size();
+    if (row == nullptr) return {start, 0};
+    append_row(bytes_, key);
+    append_row(bytes_, row);
+    return {start, bytes_.size() - start};
+  }
+
+  const Row* decode(Slice slice, Row& row, Event& event) {
+    if (slice.size == 0) return nullptr;
+    std::string_view in = text_of(slice);
+    event.key = take_row(in, input_.key_width, key_, context_);
+    return take_row(in, input_.width, row, context_);
+  }
+
+  void flush() {
+    for (const Change& change : changes_) {
+      if (text_of(change.before) == text_of(change.after)) continue;
+      Event event{.timestamp = change.timestamp};
+      event.old_value = decode(change.before, old_, event);
+      event.value = decode(change.after, new_, event);
+      context_.forward(event);
+    }
+    // An idle query keeps no buffers.
+    changes_ = std::vector<Change>();
+    by_new_row_ = Index();
+    std::string().swap(bytes_);
+  }
+
+  using Index = std::unordered_map<std::size_t, std::size_t>;
+
+  TaskContext& context_;
+  StepInput input_;
+  bool is_enabled_;
+  std::string bytes_;
+  std::vector<Change> changes_;
+  Index by_new_row_;  // by hash; a change that it lacks is just not combined
+  Row key_, old_, new_;
+};
+
+class ResultBuffer {
+ public:
+  ResultBuffer(streams::ProcessorContext& context, const StepInput& input, const std::string& store)
+      : context_(TaskContext::of(context)), task_(context_.task()), input_(input) {
+    context_.on_flush([this] { flush(); });
+    if (store.empty()) return;
+    store_ = context.store(store);
+    if (!stored_names_.emplace(*store_, 'o').empty()) defer();
+  }
+
+  void process(const Event& event) {
+    if (!task_.options().is_exactly_once && !must_store()) return context_.forward(event);
+    name_ = {StoredQueue::tag, 'v'};
+    streams::append_int64(name_, event.window.start);
+    streams::append_int64(name_, event.window.end);
+    append_row(name_, event.key);
+    if (!combines_per_commit(task_)) keep_version(event.timestamp);
+    const auto [entry, is_new] = rows_.try_emplace(name_);
+    std::string& value = entry->second;
+    if (is_new) {
+      order_.push_back(&*entry);
+      bytes_ += name_.size() + combined_entry_overhead;
+    }
+    bytes_ -= value.size();
+    value.clear();
+    append_number(value, event.timestamp);
+    append_row(value, event.value);
+    bytes_ += value.size();
+    if (bytes_ > max_combined_bytes) context_.request_commit();
+  }
+
+ private:
+  using Rows = std::unordered_map<std::string, std::string>;
+
+  bool must_store() const { return stored_names_ && task_.has_deferred_work(); }
+
+  // A lookup can ask for the last version of each timestamp.
+  void keep_version(std::int64_t timestamp) {
+    if (rows_.empty()) return context_.flush_before_next_time();
+    const auto held = rows_.find(name_);
+    if (held == rows_.end()) return;
+    if (std::string_view value = held->second; take_number(value) != timestamp) flush();
+  }
+
+  void emit(std::string_view name, std::string_view value) {
+    constexpr std::size_t start_at = 2, end_at = 10, key_at = 18;
+    if (name.size() < key_at) return context_.fail("A stored result is corrupt");
+    Event event{.window = {streams::int64_at(name, start_at), streams::int64_at(name, end_at)},
+                .timestamp = take_number(value)};
+    name.remove_prefix(key_at);
+    event.key = take_row(name, input_.key_width, key_, context_);
+    event.value = take_row(value, input_.width, row_, context_);
+    context_.forward(event);
+  }
+
+  void flush() {
+    if (rows_.empty()) return;
+    const bool stores = must_store();
+    for (const Rows::value_type* entry : order_) {
+      const std::string_view name = entry->first, value = entry->second;
+      if (stores) {
+        if (store_->get(&name) == nullptr) stored_names_->push(name);
+        store_->put(&name, &value);
+      } else {
+        emit(name, value);
+      }
+    }
+    if (stores) defer();
+    order_.clear();
+    rows_ = Rows();
+    bytes_ = 0;
+  }
+
+  void defer() {
+    context_.defer(TaskContext::Priority::last, [this] { return emit_stored(); });
+  }
+
+  bool emit_stored() {
+    task_.flush();  // the stored rows may have later versions
+    if (task_.deferring_nodes() > 1) return false;
+    for (; !stored_names_->empty() && task_.may_continue(); stored_names_->pop()) {
+      const std::string text = stored_names_->front();
+      const std::string_view name = text;
+      emit(name, text_at(store_->get(&name)));
+      store_->put(&name, nullptr);
+    }
+    return stored_names_->empty();
+  }
+
+  TaskContext& context_;
+  streams::Task& task_;
+  StepInput input_;
+  streams::StateStore* store_ = nullptr;
+  std::optional<StoredQueue> stored_names_;  // while it has any, this node has deferred work
+  Rows rows_;                                // as in the store, and newer
+  std::vector<const Rows::value_type*> order_;
+  std::size_t bytes_ = 0;
+  std::string name_;
+  Row key_, row_;
+};
+
+}  // namespace
+
+streams::NodeId add_change_combiner(const StepInput& input, streams::Graph& graph) {
+  return add_operator<ChangeCombiner>(graph, input.node, "", input);
+}
+
+streams::NodeId add_result_buffer(const StepInput& input, const std::string& store, streams::Graph& graph) {
+  return add_operator<ResultBuffer>(graph, input.node, store, input, store);
+}
+
+}  // namespace highwater::sql

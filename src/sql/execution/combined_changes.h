@@ -1,0 +1,24 @@
+// Operators that hold changes back until a commit, and pass on only their net effect. They do so only in exactly-once
+// tasks: a replay combines other changes, and could not retract what the crashed run had written.
+#pragma once
+
+#include <string>
+
+#include "sql/execution/relational_operators.h"
+#include "streams/operators/task_context.h"
+
+namespace highwater::sql {
+
+inline bool combines_per_commit(const streams::Task& task) {
+  const streams::TaskOptions& options = task.options();
+  return options.is_exactly_once && options.combines_updates && options.skips_versions;
+}
+
+// Replaces the changes from A to B and from B to C by one from A to C.
+streams::NodeId add_change_combiner(const StepInput& input, streams::Graph& graph);
+
+// For the keys and values of a result: passes on none that reflects only a part of a record's work. While that spans
+// commits, they wait in `store`, which is that of a join in the same task, or empty without one.
+streams::NodeId add_result_buffer(const StepInput& input, const std::string& store, streams::Graph& graph);
+
+}  // namespace highwater::sql
