@@ -32,10 +32,12 @@ class PushStatus {
     const std::lock_guard lock(mutex_);
     snapshot_ = std::move(snapshot);
   }
+  const RecordErrorCounter& record_errors() const { return record_errors_; }
 
  private:
   mutable std::mutex mutex_;
   Snapshot snapshot_;
+  RecordErrorCounter record_errors_;
 };
 
 // The references must outlive the query.

@@ -79,6 +79,32 @@ Json drops_json(const streams::Drops& drops) {
   return json;
 }
 
+// The text may quote a value of the record.
+RecordErrors visible_errors(RecordErrors errors, const Session& session, const PersistentQuery& query) {
+  if (!errors.last_text.empty() && !session.rights().to_read(*query.plan))
+    errors.last_text = "Only a user who may read the query's sources can see the cause.";
+  return errors;
+}
+
+Json record_errors_json(const RecordErrors& errors) {
+  return Json::object({{"unreadable", errors.unreadable},
+                       {"unwritable", errors.unwritable},
+                       {"failedValues", errors.failed_values},
+                       {"text", errors.last_text},
+                       {"time", errors.last_time_ms}});
+}
+
+void add_record_errors(RecordErrors& kept, const Json& json) {
+  const auto count = [&](std::string_view name) { return static_cast<std::uint64_t>(json[name].as_int().value_or(0)); };
+  kept.unreadable += count("unreadable");
+  kept.unwritable += count("unwritable");
+  kept.failed_values += count("failedValues");
+  if (const std::int64_t time = json["time"].as_int().value_or(0); time > kept.last_time_ms) {
+    kept.last_time_ms = time;
+    kept.last_text = json["text"].text();
+  }
+}
+
 Json held_json(const std::vector<streams::Held>& all) {
   Json list = Json::array();
   for (const streams::Held& held : all) {
@@ -115,6 +141,7 @@ Json report_json(const Session& session, const PersistentQuery& query) {
                             {"warnings", messages_json(report.warnings)},
                             {"waits", waits_json(session, report.status.waits)},
                             {"drops", drops_json(report.counts.drops)},
+                            {"recordErrors", record_errors_json(visible_errors(report.record_errors, session, query))},
                             {"held", held_json(report.status.held)},
                             {"waiting", report.status.waiting},
                             {"produced", report.status.produced},
@@ -176,6 +203,7 @@ void add_report(QueryStatus& status, const Json& report, const std::string& host
   for (const DropKind& kind : drop_kinds)
     status.counts.drops.*kind.count += static_cast<std::uint64_t>(report["drops"][kind.member].as_int().value_or(0));
   for (const CountKind& kind : count_kinds) status.counts.*kind.count += count(kind.member);
+  add_record_errors(status.record_errors, report["recordErrors"]);
   add_held_rows(status.held, report["held"]);
   status.waiting += count("waiting");
   status.produced += count("produced");
@@ -239,6 +267,7 @@ QueryStatus StatusCollector::collect(const PersistentQuery& query) {
     const PushStatus::Snapshot own = push ? push->status.get() : PushStatus::Snapshot();
     status.counts = own.counts;
     status.held = own.held;
+    if (push) status.record_errors = visible_errors(push->status.record_errors().get(), session_, query);
     if (own.wait && io::read_wall().ms - own.wait->since >= reported_wait_ms)
       add_waits(status.waits, waits_json(session_, {*own.wait}));
     return status;
@@ -261,7 +290,15 @@ void add_counts(const QueryStatus& status, Json& json) {
     json.add(std::string(name), status.state.empty() ? Json() : std::move(value));
   };
   for (const CountKind& kind : count_kinds) add(kind.shown, status.counts.*kind.count);
-  add("droppedRecords", drops_json(status.counts.drops));
+  const RecordErrors& errors = status.record_errors;
+  Json drops = drops_json(status.counts.drops);
+  drops.add("unreadable", errors.unreadable);
+  drops.add("unwritable", errors.unwritable);
+  add("droppedRecords", std::move(drops));
+  add("failedValues", errors.failed_values);
+  add("lastRecordError", errors.last_text.empty()
+                             ? Json()
+                             : Json::object({{"timestamp", errors.last_time_ms}, {"message", errors.last_text}}));
   Json held = held_json(status.held);
   std::uint64_t rows = status.waiting;
   for (const streams::Held& each : status.held) rows += each.rows;

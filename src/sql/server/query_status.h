@@ -40,6 +40,7 @@ struct QueryStatus {
   std::vector<HostMessage> warnings;  // the last ten
   std::vector<QueryWait> waits;       // at most ten
   RecordCounts counts;
+  RecordErrors record_errors;
   std::vector<streams::Held> held;
   std::uint64_t waiting = 0;  // input records behind `waits`
   std::uint64_t produced = 0;

@@ -105,7 +105,9 @@ std::string drops_text(const Json& query) {
                                 {"without a key", "nullKey"},
                                 {"without a value", "nullValue"},
                                 {"without a valid time", "invalidTime"},
-                                {"for an expired window", "expired"}};
+                                {"for an expired window", "expired"},
+                                {"unreadable", "unreadable"},
+                                {"unwritable", "unwritable"}};
   std::string text;
   for (const Heading& cause : causes)
     if (const std::int64_t count = query["droppedRecords"][cause.member].as_int().value_or(0); count > 0)
@@ -136,6 +138,10 @@ std::string queries_text(const Json& list) {
       notes += fmt::format("{} has lookups without a partner: {}\n", plain(query["id"]), count);
     if (const std::string drops = drops_text(query); !drops.empty())
       notes += fmt::format("{} has dropped records: {}\n", plain(query["id"]), drops);
+    if (const std::int64_t count = query["failedValues"].as_int().value_or(0); count > 0)
+      notes += fmt::format("{} has values that became NULL after an error: {}\n", plain(query["id"]), count);
+    if (const Json& error = query["lastRecordError"]; !error.is_null())
+      notes += fmt::format("{}: last record error: {}\n", plain(query["id"]), plain(error["message"]));
     for (const auto& [member, kind] :
          {std::pair{"lateRecords", "late"}, {"outOfOrderRecords", "out-of-order"}, {"outlierRecords", "outlier"}})
       if (const std::int64_t count = query[member].as_int().value_or(0); count > 0)
@@ -188,6 +194,8 @@ std::string query_text(const Json& query) {
                        {"Status", "state"},
                        {"Phase", "phase"},
                        {"Held because", "holdReason"},
+                       {"Replacement", "replacement"},
+                       {"Its progress", "replacementProgress"},
                        {"Last progress", "lastProgressTime"},
                        {"Last error", "lastError"},
                        {"Guarantee", "processingGuarantee"},
@@ -195,11 +203,12 @@ std::string query_text(const Json& query) {
                        {"Out of order", "outOfOrderRecords"},
                        {"Outliers", "outlierRecords"},
                        {"Lookup misses", "missedLookups"},
+                       {"Failed values", "failedValues"},
                        {"Creator", "creator"},
                        {"Sources", "sources"},
                        {"Sinks", "sinks"}}) +
-         facts(Json::object({{"drops", drops_text(query)}}), {{"Dropped", "drops"}}) + waits +
-         fields_text(query["fields"]) +
+         facts(Json::object({{"drops", drops_text(query)}}), {{"Dropped", "drops"}}) +
+         facts(query["lastRecordError"], {{"Record error", "message"}}) + waits + fields_text(query["fields"]) +
          section("Statement", query["statementText"], block(query["statementText"].text())) +
          section("Execution plan", query["executionPlan"], block(query["executionPlan"].text())) +
          section("Delays", query["delays"], block(delays)) +

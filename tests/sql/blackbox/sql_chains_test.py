@@ -211,7 +211,7 @@ class Chains(ResultsTest):
         self.write("lossy", 0, ("a", {"v": 1}, START + 9 * MINUTE), ("a", {"v": 1}, START), *[("a", {"v": None}, START + 9 * MINUTE)] * 2)
         select = "SELECT v, COUNT(*) AS n FROM lossy WINDOW TUMBLING (SIZE 1 MINUTE, GRACE PERIOD 0 SECONDS) GROUP BY v EMIT CHANGES;"
         query, (_, push) = self.create(f"CREATE TABLE lossy_n AS {select}", EARLIEST), self.follow(select, EARLIEST)
-        expected = {"late": 1, "nullKey": 2, "nullValue": 0, "invalidTime": 0, "expired": 0}
+        expected = {"late": 1, "nullKey": 2, "nullValue": 0, "invalidTime": 0, "expired": 0, "unreadable": 0, "unwritable": 0}
         for each in (query, push):
             eventually(f"the drops of {each}", lambda each=each: self.explain(each)["droppedRecords"] == expected)
         self.assertEqual(self.ksql("SHOW QUERIES;")[0]["queries"][0]["droppedRecords"], expected)

@@ -60,6 +60,8 @@ export interface QueryDescription {
   orphaned?: boolean;
   holdReason?: string | null; // why the server has paused it
   droppedRecords?: Record<string, number> | null;
+  failedValues?: number | null;
+  lastRecordError?: { timestamp: number; message: string } | null;
   waits?: Wait[];
   queryWarnings?: { timestamp: number; message: string }[];
 }

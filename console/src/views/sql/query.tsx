@@ -27,6 +27,8 @@ const DROP_CAUSES: Record<string, string> = {
   nullValue: "without a value",
   invalidTime: "without a valid time",
   expired: "for an expired window",
+  unreadable: "that could not be read",
+  unwritable: "that could not be written",
 };
 
 const droppedBy = (query: QuerySummary) => Object.values(query.droppedRecords ?? {}).reduce((a, b) => a + b, 0);
@@ -146,6 +148,16 @@ function Problems({ query }: { query: QueryDescription }) {
         <Notice tone="warn">
           Dropped records:{" "}
           {drops.map(([cause, records]) => `${count(records)} ${DROP_CAUSES[cause] ?? cause}`).join(", ")}.
+        </Notice>
+      )}
+      {!!query.failedValues && (
+        <Notice tone="warn">
+          Values that became NULL after an error: {count(query.failedValues)}. Aggregates and filters leave them out.
+        </Notice>
+      )}
+      {query.lastRecordError && (
+        <Notice tone="warn">
+          Last record error, {timestamp(query.lastRecordError.timestamp)}: {query.lastRecordError.message}
         </Notice>
       )}
       {silent.length > 0 && <Notice tone="warn">The state on {silent.join(", ")} is unknown: no answer.</Notice>}
