@@ -9,7 +9,7 @@ Connection::Connection(io::ReactorThread& thread, Dispatcher& dispatcher, const 
     : thread_(thread),
       reactor_(thread.reactor()),
       dispatcher_(dispatcher),
-      factory_(factory),
+      factory_(std::move(factory)),
       on_closed_(std::move(on_closed)),
       source_{.scope = &scope, .listener = this},
       last_progress_(reactor_.now()),
@@ -20,7 +20,8 @@ Connection::~Connection() {
   dispatcher_.budget().adjust(budget_share_, 0);
 }
 
-void Connection::start(std::unique_ptr<io::Socket> socket) {
+void Connection::start(std::unique_ptr<io::Socket> socket, TlsStarter tls_starter) {
+  tls_starter_ = std::move(tls_starter);
   socket_ = std::move(socket);
   serve({socket_->peer().host});
 }
@@ -85,8 +86,18 @@ io::Task<void> Connection::read_input() {
     auto readable = socket_->readable();
     if (readable.is_ready()) co_await reactor_.sleep_until(reactor_.now());  // one read per turn, for fairness
     const io::IoStatus status = co_await std::move(readable);
+    if (status && state_ == Session::State::awaits_tls) co_return change_to_tls();
     status ? read_once() : close();
   }
+}
+
+void Connection::change_to_tls() {
+  // Bytes from before the handshake must not pass as encrypted ones.
+  if (is_closed_ || !tls_starter_ || !buffers_.input.empty() || !buffers_.output.empty()) return close();
+  session_.reset();
+  source_.peer = nullptr;
+  state_ = Session::State::idle;
+  std::exchange(tls_starter_, nullptr)(*this, std::move(socket_));
 }
 
 void Connection::read_once() {

@@ -11,14 +11,15 @@ class Connection final : public std::enable_shared_from_this<Connection>,
                          private StreamListener,
                          private io::TurnEndHook {
  public:
-  using SessionFactory = decltype(&make_session);
+  using TlsStarter = std::function<void(Connection&, std::unique_ptr<io::Socket>)>;
 
   // `on_closed` must not destroy the connection before the next turn.
   Connection(io::ReactorThread& thread, Dispatcher& dispatcher, const ListenerScope& scope, SessionFactory factory,
              std::function<void()> on_closed);
   ~Connection();
 
-  void start(std::unique_ptr<io::Socket> socket);
+  // `tls_starter` calls start_tls() if the session asks for that. It may be empty.
+  void start(std::unique_ptr<io::Socket> socket, TlsStarter tls_starter);
   void start_tls(std::unique_ptr<io::tls::TlsSocket> socket, io::tls::HandshakeQueue& queue);
   // Processes input, output and timeouts at the end of this turn.
   void schedule() { reactor_.request_turn_end(*this); }
@@ -36,6 +37,7 @@ class Connection final : public std::enable_shared_from_this<Connection>,
   io::Task<void> handshake(io::tls::TlsSocket& socket, io::tls::HandshakeQueue& queue);
   io::Task<void> read_input();
   io::Task<void> wait_writable();
+  void change_to_tls();
   void read_once();
   void flush();
   Duration timeout() const;
@@ -44,6 +46,7 @@ class Connection final : public std::enable_shared_from_this<Connection>,
   io::Reactor& reactor_;
   Dispatcher& dispatcher_;
   SessionFactory factory_;
+  TlsStarter tls_starter_;
   std::function<void()> on_closed_;
   RequestSource source_;
   SessionBuffers buffers_;

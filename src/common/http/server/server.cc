@@ -11,6 +11,7 @@
 #include <map>
 
 #include "common/http/server/connection.h"
+#include "common/http/server/other_protocol.h"
 #include "common/http/url.h"
 #include "common/io/address_text.h"
 
@@ -35,6 +36,7 @@ struct BoundListener {
   std::unique_ptr<io::Listener> socket;
   std::shared_ptr<io::tls::ContextSource> tls;
   ListenerScope scope;
+  SessionFactory other_protocol;  // empty for HTTP
 };
 
 // The listeners and their connections. Created, used and destroyed on the event loop.
@@ -48,7 +50,7 @@ class Acceptor {
         handshakes_(reactor_),
         tasks_(reactor_.ready()) {}
 
-  Result<io::Address> bind(const ListenerOptions& options) {
+  Result<io::Address> bind(const ListenerOptions& options, SessionFactory other_protocol = {}) {
     auto socket = reactor_.network().listen(options.address, {.backlog = 1024});
     if (!socket)
       return failure(
@@ -56,7 +58,8 @@ class Acceptor {
     const io::Address local = (*socket)->local();
     listeners_.push_back({std::move(*socket),
                           options.tls,
-                          {Url{.host = local.host}.is_loopback(), {to_lower(options.address.host), machine_name()}}});
+                          {Url{.host = local.host}.is_loopback(), {to_lower(options.address.host), machine_name()}},
+                          std::move(other_protocol)});
     return io::Address{options.address.host, local.port};
   }
 
@@ -89,15 +92,20 @@ class Acceptor {
     if (open_ >= limit) close_longest_idle();
     if (open_ >= limit + refused_connections_max) return;
     const std::uint64_t id = next_id_++;
-    const auto connection = std::make_shared<Connection>(thread_, dispatcher_, listener.scope,
-                                                         open_ < limit ? make_session : make_overloaded_session,
+    SessionFactory factory = listener.other_protocol;
+    if (!factory) factory = open_ < limit ? make_session : make_overloaded_session;
+    const auto connection = std::make_shared<Connection>(thread_, dispatcher_, listener.scope, std::move(factory),
                                                          [this, id] { tasks_.spawn(remove(id)); });
     connections_.emplace(id, connection);
     ++open_;
     if (!std::exchange(is_checking_timeouts_, true)) tasks_.spawn(check_timeouts());
-    if (!listener.tls) return connection->start(std::move(socket));
-    connection->start_tls(std::make_unique<io::tls::TlsSocket>(reactor_, std::move(socket), with_alpn(*listener.tls)),
-                          handshakes_);
+    if (!listener.tls) return connection->start(std::move(socket), {});
+    const auto start_tls = [this, &listener](Connection& plain, std::unique_ptr<io::Socket> transport) {
+      plain.start_tls(std::make_unique<io::tls::TlsSocket>(reactor_, std::move(transport), with_alpn(*listener.tls)),
+                      handshakes_);
+    };
+    if (listener.other_protocol) return connection->start(std::move(socket), start_tls);
+    start_tls(*connection, std::move(socket));
   }
 
   const io::tls::Context& with_alpn(const io::tls::ContextSource& source) {
@@ -174,6 +182,14 @@ class ThreadedServer final : public Server {
     return {};
   }
 
+  Result<io::Address> bind_other(ListenerOptions options, SessionFactory factory) {
+    for (const ListenerOptions& listener : options_.listeners)
+      if (listener.tls) options.tls = listener.tls;
+    Result<io::Address> address;
+    thread_->call([&] { address = acceptor_->bind(options, std::move(factory)); });
+    return address;
+  }
+
   Router& router() override { return router_; }
   const std::vector<io::Address>& addresses() const override { return addresses_; }
   void start() override {
@@ -211,6 +227,10 @@ class ThreadedServer final : public Server {
 std::string machine_name() {
   std::array<char, 256> name{};
   return gethostname(name.data(), name.size() - 1) == 0 ? to_lower(name.data()) : "localhost";
+}
+
+Result<io::Address> listen_for_protocol(Server& server, const io::Address& address, SessionFactory factory) {
+  return static_cast<ThreadedServer&>(server).bind_other({address}, std::move(factory));
 }
 
 Result<std::unique_ptr<Server>> Server::listen(ServerOptions options) {
