@@ -11,25 +11,30 @@ highwater_module(sql/functions
   LIBRARIES PkgConfig::XXHASH)
 highwater_module(sql/expression DEPS serde/datetime sql/functions sql/syntax sql/types)
 highwater_module(sql/catalog COLD DEPS common/foundation/json sql/expression sql/syntax sql/types)
-highwater_module(sql/formats DEPS serde/plain serde/registry sql/catalog sql/types streams/operators)
+highwater_module(sql/formats DEPS common/foundation/json serde/cdc serde/plain serde/registry sql/catalog sql/types streams/operators)
 highwater_module(sql/plan COLD DEPS sql/catalog sql/expression sql/syntax)
 highwater_module(sql/execution
-  DEPS common/foundation/crypto common/foundation/json serde/datetime sql/catalog sql/expression sql/formats sql/plan sql/syntax
+  DEPS common/foundation/crypto common/foundation/json serde/cdc serde/datetime sql/catalog sql/expression sql/formats sql/plan sql/syntax
     streams/operators
   LIBRARIES PkgConfig::XXHASH)
 highwater_module(sql/engine COLD DEPS common/foundation/crypto sql/catalog sql/execution sql/expression sql/formats sql/plan sql/syntax)
 highwater_module(sql/pull
   DEPS serde/datetime sql/catalog sql/execution sql/expression sql/formats sql/plan sql/syntax sql/types)
+highwater_module(sql/pgwire COLD PARSER
+  DEPS common/foundation/json serde/datetime sql/catalog sql/expression sql/functions sql/syntax sql/types
+  HOT_FILES encode message)
+highwater_module(sql/pgwire/catalog ADMIN PARSER DEPS common/foundation/regex sql/catalog sql/pgwire sql/syntax sql/types)
 highwater_module(sql/runtime
   DEPS client/internal common/foundation/crypto common/foundation/regex common/http common/io/linux common/machines/supervisor
     common/protocol/api service/host service/topic_log sql/catalog sql/engine sql/execution sql/formats sql/plan sql/pull sql/syntax
     streams/driver streams/operators streams/runtime
-  COLD_FILES cluster command_.* persistent_queries processing_guarantee query_properties query_supervisor server_group settings)
+  COLD_FILES catch_up cluster command_.* persistent_queries processing_guarantee query_properties query_supervisor replacements server_group
+    settings staged_rows)
 highwater_module(sql/server COLD
   DEPS cli/usage/admin cli/usage/map
     common/foundation/crypto common/foundation/json common/foundation/metrics common/http common/http/server common/io/linux
     serde/datetime service/host service/registry_access sql/engine sql/formats sql/functions sql/plan sql/pull sql/runtime sql/syntax sql/types
-    streams/operators
+    common/io sql/execution sql/pgwire sql/pgwire/catalog sql/shell streams/operators
   DEFINITIONS HIGHWATER_VERSION="${PROJECT_VERSION}"
   HOT_FILES inserts object_splitter print result_writer streamed_results
   ADMIN_FILES assertions connectors definition_.* descriptions headless listings owner_routes queries_file topic_uses)

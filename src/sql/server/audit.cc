@@ -14,7 +14,16 @@ bool changes(Kind kind) {
          kind == Kind::create_connector || kind == Kind::drop_connector;
 }
 
-// The first keyword and the kind of object. The rest of the text may hold secrets and data.
+std::string object_of(const Statement& statement) {
+  if (statement.inner) return object_of(*statement.inner);
+  if (statement.all) return "ALL";
+  if (!statement.name.empty() || !statement.query) return statement.name;
+  const std::vector<Relation> sources = named_sources(*statement.query);
+  return sources.empty() ? "" : sources[0].name;
+}
+
+}  // namespace
+
 std::string action_of(const Statement& statement) {
   const Kind kind = statement.kind;
   std::string verb = upper_case(std::string(Lexer(statement.text).next().text));
@@ -28,16 +37,6 @@ std::string action_of(const Statement& statement) {
   if (!changes(kind) || !names_source(kind)) return verb;
   return fmt::format("{} {}", verb, to_sql(statement.source_kind));
 }
-
-std::string object_of(const Statement& statement) {
-  if (statement.inner) return object_of(*statement.inner);
-  if (statement.all) return "ALL";
-  if (!statement.name.empty() || !statement.query) return statement.name;
-  const std::vector<Relation> sources = named_sources(*statement.query);
-  return sources.empty() ? "" : sources[0].name;
-}
-
-}  // namespace
 
 void audit(const Session& session, const Statement& statement, const Error* error) {
   using Outcome = services::AuditEvent::Outcome;

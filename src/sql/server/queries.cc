@@ -5,12 +5,14 @@
 #include <algorithm>
 #include <cstring>
 #include <functional>
+#include <utility>
 
 #include "common/foundation/base/whole_number.h"
 #include "common/foundation/crypto/secrets.h"
 #include "sql/pull/merge_subqueries.h"
 #include "sql/runtime/pull_query.h"
 #include "sql/runtime/query_properties.h"
+#include "sql/runtime/stream_scan.h"
 #include "sql/server/audit.h"
 #include "sql/server/errors.h"
 #include "sql/server/print.h"
@@ -69,7 +71,7 @@ http::Headers expiry_header(const PersistentQuery& query) {
 class QueryRequest {
  public:
   QueryRequest(Session& session, const Statement& statement, const Json& body, ResultFormat format)
-      : session_(session), backend_(session.backend), statement_(statement), body_(body), format_(format) {
+      : session_(session), backend_(session.backend), statement_(statement), body_(body), format_(std::move(format)) {
     open_->query.statement = statement.text;
     open_->query.creator = session.owner_name();
     open_->owner = session.user->principal();
@@ -83,6 +85,16 @@ class QueryRequest {
 
   // An error has not been sent yet.
   SqlResult<void> run() {
+    for (;; ++repeats_) {
+      SqlResult<void> result = run_once();
+      if (!std::exchange(is_outdated_, false)) return result;
+      session_.state = backend_.commands.state();
+      sort_.reset();
+    }
+  }
+
+ private:
+  SqlResult<void> run_once() {
     if (statement_.kind == StatementKind::print && !is_forwarded()) return print();
     if (statement_.kind != StatementKind::select) return invalid("Send this statement to /ksql.", statement_.position);
     const Query& query = *statement_.query;
@@ -95,7 +107,7 @@ class QueryRequest {
     properties_ = session_.properties();
     open_->is_pull = query.emit == Emit::none;
     SqlResult<Query> plain = open_->is_pull ? merge_subqueries(query, catalog()) : query;
-    if (!plain && reads_only_tables(query)) return pull_combined(query);
+    if (!plain && reads_only_tables_and_views(query)) return pull_combined(query);
     HW_ASSIGN(query_, std::move(plain));
     const std::vector<Relation> named = named_sources(query_);
     if (named.empty()) return invalid("Only a pull query can lack FROM.", statement_.position);
@@ -110,9 +122,17 @@ class QueryRequest {
     return push();
   }
 
- private:
   const Catalog& catalog() const { return session_.engine().catalog(); }
   bool is_forwarded() const { return format_.items == ResultFormat::Items::internal; }
+
+  bool only_describes() const { return format_.encoder && format_.encoder->only_describes(); }
+
+  SqlResult<void> describe(const Columns& columns) const {
+    std::string description;
+    HW_TRY(format_.encoder->begin(description, columns, {}));
+    session_.exchange->respond({200, std::string(format_.content_type), std::move(description)});
+    return {};
+  }
 
   const Query& planned_query() const { return sort_ ? sort_->query : query_; }
 
@@ -123,10 +143,10 @@ class QueryRequest {
   }
 
   // An unknown name is left to the planner.
-  bool reads_only_tables(const Query& query) const {
+  bool reads_only_tables_and_views(const Query& query) const {
     return std::ranges::all_of(named_sources(query), [&](const Relation& from) {
       const SourcePtr source = catalog().find_source(from.name);
-      return !source || source->kind == SourceKind::table;
+      return !source || source->kind == SourceKind::table || source->is_view;
     });
   }
 
@@ -150,6 +170,18 @@ class QueryRequest {
 
   Page written_page() const { return {statement_.query->limit, statement_.query->offset.value_or(0)}; }
 
+  // A pull query starts again if a table was replaced while it was read.
+  bool may_repeat() const {
+    constexpr int max_repeats = 5;
+    return open_->is_pull && !is_forwarded() && repeats_ < max_repeats &&
+           std::ranges::any_of(
+               named_sources(*statement_.query),
+               [this](const Relation& from) {
+                 const PersistentQuery* source = session_.engine().query_of(from.name);
+                 return source != nullptr && backend_.queries.is_outdated(*source);
+               });
+  }
+
   // Runs `work` unless too many queries are open. If it returns a query, a task continues the response.
   SqlResult<void> respond(std::string_view prefix, Page page,
                           const std::function<SqlResult<StreamedQueryPtr>(ResultWriter&)>& work) {
@@ -160,6 +192,11 @@ class QueryRequest {
     }
     auto writer = std::make_unique<ResultWriter>(*open_, format_, page.limit, page.offset);
     SqlResult<StreamedQueryPtr> query = work(*writer);
+    is_outdated_ = !query && query.error().kind == ErrorKind::unavailable && !writer->has_begun() && may_repeat();
+    if (is_outdated_) {
+      backend_.open_queries.remove(*open_);
+      return {};
+    }
     const auto on_end = [](const Session& session, const Statement& statement, const OpenQuery& open,
                            const SqlResult<void>& result) {
       session.backend.open_queries.remove(open);
@@ -188,6 +225,7 @@ class QueryRequest {
     HW_ASSIGN(const PlanPtr plan, plan_push_query(planned_query(), session_.engine(), properties_, *session_.clients));
     Columns columns = result_columns(plan->columns);
     HW_TRY(session_.rights().to_read(*plan));
+    if (only_describes()) return describe(columns);
     if (!open_->is_pull) open_->query.plan = plan;
     const std::string_view prefix = open_->is_pull ? "PULL" : push_prefix(*plan, properties_);
     return respond(prefix, written_page(), [&](ResultWriter& writer) -> SqlResult<StreamedQueryPtr> {
@@ -229,6 +267,7 @@ class QueryRequest {
   SqlResult<void> pull() {
     HW_ASSIGN(const PullPlan plan, plan_pull_query(planned_query(), catalog(), scan_policy()));
     HW_ASSIGN(const PersistentQuery* source, maintainer_of(*plan.table));
+    if (only_describes()) return describe(result_columns(plan.columns));
     const Page forwarded{sort_ ? std::nullopt : query_.limit};
     return respond(
         "PULL", is_forwarded() ? forwarded : written_page(), [&](ResultWriter& writer) -> SqlResult<StreamedQueryPtr> {
@@ -247,20 +286,35 @@ class QueryRequest {
     http::Headers notice;
     for (const PullPlan& scan : tree.scans) {
       HW_TRY(require(*session_.user, Operation::read, scan.table->topic));
+      if (scan.of_stream) {
+        sources.emplace_back();
+        continue;
+      }
       HW_ASSIGN(sources.emplace_back(), maintainer_of(*scan.table));
       if (notice.empty()) notice = expiry_header(*sources.back());
     }
+    if (only_describes()) return describe(tree.columns);
     const auto asked = static_cast<std::size_t>(body_["scan"].as_int().value_or(-1));
-    if (is_forwarded() && asked >= tree.scans.size()) return invalid("The query has no such scan.");
+    if (is_forwarded() && (asked >= sources.size() || sources[asked] == nullptr))
+      return invalid("The query has no such scan.");
     const ScanReader read = [&](std::size_t scan, RowSink& sink) {
+      if (const auto& stream = tree.scans[scan].of_stream) return read_stream(*stream, sink);
       return read_table(pull_query(tree.scans[scan], *sources[scan]), sink, scan);
     };
     return respond("PULL", {}, [&](ResultWriter& writer) -> SqlResult<StreamedQueryPtr> {
-      const ProcessingLog log = backend_.processing_log.for_query(open_->query.id);
       HW_TRY(writer.start(tree.columns, ResultWriter::Delivery::buffered, notice));
-      HW_TRY(is_forwarded() ? read(asked, writer) : run_pull_tree(tree, read, backend_.push_state, log, writer));
+      HW_TRY(is_forwarded() ? read(asked, writer) : run_pull_tree(tree, read, backend_.push_state, writer));
       return nullptr;
     });
+  }
+
+  SqlResult<void> read_stream(const Query& query, RowSink& sink) const {
+    if (!is_enabled(properties_, "ksql.query.pull.stream.enabled")) return check_pull(SourceKind::stream);
+    HW_ASSIGN(const PlanPtr plan, plan_push_query(query, catalog(), properties_));
+    HW_TRY(session_.rights().to_read(*plan));
+    const ExecutionContext execution{session_.registry, backend_.processing_log.for_query(open_->query.id)};
+    return scan_stream(plan, {execution, backend_.settings, properties_, backend_.push_state, sink, open_->status,
+                              session_.clients, backend_.own_clients, backend_.commands, backend_.queries});
   }
 
   SqlResult<void> read_sorted(const PullQuery& query, const SortPlan& sort, RowSink& sink) const {
@@ -311,6 +365,8 @@ class QueryRequest {
   Properties properties_;
   Query query_;  // if it is a pull query: from merge_subqueries()
   std::optional<SortPlan> sort_;
+  bool is_outdated_ = false;  // run_once() has sent nothing, and must be repeated
+  int repeats_ = 0;
   OpenQueryPtr open_ = std::make_shared<OpenQuery>();  // null once a task has it
 };
 
@@ -335,6 +391,12 @@ void run_query(Backend& backend, const http::ExchangePtr& exchange) {
   if (result) return;
   if (statement) audit(*session, *statement, &result.error());
   exchange->respond(statement_error(result.error(), texts->front().text));
+}
+
+SqlResult<void> run_select(Session& session, const Statement& statement, const ResultFormat& format) {
+  const SqlResult<void> result = QueryRequest(session, statement, Json(), format).run();
+  if (!result) audit(session, statement, &result.error());
+  return result;
 }
 
 http::Response close_query(Backend& backend, const http::Request& request) {

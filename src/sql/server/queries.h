@@ -7,6 +7,8 @@ namespace highwater::sql {
 
 // /query, /query-stream and pull queries that another server forwards.
 void run_query(Backend& backend, const http::ExchangePtr& exchange);
+// Responds on the session's exchange, unless it returns an error.
+SqlResult<void> run_select(Session& session, const Statement& statement, const ResultFormat& format);
 http::Response close_query(Backend& backend, const http::Request& request);
 
 }  // namespace highwater::sql

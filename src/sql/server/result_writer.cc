@@ -63,6 +63,7 @@ SqlResult<void> ResultWriter::start(Columns columns, Delivery delivery, http::He
   // Some clients parse each DATA frame of HTTP/2 as one row.
   if (is_streamed_ && format_.items == Items::plain && !format_.is_array)
     headers_.push_back({"Highwater-Framing", "line"});
+  if (format_.encoder) HW_TRY(format_.encoder->begin(buffer_, columns_, headers_));
   if (format_.is_array) buffer_ = "[";
   if (format_.items == Items::plain) {
     plain_header(open_.query.id, columns_).dump_to(buffer_);
@@ -105,6 +106,10 @@ void ResultWriter::append_columns(std::span<const Value> row) {
 
 void ResultWriter::append_row(const PushedRow& row) {
   if (format_.items == Items::internal) return append_forwarded_row(buffer_, row.columns);
+  if (format_.encoder) {
+    if (const auto added = format_.encoder->add(buffer_, row.columns); !added) error_ = added.error();
+    return;
+  }
   std::string bytes;
   if (protobuf_) {
     const auto encoded = protobuf_->encode(Value::structure({row.columns.begin(), row.columns.end()}), bytes);
@@ -168,7 +173,9 @@ void ResultWriter::finish(const SqlResult<void>& result) {
   http::Exchange& exchange = *open_.exchange;
   if (!result && !error_) error_ = result.error();
   // Without a final message, the client could not tell a closed result from a complete one.
-  if (!error_ && open_.is_closed && !is_streamed_) error_ = invalid("The query was closed.").error();
+  if (!error_ && open_.is_closed && (!is_streamed_ || format_.encoder))
+    error_ = invalid("The query was closed.").error();
+  if (format_.encoder) format_.encoder->end(buffer_, std::exchange(error_, std::nullopt));
   if (error_ && !has_begun_) return exchange.respond(statement_error(*error_, open_.query.statement));
   if (error_ && format_.items == Items::text) exchange.write(buffer_ + "Error: " + error_->message() + '\n');
   if (error_ && (format_.items == Items::internal || format_.items == Items::text)) return exchange.abort();

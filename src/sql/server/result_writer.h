@@ -5,6 +5,7 @@
 #include <highwater/serde/codec.h>
 
 #include <algorithm>
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -17,6 +18,17 @@ namespace highwater::sql {
 inline constexpr std::string_view json_type = "application/json";
 inline constexpr std::string_view delimited_type = "application/vnd.ksqlapi.delimited.v1";
 
+// Writes a result in another protocol. Each function appends to `out`.
+class ResultEncoder {
+ public:
+  virtual ~ResultEncoder() = default;
+  // If so, the query is planned but not run, and only begin() is called.
+  virtual bool only_describes() const = 0;
+  virtual SqlResult<void> begin(std::string& out, const Columns& columns, const http::Headers& headers) = 0;
+  virtual SqlResult<void> add(std::string& out, std::span<const Value> row) = 0;
+  virtual void end(std::string& out, const std::optional<Error>& error) = 0;
+};
+
 struct ResultFormat {
   enum class Items : std::uint8_t {
     wrapped,   // {"header": ...}, {"row": ...}, {"finalMessage": ...}
@@ -24,11 +36,13 @@ struct ResultFormat {
     plain,     // the column names and types, then an array per row
     internal,  // for another server
     text,      // PRINT
+    encoded,   // by `encoder`
   };
 
   Items items = Items::wrapped;
   bool is_array = false;  // otherwise one item per line
   std::string_view content_type = json_type;
+  std::shared_ptr<ResultEncoder> encoder = nullptr;
 
   // By the path and the Accept header. Returns nothing if the client accepts no format.
   static std::optional<ResultFormat> of(const http::Request& request);
@@ -38,7 +52,7 @@ class ResultWriter final : public RowSink {
  public:
   // Skips `offset` rows, and ends after `limit` more.
   ResultWriter(OpenQuery& open, ResultFormat format, std::optional<std::int64_t> limit, std::int64_t offset = 0)
-      : open_(open), format_(format), limit_(limit), rows_(-offset) {}
+      : open_(open), format_(std::move(format)), limit_(limit), rows_(-offset) {}
 
   // A streamed result begins at once and ends with a final message.
   enum class Delivery : std::uint8_t { buffered, streamed };
@@ -50,6 +64,7 @@ class ResultWriter final : public RowSink {
   bool tick() override;
   // Of a streamed result without rows.
   kafka::Milliseconds until_next_tick() const;
+  bool has_begun() const { return has_begun_; }
   void finish(const SqlResult<void>& result);
 
  private:

@@ -10,6 +10,7 @@
 #include "sql/server/headless.h"
 #include "sql/server/inserts.h"
 #include "sql/server/owner_routes.h"
+#include "sql/server/postgres_listener.h"
 #include "sql/server/queries.h"
 #include "sql/server/query_status.h"
 #include "sql/server/renewal.h"
@@ -49,6 +50,7 @@ class SqlService final : public services::Service {
       HW_ASSIGN(service->headless_, HeadlessMode::open(path, backend, *own));
     }
     service->add_routes(context.router());
+    HW_TRY(listen_for_postgres(backend));
     return service;
   }
 
@@ -81,6 +83,7 @@ class SqlService final : public services::Service {
     backend_.connect.cancel();
     backend_.commands.stop();
     if (headless_) headless_->stop();
+    backend_.replacements.stop();
     backend_.owners.stop();
     backend_.stalls.stop();
     backend_.queries.stop();

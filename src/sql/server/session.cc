@@ -110,7 +110,8 @@ Properties Session::properties() const { return with_defaults(overrides, engine(
 
 SqlResult<Statement> Session::parse(const StatementText& text) const {
   HW_TRY(checked(memory->resize(memory_of(text.text, variables))));
-  return parse_statement(text, is_enabled(properties(), "ksql.variable.substitution.enable") ? &variables : nullptr);
+  const bool substitutes = allows_variables && is_enabled(properties(), "ksql.variable.substitution.enable");
+  return parse_statement(text, substitutes ? &variables : nullptr);
 }
 
 SqlResult<void> Session::append(Json& list, Json item) const {

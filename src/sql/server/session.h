@@ -4,6 +4,7 @@
 #include "sql/runtime/command_log.h"
 #include "sql/runtime/persistent_queries.h"
 #include "sql/runtime/push_query.h"
+#include "sql/runtime/replacements.h"
 #include "sql/runtime/row_deletion.h"
 #include "sql/runtime/server_group.h"
 #include "sql/server/open_queries.h"
@@ -32,6 +33,7 @@ struct Backend {
   Owners owners;
   ServerGroup servers;
   PersistentQueries queries;
+  Replacements replacements{settings, commands, queries, servers, own_clients, context.log()};
   Stalls stalls;
   OpenQueries open_queries;
   StateBudget push_state;
@@ -52,6 +54,7 @@ struct Session {
   std::shared_ptr<http::Reservation> memory = std::make_shared<http::Reservation>(exchange->request().reservation());
   // If set, a statement replaces what exists, whatever its text says. It is the query's id for an INSERT INTO.
   std::optional<std::string> replaced_query = {};
+  bool allows_variables = true;  // otherwise ${name} in a string is data
 
   // Reads the properties, the variables and commandSequenceNumber of a request's body.
   static SqlResult<Session> open(Backend& backend, const http::ExchangePtr& exchange, const Json& body);

@@ -134,8 +134,7 @@ class Results {
     const std::size_t needed = copies * (text_.size() + 2 * text.text.size() + small_result_bytes);
     if (const auto reserved = memory_.resize(needed); !reserved) return rejected(reserved.error());
     HW_ASSIGN(const Statement statement, session.parse(text));
-    const SqlResult<Json> result = handler_of(statement.kind)(session, statement);
-    audit(session, statement, result ? nullptr : &result.error());
+    const SqlResult<Json> result = run_statement(session, statement);
     if (!result) return std::unexpected(result.error());
     if (result->is_null()) return {};
     if (!text_.empty()) text_ += ',';
@@ -157,6 +156,12 @@ class Results {
 };
 
 }  // namespace
+
+SqlResult<Json> run_statement(Session& session, const Statement& statement) {
+  SqlResult<Json> result = handler_of(statement.kind)(session, statement);
+  audit(session, statement, result ? nullptr : &result.error());
+  return result;
+}
 
 SqlResult<void> create_processing_log_stream(Session& session, const std::vector<StatementText>& texts) {
   Backend& backend = session.backend;

@@ -7,6 +7,8 @@ namespace highwater::sql {
 
 // Validates all statements first, so that a mistake late in a script changes nothing.
 http::Response run_statements(Backend& backend, const http::ExchangePtr& exchange);
+// Returns null if the statement has no entity. Refresh the session first.
+SqlResult<Json> run_statement(Session& session, const Statement& statement);
 
 // Declares it if the command topic is empty and one of the statements stores something or names that stream. Until
 // then, the server creates no topic. Refresh the session first.

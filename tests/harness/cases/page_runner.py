@@ -56,5 +56,7 @@ class PageTest(DocTest):
                 defaults.append(f"HIGHWATER_{variable}_URL=${{HIGHWATER_{variable}_URL:-{url}}}")
         prelude = WRAPPER.format(services=" ".join(defaults), broker=f"localhost:{self.node.port}")
         script = re.sub(r"http://localhost:(\d+)", lambda match: self.urls.get(int(match[1]), match[0]), script)
+        for address in re.findall(r"postgresql://([^/]+)", table):
+            script = script.replace("localhost:5488", address)
         script = script.replace("$PWD/highwater-data-services", f"{self.data}-services")
         return self.shell(prelude + script.replace("localhost:9092", f"localhost:{self.node.port}"))

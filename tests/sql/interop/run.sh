@@ -17,11 +17,14 @@ fi
 step $python -m tests.sql.interop.python_clients
 step $python -m tests.sql.interop.nexmark_answers
 step $python -m tests.sql.interop.live_packages
+step $python -m tests.sql.interop.tpch
 if compgen -G '/usr/lib/postgresql/*/bin/postgres' > /dev/null; then
   step $python -m tests.sql.interop.oracle --seeds 20
   step $python -m tests.sql.interop.oracle --chains --seeds 500
   step $python -m tests.sql.interop.package_index
   step $python -m tests.sql.interop.package_chain
+  step $python -m tests.sql.interop.postgres_drivers
+  step $python -m tests.sql.interop.captured_view
 else
   echo "NOT RUN: the comparisons with PostgreSQL, which need Debian's postgresql"
 fi

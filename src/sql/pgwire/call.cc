@@ -1,0 +1,103 @@
+#include "sql/pgwire/call.h"
+
+namespace highwater::sql::pg {
+namespace {
+
+constexpr std::size_t max_call_properties = 1000;
+
+PgResult<std::vector<Format>> read_formats(FieldReader& in) {
+  std::vector<Format> formats;
+  for (std::size_t left = in.uint16(); left > 0 && !in.has_failed(); --left) {
+    const std::uint16_t code = in.uint16();
+    if (code > 1) return pg_error(sqlstate::invalid_parameter_value, "A format code must be 0 or 1.");
+    formats.push_back(static_cast<Format>(code));
+  }
+  return formats;
+}
+
+void write_oids(MessageWriter& out, std::span<const Oid> types) {
+  out.int16(std::ssize(types));
+  for (const Oid type : types) out.int32(type);
+}
+
+}  // namespace
+
+PgResult<Arguments> Arguments::parse(std::string_view bytes) {
+  Arguments all;
+  if (bytes.empty()) return all;
+  FieldReader in(bytes);
+  HW_ASSIGN(const std::vector<Format> formats, read_formats(in));
+  const std::size_t count = in.uint16();
+  for (std::size_t i = 0; i < count && !in.has_failed(); ++i)
+    all.parameters.push_back(
+        {std::optional<std::string>(in.sized()), formats.empty() ? Format::text : formats[i % formats.size()]});
+  HW_ASSIGN(all.result_formats, read_formats(in));
+  if (in.is_complete() && (formats.size() <= 1 || formats.size() == count)) return all;
+  return pg_error(sqlstate::protocol_violation, "The Bind message is malformed.");
+}
+
+std::string Call::encode() const {
+  std::string bytes;
+  {
+    MessageWriter out(bytes, static_cast<char>(kind));
+    out.text(statement).int32(static_cast<std::int64_t>(characters_before));
+    write_oids(out, parameter_types);
+    out.sized(arguments).sized(expected_columns);
+    write_properties(out, settings);
+    write_properties(out, properties);
+  }
+  return bytes;
+}
+
+std::optional<Call> Call::decode(std::string_view bytes) {
+  const std::optional<Message> message = first_message(bytes);
+  if (!message) return std::nullopt;
+  FieldReader in(message->body);
+  Call call{static_cast<Kind>(message->type),
+            std::string(in.text()),
+            in.uint32(),
+            read_oids(in),
+            std::string(in.sized().value_or("")),
+            std::string(in.sized().value_or("")),
+            read_properties(in),
+            read_properties(in)};
+  if (!in.is_complete() || call.kind > Kind::execute) return std::nullopt;
+  return call;
+}
+
+void write_properties(MessageWriter& out, const Properties& properties) {
+  for (const auto& [name, value] : properties) out.text(name).text(value);
+  out.text("");
+}
+
+Properties read_properties(FieldReader& in) {
+  Properties properties;
+  for (std::string_view name = in.text(); !name.empty() && properties.size() < max_call_properties; name = in.text())
+    properties[std::string(name)] = in.text();
+  return properties;
+}
+
+void append_parameter_description(std::string& out, std::span<const Oid> types) {
+  MessageWriter message(out, 't');
+  write_oids(message, types);
+}
+
+std::vector<Oid> read_oids(FieldReader& in) {
+  std::vector<Oid> types;
+  for (std::size_t left = in.uint16(); left > 0 && !in.has_failed(); --left) types.push_back(in.uint32());
+  return types;
+}
+
+std::string column_signature(std::string_view description) {
+  FieldReader in(description);
+  std::string signature;
+  for (std::size_t left = in.uint16(); left > 0; --left) {
+    signature.append(in.text()) += '\0';
+    in.bytes(6);  // the table and its column
+    signature += in.bytes(4);
+    in.bytes(8);  // the size, the modifier and the format
+  }
+  return signature;
+}
+
+}  // namespace highwater::sql::pg

@@ -1,0 +1,64 @@
+// What a connection asks the server to do with one statement. The reply is a sequence of messages:
+//
+//   ParameterDescription, RowDescription or NoData     a description ends here
+//   DataRow, NoticeResponse, properties_message        any number
+//   CommandComplete                                    the tag SELECT lacks its count
+//
+// An ErrorResponse ends it at any point. The reply to a login is a CommandComplete.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/foundation/base/properties.h"
+#include "sql/pgwire/message.h"
+#include "sql/pgwire/values.h"
+
+namespace highwater::sql::pg {
+
+// Replaces Call::properties for the later statements. It does not reach the client.
+inline constexpr char properties_message = '=';
+
+struct Parameter {
+  std::optional<std::string> bytes;
+  Format format = Format::text;
+};
+
+// The part of Bind after its two names.
+struct Arguments {
+  std::vector<Parameter> parameters;
+  std::vector<Format> result_formats;
+
+  // Empty bytes are no arguments.
+  static PgResult<Arguments> parse(std::string_view bytes);
+};
+
+struct Call {
+  enum class Kind : std::uint8_t { login, describe, execute };
+
+  Kind kind = Kind::login;
+  std::string statement = {};
+  std::size_t characters_before = 0;  // in the query
+  std::vector<Oid> parameter_types = {};
+  std::string arguments = {};         // see Arguments; empty before Bind
+  std::string expected_columns = {};  // column_signature() of the description that the client relies on, if any
+  Properties settings = {};           // PostgreSQL's
+  Properties properties = {};         // the engine's
+
+  std::string encode() const;
+  static std::optional<Call> decode(std::string_view bytes);
+};
+
+void write_properties(MessageWriter& out, const Properties& properties);
+Properties read_properties(FieldReader& in);
+void append_parameter_description(std::string& out, std::span<const Oid> types);
+std::vector<Oid> read_oids(FieldReader& in);
+// The names and types in the body of a RowDescription.
+std::string column_signature(std::string_view description);
+
+}  // namespace highwater::sql::pg

@@ -1,0 +1,95 @@
+// Input: what a client sends. The output is whole messages. The input is also tried as a parameter of every
+// type, which is refused or stays one expression, and as a statement, whose strings keep their content.
+#include "common/foundation/base/check.h"
+#include "sql/pgwire/test_host.h"
+#include "sql/pgwire/translate.h"
+#include "sql/syntax/lexer.h"
+#include "sql/syntax/parser.h"
+#include "tests/fuzz/target.h"
+
+namespace highwater::fuzz {
+
+static void try_as_parameter(std::string_view bytes) {
+  using namespace sql::pg;
+  const PgTokens tokens = PgTokens::read("SELECT 1-$1 AS a", 9).value();
+  for (const PgType& type : scalar_types()) {
+    for (const Oid oid : {type.oid, type.array}) {
+      for (const Format format : {Format::text, Format::binary}) {
+        const auto translated = translate(tokens, {&oid, 1}, std::vector{Parameter{std::string(bytes), format}});
+        if (!translated) continue;
+        const auto parsed = sql::parse_statement({translated->text});
+        HW_CHECK(parsed && parsed->query->select.size() == 1 && parsed->query->select[0].alias == "A");
+        if (oid == oids::text) HW_CHECK(parsed->query->select[0].expr->args[1]->text == bytes);
+      }
+    }
+  }
+}
+
+static void try_as_statement(std::string_view text) {
+  using namespace sql::pg;
+  PgResult<PgTokens> tokens = PgTokens::read(text, 1000);
+  Oid types[3] = {};
+  const auto translated = tokens ? translate_with_placeholders(*tokens, types) : std::unexpected(tokens.error());
+  if (!translated) return;
+  if (const auto parsed = sql::parse_statement({translated->text})) infer_parameter_types(*parsed, {}, types);
+  // Casts and the arrays of ANY and ALL are spelled anew.
+  for (std::size_t i = 0; tokens->peek(i).kind != PgToken::Kind::end; ++i)
+    if (tokens->peek(i).is("::") || tokens->peek(i).value.contains('{')) return;
+  sql::Lexer lexer(translated->text);
+  for (sql::Token token = lexer.next(); token.kind != sql::TokenKind::end; token = lexer.next()) {
+    if (token.kind != sql::TokenKind::string) continue;
+    while (!tokens->at_end() && tokens->peek().kind != PgToken::Kind::string) tokens->take();
+    HW_CHECK(tokens->take().value == token.unquoted());
+  }
+}
+
+static void run(ByteView input) {
+  using namespace sql::pg;
+  for (const std::string& start : {std::string(), Sent().startup().bytes}) {
+    TestHost host;
+    const auto connection = Connection::create(host, {.needs_password = start.empty()}, {});
+    connection->receive(start);
+    for (const ByteView part : {input.first(input.size() / 2), input.subspan(input.size() / 2)}) {
+      connection->receive(as_text(part));
+      const std::string output = connection->advance({}, SIZE_MAX);
+      std::string_view rest = output;
+      while (const auto message = first_message(rest)) rest.remove_prefix(message->whole.size());
+      HW_CHECK(rest.empty() || (start.empty() && rest[0] == 'N'));
+      connection->cancel();
+    }
+  }
+  Call::decode(as_text(input));
+  try_as_parameter(as_text(input));
+  try_as_statement(as_text(input));
+}
+
+static std::vector<Input> seeds() {
+  using sql::pg::Sent;
+  std::vector<Input> all;
+  for (
+      const std::string& bytes : std::vector<std::string>{
+          Sent().startup().bytes,
+          Sent()
+              .query("begin read only; set local search_path to a, public; savepoint a; show time zone; rollback to a; "
+                     "discard all")
+              .bytes,
+          Sent()
+              .parse("select")
+              .describe("S")
+              .bind("a")
+              .describe("Pa")
+              .execute("a", 1)
+              .execute("a")
+              .sync()
+              .query("select wait")
+              .bytes,
+          R"(SELECT E'\x41\'\u00e9', $x$'$x$, "a" /* ' */ FROM public.t WHERE 1 = ANY($1) AND b <> ALL(ARRAY[$2, 2]) LIMIT $3)",
+          R"({1,NULL,"2"})", "2024-02-29 13:25:00.5+01", "-1.50e3", "\\x00ff", std::string("\0\1\0\0\0\0\0\2\0\7", 10),
+          std::string("\0\0\0\1\0\0\0\0\0\0\0\31\0\0\0\1\0\0\0\1\0\0\0\1'", 25)})
+    all.emplace_back(bytes.begin(), bytes.end());
+  return all;
+}
+
+static const Registration registration(run, seeds);
+
+}  // namespace highwater::fuzz

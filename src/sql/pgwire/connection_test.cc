@@ -1,0 +1,128 @@
+#include "sql/pgwire/connection.h"
+
+#include <doctest/doctest.h>
+
+#include "sql/pgwire/test_host.h"
+
+namespace highwater::sql::pg {
+namespace {
+
+struct Dialogue {
+  explicit Dialogue(const ConnectionOptions& options) : connection(Connection::create(host, options, now)) {}
+  Dialogue() : Dialogue(ConnectionOptions()) { REQUIRE(send(Sent().startup()) == "RK/I"); }
+
+  // The types of the messages, with an error's code and the status of ReadyForQuery.
+  std::string send(const Sent& sent = {}) {
+    connection->receive(sent.bytes);
+    const std::string bytes = connection->advance(now, SIZE_MAX);
+    std::string text;
+    std::string_view rest = bytes;
+    while (const auto message = first_message(rest)) {
+      rest.remove_prefix(message->whole.size());
+      if (message->type == 'E')
+        text.append("(").append(message->body.substr(message->body.find('C') + 1, 5)).append(")");
+      if (message->type == 'Z') text.append("/").append(message->body);
+      if (!std::string_view("EZS").contains(message->type)) text += message->type;
+    }
+    return text.append(rest);
+  }
+  std::string query(std::string_view text) { return send(Sent().query(text)); }
+  std::string wait(int seconds) {
+    now = now + Duration::from_seconds(seconds);
+    return send();
+  }
+
+  TestHost host;
+  Instant now;
+  std::unique_ptr<Connection> connection;
+};
+
+TEST_CASE("a simple query runs its statements up to the first error") {
+  Dialogue talk;
+  CHECK(talk.query("select ';' /* /* ; */ ; */, $a$;$a$, E'\\';'; insert") == "TDDDCC/I");
+  CHECK(talk.query(" ; -- nothing") == "I/I");
+  CHECK(talk.query("insert; copy t; insert") == "C(0A000)/I");
+  CHECK(talk.query("select $1") == "(42P02)/I");
+}
+
+TEST_CASE("messages may arrive byte by byte") {
+  Dialogue talk;
+  const Sent all = Sent().parse("select").describe("S").bind().describe("P").execute().sync();
+  std::string seen;
+  for (const char byte : all.bytes) seen += talk.send({{byte}});
+  CHECK(seen == "1tT2TDDDC/I");
+  CHECK(talk.send(all) == seen);
+  CHECK(talk.host.last.expected_columns.empty());
+  CHECK(talk.send(Sent().bind().execute().sync()) == "2DDDC/I");
+  CHECK(!talk.host.last.expected_columns.empty());
+}
+
+TEST_CASE("an error skips the messages up to Sync") {
+  Dialogue talk;
+  CHECK(talk.send(Sent().parse("select $1").bind().execute().query("insert").sync().query("insert")) ==
+        "1(08P01)/IC/I");
+  CHECK(talk.send(Sent().parse("select; select").sync()) == "(42601)/I");
+  CHECK(talk.send(Sent().parse("select", "a").parse("select", "a").sync()) == "1(42P05)/I");
+  CHECK(talk.query("deallocate a; deallocate a") == "C(26000)/I");
+}
+
+TEST_CASE("a portal is read in parts until its block ends or it is forgotten") {
+  Dialogue talk;
+  CHECK(talk.send(Sent().query("begin").parse("select").bind("a").bind("b").execute("a", 2).execute("b", 1).sync()) ==
+        "C/T122DDsDs/T");
+  CHECK(talk.send(Sent().execute("a", 2).sync()) == "DC/T");
+  CHECK(talk.wait(61).empty());
+  CHECK(talk.send(Sent().execute("b").sync().query("rollback").execute("a").sync()) == "(57014)/EC/I(34000)/I");
+}
+
+TEST_CASE("a transaction block promises nothing that it cannot keep") {
+  Dialogue talk;
+  CHECK(talk.query("begin; select; rollback") == "CTDDDCC/I");
+  CHECK(talk.query("begin; insert; rollback") == "CC(0A000)/I");
+  CHECK(talk.query("begin; insert; savepoint a; set x = 1") == "CCC(42704)/E");
+  CHECK(talk.query("select") == "(25P02)/E");
+  CHECK(talk.query("rollback to a; commit") == "CC/I");
+  CHECK(talk.query("begin isolation level repeatable read") == "(0A000)/I");
+  CHECK(talk.query("begin read only; insert") == "C(25006)/E");
+  CHECK(talk.query("commit; insert; set time zone 'Europe/Oslo'") == "CC(0A000)/I");
+}
+
+TEST_CASE("a query is cancelled on request and after its timeout, but a change is not") {
+  Dialogue talk;
+  CHECK(talk.query("begin; set local statement_timeout = 1; commit; select wait") == "CCC");
+  CHECK(talk.wait(9).empty());
+  talk.connection->cancel();
+  CHECK(talk.send() == "(57014)/I");
+  CHECK(talk.query("set statement_timeout = '2s'; select wait") == "C");
+  CHECK(talk.wait(2) == "(57014)/I");
+  CHECK(talk.query("insert wait").empty());
+  talk.connection->cancel();
+  CHECK(talk.wait(9).empty());
+}
+
+TEST_CASE("the startup negotiates TLS and the version") {
+  const std::string tls("\0\0\0\10\4\322\26\57", 8);
+  CHECK(Dialogue({.needs_tls = true}).send({tls}) == "S");
+  CHECK(Dialogue({.needs_tls = false}).send({tls}) == "N");
+  CHECK(Dialogue({.needs_tls = true}).send({tls + "early"}) == "(08P01)");
+  CHECK(Dialogue({.needs_tls = true}).send(Sent().startup()) == "(28000)");
+  CHECK(Dialogue({.needs_password = true}).send(Sent().startup((3 << 16) + 2).query("select")) == "vR(08P01)");
+  CHECK(Dialogue({.needs_password = true}).wait(10) == "(08P01)");
+}
+
+TEST_CASE("sizes are checked before the bytes arrive, and counts are limited") {
+  CHECK(Dialogue({.needs_tls = false}).send({"GET / HTTP/1.1"}) == "(08P01)");
+  CHECK(Dialogue({.needs_password = true}).send({Sent().startup().bytes + std::string("p\0\1\0\0", 5)}) == "R(08P01)");
+  CHECK(Dialogue().send({"Q\1\1\1\1"}) == "(08P01)");
+  Dialogue talk;
+  CHECK(talk.query("delete" + std::string(3 << 20, ' ') + "where") == "(54000)/I");
+  Sent many;
+  for (std::size_t i = 0; i <= max_prepared_statements; ++i) many.parse("select", std::to_string(i));
+  CHECK(talk.send(many.sync()) == std::string(max_prepared_statements, '1') + "(54000)/I");
+  CHECK(talk.connection->memory_bytes() > 1 << 20);
+  CHECK(talk.query("discard all") == "C/I");
+  CHECK(talk.connection->memory_bytes() < 1 << 16);
+}
+
+}  // namespace
+}  // namespace highwater::sql::pg

@@ -1,0 +1,216 @@
+#include <fmt/core.h>
+
+#include <bit>
+#include <charconv>
+
+#include "common/foundation/base/text.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/base/whole_number.h"
+#include "serde/datetime/calendar.h"
+#include "serde/datetime/time_zone.h"
+#include "sql/pgwire/message.h"
+#include "sql/pgwire/values.h"
+
+namespace highwater::sql::pg {
+namespace {
+
+using Decoded = std::optional<Value>;
+
+constexpr std::size_t max_array_items = 100'000;
+
+Decoded integer_value(std::optional<std::int64_t> number, const PgType& type) {
+  if (!number || type.size == 8) return number.transform(Value::int64);
+  if (type.kind == TypeKind::bigint) return std::in_range<Oid>(*number) ? Decoded(Value::int64(*number)) : std::nullopt;
+  const bool fits = type.size == 2 ? std::in_range<std::int16_t>(*number) : std::in_range<std::int32_t>(*number);
+  return fits ? Decoded(Value::int32(static_cast<std::int32_t>(*number))) : std::nullopt;
+}
+
+Decoded numeric_value(std::optional<serde::Decimal> number) {
+  if (!number || number->scale() > max_decimal_precision ||
+      number->precision() - std::min(number->scale(), 0) > max_decimal_precision)
+    return std::nullopt;
+  return number->with_scale(std::max(number->scale(), 0)).transform(Value::decimal);
+}
+
+Decoded string_value(std::string_view text) {
+  return is_utf8(text) && !text.contains('\0') ? Decoded(Value::string(text)) : std::nullopt;
+}
+
+bool take_byte(std::string_view& text, std::size_t digits, int base, std::string& out) {
+  if (text.size() < digits) return false;
+  std::uint8_t byte = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + digits, byte, base);
+  text.remove_prefix(digits);
+  out += static_cast<char>(byte);
+  return error == std::errc() && end == text.data();
+}
+
+Decoded decode_text_bytes(std::string_view text) {
+  std::string bytes;
+  if (text.starts_with("\\x"))
+    for (text.remove_prefix(2); !text.empty();)
+      if (!take_byte(text, 2, 16, bytes)) return std::nullopt;
+  while (!text.empty()) {
+    const bool is_escaped = text[0] == '\\';
+    if (is_escaped) text.remove_prefix(1);
+    if (!is_escaped || text.starts_with('\\')) {
+      bytes += text[0];
+      text.remove_prefix(1);
+    } else if (!take_byte(text, 3, 8, bytes)) {
+      return std::nullopt;
+    }
+  }
+  return Value::bytes(bytes);
+}
+
+// As in PostgreSQL, only timestamptz applies an offset. JDBC sends one with every type.
+Decoded decode_text_temporal(std::string_view text, const PgType& type) {
+  constexpr std::size_t date_size = 10;
+  std::optional<std::int64_t> days;
+  if (text.size() >= date_size) days = datetime::parse_iso_date(text.substr(0, date_size));
+  if (days) text = trimmed(text.substr(text.substr(date_size).starts_with('T') ? date_size + 1 : date_size));
+  const std::size_t zone_start = std::min(text.find_first_of("Z+-"), text.size());
+  std::string_view zone = text.substr(zone_start);
+  const std::optional<int> offset = zone.empty() ? 0 : datetime::take_utc_offset(zone);
+  const auto time = zone_start == 0 ? 0 : datetime::parse_iso_time(trimmed(text.substr(0, zone_start)));
+  if (!time || !offset || !zone.empty()) return std::nullopt;
+  if (type.kind == TypeKind::time) return zone_start == 0 ? std::nullopt : time.transform(Value::time);
+  if (type.kind == TypeKind::date || !days) return days.transform(Value::date);
+  return Value::timestamp(*days * datetime::ms_per_day + *time - (type.oid == oids::timestamptz ? *offset * 1000 : 0));
+}
+
+Decoded decode_text_boolean(const std::string& word) {
+  const auto abbreviates = [&](std::string_view full) { return !word.empty() && full.starts_with(word); };
+  if (abbreviates("true") || abbreviates("yes") || word == "on" || word == "1") return Value::boolean(true);
+  if (abbreviates("false") || abbreviates("no") || word == "off" || word == "0") return Value::boolean(false);
+  return std::nullopt;
+}
+
+Decoded decode_text_scalar(std::string_view text, const PgType& type) {
+  if (type.kind == TypeKind::string) return string_value(text);
+  if (type.kind == TypeKind::bytes) return decode_text_bytes(text);
+  text = trimmed(text);
+  if (type.category == 'D') return decode_text_temporal(text, type);
+  if (type.kind == TypeKind::boolean) return decode_text_boolean(lower_case(text));
+  if (type.kind == TypeKind::decimal) return numeric_value(serde::Decimal::parse(text));
+  if (text.starts_with('+') && !text.starts_with("+-")) text.remove_prefix(1);
+  if (type.oid == oids::float4)
+    return whole_number<float>(text).transform([](float it) { return Value::float64(double{it}); });
+  if (type.oid == oids::float8) return whole_number<double>(text).transform(Value::float64);
+  return integer_value(whole_number<std::int64_t>(text), type);
+}
+
+Decoded decode_binary_numeric(FieldReader in) {
+  const std::int64_t count = in.uint16();
+  const std::int64_t weight = in.integer(2);
+  const std::uint16_t sign = in.uint16();
+  const int scale = in.uint16();
+  if ((sign != 0 && sign != 0x4000) || std::max<std::int64_t>({count, std::abs(weight), scale}) > max_decimal_precision)
+    return std::nullopt;
+  std::string text = sign == 0 ? "0" : "-0";
+  for (std::int64_t i = 0; i < count; ++i) {
+    const std::uint16_t digit = in.uint16();
+    if (digit > 9999) return std::nullopt;
+    text += fmt::format("{:04}", digit);
+  }
+  const auto number = serde::Decimal::parse(fmt::format("{}E{}", text, 4 * (weight + 1 - count)));
+  return number && in.is_complete() ? numeric_value(number->with_scale(scale, serde::Rounding::down)) : std::nullopt;
+}
+
+Decoded decode_binary_string(std::string_view bytes, Oid type) {
+  if (type == oids::jsonb) return bytes.starts_with('\1') ? string_value(bytes.substr(1)) : std::nullopt;
+  if (type != oids::uuid) return string_value(bytes);
+  if (bytes.size() != 16) return std::nullopt;
+  std::string text;
+  for (const char byte : bytes) text += fmt::format("{:02x}", byte & 0xFF);
+  for (const std::size_t at : {20U, 16U, 12U, 8U}) text.insert(at, "-");
+  return Value::string(text);
+}
+
+Decoded decode_binary_scalar(std::string_view bytes, const PgType& type) {
+  using datetime::ms_per_day;
+  if (type.kind == TypeKind::string) return decode_binary_string(bytes, type.oid);
+  if (type.kind == TypeKind::bytes) return Value::bytes(bytes);
+  if (type.kind == TypeKind::decimal) return decode_binary_numeric(FieldReader(bytes));
+  if (std::ssize(bytes) != type.size) return std::nullopt;
+  const std::int64_t number = FieldReader(bytes).integer(bytes.size());
+  if (type.kind == TypeKind::boolean) return Value::boolean(number != 0);
+  if (type.oid == oids::float4) return Value::float64(double{std::bit_cast<float>(static_cast<std::int32_t>(number))});
+  if (type.oid == oids::float8) return Value::float64(std::bit_cast<double>(number));
+  if (type.category != 'D') return integer_value(type.oid == oids::oid ? number & UINT32_MAX : number, type);
+  const std::int64_t ms = datetime::floor_div(number, 1000);
+  if (type.kind == TypeKind::time) return ms >= 0 && ms < ms_per_day ? Decoded(Value::time(ms)) : std::nullopt;
+  const std::int64_t days = epoch_days + (type.kind == TypeKind::date ? number : datetime::floor_div(ms, ms_per_day));
+  // The years of the text format.
+  if (const std::int64_t year = datetime::civil_from_days(days).year; year < 0 || year > 9999) return std::nullopt;
+  return type.kind == TypeKind::date ? Value::date(days) : Value::timestamp(ms + epoch_days * ms_per_day);
+}
+
+Decoded decode_binary_array(std::string_view bytes, const PgType& element) {
+  FieldReader in(bytes);
+  const std::uint32_t dimensions = in.uint32();
+  in.uint32();  // whether it has a NULL
+  if (dimensions > 1 || in.uint32() != element.oid) return std::nullopt;
+  const std::size_t count = dimensions == 1 ? in.uint32() : 0;
+  if (count > std::min(max_array_items, bytes.size()) || (dimensions == 1 && in.uint32() != 1 && count > 0))
+    return std::nullopt;
+  std::vector<Value> items;
+  while (items.size() < count) {
+    const auto content = in.sized();
+    Decoded item = content ? decode_binary_scalar(*content, element) : Value();
+    if (!item) return std::nullopt;
+    items.push_back(std::move(*item));
+  }
+  return in.is_complete() ? Decoded(Value::array(std::move(items))) : std::nullopt;
+}
+
+Decoded take_array_item(std::string_view& text, const PgType& element) {
+  if (!text.starts_with('"')) {
+    const std::string_view item = trimmed(text.substr(0, text.find_first_of(",{}\"\\")));
+    text.remove_prefix(item.size());
+    if (item.empty()) return std::nullopt;
+    return lower_case(item) == "null" ? Value() : decode_text_scalar(item, element);
+  }
+  std::string item;
+  for (text.remove_prefix(1); text.size() > 1 && text[0] != '"'; text.remove_prefix(1)) {
+    if (text[0] == '\\') text.remove_prefix(1);
+    item += text[0];
+  }
+  if (!text.starts_with('"')) return std::nullopt;
+  text.remove_prefix(1);
+  return decode_text_scalar(item, element);
+}
+
+Decoded decode_text_array(std::string_view text, const PgType& element) {
+  text = trimmed(text);
+  if (!text.starts_with('{')) return std::nullopt;
+  if (trimmed(text.substr(1)) == "}") return Value::array({});
+  std::vector<Value> items;
+  do {
+    text = trimmed(text.substr(1));
+    Decoded item = take_array_item(text, element);
+    if (!item || items.size() == max_array_items) return std::nullopt;
+    items.push_back(std::move(*item));
+    text = trimmed(text);
+  } while (text.starts_with(','));
+  return text == "}" ? Decoded(Value::array(std::move(items))) : std::nullopt;
+}
+
+}  // namespace
+
+PgResult<Value> decode_value(std::string_view bytes, Oid type, Format format) {
+  const bool is_text = format == Format::text;
+  Decoded value;
+  if (const PgType* scalar = find_scalar(type)) {
+    value = (is_text ? decode_text_scalar : decode_binary_scalar)(bytes, *scalar);
+  } else if (const PgType* element = find_element(type)) {
+    value = (is_text ? decode_text_array : decode_binary_array)(bytes, *element);
+  } else {
+    return pg_error(sqlstate::not_supported, fmt::format("The type with the OID {} is not supported.", type));
+  }
+  if (value) return std::move(*value);
+  return pg_error(is_text ? sqlstate::invalid_text : sqlstate::invalid_binary,
+                  fmt::format("A value of type {} is malformed or out of range.", type_text(type)));
+}
+
+}  // namespace highwater::sql::pg

@@ -1,0 +1,214 @@
+#include <fmt/core.h>
+
+#include <bit>
+#include <cmath>
+
+#include "common/foundation/base/text.h"
+#include "common/foundation/base/whole_number.h"
+#include "serde/datetime/calendar.h"
+#include "sql/pgwire/message.h"
+#include "sql/pgwire/values.h"
+#include "sql/types/conversion.h"
+#include "sql/types/json_value.h"
+
+namespace highwater::sql::pg {
+namespace {
+
+using datetime::ms_per_day;
+
+// PostgreSQL's timestamps reach from 4714 BC to 294276.
+constexpr std::int64_t first_day = -2'440'588;
+constexpr std::int64_t last_day = 106'762'939;
+
+std::string clock_text(std::int64_t ms) {
+  std::string text =
+      fmt::format("{:02}:{:02}:{:02}.{:03}", ms / 3'600'000, ms / 60'000 % 60, ms / 1000 % 60, ms % 1000);
+  text.resize(ms % 1000 == 0 ? text.size() - 4 : text.find_last_not_of('0') + 1);
+  return text;
+}
+
+PgResult<void> encode_temporal(std::string& out, std::int64_t number, TypeKind kind, Format format) {
+  const std::int64_t days = kind == TypeKind::date ? number : datetime::floor_div(number, ms_per_day);
+  if (days < first_day || days > last_day)
+    return pg_error(sqlstate::datetime_overflow, "A date or timestamp is beyond PostgreSQL's range. Cast it to text.");
+  const std::int64_t ms = datetime::floor_mod(number, ms_per_day);
+  if (format == Format::binary) {
+    if (kind == TypeKind::date) append_integer(out, days - epoch_days, 4);
+    if (kind == TypeKind::time) append_integer(out, ms * 1000, 8);
+    if (kind == TypeKind::timestamp) append_integer(out, (number - epoch_days * ms_per_day) * 1000, 8);
+  } else if (kind == TypeKind::time) {
+    out += clock_text(ms);
+  } else {
+    const auto [year, month, day] = datetime::civil_from_days(days);
+    out += fmt::format("{:04}-{:02}-{:02}", year > 0 ? year : 1 - year, month, day);
+    if (kind == TypeKind::timestamp) out += ' ' + clock_text(ms);
+    if (year <= 0) out += " BC";
+  }
+  return {};
+}
+
+// Digits to the base 10,000, after their count, the weight of the first, the sign and the scale.
+void encode_binary_numeric(std::string& out, const serde::Decimal& number) {
+  std::string digits = number.abs().to_string();
+  const std::size_t whole = std::min(digits.find('.'), digits.size());
+  digits.erase(whole, 1);
+  const std::size_t scale = digits.size() - whole;
+  digits.insert(0, (4 - whole % 4) % 4, '0').append((4 - scale % 4) % 4, '0');
+  auto weight = static_cast<std::int64_t>((whole + 3) / 4) - 1;
+  std::string_view groups = digits;
+  for (; groups.starts_with("0000"); --weight) groups.remove_prefix(4);
+  while (groups.ends_with("0000")) groups.remove_suffix(4);
+  append_integer(out, std::ssize(groups) / 4, 2);
+  append_integer(out, groups.empty() ? 0 : weight, 2);
+  append_integer(out, number.sign() < 0 ? 0x4000 : 0, 2);
+  append_integer(out, static_cast<std::int64_t>(scale), 2);
+  for (; !groups.empty(); groups.remove_prefix(4))
+    append_integer(out, whole_number<int>(groups.substr(0, 4)).value_or(0), 2);
+}
+
+void encode_binary_scalar(std::string& out, const Value& value, const PgType& type) {
+  if (type.kind == TypeKind::decimal) return encode_binary_numeric(out, value.as_decimal());
+  if (type.kind == TypeKind::float64) return append_integer(out, std::bit_cast<std::int64_t>(value.as_double()), 8);
+  if (type.kind != TypeKind::bytes) return append_integer(out, value.as_int(), static_cast<std::size_t>(type.size));
+  out += value.as_string();
+}
+
+void encode_text_scalar(std::string& out, const Value& value, TypeKind kind) {
+  if (kind == TypeKind::boolean) {
+    out += value.as_bool() ? 't' : 'f';
+  } else if (kind == TypeKind::decimal) {
+    out += value.as_decimal().to_string();
+  } else if (kind == TypeKind::float64) {
+    const double number = value.as_double();
+    out += std::isfinite(number) ? fmt::format("{}", number) : serde::double_text(number);
+  } else if (kind == TypeKind::bytes) {
+    out += "\\x";
+    for (const char byte : value.as_string())
+      for (const int shift : {4, 0}) out += "0123456789abcdef"[byte >> shift & 15];
+  } else {
+    out += std::to_string(value.as_int());
+  }
+}
+
+PgResult<void> encode_sized(std::string& out, const Value& value, Oid type, Format format) {
+  const std::size_t start = out.size();
+  append_integer(out, -1, 4);
+  if (value.is_null()) return {};
+  HW_TRY(encode_value(out, value, type, format));
+  set_length(out, start, out.size() - start - 4);
+  return {};
+}
+
+PgResult<void> encode_binary_array(std::string& out, std::span<const Value> items, Oid element) {
+  append_integer(out, items.empty() ? 0 : 1, 4);
+  append_integer(out, std::ranges::any_of(items, &Value::is_null) ? 1 : 0, 4);
+  append_integer(out, element, 4);
+  if (items.empty()) return {};
+  append_integer(out, std::ssize(items), 4);
+  append_integer(out, 1, 4);  // the lower bound
+  for (const Value& item : items) HW_TRY(encode_sized(out, item, element, Format::binary));
+  return {};
+}
+
+PgResult<void> encode_text_array(std::string& out, std::span<const Value> items, Oid element) {
+  out += '{';
+  for (const Value& item : items) {
+    if (&item != items.data()) out += ',';
+    if (item.is_null()) {
+      out += "NULL";
+      continue;
+    }
+    std::string text;
+    HW_TRY(encode_value(text, item, element, Format::text));
+    const bool needs_quotes =
+        text.empty() || text.find_first_of("{},\"\\ \t\n\r\v\f") != std::string::npos || lower_case(text) == "null";
+    if (needs_quotes) out += '"';
+    for (const char c : text) out.append(c == '"' || c == '\\' ? 1 : 0, '\\') += c;
+    if (needs_quotes) out += '"';
+  }
+  out += '}';
+  return {};
+}
+
+// As in the HTTP API, but with field names as PostgreSQL's clients write them.
+void encode_json(std::string& out, const Value& value, const Type& type) {
+  if (value.is_null() || !type.contains(TypeKind::structure)) return append_api_json(out, value, type);
+  out += type.is(TypeKind::array) ? '[' : '{';
+  for (std::size_t i = 0; i < value.size(); ++i) {
+    if (i > 0) out += ',';
+    const bool is_map = type.is(TypeKind::map);
+    if (!type.is(TypeKind::array)) {
+      append_json_string(out, is_map ? value_text(value.key(i), type.key()) : swap_case(type.fields()[i].name));
+      out += ':';
+    }
+    encode_json(out, is_map ? value.value(i) : value[i],
+                type.is(TypeKind::structure) ? type.fields()[i].type : type.element());
+  }
+  out += type.is(TypeKind::array) ? ']' : '}';
+}
+
+PgResult<void> encode_row(std::string& out, std::span<const PgColumn> columns, std::span<const Value> row) {
+  MessageWriter message(out, 'D');
+  message.int16(std::ssize(columns));
+  for (std::size_t i = 0; i < columns.size(); ++i) {
+    const PgColumn& column = columns[i];
+    if (column.type == oids::json && serde::is_container(row[i].type())) {
+      std::string json;
+      encode_json(json, row[i], column.source);
+      message.sized(json);
+    } else {
+      HW_TRY(encode_sized(out, row[i], column.type, column.format));
+    }
+  }
+  return {};
+}
+
+}  // namespace
+
+PgResult<void> encode_value(std::string& out, const Value& value, Oid type, Format format) {
+  const PgType* scalar = find_scalar(type);
+  if (scalar == nullptr) {
+    const PgType* element = find_element(type);
+    if (element == nullptr) return pg_error(sqlstate::not_supported, fmt::format("Type {} is not supported.", type));
+    return (format == Format::text ? encode_text_array : encode_binary_array)(out, value.items(), element->oid);
+  }
+  if (scalar->category == 'D') return encode_temporal(out, value.as_int(), scalar->kind, format);
+  if (type == oids::character && format == Format::binary) {
+    out += value.as_string().empty() ? '\0' : value.as_string()[0];
+  } else if (scalar->kind == TypeKind::string) {
+    append_valid_text(out, value.as_string());
+  } else if (format == Format::text) {
+    encode_text_scalar(out, value, scalar->kind);
+  } else {
+    encode_binary_scalar(out, value, *scalar);
+  }
+  return {};
+}
+
+PgResult<void> set_formats(std::span<PgColumn> columns, std::span<const Format> formats) {
+  if (columns.size() > INT16_MAX) return pg_error(sqlstate::program_limit, "The result has too many columns.");
+  if (formats.size() > 1 && formats.size() != columns.size())
+    return pg_error(sqlstate::protocol_violation,
+                    fmt::format("Bind has {} result formats for {} columns.", formats.size(), columns.size()));
+  for (std::size_t i = 0; i < columns.size() && !formats.empty(); ++i) columns[i].format = formats[i % formats.size()];
+  return {};
+}
+
+void append_row_description(std::string& out, std::span<const PgColumn> columns) {
+  MessageWriter message(out, 'T');
+  message.int16(std::ssize(columns));
+  for (const PgColumn& column : columns) {
+    const PgType* scalar = find_scalar(column.type);
+    message.text(column.name).int32(0).int16(0).int32(column.type).int16(scalar != nullptr ? scalar->size : -1);
+    message.int32(column.modifier).int16(static_cast<int>(column.format));
+  }
+}
+
+PgResult<void> append_data_row(std::string& out, std::span<const PgColumn> columns, std::span<const Value> row) {
+  const std::size_t start = out.size();
+  PgResult<void> encoded = encode_row(out, columns, row);
+  if (!encoded) out.resize(start);
+  return encoded;
+}
+
+}  // namespace highwater::sql::pg

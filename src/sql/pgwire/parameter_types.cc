@@ -1,0 +1,211 @@
+// The planner needs the types of parameters, so they are found before it runs. It checks the result.
+#include <algorithm>
+#include <map>
+
+#include "common/foundation/base/whole_number.h"
+#include "sql/expression/binder.h"
+#include "sql/functions/registry.h"
+#include "sql/pgwire/translate.h"
+
+namespace highwater::sql::pg {
+namespace {
+
+// The columns that the expressions of a query can name.
+struct Visible {
+  std::vector<std::pair<std::string, Columns>> relations;
+  const Visible* outer = nullptr;
+
+  const Type* find(const Expr& name) const {
+    for (const auto& [alias, columns] : relations) {
+      const auto found = std::ranges::find(columns, name.text, &Column::name);
+      if (found != columns.end() && (name.qualifier.empty() || name.qualifier == alias)) return &found->type;
+    }
+    return outer != nullptr ? outer->find(name) : nullptr;
+  }
+};
+
+// An unknown type is TypeKind::null.
+class TypeFinder {
+ public:
+  TypeFinder(const Catalog& catalog, std::span<Oid> types) : catalog_(catalog), types_(types) {}
+
+  void visit(const Statement& statement) {
+    if (statement.inner) visit(*statement.inner);
+    if (statement.query) columns_of(*statement.query, nullptr);
+    const SourcePtr target = catalog_.find_source(statement.name);
+    if (!target || (statement.kind != StatementKind::insert_values && statement.kind != StatementKind::delete_rows))
+      return;
+    if (statement.body) visit(*statement.body, {{{target->name, target->columns}}});
+    Columns columns = target->columns_of(RecordPart::key);
+    for (const Column& column : target->columns_of(RecordPart::value)) columns.push_back(column);
+    if (!statement.columns.empty()) columns.clear();
+    for (const ColumnDefinition& named : statement.columns) {
+      const Column* column = target->find(named.name);
+      columns.push_back(column != nullptr ? *column : Column{"ROWTIME", TypeKind::bigint});
+    }
+    for (std::size_t i = 0; i < std::min(columns.size(), statement.values.size()); ++i) {
+      expect(*statement.values[i], columns[i].type);
+      visit(*statement.values[i], {});
+    }
+  }
+
+ private:
+  Oid* placeholder(const Expr& expr) const {
+    if (expr.kind != ExprKind::column || !expr.text.starts_with('$')) return nullptr;
+    const std::size_t number = whole_number<std::size_t>(expr.text.substr(1, expr.text.find('[') - 1)).value_or(0);
+    return number > 0 && number <= types_.size() ? &types_[number - 1] : nullptr;
+  }
+
+  bool has_placeholder(const std::vector<ExprPtr>& operands) const {
+    return std::ranges::any_of(operands, [this](const ExprPtr& it) { return placeholder(*it) != nullptr; });
+  }
+
+  void expect(const Expr& expr, const Type& type) {
+    if (Oid* oid = placeholder(expr); oid != nullptr && *oid == oids::unspecified && !type.is(TypeKind::null))
+      *oid = oid_of(expr.text.ends_with(']') ? Type::array(type) : type);
+    if (expr.kind == ExprKind::sign) expect(*expr.args[0], type);
+    if (expr.kind == ExprKind::make_array && type.is(TypeKind::array))
+      for (const ExprPtr& item : expr.args) expect(*item, type.element());
+    if (expr.kind == ExprKind::make_map && type.is(TypeKind::map))
+      for (std::size_t i = 0; i < expr.args.size(); ++i) expect(*expr.args[i], type.fields()[i % 2].type);
+    if (expr.kind == ExprKind::make_struct && type.is(TypeKind::structure))
+      for (std::size_t i = 0; i < expr.args.size(); ++i)
+        if (const auto field = type.field_index(expr.names[i])) expect(*expr.args[i], type.fields()[*field].type);
+  }
+
+  Type type_of(const Expr& expr, const Visible& visible) const {
+    Scope scope{.types = catalog_.custom_types(),
+                .functions = &catalog_.functions,
+                .is_standard = true,
+                .follows_postgres = true};
+    scope.find = [&](const Expr& part) -> std::optional<Slot> {
+      if (const Oid* oid = placeholder(part)) {
+        if (*oid == oids::numeric) return Slot{0, Type::decimal(38, 9)};
+        return find_scalar(*oid) != nullptr ? std::optional(Slot{0, kind_of(*oid)}) : std::nullopt;
+      }
+      if (const Type* type = part.kind == ExprKind::column ? visible.find(part) : nullptr) return Slot{0, *type};
+      if (const auto found = known_.find(&part); found != known_.end()) return Slot{0, found->second};
+      const ExprPtr over = is_over(part) ? split_over(part).call : nullptr;
+      const Expr& call = over ? *over : part;
+      if (call.kind == ExprKind::aggregate_call ||
+          (call.kind == ExprKind::call && function_kind(call.text) == FunctionKind::aggregate)) {
+        if (call.text == "COUNT") return Slot{0, TypeKind::bigint};
+        const auto bound = bind_aggregate(call, scope);
+        return Slot{0, bound ? bound->function->type() : Type()};
+      }
+      if (over) return Slot{0, call.args.empty() ? TypeKind::bigint : type_of(*call.args[0], visible)};
+      return std::nullopt;
+    };
+    const SqlResult<BoundExpr> bound = bind_expression(expr, scope);
+    return bound ? bound->type() : Type();
+  }
+
+  // The parameters among them get the type of the first other one.
+  void unify(const std::vector<ExprPtr>& operands, const Visible& visible) {
+    if (!has_placeholder(operands)) return;
+    Type type;
+    for (const ExprPtr& operand : operands)
+      if (type.is(TypeKind::null)) type = type_of(*operand, visible);
+    for (const ExprPtr& operand : operands) expect(*operand, type);
+  }
+
+  void visit_call(const Expr& call, const Visible& visible) {
+    std::vector<Argument> arguments;
+    for (const ExprPtr& arg : call.args)
+      arguments.push_back({type_of(*arg, visible), nullptr, arg->kind == ExprKind::interval_unit});
+    const SqlResult<ResolvedFunction> resolved = resolve_function(call, arguments);
+    if (!resolved) return;
+    // A driver would cut the fraction off a number that is taken for an integer.
+    for (std::size_t i = 0; i < call.args.size(); ++i)
+      expect(*call.args[i],
+             resolved->match.parameters[i] == "NUMBER" ||
+                     (i == 0 && resolved->match.types[i].is_numeric() && resolved->match.result.is_numeric())
+                 ? TypeKind::float64
+                 : resolved->match.types[i]);
+  }
+
+  void visit_case(const Expr& expr, const Visible& visible) {
+    const std::size_t first = expr.kind == ExprKind::simple_case ? 1 : 0;
+    std::vector<ExprPtr> tests, results;
+    for (std::size_t i = 0; i < expr.args.size(); ++i)
+      (i < first || (i % 2 == first && i + 1 < expr.args.size()) ? tests : results).push_back(expr.args[i]);
+    if (first == 0)
+      for (const ExprPtr& test : tests) expect(*test, TypeKind::boolean);
+    unify(tests, visible);
+    unify(results, visible);
+  }
+
+  void visit(const Expr& expr, const Visible& visible) {
+    using enum ExprKind;
+    for (const ExprPtr& arg : expr.args) visit(*arg, visible);
+    const ExprKind kind = expr.kind;
+    if (const Columns columns = expr.query ? columns_of(*expr.query, &visible) : Columns(); !columns.empty()) {
+      if (expr.args.empty()) known_[&expr] = kind == exists_query ? TypeKind::boolean : columns[0].type;
+      for (const ExprPtr& arg : expr.args) expect(*arg, columns[0].type);
+    }
+    constexpr std::string_view of_one_type[] = {"COALESCE", "IFNULL", "NULLIF", "GREATEST", "LEAST"};
+    if (kind == arithmetic || kind == comparison || kind == is_distinct || kind == between || kind == in_list ||
+        kind == make_array || (kind == call && std::ranges::count(of_one_type, expr.text) > 0))
+      unify(expr.args, visible);
+    if (kind == call && has_placeholder(expr.args)) visit_call(expr, visible);
+    if (kind == searched_case || kind == simple_case) visit_case(expr, visible);
+    if (kind == cast && placeholder(*expr.args[0]) != nullptr) {
+      Expr of_null = expr;
+      of_null.args = {make_expr({})};
+      expect(*expr.args[0], type_of(of_null, visible));
+    }
+    if (kind == logical_and || kind == logical_or || kind == logical_not)
+      for (const ExprPtr& arg : expr.args) expect(*arg, TypeKind::boolean);
+  }
+
+  void add_relation(const Relation& relation, Visible& visible) {
+    Columns columns;
+    if (relation.query) {
+      columns = columns_of(*relation.query, &visible);
+    } else if (relation.unnest) {
+      const Type array = type_of(*relation.unnest, visible);
+      columns.push_back({relation.column, array.is(TypeKind::array) ? array.element() : Type()});
+    } else if (const SourcePtr source = catalog_.find_source(relation.name)) {
+      columns = source->readable_columns();
+    }
+    for (std::size_t i = 0; i < std::min(columns.size(), relation.column_names.size()); ++i)
+      columns[i].name = relation.column_names[i];
+    if (relation.window)
+      for (const char* name : {"WINDOW_START", "WINDOW_END", "WINDOW_TIME"})
+        columns.push_back({name, TypeKind::timestamp});
+    visible.relations.emplace_back(relation.alias, std::move(columns));
+  }
+
+  Columns columns_of(const Query& query, const Visible* outer) {
+    Visible visible{{}, outer};
+    add_relation(query.from, visible);
+    for (const Join& join : query.joins) add_relation(join.right, visible);
+    for (const ExprPtr& condition : {query.where, query.having})
+      if (condition) expect(*condition, TypeKind::boolean);
+    for (const ExprPtr& expr : own_expressions(query)) visit(*expr, visible);
+    for (const auto& other : query.union_all) columns_of(*other, outer);
+    Columns result;
+    for (const SelectItem& item : query.select) {
+      if (item.kind == SelectItem::Kind::expression)
+        result.push_back({item.alias.empty() ? item.expr->text : item.alias, type_of(*item.expr, visible)});
+      for (const auto& [alias, columns] : visible.relations)
+        if (item.kind == SelectItem::Kind::all_columns && (item.qualifier.empty() || item.qualifier == alias) &&
+            result.size() < max_columns)
+          result.insert(result.end(), columns.begin(), columns.end());
+    }
+    return result;
+  }
+
+  const Catalog& catalog_;
+  std::span<Oid> types_;
+  std::map<const Expr*, Type> known_;  // of subqueries
+};
+
+}  // namespace
+
+void infer_parameter_types(const Statement& statement, const Catalog& catalog, std::span<Oid> types) {
+  TypeFinder(catalog, types).visit(statement);
+  std::ranges::replace(types, oids::unspecified, oids::text);
+}
+
+}  // namespace highwater::sql::pg

@@ -1,0 +1,203 @@
+#include "sql/pgwire/session_state.h"
+
+#include <fmt/core.h>
+
+#include "common/foundation/base/text.h"
+#include "sql/pgwire/settings.h"
+#include "sql/syntax/expression.h"
+
+namespace highwater::sql::pg {
+namespace {
+
+constexpr std::size_t max_savepoints = 1000;
+constexpr std::size_t savepoint_bytes = 8 << 10;
+
+std::unexpected<PgError> unexpected_token(const PgTokens& in) {
+  return pg_error(sqlstate::syntax_error, in.at_end()
+                                              ? "Syntax error: the statement ends too early."
+                                              : fmt::format("Syntax error at '{}'.", in.peek().text.substr(0, 60)));
+}
+
+std::string take_setting_name(PgTokens& in) {
+  if (in.accept_all({"time", "zone"})) return "timezone";
+  if (in.accept_all({"transaction", "isolation", "level"})) return "transaction_isolation";
+  if (in.accept("names")) return "client_encoding";
+  if (in.accept("schema")) return "search_path";
+  std::string name = in.take().value;
+  while (in.accept(".")) name += '.' + in.take().value;
+  return lower_case(name);
+}
+
+}  // namespace
+
+PgResult<void> expect_end(const PgTokens& in) { return in.at_end() ? PgResult<void>() : unexpected_token(in); }
+
+PgResult<StatementClass> classify(std::string_view statement) {
+  using enum StatementClass;
+  PgLexer lexer(statement);
+  const PgToken first = lexer.next();
+  const PgToken second = lexer.next();
+  if (first.kind == PgToken::Kind::end) return empty;
+  if (first.is_any({"commit", "end", "rollback", "abort"})) return ends_block;
+  if (first.is_any({"begin", "start", "savepoint", "release", "reset"}) || (first.is("set") && second.is_name()))
+    return session;
+  if (first.is_any({"deallocate", "discard"})) return release;
+  // No listing of the engine has an underscore.
+  if (first.is("show") &&
+      (second.value.contains('_') || second.is_any({"time", "timezone", "transaction", "datestyle", "intervalstyle"})))
+    return show;
+  if (first.is_any(
+          {"copy", "declare", "fetch", "prepare", "execute", "listen", "notify", "print", "define", "undefine"}))
+    return pg_error(sqlstate::not_supported, upper_case(first.value) + " is not supported over PostgreSQL's protocol.");
+  return first.is_any({"create", "drop", "alter", "insert", "delete", "terminate", "pause", "resume"}) ? change : read;
+}
+
+char SessionState::status() const {
+  if (has_failed_) return 'E';
+  return is_in_block() ? 'T' : 'I';
+}
+
+std::size_t SessionState::memory_bytes() const { return (savepoints_.size() + 2) * savepoint_bytes; }
+
+PgResult<void> SessionState::check_allowed(StatementClass statement) const {
+  if (has_failed_ && statement != StatementClass::ends_block && statement != StatementClass::empty)
+    return pg_error(sqlstate::failed_transaction, "A statement of this transaction block has failed. Send ROLLBACK.");
+  if (statement == StatementClass::change && settings_.at("transaction_read_only") == "on")
+    return pg_error(sqlstate::read_only_transaction, "The transaction is read-only.");
+  return {};
+}
+
+PgResult<std::string> SessionState::run(PgTokens& in) {
+  std::string tag = in.peek().is("start") ? "START TRANSACTION" : upper_case(in.peek().value);
+  if (in.accept("begin") || in.accept("start")) {
+    HW_TRY(begin(in));
+  } else if (in.accept("savepoint")) {
+    HW_TRY(add_savepoint(in));
+  } else if (in.accept("release")) {
+    HW_ASSIGN(const std::size_t index, find_savepoint(in));
+    savepoints_.resize(index);
+  } else if (in.accept("set")) {
+    HW_TRY(set(in));
+  } else if (in.accept("reset")) {
+    const std::string name = take_setting_name(in);
+    HW_TRY(expect_end(in));
+    if (name != "all") HW_TRY(assign(name, std::nullopt, Scope::session));
+    if (name == "all") reset();
+  } else {
+    return end(in);
+  }
+  return tag;
+}
+
+PgResult<void> SessionState::begin(PgTokens& in) {
+  if (!in.accept("work")) in.accept("transaction");
+  if (is_in_block()) return set_modes(in, Scope::block);
+  savepoints_.push_back({"", changes_, settings_, lasting_});
+  const PgResult<void> result = set_modes(in, Scope::block);
+  if (!result) leave_block();
+  return result;
+}
+
+PgResult<std::string> SessionState::end(PgTokens& in) {
+  const bool wants_commit = in.take().is_any({"commit", "end"});
+  if (!in.accept("work")) in.accept("transaction");
+  if (!wants_commit && in.accept("to")) {
+    HW_ASSIGN(const std::size_t index, find_savepoint(in));
+    HW_TRY(roll_back(index));
+    return "ROLLBACK";
+  }
+  HW_TRY(expect_end(in));
+  const bool commits = wants_commit && !has_failed_;
+  const PgResult<void> undone = commits || !is_in_block() ? PgResult<void>() : roll_back(0);
+  leave_block();
+  HW_TRY(undone);
+  return commits ? "COMMIT" : "ROLLBACK";
+}
+
+void SessionState::leave_block() {
+  savepoints_.clear();
+  lasting_["transaction_read_only"] = lasting_.at("default_transaction_read_only");
+  settings_ = lasting_;
+}
+
+PgResult<void> SessionState::add_savepoint(PgTokens& in) {
+  if (!in.peek().is_name()) return unexpected_token(in);
+  const std::string& name = in.take().value;
+  HW_TRY(expect_end(in));
+  if (!is_in_block()) return pg_error(sqlstate::no_transaction, "A savepoint needs a transaction block.");
+  if (savepoints_.size() > max_savepoints || name.size() > 256)
+    return pg_error(sqlstate::program_limit, "There are too many savepoints, or the name is too long.");
+  savepoints_.push_back({name, changes_, settings_, lasting_});
+  return {};
+}
+
+PgResult<std::size_t> SessionState::find_savepoint(PgTokens& in) const {
+  in.accept("savepoint");
+  const std::string& name = in.take().value;
+  HW_TRY(expect_end(in));
+  for (std::size_t count = savepoints_.size(); count > 1; --count)
+    if (savepoints_[count - 1].name == name) return count - 1;
+  return pg_error(sqlstate::unknown_savepoint, "There is no such savepoint.");
+}
+
+PgResult<void> SessionState::roll_back(std::size_t savepoint) {
+  savepoints_.resize(savepoint + 1);
+  const Savepoint& target = savepoints_.back();
+  settings_ = target.settings;
+  lasting_ = target.lasting;
+  has_failed_ = false;
+  const std::uint64_t count = std::exchange(changes_, target.changes) - target.changes;
+  if (count == 0) return {};
+  return pg_error(
+      sqlstate::not_supported,
+      fmt::format("Each statement takes effect at once and cannot be rolled back. Changes that remain: {}.", count));
+}
+
+PgResult<void> SessionState::set(PgTokens& in) {
+  if (in.accept_all({"session", "characteristics", "as", "transaction"})) return set_modes(in, Scope::session);
+  const Scope scope = !in.accept("session") && in.accept("local") ? Scope::block : Scope::session;
+  if (in.accept("transaction")) return set_modes(in, Scope::block);
+  const std::string name = take_setting_name(in);
+  if (!in.accept("=")) in.accept("to");
+  if (in.at_end()) return unexpected_token(in);
+  std::optional<std::string> value;
+  if (!in.accept("default"))
+    for (value = in.take().value; in.accept(",");) *value += ", " + in.take().value;
+  HW_TRY(expect_end(in));
+  return assign(name, value, scope);
+}
+
+PgResult<void> SessionState::set_modes(PgTokens& in, Scope scope) {
+  const std::string prefix = scope == Scope::session ? "default_transaction_" : "transaction_";
+  while (!in.at_end()) {
+    if (in.accept_all({"isolation", "level"})) {
+      std::string level = in.take().value;
+      if (level != "serializable") level += ' ' + in.take().value;
+      HW_TRY(assign(prefix + "isolation", level, scope));
+    } else if (in.peek(1).is_any({"only", "write"}) && in.accept("read")) {
+      HW_TRY(assign(prefix + "read_only", in.take().is("only") ? "on" : "off", scope));
+    } else if (!in.accept(",") && !in.accept("deferrable") && !in.accept_all({"not", "deferrable"})) {
+      return unexpected_token(in);
+    }
+  }
+  return {};
+}
+
+PgResult<void> SessionState::assign(const std::string& name, const std::optional<std::string>& value, Scope scope) {
+  if (scope == Scope::block && !is_in_block())
+    return pg_error(sqlstate::no_transaction, "This SET needs a transaction block.");
+  HW_ASSIGN(settings_[name], check_setting(name, value.value_or(initial_.contains(name) ? initial_.at(name) : "")));
+  if (scope == Scope::session) lasting_[name] = settings_[name];
+  if (!is_in_block()) leave_block();
+  return {};
+}
+
+PgResult<std::pair<std::string, std::string>> SessionState::show(PgTokens& in) const {
+  in.take();
+  const std::string name = take_setting_name(in);
+  HW_TRY(expect_end(in));
+  if (settings_.contains(name)) return std::pair(name, settings_.at(name));
+  return pg_error(sqlstate::undefined_object, fmt::format("There is no setting {}.", name.substr(0, 200)));
+}
+
+}  // namespace highwater::sql::pg

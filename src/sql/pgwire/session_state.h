@@ -1,0 +1,83 @@
+// The settings and the transaction block of a connection, and the statements that concern only them.
+//
+// Drivers open a block without being asked, so blocks are accepted. But each statement takes effect at once, and a
+// ROLLBACK that would have to undo a change fails.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "common/foundation/base/properties.h"
+#include "sql/pgwire/tokens.h"
+
+namespace highwater::sql::pg {
+
+enum class StatementClass : std::uint8_t {
+  empty,
+  session,     // BEGIN, SET and the like
+  ends_block,  // COMMIT and ROLLBACK, which a failed block accepts
+  show,        // of a setting
+  release,     // DEALLOCATE and DISCARD
+  // The server runs these.
+  read,
+  change,
+};
+PgResult<StatementClass> classify(std::string_view statement);
+
+class SessionState {
+ public:
+  SessionState() = default;
+  explicit SessionState(const Properties& initial) : initial_(initial), settings_(initial), lasting_(initial) {}
+
+  const Properties& settings() const { return settings_; }
+  // As in ReadyForQuery.
+  char status() const;
+  bool is_in_block() const { return !savepoints_.empty(); }
+  std::size_t memory_bytes() const;
+
+  PgResult<void> check_allowed(StatementClass statement) const;
+  void note_change() { ++changes_; }
+  void note_error() { has_failed_ = is_in_block(); }
+
+  // For the classes `session` and `ends_block`. Returns the command tag.
+  PgResult<std::string> run(PgTokens& in);
+  // Returns the name and the value.
+  PgResult<std::pair<std::string, std::string>> show(PgTokens& in) const;
+  void reset() { settings_ = lasting_ = initial_; }
+
+ private:
+  enum class Scope : std::uint8_t { session, block };
+  struct Savepoint {
+    std::string name;
+    std::uint64_t changes = 0;
+    Properties settings, lasting;
+  };
+
+  PgResult<void> begin(PgTokens& in);
+  PgResult<std::string> end(PgTokens& in);
+  PgResult<void> add_savepoint(PgTokens& in);
+  PgResult<std::size_t> find_savepoint(PgTokens& in) const;
+  PgResult<void> roll_back(std::size_t savepoint);
+  PgResult<void> set(PgTokens& in);
+  PgResult<void> set_modes(PgTokens& in, Scope scope);
+  // Without a value, the initial one.
+  PgResult<void> assign(const std::string& name, const std::optional<std::string>& value, Scope scope);
+  void leave_block();
+
+  Properties initial_;
+  Properties settings_;
+  Properties lasting_;                 // without those of SET LOCAL
+  std::vector<Savepoint> savepoints_;  // the first is BEGIN
+  std::uint64_t changes_ = 0;
+  bool has_failed_ = false;
+};
+
+// Fails if tokens are left.
+PgResult<void> expect_end(const PgTokens& in);
+
+}  // namespace highwater::sql::pg

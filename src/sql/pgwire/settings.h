@@ -1,0 +1,19 @@
+// PostgreSQL's run-time parameters, by their names in lower case. A value that the server would not honour is refused.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "common/foundation/base/properties.h"
+#include "sql/pgwire/error.h"
+
+namespace highwater::sql::pg {
+
+// All settings of a new session. `database` and `session_authorization` have the names that the client gave.
+PgResult<Properties> initial_settings(Properties startup);
+// Returns the value as SHOW gives it.
+PgResult<std::string> check_setting(std::string_view name, std::string_view value);
+// A ParameterStatus for each setting that clients follow, and that differs from `before`.
+void append_setting_changes(std::string& out, const Properties& before, const Properties& now);
+
+}  // namespace highwater::sql::pg

@@ -1,0 +1,80 @@
+// A server for tests of Connection. A SELECT has three rows, unless its text has "wait"; then no reply ever comes.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "sql/pgwire/connection.h"
+
+namespace highwater::sql::pg {
+
+struct TestHost final : ConnectionHost {
+  struct FixedReply final : Reply {
+    std::string bytes;
+
+    PgResult<void> read(std::string& out) override {
+      out += std::exchange(bytes, {});
+      return {};
+    }
+    bool is_complete() const override { return false; }
+  };
+
+  void set_credentials(std::string_view, std::string_view) override {}
+  PgResult<std::string> admit() override { return "12345678"; }
+  void cancel(std::string_view) override {}
+
+  std::unique_ptr<Reply> start(const Call& call) override {
+    last = Call::decode(call.encode()).value();
+    auto reply = std::make_unique<FixedReply>();
+    if (call.statement.contains("wait")) return reply;
+    append_parameter_description(reply->bytes, call.parameter_types);
+    const PgColumn columns[] = {{"n", oids::int4}};
+    const bool selects = call.statement.starts_with("select");
+    selects ? append_row_description(reply->bytes, columns) : append_message(reply->bytes, 'n');
+    for (int n = 0; selects && n < 3; ++n) append_data_row(reply->bytes, columns, std::vector{Value::int32(n)}).value();
+    MessageWriter(reply->bytes, 'C').text(selects ? "SELECT" : "DONE");
+    return reply;
+  }
+
+  Call last;
+};
+
+// What a client sends.
+struct Sent {
+  std::string bytes;
+
+  Sent& startup(int protocol = 3 << 16) {
+    MessageWriter(bytes, ' ').int32(protocol).text("user").text("ann").text("");
+    bytes.erase(0, 1);
+    return *this;
+  }
+  Sent& query(std::string_view text) {
+    MessageWriter(bytes, 'Q').text(text);
+    return *this;
+  }
+  Sent& parse(std::string_view text, std::string_view name = "") {
+    MessageWriter(bytes, 'P').text(name).text(text).int16(0);
+    return *this;
+  }
+  Sent& bind(std::string_view portal = "") {
+    MessageWriter(bytes, 'B').text(portal).text("").int16(0).int16(0).int16(0);
+    return *this;
+  }
+  Sent& describe(std::string_view kind_and_name) {
+    MessageWriter(bytes, 'D').text(kind_and_name);
+    return *this;
+  }
+  Sent& execute(std::string_view portal = "", int rows = 0) {
+    MessageWriter(bytes, 'E').text(portal).int32(rows);
+    return *this;
+  }
+  Sent& sync() {
+    append_message(bytes, 'S');
+    return *this;
+  }
+};
+
+}  // namespace highwater::sql::pg

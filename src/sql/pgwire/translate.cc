@@ -1,0 +1,312 @@
+#include "sql/pgwire/translate.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "sql/syntax/parser.h"
+#include "sql/types/conversion.h"
+
+namespace highwater::sql::pg {
+namespace {
+
+std::string_view sqlstate_of(const Error& error) {
+  switch (error.cause) {
+    case ErrorCause::unknown_source:
+      return sqlstate::undefined_table;
+    case ErrorCause::unknown_column:
+      return sqlstate::undefined_column;
+    case ErrorCause::unknown_function:
+      return sqlstate::undefined_function;
+    case ErrorCause::duplicate_source:
+      return sqlstate::duplicate_table;
+    case ErrorCause::bad_value:
+      return sqlstate::data_exception;
+    case ErrorCause::other:
+      break;
+  }
+  switch (error.kind) {
+    case ErrorKind::syntax:
+      return sqlstate::syntax_error;
+    case ErrorKind::not_implemented:
+      return sqlstate::not_supported;
+    case ErrorKind::unavailable:
+      return sqlstate::system_error;
+    case ErrorKind::denied:
+      return sqlstate::insufficient_privilege;
+    case ErrorKind::too_large:
+      return sqlstate::program_limit;
+    case ErrorKind::too_many:
+      return sqlstate::configured_limit;
+    case ErrorKind::invalid:
+      break;
+  }
+  return sqlstate::rule_violation;
+}
+
+Type engine_type(Oid type, const Value& value) {
+  if (const PgType* element = find_element(type)) return Type::array(engine_type(element->oid, {}));
+  if (type != oids::numeric) return kind_of(type);
+  const serde::Decimal number = value.is_null() ? serde::Decimal() : value.as_decimal();
+  return Type::decimal(std::max(number.precision(), number.scale()), number.scale());
+}
+
+std::string constant_text(const Value& value, Oid oid);
+
+std::string list_text(const Value& array, Oid element) {
+  std::string text;
+  for (const Value& item : array.items())
+    if (text.size() <= max_statement_bytes) text += (text.empty() ? "" : ", ") + constant_text(item, element);
+  return text;
+}
+
+// Never a bare number, which ORDER BY would take for a position.
+std::string constant_text(const Value& value, Oid oid) {
+  const Type type = engine_type(oid, value);
+  if (value.is_null()) return fmt::format("CAST(NULL AS {})", type.text());
+  if (const PgType* element = find_element(oid)) {
+    if (value.size() > 0) return fmt::format("ARRAY[{}]", list_text(value, element->oid));
+    return fmt::format("FILTER(ARRAY[{}], X => FALSE)", constant_text({}, element->oid));  // ARRAY[] has no type
+  }
+  const std::string text = quote_string(value_text(value, type));
+  if (type.is(TypeKind::string)) return fmt::format("({})", text);
+  if (type.is(TypeKind::bytes)) return fmt::format("TO_BYTES({}, 'base64')", text);
+  return fmt::format("CAST({} AS {})", text, type.text());
+}
+
+class Translator {
+ public:
+  // With `inferred`, which is `types`, it writes placeholders.
+  Translator(PgTokens in, std::span<const Oid> types, std::span<const Parameter> values, std::span<Oid> inferred)
+      : in_(std::move(in)), types_(types), values_(values), inferred_(inferred) {
+    // These name connectors, their settings and topics.
+    keeps_case_ = in_.peek().is("assert") || (in_.peek().is_any({"drop", "describe"}) && in_.peek(1).is("connector")) ||
+                  (in_.peek().is("create") && in_.peek(1).is_any({"source", "sink"}) && in_.peek(2).is("connector"));
+  }
+
+  PgResult<Translation> run() {
+    for (std::size_t copied = 0; !in_.at_end();) {
+      const std::size_t offset = in_.peek().offset;
+      const std::string_view gap = in_.statement().substr(copied, offset - copied);
+      out_.text += gap.contains("/*") ? " " : gap;  // the engine's comments do not nest
+      out_.offsets.emplace_back(out_.text.size(), offset);
+      const PgResult<std::string> text = next();
+      if (!text) return pg_error(text.error().code, text.error().text, offset);
+      out_.text += *text;
+      if (out_.text.size() >= max_statement_bytes)
+        return pg_error(
+            sqlstate::program_limit,
+            fmt::format("With its parameters, the statement is longer than {} bytes.", max_statement_bytes));
+      in_.seek(in_.position() - 1);
+      previous_ = in_.take();
+      copied = previous_.offset + previous_.text.size();
+    }
+    out_.text += ';';
+    return std::move(out_);
+  }
+
+ private:
+  using enum PgToken::Kind;
+
+  struct Constant {
+    Oid type;
+    Value value;
+  };
+
+  // Takes at least one token.
+  PgResult<std::string> next() {
+    if (at_schema()) {
+      in_.seek(in_.position() + 2);
+      return " ";
+    }
+    if (in_.accept_all({"limit", "all"})) return " ";
+    if (at_array_comparison()) return array_comparison();
+    if (in_.peek().kind == parameter)
+      return previous_.is_any({"limit", "offset", "first", "next"}) ? row_count() : operand();
+    if (in_.peek().kind == string) return string_literal();
+    if (!brackets_.empty() && in_.accept("]")) {
+      const bool is_list = brackets_.back();
+      brackets_.pop_back();
+      if (is_list && !in_.peek().is(")")) return pg_error(sqlstate::not_supported, "Write IN with a list of values.");
+      return is_list ? "" : "]";
+    }
+    const PgToken& token = in_.take();
+    if (token.is("[")) brackets_.push_back(false);
+    if (token.text.starts_with('"') && !keeps_case_) return swap_case(token.text);
+    return std::string(token.text);
+  }
+
+  bool at_schema() const {
+    const PgToken& name = in_.peek();
+    return !keeps_case_ && name.is_name() && (name.value == "public" || name.value == "pg_catalog") &&
+           in_.peek(1).is(".") && in_.peek(2).is_name();
+  }
+
+  std::optional<Oid> take_cast() {
+    const std::size_t start = in_.position();
+    const std::optional<Oid> type = in_.accept("::") ? take_type_name(in_) : std::nullopt;
+    if (!type) in_.seek(start);
+    return type;
+  }
+
+  // Drivers that write values into the statement use casts that the engine lacks or reads differently.
+  PgResult<std::string> string_literal() {
+    const PgToken& token = in_.take();
+    const std::size_t after = in_.position();
+    if (const std::optional<Oid> type = take_cast(); type && type != oids::text) {
+      const PgResult<Value> value = decode_value(token.value, *type, Format::text);
+      if (value) return ' ' + constant_text(*value, *type);
+      if (!Type(kind_of(*type)).is_temporal()) return std::unexpected(value.error());
+    }
+    in_.seek(after);
+    // Two strings in a row must not become one.
+    return (out_.text.ends_with('\'') ? " " : "") + quote_string(token.value);
+  }
+
+  // Also takes a cast that changes nothing.
+  PgResult<Constant> take_parameter(Oid fallback = oids::unspecified) {
+    const std::size_t index = in_.take().parameter_index();
+    if (index >= types_.size()) return pg_error(sqlstate::undefined_parameter, "There is no such parameter.");
+    const std::size_t after = in_.position();
+    const std::optional<Oid> cast = take_cast();
+    if (!inferred_.empty() && types_[index] == oids::unspecified) inferred_[index] = cast.value_or(fallback);
+    Constant constant{types_[index], {}};
+    if (cast && !is_widening(constant.type, *cast) && fallback == oids::unspecified) in_.seek(after);
+    if (inferred_.empty() && kind_of(constant.type) == TypeKind::null)
+      return pg_error(sqlstate::not_supported,
+                      fmt::format("The type with the OID {} is not supported.", constant.type));
+    if (index < values_.size() && values_[index].bytes) {
+      HW_ASSIGN(constant.value, decode_value(*values_[index].bytes, constant.type, values_[index].format));
+    }
+    if (cast && is_widening(constant.type, *cast)) constant.type = *cast;
+    return constant;
+  }
+
+  static bool is_widening(Oid from, Oid to) {
+    if (find_element(from) != nullptr && find_element(to) != nullptr)
+      return is_widening(find_element(from)->oid, find_element(to)->oid);
+    return kind_of(from) == kind_of(to) || (kind_of(from) == TypeKind::integer && to == oids::int8);
+  }
+
+  PgResult<std::string> operand() {
+    const std::size_t number = in_.peek().parameter_index() + 1;
+    HW_ASSIGN(const Constant constant, take_parameter());
+    if (constant.type == oids::unspecified) return fmt::format(" `${}` ", number);
+    return ' ' + constant_text(constant.value, constant.type);
+  }
+
+  PgResult<std::string> row_count() {
+    HW_ASSIGN(const Constant count, take_parameter(oids::int8));
+    const TypeKind kind = kind_of(count.type);
+    if ((kind != TypeKind::integer && kind != TypeKind::bigint) || count.value.as_int() < 0)
+      return pg_error(sqlstate::invalid_parameter_value, "A number of rows must be an integer that is not negative.");
+    if (values_.empty()) return " 1 ";
+    // NULL is no limit. An offset can still be added to this.
+    const std::int64_t unlimited = previous_.is("offset") ? 0 : INT64_MAX / 2;
+    return fmt::format(" {} ", count.value.is_null() ? unlimited : count.value.as_int());
+  }
+
+  bool at_array_comparison() const {
+    const bool compares =
+        (in_.peek().is("=") && in_.peek(1).is("any")) || (in_.peek().is_any({"<>", "!="}) && in_.peek(1).is("all"));
+    return compares && in_.peek(2).is("(") &&
+           (in_.peek(3).kind == parameter || in_.peek(3).kind == string ||
+            (in_.peek(3).is("array") && in_.peek(4).is("[")));
+  }
+
+  PgResult<Constant> take_array_literal() {
+    const std::string& text = in_.take().value;
+    const Oid type = take_cast().value_or(oids::text_array);
+    HW_ASSIGN(const Value value, decode_value(text, type, Format::text));
+    return Constant{type, value};
+  }
+
+  // `= ANY(array)` becomes IN, so that it looks up keys. The closing parenthesis is left.
+  PgResult<std::string> array_comparison() {
+    const std::string start = in_.peek().is("=") ? " IN (" : " NOT IN (";
+    in_.seek(in_.position() + 3);
+    if (in_.accept_all({"array", "["})) {
+      brackets_.push_back(true);
+      return start;
+    }
+    const std::size_t number = in_.peek().parameter_index() + 1;
+    HW_ASSIGN(const Constant array, in_.peek().kind == string ? take_array_literal() : take_parameter());
+    if (array.type == oids::unspecified) return fmt::format("{}`${}[]`", start, number);
+    const PgType* element = find_element(array.type);
+    if (element == nullptr || !in_.peek().is(")"))
+      return pg_error(sqlstate::type_mismatch, "ANY and ALL need one array.");
+    if (array.value.size() > 0) return start + list_text(array.value, element->oid);
+    const std::string null = constant_text({}, element->oid);
+    return start + (array.value.is_null() ? null : fmt::format("SELECT {} WHERE FALSE", null));
+  }
+
+  PgTokens in_;
+  std::span<const Oid> types_;
+  std::span<const Parameter> values_;
+  std::span<Oid> inferred_;
+  bool keeps_case_ = false;
+  PgToken previous_;
+  std::vector<bool> brackets_;  // for each open one: whether it has become the list of IN
+  Translation out_;
+};
+
+std::string implicit_name(const ExprPtr& expr) {
+  if (expr->kind == ExprKind::cast) return implicit_name(expr->args[0]);
+  if (expr->kind == ExprKind::aggregate_call) return implicit_name(split_aggregate(expr).call);
+  if (is_over(*expr)) return implicit_name(split_over(*expr).call);
+  if (expr->kind == ExprKind::exists_query) return "exists";
+  if (expr->kind == ExprKind::searched_case || expr->kind == ExprKind::simple_case) return "case";
+  if (expr->kind == ExprKind::scalar_query) {
+    const SelectItem& item = expr->query->select[0];
+    if (item.expr) return item.alias.empty() ? implicit_name(item.expr) : swap_case(item.alias);
+  }
+  const bool has_name = expr->kind == ExprKind::column || expr->kind == ExprKind::field ||
+                        (expr->kind == ExprKind::call && expr->names.empty());
+  // A parameter has the same name with every value.
+  return has_name && expr->text != "TO_BYTES" && expr->text != "FILTER" ? swap_case(expr->text) : "?column?";
+}
+
+}  // namespace
+
+PgError Translation::error_of(const Error& error) const {
+  PgError converted{sqlstate_of(error), error.text};
+  // As over HTTP, a syntax error does not quote what may be a connector's password.
+  if (error.quote_bytes > 0 && upper_case(text.substr(0, text.find('('))).contains("CONNECTOR"))
+    converted.text.replace(converted.text.size() - error.quote_bytes, error.quote_bytes, ".");
+  Position position{1, 1};
+  std::size_t at = 0;
+  for (const auto& [here, original] : offsets) {
+    for (; at < here; ++at) {
+      position.column += static_cast<std::uint32_t>(count_characters({&text[at], 1}));
+      if (text[at] == '\n') position = {position.line + 1, 1};
+    }
+    if (std::pair(position.line, position.column) > std::pair(error.position.line, error.position.column)) break;
+    converted.offset = original;
+  }
+  return converted;
+}
+
+PgResult<Translation> translate(PgTokens in, std::span<const Oid> types, std::span<const Parameter> values) {
+  return Translator(std::move(in), types, values, {}).run();
+}
+
+PgResult<Translation> translate_with_placeholders(PgTokens in, std::span<Oid> types) {
+  return Translator(std::move(in), types, {}, types).run();
+}
+
+std::vector<PgColumn> result_columns(const Query& query, const Columns& columns) {
+  const bool has_items =
+      query.select.size() == columns.size() && std::ranges::all_of(query.select, [](const SelectItem& item) {
+        return item.kind == SelectItem::Kind::expression;
+      });
+  std::vector<PgColumn> result;
+  for (std::size_t i = 0; i < columns.size(); ++i) {
+    const Type& type = columns[i].type;
+    const bool is_unnamed = has_items && query.select[i].alias.empty();
+    result.push_back({is_unnamed ? implicit_name(query.select[i].expr) : swap_case(columns[i].name), oid_of(type),
+                      modifier_of(type), type});
+  }
+  return result;
+}
+
+}  // namespace highwater::sql::pg

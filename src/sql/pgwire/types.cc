@@ -1,0 +1,96 @@
+#include "sql/pgwire/types.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+namespace highwater::sql::pg {
+namespace {
+
+// The first of each kind is the type of a column.
+constexpr PgType known_types[] = {
+    {oids::text, oids::text_array, "text", "text", -1, 'S', TypeKind::string},
+    {oids::int8, 1016, "int8", "bigint", 8, 'N', TypeKind::bigint},
+    {oids::int4, 1007, "int4", "integer", 4, 'N', TypeKind::integer},
+    {oids::boolean, 1000, "bool", "boolean", 1, 'B', TypeKind::boolean},
+    {oids::float8, 1022, "float8", "double precision", 8, 'N', TypeKind::float64},
+    {oids::numeric, 1231, "numeric", "numeric", -1, 'N', TypeKind::decimal},
+    {oids::bytea, 1001, "bytea", "bytea", -1, 'U', TypeKind::bytes},
+    {oids::date, 1182, "date", "date", 4, 'D', TypeKind::date},
+    {oids::time, 1183, "time", "time without time zone", 8, 'D', TypeKind::time},
+    {oids::timestamp, 1115, "timestamp", "timestamp without time zone", 8, 'D', TypeKind::timestamp},
+    {oids::json, 199, "json", "json", -1, 'U', TypeKind::string},
+    {oids::timestamptz, 1185, "timestamptz", "timestamp with time zone", 8, 'D', TypeKind::timestamp},
+    {oids::int2, oids::int2_array, "int2", "smallint", 2, 'N', TypeKind::integer},
+    {oids::float4, 1021, "float4", "real", 4, 'N', TypeKind::float64},
+    {oids::varchar, 1015, "varchar", "character varying", -1, 'S', TypeKind::string},
+    {oids::bpchar, 1014, "bpchar", "bpchar", -1, 'S', TypeKind::string},
+    {oids::character, 1002, "char", "\"char\"", 1, 'Z', TypeKind::string},
+    {oids::name, 1003, "name", "name", 64, 'S', TypeKind::string},
+    {oids::jsonb, 3807, "jsonb", "jsonb", -1, 'U', TypeKind::string},
+    {oids::uuid, 2951, "uuid", "uuid", 16, 'U', TypeKind::string},
+    {oids::oid, 1028, "oid", "oid", 4, 'N', TypeKind::bigint},
+    {oids::regclass, 2210, "regclass", "regclass", 4, 'N', TypeKind::bigint},
+    {oids::regtype, 2211, "regtype", "regtype", 4, 'N', TypeKind::bigint},
+    {oids::regnamespace, 4090, "regnamespace", "regnamespace", 4, 'N', TypeKind::bigint},
+    {oids::regproc, 1008, "regproc", "regproc", 4, 'N', TypeKind::string}};
+
+const PgType* find_known(const auto& wanted, auto member) {
+  const PgType* found = std::ranges::find(known_types, wanted, member);
+  return found == std::end(known_types) ? nullptr : found;
+}
+
+const PgType* take_scalar_name(PgTokens& in) {
+  in.accept_all({"pg_catalog", "."});
+  if (in.accept_all({"double", "precision"}) || in.accept("float")) return find_scalar(oids::float8);
+  if (in.accept_all({"character", "varying"})) return find_scalar(oids::varchar);
+  if (in.accept_all({"timestamp", "with", "time", "zone"})) return find_scalar(oids::timestamptz);
+  if (in.accept("int")) return find_scalar(oids::int4);
+  if (in.accept("decimal")) return find_scalar(oids::numeric);
+  if (!in.peek().is_name()) return nullptr;
+  const std::string_view name = in.take().value;
+  if (name.starts_with("time")) in.accept_all({"without", "time", "zone"});
+  const PgType* type = find_known(name, &PgType::name);
+  return type != nullptr ? type : find_known(name, &PgType::sql_name);
+}
+
+}  // namespace
+
+std::span<const PgType> scalar_types() { return known_types; }
+const PgType* find_scalar(Oid type) { return find_known(type, &PgType::oid); }
+const PgType* find_element(Oid array) { return find_known(array, &PgType::array); }
+
+TypeKind kind_of(Oid type) {
+  if (const PgType* scalar = find_scalar(type)) return scalar->kind;
+  return find_element(type) != nullptr ? TypeKind::array : TypeKind::null;
+}
+
+Oid oid_of(const Type& type) {
+  if (type.is(TypeKind::array) && !type.element().is_nested()) return find_scalar(oid_of(type.element()))->array;
+  if (type.is_nested()) return oids::json;
+  const PgType* scalar = find_known(type.kind(), &PgType::kind);
+  return scalar != nullptr ? scalar->oid : oids::text;
+}
+
+std::int32_t modifier_of(const Type& type) {
+  const Type& scalar = type.is(TypeKind::array) ? type.element() : type;
+  return scalar.is(TypeKind::decimal) ? (scalar.precision() << 16 | scalar.scale()) + 4 : -1;
+}
+
+std::string type_text(Oid type, std::int64_t modifier) {
+  if (const PgType* element = find_element(type)) return type_text(element->oid, modifier) + "[]";
+  if (type == oids::numeric && modifier >= 4)
+    return fmt::format("numeric({},{})", (modifier - 4) >> 16, (modifier - 4) & 0xFFFF);
+  if (const PgType* scalar = find_scalar(type)) return std::string(scalar->sql_name);
+  return type == oids::unspecified ? "-" : "???";
+}
+
+std::optional<Oid> take_type_name(PgTokens& in) {
+  const std::size_t start = in.position();
+  if (const PgType* type = take_scalar_name(in); type != nullptr && !in.peek().is("("))
+    return in.accept_all({"[", "]"}) ? type->array : type->oid;
+  in.seek(start);
+  return std::nullopt;
+}
+
+}  // namespace highwater::sql::pg

@@ -1,0 +1,51 @@
+// PostgreSQL's types, and how they correspond to the engine's.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "sql/pgwire/tokens.h"
+#include "sql/types/type.h"
+
+namespace highwater::sql::pg {
+
+using Oid = std::uint32_t;
+
+namespace oids {
+inline constexpr Oid unspecified = 0, boolean = 16, bytea = 17, character = 18, name = 19, int8 = 20, int2 = 21,
+                     int4 = 23, regproc = 24, text = 25, oid = 26, json = 114, float4 = 700, float8 = 701,
+                     unknown = 705, int2_array = 1005, text_array = 1009, bpchar = 1042, varchar = 1043, date = 1082,
+                     time = 1083, timestamp = 1114, timestamptz = 1184, numeric = 1700, regclass = 2205, regtype = 2206,
+                     uuid = 2950, jsonb = 3802, regnamespace = 4089;
+}  // namespace oids
+
+struct PgType {
+  Oid oid;
+  Oid array;
+  std::string_view name;
+  std::string_view sql_name;
+  std::int16_t size;  // -1 if it varies
+  char category;      // pg_type.typcategory
+  TypeKind kind;      // of its values here
+};
+
+std::span<const PgType> scalar_types();
+// Both return null for any other type.
+const PgType* find_scalar(Oid type);
+const PgType* find_element(Oid array);
+// TypeKind::null if the type is not known.
+TypeKind kind_of(Oid type);
+
+// An array of scalars is an array. Other nested types are json.
+Oid oid_of(const Type& type);
+// The precision and scale of a decimal as in pg_attribute.atttypmod, or -1.
+std::int32_t modifier_of(const Type& type);
+// As format_type().
+std::string type_text(Oid type, std::int64_t modifier = -1);
+// Takes nothing unless the name is that of a known type without a length or precision.
+std::optional<Oid> take_type_name(PgTokens& in);
+
+}  // namespace highwater::sql::pg

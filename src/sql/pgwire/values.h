@@ -1,0 +1,38 @@
+// Values and rows in PostgreSQL's text and binary formats.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "sql/pgwire/types.h"
+
+namespace highwater::sql::pg {
+
+enum class Format : std::uint8_t { text, binary };
+
+// Binary dates and timestamps count from 2000-01-01.
+inline constexpr std::int64_t epoch_days = 10'957;
+
+// `value` is not NULL. A json value is a string.
+PgResult<void> encode_value(std::string& out, const Value& value, Oid type, Format format);
+// The result has kind_of(type). Times are rounded down to milliseconds. Arrays have one dimension.
+PgResult<Value> decode_value(std::string_view bytes, Oid type, Format format);
+
+struct PgColumn {
+  std::string name;
+  Oid type = oids::text;
+  std::int32_t modifier = -1;
+  Type source = {};  // the engine's type, which has the field names for json
+  Format format = Format::text;
+};
+
+// No format means text, and one applies to all columns.
+PgResult<void> set_formats(std::span<PgColumn> columns, std::span<const Format> formats);
+void append_row_description(std::string& out, std::span<const PgColumn> columns);
+// Appends nothing if it fails.
+PgResult<void> append_data_row(std::string& out, std::span<const PgColumn> columns, std::span<const Value> row);
+
+}  // namespace highwater::sql::pg

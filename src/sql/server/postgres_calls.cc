@@ -1,0 +1,259 @@
+#include "sql/server/postgres_calls.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "sql/execution/insert.h"
+#include "sql/pgwire/catalog/query.h"
+#include "sql/pgwire/translate.h"
+#include "sql/runtime/query_properties.h"
+#include "sql/server/audit.h"
+#include "sql/server/errors.h"
+#include "sql/server/queries.h"
+#include "sql/server/statements.h"
+#include "sql/shell/entity_text.h"
+
+namespace highwater::sql {
+namespace {
+
+using pg::PgResult;
+
+constexpr char postgres_reply_type[] = "application/octet-stream";
+constexpr std::size_t bytes_per_postgres_token = 512;  // with its copies, and its part of a syntax tree
+
+// A push query keeps it after the call has returned.
+struct PostgresReply final : ResultEncoder {
+  pg::Call call;
+  pg::Arguments arguments;
+  pg::Translation translation;
+  std::shared_ptr<const Query> query;
+  std::vector<pg::PgColumn> columns;
+  std::optional<pg::PgError> own_error;  // behind the Error that begin() or add() has returned
+
+  bool only_describes() const override { return call.kind == pg::Call::Kind::describe; }
+
+  SqlResult<void> begin(std::string& out, const Columns& planned, const http::Headers& headers) override {
+    columns = pg::result_columns(*query, planned);
+    // The precision may depend on a parameter's value.
+    if (!call.parameter_types.empty())
+      for (pg::PgColumn& column : columns) column.modifier = -1;
+    HW_TRY(remember(describe(out)));
+    for (const auto& [name, value] : headers)
+      if (name == "Highwater-Notice") pg::append_report(out, pg::Severity::warning, {pg::sqlstate::warning, value});
+    return {};
+  }
+
+  SqlResult<void> add(std::string& out, std::span<const Value> row) override {
+    return remember(pg::append_data_row(out, columns, row));
+  }
+
+  void end(std::string& out, const std::optional<Error>& error) override {
+    if (error) return append_error(out, error_of(*error));
+    pg::MessageWriter(out, 'C').text("SELECT");
+  }
+
+  PgResult<void> describe(std::string& out) {
+    pg::append_parameter_description(out, call.parameter_types);
+    if (columns.empty()) {
+      pg::append_message(out, 'n');
+      return {};
+    }
+    const PgResult<void> has_formats = pg::set_formats(columns, arguments.result_formats);
+    std::string description;
+    pg::append_row_description(description, columns);
+    // Drivers prepare the statement again after exactly this error.
+    if (!call.expected_columns.empty() &&
+        call.expected_columns != pg::column_signature(description.substr(pg::message_header_bytes)))
+      return std::unexpected(pg::PgError{
+          pg::sqlstate::not_supported, "cached plan must not change result type", {}, "RevalidateCachedQuery"});
+    if (has_formats) out += description;
+    return has_formats;
+  }
+
+  SqlResult<void> remember(const PgResult<void>& result) {
+    if (result) return {};
+    own_error = result.error();
+    return invalid(own_error->text);
+  }
+
+  pg::PgError error_of(const Error& error) const { return own_error.value_or(translation.error_of(error)); }
+
+  void append_error(std::string& out, const pg::PgError& error) const {
+    const std::size_t before =
+        call.characters_before + pg::count_characters(call.statement.substr(0, error.offset.value_or(0)));
+    pg::append_report(out, pg::Severity::error, error, error.offset ? before + 1 : 0);
+  }
+};
+
+bool has_listing(StatementKind kind) {
+  return kind == StatementKind::explain ||
+         (kind >= StatementKind::show_sources && kind <= StatementKind::describe_connector);
+}
+
+std::string command_tag(const Statement& statement, const Catalog& catalog) {
+  if (statement.kind == StatementKind::insert_values) return "INSERT 0 1";
+  if (statement.kind == StatementKind::insert_select) return "INSERT 0 0";
+  if (statement.kind == StatementKind::delete_rows)
+    return fmt::format("DELETE {}", evaluate_delete(statement, catalog).value_or(DeletedKeys()).keys.size());
+  if (statement.is_view) return statement.query ? "CREATE MATERIALIZED VIEW" : "DROP MATERIALIZED VIEW";
+  return action_of(statement);
+}
+
+class PostgresCall {
+ public:
+  PostgresCall(Session session, std::shared_ptr<PostgresReply> reply)
+      : session_(std::move(session)), reply_(std::move(reply)), call_(reply_->call) {
+    // Drivers write values into strings, where ${name} must stay as it is.
+    session_.allows_variables = false;
+  }
+
+  // Responds unless it fails.
+  PgResult<void> run() {
+    for (const auto& [name, value] : call_.properties) HW_TRY(checked(set_property(session_.overrides, name, value)));
+    std::size_t count = 0;
+    for (pg::PgLexer lexer(call_.statement); lexer.next().kind != pg::PgToken::Kind::end;) ++count;
+    HW_TRY(reserve(count * bytes_per_postgres_token + 4 * session_.exchange->request().body.size()));
+    HW_ASSIGN(reply_->arguments, pg::Arguments::parse(call_.arguments));
+    HW_ASSIGN(pg::PgTokens tokens, pg::PgTokens::read(call_.statement, count));
+    if (pg::is_catalog_query(tokens, catalog())) return query_catalog(std::move(tokens));
+    if (std::ranges::count(call_.parameter_types, pg::oids::unspecified) > 0) HW_TRY(infer_types(tokens));
+    HW_ASSIGN(const Statement statement,
+              parse(pg::translate(std::move(tokens), call_.parameter_types, reply_->arguments.parameters)));
+    if (statement.kind != StatementKind::select) return run_other(statement);
+    reply_->query = statement.query;
+    return checked(run_select(session_, statement, {ResultFormat::Items::encoded, false, postgres_reply_type, reply_}));
+  }
+
+ private:
+  const Catalog& catalog() const { return session_.engine().catalog(); }
+
+  template <class T>
+  PgResult<T> checked(SqlResult<T> result) const {
+    if (!result) return std::unexpected(reply_->error_of(result.error()));
+    if constexpr (std::is_void_v<T>) {
+      return {};
+    } else {
+      return std::move(*result);
+    }
+  }
+
+  PgResult<void> reserve(std::size_t bytes) const {
+    if (const auto fits = session_.exchange->request().reserve(bytes); !fits)
+      return std::unexpected(postgres_error(fits.error()));
+    return {};
+  }
+
+  PgResult<Statement> parse(PgResult<pg::Translation> translation) {
+    HW_ASSIGN(reply_->translation, std::move(translation));
+    return checked(session_.parse({reply_->translation.text}));
+  }
+
+  PgResult<void> infer_types(const pg::PgTokens& tokens) {
+    HW_ASSIGN(const Statement statement, parse(pg::translate_with_placeholders(tokens, call_.parameter_types)));
+    const auto is_known = [&](const Relation& from) { return catalog().sources.contains(from.name); };
+    if (statement.query ? !std::ranges::all_of(named_sources(*statement.query), is_known)
+                        : !catalog().sources.contains(statement.name))
+      HW_TRY(checked(session_.refresh()));
+    // The types would tell something about a hidden source.
+    const SqlResult<void> visible = session_.rights().check_names(statement);
+    if (!visible) audit(session_, statement, &visible.error());
+    HW_TRY(checked(visible));
+    pg::infer_parameter_types(statement, catalog(), call_.parameter_types);
+    return {};
+  }
+
+  PgResult<void> query_catalog(pg::PgTokens tokens) {
+    HW_TRY(checked(session_.refresh()));
+    HW_ASSIGN(const std::vector<SourcePtr> sources, checked(session_.rights().visible_sources()));
+    pg::Snapshot snapshot{call_.settings};
+    for (const SourcePtr& source : sources) snapshot.add(source, session_.engine().source_owner(source->name));
+    std::size_t reserved = 0;
+    const auto check = [&](std::size_t bytes) -> PgResult<void> {
+      if (session_.exchange->is_closed()) return pg::pg_error(pg::sqlstate::canceled, "The query was closed.");
+      return reserve(bytes - std::exchange(reserved, bytes));
+    };
+    HW_ASSIGN(const pg::Table table,
+              pg::run_catalog_query(std::move(tokens), {snapshot, call_.parameter_types, reply_->arguments.parameters,
+                                                        reply_->only_describes(), check}));
+    reply_->columns = table.columns;
+    HW_TRY(reply_->describe(out_));
+    for (const pg::Tuple& row : table.rows) HW_TRY(pg::append_data_row(out_, reply_->columns, row));
+    return respond("SELECT");
+  }
+
+  PgResult<void> run_other(const Statement& statement) {
+    if (has_listing(statement.kind)) reply_->columns = {{"result"}};
+    HW_TRY(reply_->describe(out_));
+    if (reply_->only_describes()) return respond("");
+    HW_TRY(checked(session_.refresh()));
+    HW_TRY(checked(create_processing_log_stream(session_, {{statement.text}})));
+    HW_ASSIGN(Json result, checked(run_statement(session_, statement)));
+    if (changes_session(statement.kind)) {
+      pg::MessageWriter message(out_, pg::properties_message);
+      pg::write_properties(message, session_.overrides);
+    }
+    for (const Json& warning : result["warnings"].items())
+      pg::append_report(out_, pg::Severity::warning, {pg::sqlstate::warning, warning["message"].text()});
+    result.erase("warnings");
+    if (!result.is_null()) HW_TRY(add_lines(entity_text(result)));
+    return respond(command_tag(statement, catalog()));
+  }
+
+  PgResult<void> add_lines(std::string_view text) {
+    while (!text.empty()) {
+      const std::string_view line = text.substr(0, text.find('\n'));
+      text.remove_prefix(std::min(text.size(), line.size() + 1));
+      if (reply_->columns.empty()) {
+        pg::append_report(out_, pg::Severity::notice, {pg::sqlstate::success, std::string(line)});
+      } else {
+        HW_TRY(pg::append_data_row(out_, reply_->columns, pg::Tuple{Value::string(line)}));
+      }
+    }
+    return {};
+  }
+
+  PgResult<void> respond(std::string_view tag) {
+    if (!reply_->only_describes()) pg::MessageWriter(out_, 'C').text(tag);
+    session_.exchange->respond({200, postgres_reply_type, std::move(out_)});
+    return {};
+  }
+
+  Session session_;
+  std::shared_ptr<PostgresReply> reply_;
+  pg::Call& call_;
+  std::string out_;
+};
+
+}  // namespace
+
+pg::PgError postgres_error(const http::Rejection& rejection) {
+  namespace state = pg::sqlstate;
+  constexpr std::pair<int, std::string_view> codes[] = {
+      {400, state::rule_violation}, {401, state::invalid_password}, {403, state::insufficient_privilege},
+      {413, state::program_limit},  {429, state::configured_limit}, {503, state::system_error}};
+  for (const auto& [status, code] : codes)
+    if (status == rejection.status) return {code, rejection.message};
+  return {state::internal_error, rejection.message};
+}
+
+void run_postgres_call(Backend& backend, const http::ExchangePtr& exchange) {
+  std::optional<pg::Call> call = pg::Call::decode(exchange->request().body);
+  if (!call)
+    return exchange->respond(generic_error(400, "This path is internal to the listener for PostgreSQL's clients."));
+  std::string out;
+  if (call->kind == pg::Call::Kind::login) {
+    pg::MessageWriter(out, 'C').text("LOGIN");
+    return exchange->respond({200, postgres_reply_type, std::move(out)});
+  }
+  SqlResult<Session> session = Session::open(backend, exchange, Json::object());
+  if (!session) return exchange->respond(generic_error(session.error()));
+  const auto reply = std::make_shared<PostgresReply>();
+  reply->call = std::move(*call);
+  const PgResult<void> result = PostgresCall(std::move(*session), reply).run();
+  if (result) return;
+  reply->append_error(out, result.error());
+  exchange->respond({200, postgres_reply_type, std::move(out)});
+}
+
+}  // namespace highwater::sql

@@ -1,0 +1,196 @@
+"""PostgreSQL's protocol on the SQL server, with psql and with single messages."""
+
+import json
+import os
+import re
+import signal
+import socket
+import struct
+import subprocess
+import unittest
+
+from tests.harness.cases.page_runner import PageTest, commands_of
+from tests.harness.databases.postgres import PROGRAMS, Postgres
+from tests.harness.services import write_properties
+from tests.harness.waiting import PATIENCE
+from tests.sql.blackbox.sql_server_test import SqlTest, eventually, stream
+
+needs_psql = unittest.skipUnless(PROGRAMS, "needs Debian's postgresql")
+OURS = "FROM pg_class c JOIN pg_attribute a ON attrelid = c.oid AND attnum > 0 WHERE relname LIKE 'listed%'"
+CATALOG_QUERIES = [
+    r"\d listed", r"\d public.listed_*",
+    "SELECT column_name, ordinal_position, data_type, udt_name, numeric_precision, numeric_scale, is_nullable FROM information_schema.columns "
+    "WHERE table_schema = current_schema AND table_name = 'listed' ORDER BY 2",
+    f"SELECT c.oid::regclass, count(*), string_agg(attname, ',' ORDER BY attnum DESC), bool_or(attlen < 0) {OURS} GROUP BY c.oid, relname ORDER BY relname",
+    f"SELECT DISTINCT atttypid::regtype::text AS t, nullif(attlen, -1) {OURS} ORDER BY 2 DESC, t LIMIT 3 OFFSET 1",
+    f"SELECT attname, row_number() OVER (PARTITION BY relname ORDER BY attname), attnum NOT IN (1, NULL) AS x {OURS} ORDER BY relname, attnum",
+    "SELECT relname, attname FROM pg_class c LEFT JOIN pg_attribute ON attrelid = c.oid AND attname = 'price' WHERE relname ~ '^listed' ORDER BY 2",
+    f"SELECT typname, oid, typarray, typlen FROM pg_type t WHERE EXISTS (SELECT 1 {OURS} AND atttypid = t.oid) UNION SELECT 'x', 1, 2, NULL ORDER BY 1"]
+
+
+class Wire:
+    def __init__(self, test, port):
+        self.socket = test.enterContext(socket.create_connection(("127.0.0.1", port), PATIENCE))
+        self.input = test.enterContext(self.socket.makefile("rb"))
+        self.send("", b"\0\3\0\0user\0ann\0\0")
+        self.greeting = self.read()
+
+    def send(self, kind, body):
+        self.socket.sendall(kind.encode() + struct.pack(">i", len(body) + 4) + body)
+
+    def read(self):
+        """The first column of each row, and the code of an error."""
+        found = []
+        while head := self.input.read(5):
+            body = self.input.read(int.from_bytes(head[1:]) - 4)
+            if head[:1] == b"Z":
+                break
+            if head[:1] == b"D":
+                found.append(body[6:6 + int.from_bytes(body[2:6])].decode())
+            if head[:1] == b"E":
+                found.append(re.search(b"\0C(.....)", body)[1].decode())
+        return found
+
+    def run(self, text, *values):
+        """Without a text, the last statement runs again."""
+        if text:
+            self.send("P", f"\0{text}\0\0\0".encode())
+            self.send("D", b"S\0")
+        self.send("B", struct.pack(">4xh", len(values)) + b"".join(struct.pack(">i", len(it)) + it for it in map(str.encode, values)) + bytes(2))
+        self.send("E", bytes(5))
+        self.send("S", b"")
+        return self.read()
+
+
+class PostgresTest(SqlTest):
+    def start(self, settings=None):
+        server = super().start({"highwater.sql.postgres.listener": "127.0.0.1:0"} | (settings or {}))
+        self.port = int(eventually("the port", lambda: re.search(r"can connect to 127.0.0.1:(\d+)", server.output))[1])
+        return server
+
+    def open_psql(self, *commands, login=None, options=""):
+        user, password = login or self.platform.auth or ("ann", "")
+        tls = f"sslmode=verify-full sslrootcert={self.platform.ca}" if self.secure else ""
+        command = [f"{PROGRAMS}/psql", "-XAtw", "-vVERBOSITY=verbose", f"host=127.0.0.1 port={self.port} user={user} {tls} {options}"]
+        process = self.enterContext(subprocess.Popen(command + [f"-c{text}" for text in commands], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                                                     encoding="utf-8", env=os.environ | {"PGPASSWORD": password, "LC_ALL": "C.UTF-8"}))
+        self.addCleanup(process.kill)
+        return process
+
+    def psql(self, *commands, **options):
+        return self.open_psql(*commands, **options).communicate(timeout=PATIENCE)[0].strip()
+
+    def wait_for_push_queries(self, count):
+        eventually(f"{count} push queries", lambda: f'highwater_sql_open_queries{{type="push"}} {count}' in self.sql.get("/metrics").text)
+
+
+@needs_psql
+class Statements(PostgresTest):
+    def test_errors_have_codes_and_positions(self):
+        self.start()
+        self.assertIn("CREATE STREAM", self.psql(stream("coded")))
+        for text, code in (("SELECT * FROM absent", "42P01"), ("SELECT vv FROM coded", "42703"), ("SELECT absent(1)", "42883"), ("SELEC 1", "42601"),
+                           (stream("coded"), "42P07"), ("SELECT 1 / 0", "22000"), ("COPY coded TO STDOUT", "0A000"), (r"\df", "42P01")):
+            with self.subTest(text):
+                self.assertRegex(self.psql(text, "SELECT 7"), rf"(?s)ERROR:  {code}.*\n7$")
+        line, caret = self.psql("SELECT 'é'; SELECT E'\\n', /* */ vv FROM public.coded").splitlines()[-2:]
+        self.assertEqual(line.index("vv"), caret.index("^"))
+        self.assertIn("CODED", self.psql("SHOW STREAMS"))
+
+    def test_the_catalog_answers_as_postgresql_does(self):
+        self.start()
+        view = "CREATE MATERIALIZED VIEW listed_counts AS SELECT k, COUNT(*) AS n FROM listed GROUP BY k"
+        self.psql('CREATE STREAM listed (k INT KEY, price DECIMAL(9, 2), "Tags" ARRAY<STRING>, "AT" TIMESTAMP, m MAP<STRING, INT>) '
+                  "WITH (kafka_topic='listed', format='JSON', partitions=1)", view)
+        database = self.enterContext(Postgres())
+        database.run(f'CREATE TABLE listed (k int, price numeric(9, 2), "Tags" text[], "AT" timestamp, m json); {view}')
+        for text in CATALOG_QUERIES:
+            with self.subTest(text):
+                self.assertEqual(self.psql(r"\t off", text), database.run(f"\\t off\n{text}"))
+        self.assertEqual(self.psql(r"\d"), "public|listed|table|highwater\npublic|listed_counts|materialized view|highwater")
+        self.assertIn(view, self.psql(r"\t off", r"\d+ listed_counts"))
+        self.assertNotIn("ERROR", self.psql(r"\d+", r"\d+ listed", r"\dt", r"\dm+", r"\dv", r"\di", r"\dn", r"\l"))
+
+    def test_parameters_stay_data_on_two_servers(self):
+        servers = self.start(), self.start()
+        wire = Wire(self, self.port)
+        self.assertEqual(wire.run(stream("bound", 4)) + wire.run("CREATE MATERIALIZED VIEW sums AS SELECT k, SUM(v) AS n FROM bound GROUP BY k"), [])
+        query = self.ksql("SHOW QUERIES;")[0]["queries"][0]["id"]
+        keys = ["' OR ''='", "\\'; DROP STREAM bound; --", "$${x} ${y} $2", "/* `é\"\n"]
+        for key in keys:
+            self.assertEqual(wire.run("INSERT INTO bound VALUES ($1, $2)", key, "-5"), [])
+        eventually("shared tasks", lambda: all(self.ksql(f"EXPLAIN {query};", it)[0]["queryDescription"]["tasksMetadata"] for it in servers))
+        for key in keys:
+            eventually(key, lambda key=key: wire.run("SELECT k FROM sums WHERE k = $1 AND n-$2 = 0", key, "-5") == [key])
+        self.assertEqual(wire.run(None, "a", "0 OR TRUE"), ["22P02"])
+        self.assertEqual(wire.run("SELECT k FROM sums WHERE k = ANY($1) LIMIT ALL", f"{{a,{json.dumps(keys[1])}}}"), [keys[1]])
+        self.assertEqual(wire.run(None, "{}"), [])
+
+    def test_a_prepared_statement_notices_other_columns(self):
+        self.start()
+        self.ksql(stream("altered"))
+        wire = Wire(self, self.port)
+        self.assertEqual(wire.run("SELECT * FROM altered"), [])
+        self.ksql("ALTER STREAM altered ADD COLUMN w INT;")
+        self.assertEqual(wire.run(None), ["0A000"])
+
+    def test_a_query_counts_against_the_limit_until_it_is_cancelled_or_its_client_is_gone(self):
+        self.start({"ksql.max.push.queries": 1})
+        self.ksql(stream("pushed") + "INSERT INTO pushed VALUES ('a', 1);")
+        push = "SELECT * FROM pushed EMIT CHANGES"
+        self.assertEqual(self.psql("SET 'auto.offset.reset' = 'earliest'", f"{push} LIMIT 1"), "SET\na|1")
+        for ending, output in ((signal.SIGINT, "57014"), (signal.SIGKILL, "^$")):
+            client = self.open_psql(push)
+            self.wait_for_push_queries(1)
+            self.assertIn("53400", self.psql(push))
+            client.send_signal(ending)
+            self.assertRegex(client.communicate(timeout=PATIENCE)[0], output)
+            self.wait_for_push_queries(0)
+        self.assertIn("57014", self.psql(push, options="options=-cstatement_timeout=1"))
+
+    def test_large_values_and_many_connections_meet_the_limits_of_http(self):
+        self.start({"highwater.http.max.connections": 6, "highwater.http.max.body.bytes": 2 << 20})
+        wires = [Wire(self, self.port) for _ in range(4)]
+        self.assertEqual([wire.greeting for wire in wires], [[], [], [], ["53300"]])
+        self.assertEqual(wires[0].run("SELECT $1", "x" * 900_000), ["x" * 900_000])
+        self.assertEqual(wires[0].run(None, "x" * 1_100_000), ["54000"])
+        self.assertEqual(wires[0].run(None, "x" * 2_200_000), ["08P01"])
+        self.assertEqual(self.sql.stop(), 0)
+        self.assertEqual(wires[1].read(), ["57P01"])
+
+    def test_the_listener_is_off_until_it_has_an_address(self):
+        self.assertNotIn("PostgreSQL", SqlTest.start(self).output)
+        settings = self.platform.settings("sql-server") | {"listeners": "http://127.0.0.1:0", "highwater.sql.postgres.listener": "127.0.0.1"}
+        self.assertIn("expected HOST:PORT", self.platform.command("sql-server", write_properties(f"{self.folder}/bad.properties", settings)).stderr)
+
+
+@needs_psql
+class Logins(PostgresTest):
+    secure = True
+
+    def test_users_need_tls_a_password_and_rights(self):
+        ann = self.platform.add_user("ann")
+        self.platform.allow("ann", "Read", "--topic", "shared")
+        self.start({"highwater.login.cache.ms": 200})
+        self.psql(stream("shared"), stream("hidden"), "INSERT INTO shared VALUES ('a', 1)")
+        self.assertIn("requires TLS", self.psql("SELECT 1", options="sslmode=disable"))
+        self.assertIn("FATAL", self.psql("SELECT 1", login=("admin", "wrong")))
+        self.assertEqual(self.psql(r"\d", "SELECT * FROM shared", login=ann), "public|shared|table|admin\na|1")
+        for text in ("SELECT * FROM hidden", "INSERT INTO shared VALUES ('b', 2)", "DROP STREAM shared"):
+            self.assertIn("42501", self.psql(text, login=ann))
+        for line in ('"LOGIN" .*outcome=denied', 'User:ann.*"HIDDEN" outcome=denied', 'User:admin.*"SHARED" outcome=done'):
+            eventually(line, lambda line=line: re.search(line, self.sql.output))
+        client = self.open_psql("SELECT * FROM shared EMIT CHANGES", "SELECT 1", login=ann)
+        self.wait_for_push_queries(1)
+        self.platform.add_user("ann", "another")
+        self.assertIn("FATAL:  28P01", client.communicate(timeout=PATIENCE)[0])
+
+
+@needs_psql
+class Manual(PageTest):
+    def test_the_page_runs_as_written(self):
+        self.assertRegex(self.run_with_services(commands_of("sql-postgres.md")), r"(?s)materialized view.*ann +\| 19.99.*total +\| numeric")
+
+
+if __name__ == "__main__":
+    unittest.main()
