@@ -5,6 +5,7 @@ import os
 import re
 import shutil
 import signal
+import socket
 import subprocess
 import unittest
 from pathlib import Path
@@ -70,6 +71,9 @@ class DevServices(DocTest):
             self.assertEqual({name: service.get("/readyz").status for name, service in services.items()},
                              dict.fromkeys(("registry", "rest", "connect", "sql-server", "console"), 200))
             self.assertEqual(services["registry"].post("/subjects/s/versions", {"schema": '"int"'}).json()["id"], 1)
+            self.assertIn(f"psql '{found['postgres']}'", node.output)
+            if shutil.which("psql"):
+                self.assertEqual(self.shell(f"PGPASSWORD='{login[1]}' psql -XAt '{found['postgres']}' -c 'SELECT current_user'"), "admin\n")
             topics = run("topics", "--describe", "--bootstrap-server", found["bootstrap_servers"], "--command-config", found["command_config"]).stdout
             self.assertRegex(topics, rf"Topic: _schemas\s.*ReplicationFactor: {count}")
             self.assert_stops_in_order(node, len(services))
@@ -116,6 +120,26 @@ class DevServices(DocTest):
         node, second = self.start(program=program, port=free_ports(2))
         self.assertNotEqual(first, second)
         self.assertIn("(port 8079 is in use)", node.output)
+
+    def test_a_restart_keeps_the_ports_that_have_replaced_the_defaults(self):
+        program, port = self.install(services_program(BINARY, "sample")), free_ports(2)
+
+        def url_of_one_run():
+            node = self.begin("dev", "--data", self.data + "-kept", "--port", str(port), program=program, services=True)
+            (url,) = self.urls(node)
+            self.assertEqual(node.stop(), 0)
+            return url
+
+        other, _ = self.start(program=program, port=free_ports(2))
+        first = url_of_one_run()
+        address = ("127.0.0.1", int(first.rpartition(":")[2]))
+        reserved = self.enterContext(socket.socket())  # so that the kernel gives the port to no other test
+        reserved.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        reserved.bind(address)
+        with socket.create_server(address):
+            self.assertNotEqual(url_of_one_run(), first)
+        other.stop()
+        self.assertEqual(url_of_one_run(), first)
 
     def test_a_missing_program_is_reported(self):
         program = self.install()

@@ -31,6 +31,9 @@ class Tour(PageTest):
         if not subprocess.getoutput("apt-cache dumpavail | head -1"):  # container images often have no index
             print("NOT RUN: the whole package index, which this machine lacks; the installed packages replace it")
             script = script.replace("apt-cache dumpavail", "cat /var/lib/dpkg/status")
+        if not shutil.which("psql"):
+            print("NOT RUN: the step with psql, which is not installed")
+            script = re.sub(r"(?m)^psql .*", "", script)
         self.data = str(Path(self.folder, "highwater-data"))
         output = self.run_with_services(script)
         packages = len(Path(self.folder, "read.jsonl").read_text().splitlines())

@@ -90,6 +90,8 @@ void AddressFile::write_if_complete() {
                              {"metrics", node.metrics_url.empty() ? Json() : Json(node.metrics_url + "/metrics")}}));
   }
   Json all = Json::object({{"bootstrap_servers", servers}, {"nodes", nodes}, {"services", services_}});
+  // Scripts take each of the services for an HTTP server.
+  if (all.find("services")->erase("postgres")) all.add("postgres", services_["postgres"]);
   if (!security_directory_.empty()) all.add("command_config", security_directory_ + "/client.properties");
   const Result<void> written = replace_text_file(path_, all.dump() + "\n");
   if (!written) fmt::print(stderr, "highwater: {}\n", written.error().text);
