@@ -16,6 +16,7 @@ using Action = Statement::Action;
 struct Term {
   const Column* column = nullptr;
   std::size_t parameter = 0;
+  bool is_nullable = false;
 };
 using Terms = std::vector<Term>;
 
@@ -29,6 +30,15 @@ std::string joined(std::span<const Term> terms, std::string_view pattern, std::s
   return text;
 }
 
+// IS NOT DISTINCT FROM would not use an index.
+std::string key_condition(const Terms& keys) {
+  std::string text;
+  for (const Term& key : keys)
+    text += (text.empty() ? "" : " AND ") +
+            joined({&key, 1}, key.is_nullable ? "({0} = ${1} OR {0} IS NULL AND ${1} IS NULL)" : "{0} = ${1}");
+  return text;
+}
+
 // The columns of a statement by their use.
 struct Roles {
   Terms sent, keys, assigned, identities;
@@ -39,7 +49,7 @@ struct Roles {
   Roles(const Statement& statement, std::span<const Target> targets) {
     for (std::size_t i = 0; i < statement.columns.size(); ++i) {
       const Target target = i < targets.size() ? targets[i] : Target();
-      const Term term{&statement.columns[i], sent.size() + 1};
+      const Term term{&statement.columns[i], sent.size() + 1, target.is_nullable};
       if (is_parameter(statement, targets, i)) sent.push_back(term);
       overrides = overrides || target.is_identity;
       if (i < statement.key_count) keys.push_back(term);
@@ -52,7 +62,7 @@ struct Roles {
 
 std::string update_sql(const Statement& statement, Roles roles) {
   roles.keys.insert(roles.keys.end(), roles.identities.begin(), roles.identities.end());
-  const std::string condition = joined(roles.keys, "{0} = ${1}", " AND ");
+  const std::string condition = key_condition(roles.keys);
   if (roles.assigned.empty() && roles.writable.empty())
     return fmt::format("SELECT FROM {} WHERE {}", statement.table, condition);
   return fmt::format("UPDATE {} SET {} WHERE {}", statement.table,
@@ -125,7 +135,7 @@ bool compares_spelling(const Statement& statement, std::span<const Target> targe
 std::string change_sql(const Statement& statement, std::span<const Target> targets, KeyMatch match) {
   const bool needs_same_key = match == KeyMatch::same_bytes;
   const Roles roles(statement, targets);
-  const std::string has_key = joined(roles.keys, "{0} = ${1}", " AND ");
+  const std::string has_key = key_condition(roles.keys);
   if (statement.action == Action::look_up)
     return fmt::format("SELECT {} FROM {} WHERE {}", joined(roles.assigned, "{0}"), statement.table, has_key);
   if (statement.action == Action::remove) {

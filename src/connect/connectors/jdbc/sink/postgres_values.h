@@ -39,6 +39,7 @@ struct Target {
   bool is_identity = false;       // GENERATED ALWAYS
   bool ignores_spelling = false;  // different strings may be equal, as in citext
   bool takes_any_text = false;    // a bytea that the sink has created, so that text is no input syntax for it
+  bool is_nullable = false;
 
   // Set by limit_digits().
   enum class Limit : std::uint8_t { none, padding, number, single, seconds, day };
