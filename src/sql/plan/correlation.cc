@@ -5,12 +5,7 @@
 
 namespace highwater::sql {
 
-SqlResult<Decorrelated> decorrelate(const Query& subquery, const std::vector<std::string>& aliases) {
-  const auto is_outer = [&](const ExprPtr& column) {
-    const std::string& alias = column->qualifier;
-    return std::ranges::count(aliases, alias) > 0 && subquery.from.alias != alias &&
-           std::ranges::none_of(subquery.joins, [&](const Join& join) { return join.right.alias == alias; });
-  };
+Decorrelated split_correlation(const Query& subquery, const std::function<bool(const ExprPtr&)>& is_outer) {
   Decorrelated result{subquery};
   Exprs rest;
   for (const ExprPtr& term : and_terms(subquery.where)) {
@@ -27,6 +22,16 @@ SqlResult<Decorrelated> decorrelate(const Query& subquery, const std::vector<std
     result.inner.push_back(term->args[is_side(0) ? 1 : 0]);
   }
   result.query.where = conjunction(rest);
+  return result;
+}
+
+SqlResult<Decorrelated> decorrelate(const Query& subquery, const std::vector<std::string>& aliases) {
+  const auto is_outer = [&](const ExprPtr& column) {
+    const std::string& alias = column->qualifier;
+    return std::ranges::count(aliases, alias) > 0 && subquery.from.alias != alias &&
+           std::ranges::none_of(subquery.joins, [&](const Join& join) { return join.right.alias == alias; });
+  };
+  Decorrelated result = split_correlation(subquery, is_outer);
   const Exprs expressions = own_expressions(result.query);
   const Exprs columns = columns_in(expressions);
   if (const auto found = std::ranges::find_if(columns, is_outer); found != columns.end())

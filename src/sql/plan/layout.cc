@@ -10,7 +10,10 @@ void collect_calls(const std::vector<ExprPtr>& expressions, FunctionKind kind, s
   for (const ExprPtr& expr : expressions) {
     const bool is_call =
         expr->kind == ExprKind::call || (expr->kind == ExprKind::aggregate_call && kind == FunctionKind::aggregate);
-    if (!is_call || function_kind(expr->text) != kind) {
+    // It could be a defined function, until respell() has made an aggregate_call of it.
+    const bool is_undecided =
+        expr->kind == ExprKind::call && kind == FunctionKind::aggregate && !is_reserved_function(expr->text);
+    if (!is_call || is_undecided || function_kind(expr->text) != kind) {
       collect_calls(expr->args, kind, seen, out);
     } else if (seen.insert(to_sql(*expr)).second) {
       out.push_back(expr);

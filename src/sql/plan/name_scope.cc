@@ -19,6 +19,11 @@ std::size_t NameScope::count(const std::string& name) const {
   return found == owners_.end() ? 0 : found->second.size();
 }
 
+bool NameScope::covers(const Expr& column) const {
+  return (column.qualifier.empty() ? owners_.contains(column.text) : aliases_.contains(column.qualifier)) ||
+         outer_.contains(to_sql(column));
+}
+
 SqlResult<std::string> NameScope::resolve_qualifier(const std::string& qualifier, Position position) const {
   if (const auto found = aliases_.find(qualifier); found != aliases_.end()) return found->second;
   const std::string hint =
@@ -28,6 +33,8 @@ SqlResult<std::string> NameScope::resolve_qualifier(const std::string& qualifier
 }
 
 SqlResult<ExprPtr> NameScope::resolve_column(const Expr& column, std::string_view clause) const {
+  if (const auto outer = outer_.empty() ? outer_.end() : outer_.find(to_sql(column)); outer != outer_.end())
+    return outer->second;
   std::string alias;
   if (!column.qualifier.empty()) {
     HW_ASSIGN(alias, resolve_qualifier(column.qualifier, column.position));
@@ -37,13 +44,15 @@ SqlResult<ExprPtr> NameScope::resolve_column(const Expr& column, std::string_vie
     std::string hint = suggest_key(column.text, owners_);
     if (hint.empty() && alias.empty() && quote_identifier(column.text) != column.text)
       hint = " Write a string in single quotes; double quotes and backticks enclose a name.";
-    return invalid(fmt::format("{} column {} cannot be resolved.{}", clause, to_sql(column), hint), column.position);
+    return invalid(ErrorCause::unknown_column,
+                   fmt::format("{} column {} cannot be resolved.{}", clause, to_sql(column), hint), column.position);
   }
   const std::set<std::string>& owners = found->second;
   if (owners.contains(alias)) return make_column(alias, column.text, column.position);
   ExprPtr first = make_column(*owners.begin(), column.text, column.position);
   if (!alias.empty()) {
     return invalid(
+        ErrorCause::unknown_column,
         fmt::format("{} column {} cannot be resolved. Did you mean {}?", clause, to_sql(column), to_sql(*first)),
         column.position);
   }

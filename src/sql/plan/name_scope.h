@@ -26,6 +26,10 @@ class NameScope {
   void add_synonym(const std::string& name, const std::string& alias) { aliases_.emplace(name, alias); }
   // Adds a column that the query itself creates. `alias` is empty if it belongs to no source.
   void add(const std::string& alias, const std::string& name) { owners_[name].insert(alias); }
+  // Lets `written`, which no source of this query has, stand for a value from the enclosing query.
+  void add_outer(const Expr& written, const ExprPtr& value) { outer_[to_sql(written)] = value; }
+  // Whether the column belongs to this query, even if it is ambiguous or its source lacks it.
+  bool covers(const Expr& column) const;
   // The number of sources that have such a column.
   std::size_t count(const std::string& name) const;
 
@@ -38,6 +42,7 @@ class NameScope {
 
   std::map<std::string, std::string> aliases_;           // by alias and by source name
   std::map<std::string, std::set<std::string>> owners_;  // aliases by column name
+  std::map<std::string, ExprPtr> outer_;
 };
 
 // Appends the column references of `expr`, which may be null.

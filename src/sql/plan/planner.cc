@@ -45,6 +45,7 @@ SqlResult<PlanPtr> plan_in(const Query& query, const RelationContext& context) {
       plan->time_columns.insert(column.name);
   HW_TRY(read_error_settings(context.properties, *plan));
   HW_TRY(context.rules.is_ksql ? add_ksql_steps(bound, context, *plan) : add_result_steps(bound, context, *plan));
+  keep_windows_of_view(*plan, state_ttl(context.properties));
   return plan;
 }
 

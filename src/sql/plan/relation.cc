@@ -102,7 +102,8 @@ RelationPtr share(RelationNode node) { return std::make_shared<RelationNode>(std
 
 Scope RelationContext::scope(const Layout& row) const {
   Scope result = row.scope(catalog, properties);
-  result.is_standard = rules.is_standard();
+  result.is_standard = rules.is_standard() || rules.had_subquery;
+  result.follows_postgres = result.is_standard && rules.version >= PlanVersion::postgres;
   return result;
 }
 

@@ -60,6 +60,7 @@ struct RelationNode {
   // One expression for each column of `row`. A null one stands for the record's timestamp.
   struct Project {
     Exprs columns;
+    bool is_shared = false;  // see shared_relation()
   };
   struct Explode {
     Exprs calls;
@@ -141,6 +142,8 @@ struct RelationNode {
   const RowKey* key_within(const Exprs& expressions) const;
 };
 
+struct OuterReferenceCache;
+
 struct RelationContext {
   const Catalog& catalog;
   const Properties& properties;
@@ -149,6 +152,8 @@ struct RelationContext {
   Rules rules;
   // The rows must not change, so an operator takes the form that only appends, if it has one.
   bool needs_stream = false;
+  bool allows_cross_join = false;
+  OuterReferenceCache* outer_references = nullptr;  // set by resolve_select()
 
   Scope scope(const Layout& row) const;
   // Also refuses functions such as RANDOM on rows that change.

@@ -5,6 +5,7 @@
 #include <map>
 
 #include "sql/plan/event_time.h"
+#include "sql/plan/join_order.h"
 #include "sql/plan/standard_relations.h"
 
 namespace highwater::sql {
@@ -57,10 +58,9 @@ class JoinBuilder {
     HW_TRY(divide(terms));
     HW_TRY(match_windows(terms));
     const bool is_snapshot = context_.use == QueryUse::pull;
-    if (join_.left.empty() && !is_snapshot) {
-      return refuse(fmt::format("A join needs an equality between {} and a source before it.",
-                                quote_identifier(written_.right.alias)));
-    }
+    if (join_.left.empty()) lift_equalities();
+    const bool is_cross = join_.left.empty() && !is_snapshot;
+    if (is_cross) HW_TRY(join_in_one_task());
     HW_TRY(check_key_terms(join_.left, "The key of a join"));
     if (is_snapshot && written_.right.as_of && !is_clock_call(written_.right.as_of))
       return refuse("A pull query reads only the current rows. Remove FOR SYSTEM_TIME, or join a stream.");
@@ -75,6 +75,10 @@ class JoinBuilder {
       derive_window();
       derive_keys();
       if (join_.kind == JoinKind::inner) record_equalities();
+    }
+    if (is_cross) {
+      std::erase_if(node_.keys, [](const RowKey& key) { return !key.is_unique; });
+      node_.placement.reset();
     }
     HW_TRY(unify_types());
     node_.inputs = {left_, right_};
@@ -96,6 +100,33 @@ class JoinBuilder {
       return true;
     }
     return false;
+  }
+
+  // The condition keeps them, so one whose sides cannot be keys is left out.
+  void lift_equalities() {
+    for (const ExprPtr& term : equalities_under_or(and_terms(join_.condition))) {
+      if (!add_equality(term)) continue;
+      const auto left = context_.bind(join_.left.back(), *left_);
+      const auto right = context_.bind(join_.right.back(), *right_);
+      const auto is_exact = [](const Type& type) { return type.is_numeric() && !type.is(TypeKind::float64); };
+      if (left && right && !left->type().is_nested() &&
+          (left->type() == right->type() || (is_exact(left->type()) && is_exact(right->type()))))
+        continue;
+      join_.left.pop_back();
+      join_.right.pop_back();
+    }
+  }
+
+  // Between two growing inputs, the work would be quadratic.
+  SqlResult<void> join_in_one_task() {
+    const bool has_single_row = left_->key_within({}) != nullptr || right_->key_within({}) != nullptr;
+    if (!context_.rules.is_standard() || join_.kind == JoinKind::outer ||
+        !(has_single_row || context_.allows_cross_join)) {
+      return refuse(fmt::format("A join needs an equality between {} and a source before it.",
+                                quote_identifier(written_.right.alias)));
+    }
+    join_.left = join_.right = {make_literal(ExprKind::integer_literal, "1")};
+    return {};
   }
 
   // A term of one side filters that side before it is stored, unless the join keeps its rows without a partner.

@@ -39,15 +39,10 @@ SqlResult<std::vector<Type>> union_types(const std::vector<BoundQuery>& branches
   return types;
 }
 
-ExprPtr operator_node(ExprKind kind, Exprs args, std::string text = {}) {
-  const Position at = args[0]->position;
-  return make_expr({.kind = kind, .text = std::move(text), .args = std::move(args), .position = at});
-}
-
 // As far as the key of a table or an IS NOT NULL shows it.
 bool is_never_null(const RelationNode& node, const Expr& expr) {
   if (const auto* filter = std::get_if<RelationNode::Filter>(&node.operation)) {
-    const ExprPtr test = operator_node(ExprKind::logical_not, {operator_node(ExprKind::is_null, {make_expr(expr)})});
+    const ExprPtr test = make_operator(ExprKind::logical_not, {make_operator(ExprKind::is_null, {make_expr(expr)})});
     return contains_expr(and_terms(filter->condition), *test) || is_never_null(*node.inputs[0], expr);
   }
   const std::optional<Slot> slot = node.row.find(expr);
@@ -69,7 +64,7 @@ SqlResult<RelationPtr> join_on_equality(const RelationPtr& left, const ExprPtr& 
   const Join join{.kind = kind, .right = {.alias = "IN", .position = of_left->position}};
   HW_ASSIGN(
       const RelationPtr joined,
-      join_relations(left, right, join, {operator_node(ExprKind::comparison, {of_left, of_right}, "=")}, context));
+      join_relations(left, right, join, {make_operator(ExprKind::comparison, {of_left, of_right}, "=")}, context));
   if (joined->changes) return joined;
   RelationNode node = *joined;
   node.keys = left->keys;
@@ -86,7 +81,7 @@ SqlResult<RelationPtr> join_null_summary(const RelationPtr& input, const Relatio
   const Exprs counts{make_call("COUNT", {}), make_call("COUNT", {value})};
   HW_ASSIGN(RelationPtr summary, project_relation(values, {value, one}, {value, right_key}, context));
   HW_ASSIGN(summary, group_relation(summary, {.group_by = {right_key}}, nullptr, counts, context));
-  HW_ASSIGN(summary, project_relation(summary, {right_key, operator_node(ExprKind::comparison, counts, ">")},
+  HW_ASSIGN(summary, project_relation(summary, {right_key, make_operator(ExprKind::comparison, counts, ">")},
                                       {right_key, has_null}, context));
   Exprs columns = input->row.expressions();
   Exprs names = columns;
@@ -157,15 +152,15 @@ SqlResult<Membership> test_membership(const RelationPtr& input, const ExprPtr& v
   if (auto* first = std::get_if<RelationNode::Rank>(&distinct.operation)) first->ignores_ttl = true;
   HW_ASSIGN(values, project_relation(share(std::move(distinct)), {match}, {match}, context));
   HW_ASSIGN(const RelationPtr joined, join_on_equality(input, value, values, match, kind, context));
-  const ExprPtr is_found = operator_node(ExprKind::logical_not, {operator_node(ExprKind::is_null, {match})});
+  const ExprPtr is_found = make_operator(ExprKind::logical_not, {make_operator(ExprKind::is_null, {match})});
   if (use != MembershipUse::value || (is_never_null(*input, *value) && is_never_null(*all, *match)))
     return Membership{joined, is_found};
   const ExprPtr has_null = make_column(alias, "HAS_NULL");
   HW_ASSIGN(const RelationPtr rows, join_null_summary(joined, all, has_null, context));
   const auto truth = [](const char* text) { return make_expr({.kind = ExprKind::boolean_literal, .text = text}); };
-  const ExprPtr is_empty = operator_node(ExprKind::is_null, {has_null});
-  const ExprPtr is_unknown = operator_node(ExprKind::logical_or, {has_null, operator_node(ExprKind::is_null, {value})});
-  return Membership{rows, operator_node(ExprKind::searched_case, {is_found, truth("true"), is_empty, truth("false"),
+  const ExprPtr is_empty = make_operator(ExprKind::is_null, {has_null});
+  const ExprPtr is_unknown = make_operator(ExprKind::logical_or, {has_null, make_operator(ExprKind::is_null, {value})});
+  return Membership{rows, make_operator(ExprKind::searched_case, {is_found, truth("true"), is_empty, truth("false"),
                                                                   is_unknown, make_expr({}), truth("false")})};
 }
 

@@ -145,6 +145,7 @@ class StepBuilder {
   }
 
   SqlResult<Flow> build(const RelationNode::Project& project, const RelationNode& node, const Exprs& used) {
+    if (const auto built = shared_.find(&node); built != shared_.end()) return built->second;
     Layout row;
     Exprs columns;
     bool has_time = false;
@@ -161,6 +162,7 @@ class StepBuilder {
     add(flow, std::move(step), to_sql(columns));
     flow.row = std::move(row);
     if (has_time) add(flow, RowtimeStep{});
+    if (project.is_shared) shared_[&node] = flow;
     return flow;
   }
 
@@ -239,6 +241,7 @@ class StepBuilder {
         next_name("aggregate"), {}, group.window, group.is_final ? Emit::final : Emit::changes, group.expiry};
     step.closing = group.closing;
     step.keeps_empty = group.key.empty() && context_.rules.is_standard();
+    step.starts_with_row = step.keeps_empty && !group.window && context_.rules.version >= PlanVersion::postgres;
     if (!group.window) step.ttl = ttl_for(input, group.expiry);
     Exprs arguments;
     for (const ExprPtr& call : group.calls) arguments.insert(arguments.end(), call->args.begin(), call->args.end());
@@ -250,7 +253,7 @@ class StepBuilder {
     const bool is_sorted = !input.changes && !group.window && (!group.expiry || is_by_order);
     HW_ASSIGN(Flow flow, gather(input, group.key, arguments,
                                 {.nulls = group.drops_null_keys ? Nulls::log_and_skip : Nulls::keep,
-                                 .topic = input.is_placed_by(group.key) ? "" : step.store,
+                                 .topic = input.is_placed_by(group.key) && !step.starts_with_row ? "" : step.store,
                                  .sorting_store = is_sorted ? step.store + "-sorted" : "",
                                  .sorts_for_lookups = !is_by_order}));
     HW_ASSIGN(step.calls, bind_calls(group.calls, flow));
@@ -374,6 +377,7 @@ class StepBuilder {
   std::int32_t partitions_ = 1;
   int names_ = 0;
   std::map<const Query*, Flow> groups_;  // a group has all its columns, so each use can share it
+  std::map<const RelationNode*, Flow> shared_;
 };
 
 }  // namespace

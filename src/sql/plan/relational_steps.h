@@ -96,7 +96,8 @@ struct GroupStep {
   std::optional<Expiry> expiry;
   std::optional<ClosingWindow> closing;
   TimeToLive ttl;
-  bool keeps_empty = false;  // an aggregate without GROUP BY still has its row when the last one is retracted
+  bool keeps_empty = false;      // an aggregate without GROUP BY still has its row when the last one is retracted
+  bool starts_with_row = false;  // and before the first one arrives
 };
 
 struct SortColumn {

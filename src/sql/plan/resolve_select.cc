@@ -6,16 +6,14 @@
 #include <set>
 
 #include "common/foundation/base/whole_number.h"
+#include "sql/plan/join_order.h"
 #include "sql/plan/ksql_rules.h"
-#include "sql/plan/standard_relations.h"
+#include "sql/plan/subqueries.h"
 
 namespace highwater::sql {
 namespace {
 
 constexpr std::size_t max_over_windows = 8;
-
-// By column: the greatest value that the query around a subquery accepts.
-using UpperBounds = std::map<std::string, std::int64_t>;
 
 void add_upper_bound(const Expr& term, const std::string& alias, UpperBounds& bounds) {
   const auto add = [&](const ExprPtr& column, const ExprPtr& limit, bool is_exclusive) {
@@ -47,15 +45,6 @@ SqlResult<Type> struct_type(const ExprPtr& expr, Layout row, const RelationConte
   return invalid("->* needs a STRUCT, but got " + bound.type().text() + ".", expr->position);
 }
 
-// What the enclosing query tells a subquery.
-struct Enclosing {
-  UpperBounds bounds;
-  Exprs correlated;        // of LATERAL: hidden columns, within whose values LIMIT applies
-  bool is_shared = false;  // each use of this Query is planned alike
-};
-
-SqlResult<BoundQuery> resolve_subquery(const Query& query, const RelationContext& context, const Enclosing& outer);
-
 bool writes_stream(const RelationContext& context) {
   return context.sink != nullptr && context.sink->kind == SourceKind::stream;
 }
@@ -68,6 +57,22 @@ bool closes_windows(const Query& query) {
 
 std::string correlated_name(std::size_t index) { return fmt::format("${}", index + 1); }
 
+SqlResult<void> rename_columns(std::span<ResultColumn> columns, const Relation& relation) {
+  const std::vector<std::string>& names = relation.column_names;
+  if (names.size() > columns.size())
+    return invalid(fmt::format("The subquery has {} columns, but {} names.", columns.size(), names.size()),
+                   relation.position);
+  for (std::size_t i = 0; i < names.size(); ++i) columns[i].name = names[i];
+  for (const std::string& name : names) {
+    if (is_system_column(name)) return reserved_name(name, relation.position);
+    if (std::ranges::count(columns, name, &ResultColumn::name) > 1)
+      return invalid(fmt::format("The subquery has two columns named {}.", quote_identifier(name)), relation.position);
+  }
+  return {};
+}
+
+bool keeps_right_rows(const Join& join) { return join.kind >= JoinKind::right; }
+
 class SelectResolver {
  public:
   // `outer` is null for the outermost SELECT.
@@ -77,20 +82,46 @@ class SelectResolver {
         context_(context),
         outer_(outer) {}
 
+  SqlResult<OuterReferences> outer_references() {
+    HW_TRY(add_inputs());
+    OuterReferences found{query_};
+    // These may name a result, or a column that the query creates.
+    Query clauses = query_;
+    const auto is_name = [](const ExprPtr& expr) { return expr->kind == ExprKind::column && expr->qualifier.empty(); };
+    std::erase_if(clauses.group_by, is_name);
+    std::erase_if(clauses.order_by, [&](const SortItem& item) { return is_name(item.expr); });
+    add_window_names();
+    if (!query_.joins.empty() && query_.joins.back().kind == JoinKind::outer) names_.add("", "ROWKEY");
+    for (const ExprPtr& column : columns_in(own_expressions(clauses)))
+      if (!names_.covers(*column)) found.own.push_back(column);
+    std::vector<const Query*> subqueries;
+    find_all(own_expressions(query_), [&](const Expr& expr) {
+      if (expr.query) subqueries.push_back(expr.query.get());
+      return false;
+    });
+    for (const Query* subquery : subqueries) {
+      HW_ASSIGN(const OuterReferences* inner, find_outer_references(*subquery, context_));
+      for (const Exprs* columns : {&inner->own, &inner->nested})
+        for (const ExprPtr& written : *columns)
+          if (const ExprPtr column = respell(written, names_, context_); !names_.covers(*column))
+            found.nested.push_back(column);
+    }
+    return found;
+  }
+
   SqlResult<BoundQuery> resolve() {
-    HW_TRY(add_input(query_.from));
-    for (Join& join : query_.joins) HW_TRY(add_input(join.right));
-    respell(query_, names_, context_);
+    HW_TRY(add_inputs());
     HW_TRY(check_query_clauses());
     HW_TRY(is_ksql() ? join_records() : join_inputs());
-    if (query_.window) {
-      for (const char* bound : {"WINDOWSTART", "WINDOWEND"}) names_.add(query_.from.alias, bound);
-    }
+    add_window_names();
     HW_TRY(resolve_keys(names_, "PARTITION BY", query_.partition_by));
     for (const SelectItem& item : query_.select) HW_TRY(add_item(item));
     HW_TRY(add_correlated_columns());
     if (sorts()) HW_TRY(resolve_order());
     HW_TRY(group());
+    for (ExprPtr* expr : selected_slots()) {
+      HW_ASSIGN(*expr, subqueries_.value(*expr));
+    }
     HW_TRY(partition());
     if (const Exprs calls = calls_in(selected(), FunctionKind::table); !calls.empty()) {
       HW_ASSIGN(result_, explode_relation(result_, calls, context_));
@@ -114,6 +145,20 @@ class SelectResolver {
   bool is_persistent() const { return context_.use == QueryUse::persistent; }
   // Otherwise the server applies ORDER BY and LIMIT to the rows that it sends.
   bool sorts() const { return context_.use != QueryUse::push || outer_ != nullptr; }
+
+  bool is_expression() const { return outer_ != nullptr && outer_->is_expression; }
+
+  SqlResult<void> add_inputs() {
+    HW_TRY(add_input(query_.from));
+    for (Join& join : query_.joins) HW_TRY(add_input(join.right));
+    respell(query_, names_, context_);
+    return {};
+  }
+
+  void add_window_names() {
+    if (!query_.window) return;
+    for (const char* bound : {"WINDOWSTART", "WINDOWEND"}) names_.add(query_.from.alias, bound);
+  }
 
   SqlResult<void> check_query_clauses() const {
     const Position at = query_.from.position;
@@ -167,7 +212,7 @@ class SelectResolver {
     RelationContext context = context_;
     if (relation.as_of) context.needs_stream = false;
     if (inputs_.empty() && context.rules.is_standard() && closes_windows(query_)) context.needs_stream = true;
-    Enclosing enclosing{.bounds = upper_bounds(relation.alias),
+    Enclosing enclosing{.bounds = relation.column_names.empty() ? upper_bounds(relation.alias) : UpperBounds(),
                         .is_shared = context.needs_stream == writes_stream(context) && !relation.is_lateral};
     Input input{relation.alias};
     Decorrelated lateral;
@@ -180,8 +225,10 @@ class SelectResolver {
       input.correlation.push_back(
           make_expr({.kind = ExprKind::comparison, .text = "=", .args = {outer, own}, .position = outer->position}));
     }
-    HW_ASSIGN(const BoundQuery inner,
+    HW_ASSIGN(BoundQuery inner,
               resolve_subquery(relation.is_lateral ? lateral.query : *relation.query, context, enclosing));
+    HW_TRY(rename_columns(std::span(inner.analysis.columns).first(inner.analysis.columns.size() - lateral.inner.size()),
+                          relation));
     Exprs columns;
     Exprs names;
     const auto add = [&](const std::string& name, const ExprPtr& expr) {
@@ -268,7 +315,7 @@ class SelectResolver {
 
   // A term of WHERE moves to the inner join that completes its columns, unless an outer join could then add rows.
   bool moves_into_join(const ExprPtr& term) const {
-    if (!find_all({term}, is_in_query).empty()) return false;
+    if (contains_subquery(term)) return false;
     const std::size_t last = last_input_of(term);
     // A filter on the current time makes a table of one input, which these joins need as a stream.
     const auto needs_stream = [](const Join& join) { return join.within || join.right.as_of; };
@@ -276,24 +323,8 @@ class SelectResolver {
     if (reads_clock(term, context_.catalog) &&
         (std::ranges::any_of(query_.joins, needs_stream) || std::ranges::any_of(columns_in({term}), is_earlier)))
       return false;
-    const auto keeps_right = [](const Join& join) { return join.kind >= JoinKind::right; };
     return (last == 0 || query_.joins[last - 1].kind == JoinKind::inner) &&
-           std::ranges::none_of(std::span(query_.joins).subspan(last), keeps_right);
-  }
-
-  static bool is_in_query(const Expr& expr) { return expr.kind == ExprKind::in_query; }
-
-  static ExprPtr innermost_test(const Exprs& expressions) {
-    const Exprs tests = find_all(expressions, is_in_query);
-    const ExprPtr inner = tests.empty() ? nullptr : innermost_test(tests[0]->args);
-    return inner || tests.empty() ? inner : tests[0];
-  }
-
-  static MembershipUse use_of(const ExprPtr& test, const ExprPtr& term) {
-    if (test == term) return MembershipUse::required;
-    const Exprs operands = find_all(
-        {term}, [](const Expr& it) { return it.kind != ExprKind::logical_and && it.kind != ExprKind::logical_or; });
-    return std::ranges::count(operands, test) > 0 ? MembershipUse::truth : MembershipUse::value;
+           std::ranges::none_of(std::span(query_.joins).subspan(last), keeps_right_rows);
   }
 
   SqlResult<void> join_input(std::size_t index, const Exprs& moved) {
@@ -311,8 +342,13 @@ class SelectResolver {
     }
     terms.insert(terms.end(), moved.begin(), moved.end());
     if (input.relation) {
+      Exprs tested;
+      if (join.kind == JoinKind::inner) {
+        std::ranges::copy_if(terms, std::back_inserter(tested), contains_subquery);
+        std::erase_if(terms, contains_subquery);
+      }
       HW_ASSIGN(result_, join_relations(result_, input.relation, join, terms, context_));
-      return {};
+      return subqueries_.filter(tested, "JOIN ON");
     }
     if (join.kind != JoinKind::inner || join.within || join.right.as_of)
       return invalid("UNNEST is supported only with CROSS JOIN or an inner join.", join.right.position);
@@ -322,31 +358,59 @@ class SelectResolver {
     return {};
   }
 
-  // Each IN (SELECT ...) is a join: an inner one if it is a whole term, or else one that tells whether it has matched.
-  SqlResult<void> filter_joined(const Exprs& terms) {
-    Exprs plain, tested;
-    for (const ExprPtr& term : terms) (find_all({term}, is_in_query).empty() ? plain : tested).push_back(term);
-    HW_ASSIGN(result_, filter_relation(result_, plain, "WHERE", context_));
-    std::size_t count = 0;
-    for (ExprPtr term : tested) {
-      while (const ExprPtr test = innermost_test({term})) {
-        HW_ASSIGN(const Decorrelated own, decorrelate(*test->query, aliases()));
-        if (!own.outer.empty())
-          return invalid("The subquery of IN cannot read the enclosing query. Write a join.", own.outer[0]->position);
-        HW_ASSIGN(const BoundQuery values, resolve_subquery(*test->query, context_, {}));
-        HW_ASSIGN(const Membership tested_rows,
-                  test_membership(result_, test->args[0], values, fmt::format("$IN{}", ++count), use_of(test, term),
-                                  context_));
-        result_ = tested_rows.rows;
-        term = rewrite(term, [&](const ExprPtr& expr) { return expr == test ? tested_rows.result : nullptr; });
-      }
-      HW_ASSIGN(result_, filter_relation(result_, {term}, "WHERE", context_));
+  // It comes first, so that join conditions can read it, unless an outer join would then add rows without it.
+  void add_domain() {
+    const std::string& alias = outer_->correlated[0]->qualifier;
+    names_.add_alias(alias);
+    for (std::size_t i = 0; i < outer_->correlated.size(); ++i) {
+      names_.add(alias, outer_->correlated[i]->text);
+      names_.add_outer(*outer_->domain_names[i], outer_->correlated[i]);
     }
+    if (std::ranges::any_of(query_.joins, keeps_right_rows)) {
+      inputs_.push_back({alias, outer_->domain});
+      query_.joins.push_back({.right = {.alias = alias, .is_lateral = true}});
+    } else {
+      inputs_.insert(inputs_.begin(), {alias, outer_->domain});
+      query_.joins.insert(query_.joins.begin(), {.right = query_.from});
+    }
+  }
+
+  // Reorders the plain inner joins at the start. Windowed inputs are linked without a written equality.
+  SqlResult<void> order_joins() {
+    std::vector<std::string> movable{inputs_[0].alias};
+    Exprs conditions;
+    for (const Join& join : query_.joins) {
+      const Input& input = inputs_[movable.size()];
+      if (join.kind != JoinKind::inner || join.within || join.right.as_of || join.right.is_lateral || !input.relation ||
+          input.relation->window || contains_subquery(join.condition))
+        break;
+      HW_ASSIGN(const ExprPtr condition, resolve_scalar(join.condition, "JOIN ON"));
+      if (last_input_of(condition) > movable.size()) break;
+      std::ranges::move(and_terms(condition), std::back_inserter(conditions));
+      movable.push_back(input.alias);
+    }
+    if (movable.size() < 3) return {};
+    Exprs terms = and_terms(query_.where);
+    std::erase_if(terms, contains_subquery);
+    terms.insert(terms.end(), conditions.begin(), conditions.end());
+    const std::vector<std::size_t> order = join_order(movable, terms);
+    if (std::ranges::is_sorted(order)) return {};
+    const std::vector<Input> inputs = inputs_;
+    const std::vector<Join> joins = query_.joins;
+    for (std::size_t i = 1; i < order.size(); ++i) inputs_[i] = inputs[order[i]];
+    std::vector<Exprs> by_input(order.size());
+    for (const ExprPtr& term : conditions) by_input[std::max<std::size_t>(last_input_of(term), 1)].push_back(term);
+    for (std::size_t i = 1; i < order.size(); ++i)
+      query_.joins[i - 1] = {.right = joins[order[i] - 1].right, .condition = conjunction(by_input[i])};
     return {};
   }
 
   SqlResult<void> join_inputs() {
+    const std::vector<Input> written_inputs = inputs_;
+    const std::vector<Join> written_joins = query_.joins;
+    if (outer_ != nullptr && outer_->domain) add_domain();
     HW_ASSIGN(query_.where, resolve_scalar(query_.where, "WHERE"));
+    HW_TRY(order_joins());
     std::vector<Exprs> terms(inputs_.size() + 1);  // by input, then after all joins
     for (const ExprPtr& term : and_terms(query_.where))
       terms[moves_into_join(term) ? last_input_of(term) : inputs_.size()].push_back(term);
@@ -354,7 +418,9 @@ class SelectResolver {
     for (std::size_t i = 1; i < inputs_.size(); ++i) HW_TRY(join_input(i, terms[i]));
     const Exprs joined_key =
         result_->keys.empty() || result_->keys[0].columns.empty() ? Exprs() : result_->keys[0].columns[0];
-    HW_TRY(filter_joined(terms.back()));
+    inputs_ = written_inputs;
+    query_.joins = written_joins;
+    HW_TRY(subqueries_.filter(terms.back(), "WHERE"));
     return is_pull() || joined_key.empty() ? SqlResult<void>() : add_synthetic_key(joined_key[0]);
   }
 
@@ -469,6 +535,13 @@ class SelectResolver {
     return all;
   }
 
+  std::vector<ExprPtr*> selected_slots() {
+    std::vector<ExprPtr*> slots;
+    for (ResultColumn& column : columns_) slots.push_back(&column.expr);
+    for (SortItem& item : order_) slots.push_back(&item.expr);
+    return slots;
+  }
+
   // The selected expression that has this position or name, or null.
   ExprPtr selected_as(const Expr& expr) const {
     if (expr.kind == ExprKind::integer_literal) {
@@ -510,14 +583,41 @@ class SelectResolver {
         column->position);
   }
 
+  // The subqueries in aggregates and keys are joined before the rows are grouped.
+  SqlResult<void> join_grouped_subqueries(std::vector<ExprPtr*> uses) {
+    Exprs results = selected();
+    if (query_.having) results.push_back(query_.having);
+    Exprs parts = calls_in(results, FunctionKind::aggregate);
+    for (ExprPtr& key : query_.group_by) {
+      parts.push_back(key);
+      uses.push_back(&key);
+    }
+    for (const ExprPtr& part : parts) {
+      if (!contains_subquery(part)) continue;
+      HW_ASSIGN(const ExprPtr joined, subqueries_.value(part));
+      for (ExprPtr* use : uses)
+        *use = rewrite(*use, [&](const ExprPtr& node) { return same_expr(*node, *part) ? joined : nullptr; });
+    }
+    return {};
+  }
+
+  SqlResult<RelationPtr> group_rows() const {
+    Query grouped = query_;
+    for (const ExprPtr& key : is_expression() ? correlated_ : Exprs())
+      if (!contains_expr(grouped.group_by, *key)) grouped.group_by.push_back(key);
+    HW_ASSIGN(RelationPtr groups, group_relation(result_, grouped, written_, aggregates_, context_));
+    if (!is_expression() || !outer_->domain || !query_.group_by.empty() || query_.window) return groups;
+    return add_empty_groups(groups, outer_->domain, aggregates_, context_);
+  }
+
   SqlResult<void> group() {
     HW_TRY(resolve_groups());
     if (query_.having) {
       HW_ASSIGN(query_.having, names_.resolve(query_.having, "HAVING"));
     }
-    std::vector<ExprPtr*> uses{&query_.having};
-    for (ResultColumn& column : columns_) uses.push_back(&column.expr);
-    for (SortItem& item : order_) uses.push_back(&item.expr);
+    std::vector<ExprPtr*> uses = selected_slots();
+    uses.insert(uses.begin(), &query_.having);
+    HW_TRY(join_grouped_subqueries(uses));
     HW_ASSIGN(result_, lower_group_window(result_, query_, uses, context_));
     Exprs results = selected();
     if (query_.having) results.push_back(query_.having);
@@ -534,10 +634,9 @@ class SelectResolver {
       if (query_.window && is_window_bound(column->text))
         return invalid(fmt::format("A query with WINDOW cannot group by {}.", column->text), column->position);
     }
-    HW_ASSIGN(result_, group_relation(result_, query_, written_, aggregates_, context_));
+    HW_ASSIGN(result_, group_rows());
     for (const ExprPtr& expr : results) HW_TRY(check_grouped(expr));
-    HW_ASSIGN(result_, filter_relation(result_, and_terms(query_.having), "HAVING", context_));
-    return {};
+    return subqueries_.filter(and_terms(query_.having), "HAVING");
   }
 
   // None for PARTITION BY NULL.
@@ -584,7 +683,19 @@ class SelectResolver {
     return found == columns_.end() ? nullptr : &*found;
   }
 
+  void partition_by_correlated() {
+    for (ExprPtr* expr : selected_slots()) {
+      *expr = rewrite(*expr, [&](const ExprPtr& node) -> ExprPtr {
+        if (!is_over(*node)) return nullptr;
+        OverCall call = split_over(*node);
+        std::ranges::copy(correlated_, std::back_inserter(call.window.partition_by));
+        return make_over(call);
+      });
+    }
+  }
+
   SqlResult<void> over() {
+    if (is_expression()) partition_by_correlated();
     const ResultColumn* limited = limited_rank();
     std::map<std::string, Exprs> by_window;
     for (const ExprPtr& call : find_all(selected(), is_over)) {
@@ -673,7 +784,20 @@ class SelectResolver {
   std::set<std::string> taken_;
   std::map<std::string, int> next_number_;
   RelationPtr result_;
+  SubqueryPlanner subqueries_{result_, names_, context_};
 };
+
+}  // namespace
+
+SqlResult<const OuterReferences*> find_outer_references(const Query& query, const RelationContext& context) {
+  auto& known = context.outer_references->by_query;
+  if (!known.contains(&query)) {
+    const Enclosing outer;
+    HW_ASSIGN(OuterReferences found, SelectResolver(query, context, &outer).outer_references());
+    known.emplace(&query, std::move(found));
+  }
+  return &known.at(&query);
+}
 
 SqlResult<BoundQuery> resolve_subquery(const Query& query, const RelationContext& context, const Enclosing& outer) {
   if (query.union_all.empty()) return SelectResolver(query, context, &outer).resolve();
@@ -686,10 +810,10 @@ SqlResult<BoundQuery> resolve_subquery(const Query& query, const RelationContext
   return unite(branches, context);
 }
 
-}  // namespace
-
 SqlResult<BoundQuery> resolve_select(const Query& query, const RelationContext& context) {
+  OuterReferenceCache references;
   RelationContext outermost = context;
+  outermost.outer_references = &references;
   // Without EMIT, this is a pull query on a stream, whose rows are sent only once.
   outermost.needs_stream = writes_stream(context) || (context.use == QueryUse::push && query.emit == Emit::none);
   return SelectResolver(query, outermost, nullptr).resolve();

@@ -33,12 +33,13 @@ bool has_further_conditions(const Join& join) {
 }
 
 bool compares_current_time(const Query& query, const Catalog& catalog) {
-  const auto has_column = [&](const Relation& relation) {
-    const SourcePtr source = catalog.find_source(relation.name);
-    return source && source->find("CURRENT_TIMESTAMP") != nullptr;
-  };
   const auto is_keyword = [&](const ExprPtr& column) {
-    return column->text == "CURRENT_TIMESTAMP" && std::ranges::none_of(named_sources(query), has_column);
+    const auto has_column = [&](const Relation& relation) {
+      const SourcePtr source = catalog.find_source(relation.name);
+      return source && source->find(column->text) != nullptr;
+    };
+    return (column->text == "CURRENT_TIMESTAMP" || column->text == "CURRENT_DATE") &&
+           std::ranges::none_of(named_sources(query), has_column);
   };
   return reads_clock(query.where, catalog) || reads_clock(query.having, catalog) ||
          std::ranges::any_of(columns_in({query.where, query.having}), is_keyword);
@@ -85,7 +86,7 @@ Rules choose_rules(const Query& query, const Catalog& catalog, QueryUse use, con
   // A view may have a NULL key, which ksqlDB's operators lack.
   const bool is_beyond_ksql = use == QueryUse::pull ? combines_rows(query) : is_view || reads_view(query, catalog);
   const bool is_standard = has_standard_syntax(query, catalog, version) || has_standard_clauses(query, catalog, use);
-  return {version, !is_beyond_ksql && !is_standard, is_view};
+  return {version, !is_beyond_ksql && !is_standard, is_view, query.had_subquery};
 }
 
 bool may_be_standard(const Query& query, const Catalog& catalog) {

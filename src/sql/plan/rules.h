@@ -15,7 +15,8 @@ enum class PlanVersion : std::uint8_t {
   original = 1,  // no operator waits for delayed rows
   ordered = 2,   // every table is kept in time order
   standard = 3,  // order where a reader needs it; standard SQL outside ksqlDB's dialect
-  current = standard,
+  postgres = 4,  // PostgreSQL's booleans and back references; a row for an aggregate of no input
+  current = postgres,
 };
 
 struct Rules {
@@ -24,6 +25,8 @@ struct Rules {
   bool is_ksql = false;
   // It defines a MATERIALIZED VIEW, whose columns have standard names, and whose kind follows from the query.
   bool is_view = false;
+  // A subquery was merged into it, so its expressions are standard even if the rest is ksqlDB's.
+  bool had_subquery = false;
 
   // Whether NULL is a group, and sums do not wrap around.
   bool is_standard() const { return !is_ksql && version >= PlanVersion::standard; }

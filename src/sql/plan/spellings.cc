@@ -8,14 +8,20 @@ namespace highwater::sql {
 namespace {
 
 constexpr std::pair<std::string_view, std::string_view> function_synonyms[] = {
-    {"ARRAY_AGG", "COLLECT_LIST"}, {"CORR", "CORRELATION"}, {"STDDEV", "STDDEV_SAMPLE"}, {"UNNEST", "EXPLODE"}};
+    {"ARRAY_AGG", "COLLECT_LIST"}, {"BOOL_AND", "MIN"},         {"BOOL_OR", "MAX"},   {"EVERY", "MIN"},
+    {"CORR", "CORRELATION"},       {"STDDEV", "STDDEV_SAMPLE"}, {"UNNEST", "EXPLODE"}};
 
 std::string_view own_function_name(const Expr& expr, const Catalog& catalog) {
   const bool is_call =
       expr.kind == ExprKind::call || expr.kind == ExprKind::aggregate_call || expr.kind == ExprKind::over_call;
+  // With ORDER BY, ARRAY_AGG is a function of its own.
+  const bool is_ordered = is_call && expr.kind != ExprKind::over_call && expr.text == "ARRAY_AGG" &&
+                          split_aggregate(make_expr(expr)).call->args.size() > 1;
   for (const auto& [synonym, name] : function_synonyms)
-    if (is_call && expr.text == synonym && !catalog.functions.contains(expr.text)) return name;
-  return {};
+    if (is_call && !is_ordered && expr.text == synonym && !catalog.functions.contains(expr.text)) return name;
+  const bool is_unmarked = expr.kind == ExprKind::call && function_kind(expr.text) == FunctionKind::aggregate &&
+                           !is_reserved_function(expr.text) && !catalog.functions.contains(expr.text);
+  return is_unmarked ? std::string_view(expr.text) : std::string_view();
 }
 
 // ksqlDB names the pattern first, and Flink, Spark and DuckDB the text. In the wrong order, every result is NULL.
@@ -27,6 +33,8 @@ bool has_pattern_after_text(const Expr& expr, const RelationContext& context) {
 ExprPtr respelled_column(const ExprPtr& column, const NameScope& names, const RelationContext& context) {
   if (names.count(column->text) > 0) return column;
   if (column->qualifier.empty() && column->text == "CURRENT_TIMESTAMP") return make_call("NOW", {}, column->position);
+  if (column->qualifier.empty() && column->text == "CURRENT_DATE" && names.count("current_date") == 0)
+    return cast_to(make_call("NOW", {}, column->position), TypeKind::date).value_or(column);
   if (context.rules.is_ksql) return column;
   // PostgreSQL folds unquoted names to lower case, so there x and "x" are the same.
   std::string lower = column->text;
@@ -51,6 +59,10 @@ ExprPtr respelled(const ExprPtr& expr, const NameScope& names, const RelationCon
     if (name.empty()) return nullptr;
     Expr call = *node;
     call.text = name;
+    if (!is_reserved_function(name)) {  // see calls_in()
+      call.kind = ExprKind::aggregate_call;
+      call.names = {"ALL"};
+    }
     for (ExprPtr& arg : call.args) arg = respelled(arg, names, context);
     return make_expr(std::move(call));
   });
@@ -59,6 +71,10 @@ ExprPtr respelled(const ExprPtr& expr, const NameScope& names, const RelationCon
 }  // namespace
 
 bool is_function_synonym(const Expr& expr, const Catalog& catalog) { return !own_function_name(expr, catalog).empty(); }
+
+ExprPtr respell(const ExprPtr& expr, const NameScope& names, const RelationContext& context) {
+  return respelled(expr, names, context);
+}
 
 void respell(Query& query, const NameScope& names, const RelationContext& context) {
   const auto replace = [&](ExprPtr& expr) { expr = respelled(expr, names, context); };

@@ -67,14 +67,17 @@ SqlResult<void> check_clock_terms(const RelationNode& node, const Catalog& catal
 bool is_function_synonym(const Expr& expr, const Catalog& catalog);
 // Substitutes in the clauses of one SELECT. Columns and defined functions keep their meaning.
 void respell(Query& query, const NameScope& names, const RelationContext& context);
+ExprPtr respell(const ExprPtr& expr, const NameScope& names, const RelationContext& context);
 
 // correlation.cc
-// A subquery without the equalities of its WHERE that read the enclosing query, whose sources have these aliases.
+// A subquery without the equalities of its WHERE that read the enclosing query.
 struct Decorrelated {
   Query query;
   Exprs inner;  // inner[i] = outer[i]
   Exprs outer;
 };
+Decorrelated split_correlation(const Query& subquery, const std::function<bool(const ExprPtr&)>& is_outer);
+// For LATERAL, after the sources with these aliases. Refuses any other use of them.
 SqlResult<Decorrelated> decorrelate(const Query& subquery, const std::vector<std::string>& aliases);
 
 }  // namespace highwater::sql

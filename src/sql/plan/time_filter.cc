@@ -6,6 +6,8 @@
 namespace highwater::sql {
 namespace {
 
+constexpr std::int64_t day_ms = 86'400'000;
+
 bool is_clock(const Expr& expr, const Catalog& catalog) {
   return expr.kind == ExprKind::call && expr.args.empty() && !catalog.functions.contains(expr.text) &&
          (expr.text == "NOW" || expr.text == "PROCTIME" || expr.text == "MZ_NOW");
@@ -17,14 +19,37 @@ std::string_view mirrored(std::string_view op) {
   return op == "<=" ? ">=" : "<=";
 }
 
+bool is_date_cast(const Expr& expr) { return expr.kind == ExprKind::cast && expr.type->name == "DATE"; }
+
+// From a comparison of the date of a time to one of that time, with a midnight. Not for `=`.
+Comparison compare_with_midnight(const Comparison& it) {
+  ExprPtr time = cast_to(it.right, TypeKind::timestamp).value_or(it.right);
+  if (it.op == ">=" || it.op == "<") time = make_operator(ExprKind::arithmetic, {time, make_interval(1)}, "-");
+  const ExprPtr date = cast_to(time, TypeKind::date).value_or(time);
+  return {it.op.contains('<') ? "<" : ">=", it.left->args[0],
+          make_operator(ExprKind::arithmetic, {date, make_interval(day_ms)}, "+")};
+}
+
+// An equality with the current date holds for a range of times.
+std::vector<Comparison> clock_comparisons(const ExprPtr& term, const Catalog& catalog) {
+  std::vector<Comparison> all = comparisons_in({term});
+  const auto is_today = [&](const Expr& it) { return is_date_cast(it) && reads_clock(it.args[0], catalog); };
+  if (all[0].op != "=" || find_all({term}, is_today).empty()) return all;
+  return {{">=", all[0].left, all[0].right}, {"<=", all[0].left, all[0].right}};
+}
+
 // The same comparison with only the clock on the left, if that is possible.
-std::optional<Comparison> isolate_clock(Comparison it, const Catalog& catalog) {
+std::optional<Comparison> isolate_clock(Comparison it, bool takes_dates, const Catalog& catalog) {
   if (it.op.empty() || reads_clock(it.left, catalog) == reads_clock(it.right, catalog)) return std::nullopt;
   if (reads_clock(it.right, catalog)) it = {mirrored(it.op), it.right, it.left};
   while (!is_clock(*it.left, catalog)) {
     const ExprPtr side = it.left;
     if (side->kind == ExprKind::cast && side->type->name.starts_with("TIMESTAMP")) {
       it.left = side->args[0];
+      continue;
+    }
+    if (takes_dates && is_date_cast(*side) && it.op != "=") {
+      it = compare_with_midnight(it);
       continue;
     }
     if (side->kind != ExprKind::arithmetic || (side->text != "+" && side->text != "-")) return std::nullopt;
@@ -34,10 +59,17 @@ std::optional<Comparison> isolate_clock(Comparison it, const Catalog& catalog) {
       return make_expr({.kind = ExprKind::arithmetic, .text = op, .args = {first, second}, .position = side->position});
     };
     it.left = side->args[1 - other];
+    ExprPtr moved = side->args[other];
+    // Days can be added only to a date, which the other side need not be.
+    if (is_date_cast(*it.left) && moved->kind == ExprKind::integer_literal)
+      moved = combine("*", moved, make_interval(day_ms));
+    // Adding months cannot be reversed, and the error would last for whole days.
+    if (is_date_cast(*it.left) && moved->kind == ExprKind::interval_literal && !fixed_interval(*moved))
+      return std::nullopt;
     if (side->text == "+") {
-      it.right = combine("-", it.right, side->args[other]);
+      it.right = combine("-", it.right, moved);
     } else if (other == 1) {
-      it.right = combine("+", side->args[1], it.right);
+      it.right = combine("+", moved, it.right);
     } else {
       it = {mirrored(it.op), it.left, combine("-", side->args[0], it.right)};
     }
@@ -63,6 +95,7 @@ bool reads_clock(const ExprPtr& expr, const Catalog& catalog) {
 
 SqlResult<RelationPtr> time_filter_relation(const RelationPtr& input, Exprs& terms, const RelationContext& context) {
   const bool compares_once = context.use == QueryUse::pull || (context.needs_stream && !input->changes);
+  const bool takes_dates = !compares_once && context.rules.version >= PlanVersion::postgres;
   RelationNode::TimeFilter filter;
   Exprs rest, taken;
   for (const ExprPtr& term : terms) {
@@ -70,12 +103,12 @@ SqlResult<RelationPtr> time_filter_relation(const RelationPtr& input, Exprs& ter
       rest.push_back(term);
       continue;
     }
-    for (const Comparison& written : comparisons_in({term})) {
+    for (const Comparison& written : takes_dates ? clock_comparisons(term, context.catalog) : comparisons_in({term})) {
       const auto compare = [&](std::string_view op, const ExprPtr& left, const ExprPtr& right) {
         return make_expr(
             {.kind = ExprKind::comparison, .text = std::string(op), .args = {left, right}, .position = term->position});
       };
-      const std::optional<Comparison> isolated = isolate_clock(written, context.catalog);
+      const std::optional<Comparison> isolated = isolate_clock(written, takes_dates, context.catalog);
       if (!isolated) {
         rest.push_back(written.op.empty() ? term : compare(written.op, written.left, written.right));
         continue;

@@ -141,6 +141,7 @@ SqlResult<Query> merge_subqueries(const Query& query, const Catalog& catalog) {
   }
   HW_TRY(substitution.check_size());
   merged.emit = Emit::none;
+  merged.had_subquery = true;
   merged.limit = outer.limit;
   return merged;
 }

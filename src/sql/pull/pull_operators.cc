@@ -134,7 +134,7 @@ class GroupTable {
       state_.evaluate(call.aggregate.arguments, row, arguments_);
       if (call.is_distinct && !is_first(group.states[i])) continue;
       if (const Result<void> added = call.aggregate.function->add(group.states[i], arguments_); !added)
-        return state_.fail(invalid(added.error().text + ".").error());
+        return state_.fail(invalid(ErrorCause::bad_value, added.error().text + ".").error());
       group.added_bytes += row_bytes(arguments_);
     }
     if (group.added_bytes > 2 * group.measured_bytes) measure(group);
@@ -277,25 +277,49 @@ void PullState::read(std::size_t scan, const RowVisitor& visit) {
   tick();
 }
 
-void PullState::log_error() {
-  if (!error_.empty()) host_.log(std::exchange(error_, {}));
+void PullState::check_error() {
+  if (!error_.empty()) fail(invalid(ErrorCause::bad_value, std::exchange(error_, {}) + ".").error());
+}
+
+const std::vector<Row>& PullState::shared_rows(std::size_t id, const std::function<void(const RowVisitor&)>& read_all) {
+  const auto [entry, is_new] = shared_.try_emplace(id);
+  std::vector<Row>& rows = entry->second;
+  if (!is_new) return rows;
+  read_all([&](RowView row) {
+    const std::size_t bytes = row_bytes(rows.emplace_back(row.begin(), row.end()));
+    shared_bytes_ += bytes;
+    return resize(0, bytes);
+  });
+  return rows;
+}
+
+void PullState::release_shared() {
+  shared_.clear();
+  resize(std::exchange(shared_bytes_, 0), 0);
 }
 
 bool PullState::test(const BoundExpr& predicate, RowView row) {
   const bool matches = predicate.test(row, error_);
-  log_error();
+  check_error();
   return matches;
 }
 
 void PullState::evaluate(const BoundExprs& expressions, RowView row, Row& values) {
   values.resize(expressions.size());
   for (std::size_t i = 0; i < values.size(); ++i) values[i] = expressions[i].evaluate(row, error_);
-  log_error();
+  check_error();
+}
+
+RowSource share_rows(RowSource input, std::size_t id) {
+  return [source = std::make_shared<RowSource>(std::move(input)), id](PullState& state, const RowVisitor& visit) {
+    for (const Row& row : state.shared_rows(id, [&](const RowVisitor& hold) { (*source)(state, hold); }))
+      if (!state.step() || !visit(row)) return;
+  };
 }
 
 RowSource filter_rows(RowSource input, BoundExpr predicate) {
   return [input = std::move(input), predicate = std::move(predicate)](PullState& state, const RowVisitor& visit) {
-    input(state, [&](RowView row) { return !state.test(predicate, row) || visit(row); });
+    input(state, [&](RowView row) { return state.test(predicate, row) ? visit(row) : state.is_ok(); });
   };
 }
 
@@ -304,7 +328,7 @@ RowSource project_rows(RowSource input, BoundExprs columns) {
     Row values;
     input(state, [&](RowView row) {
       state.evaluate(columns, row, values);
-      return visit(values);
+      return state.is_ok() && visit(values);
     });
   };
 }

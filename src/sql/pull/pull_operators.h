@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -30,7 +31,6 @@ class PullHost {
   virtual bool tick() = 0;
   // Whether the server has this much memory for the query.
   virtual bool resize(std::size_t bytes) = 0;
-  virtual void log(const std::string& error) = 0;
 
  protected:
   ~PullHost() = default;
@@ -49,24 +49,31 @@ class PullState {
   bool resize(std::size_t from, std::size_t to);
 
   void read(std::size_t scan, const RowVisitor& visit);
-  // An expression that fails is NULL, and is logged.
+  // Calls `read_all` only the first time, and holds its rows until release_shared().
+  const std::vector<Row>& shared_rows(std::size_t id, const std::function<void(const RowVisitor&)>& read_all);
+  void release_shared();
+  // An expression that fails ends the query.
   bool test(const BoundExpr& predicate, RowView row);
   void evaluate(const BoundExprs& expressions, RowView row, Row& values);
 
  private:
   bool tick();
-  void log_error();
+  void check_error();
 
   PullHost& host_;
   std::uint64_t max_steps_;
   std::uint64_t steps_ = 0;
   std::size_t bytes_ = 0;
+  std::map<std::size_t, std::vector<Row>> shared_;
+  std::size_t shared_bytes_ = 0;
   std::string error_;
   SqlResult<void> result_;
 };
 
 using RowSource = std::function<void(PullState&, const RowVisitor&)>;
 
+// All readers get the same rows, even while the tables change.
+RowSource share_rows(RowSource input, std::size_t id);
 RowSource filter_rows(RowSource input, BoundExpr predicate);
 RowSource project_rows(RowSource input, BoundExprs columns);
 RowSource concatenate_rows(std::vector<RowSource> inputs);

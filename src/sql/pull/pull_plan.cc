@@ -22,6 +22,10 @@ using KeyPatterns = std::vector<Row>;
 std::optional<BoundExpr> bind_constant(const Expr& expr) {
   const SqlResult<BoundExpr> bound = bind_expression(expr, {});
   if (!bound || bound->constant() == nullptr) return std::nullopt;
+  // A key is looked up only if the rules agree about it.
+  const SqlResult<BoundExpr> standard =
+      is_literal(expr) ? bound : bind_expression(expr, {.is_standard = true, .follows_postgres = true});
+  if (!standard || standard->constant() == nullptr || *standard->constant() != *bound->constant()) return std::nullopt;
   return *bound;
 }
 
@@ -182,7 +186,9 @@ SqlResult<void> check_pull_clauses(const Query& query, const Catalog& catalog) {
       {query.from.as_of != nullptr, "FOR SYSTEM_TIME"},
       {!query.has_from(), "a SELECT without FROM"},
       {!find_all(expressions, is_over).empty(), "OVER"},
-      {!find_all(expressions, [](const Expr& expr) { return expr.query != nullptr; }).empty(), "IN (SELECT ...)"}};
+      {!find_all(expressions, [](const Expr& expr) { return expr.query != nullptr; }).empty(),
+       "a subquery in an expression"},
+      {!query.from.column_names.empty(), "a list of column names"}};
   for (const auto& [is_present, name] : clauses)
     if (is_present) return refuse(name, query.from.position);
   Exprs calls = calls_in(expressions, FunctionKind::aggregate);
@@ -210,6 +216,7 @@ SqlResult<PullPlan> plan_scan(const AliasedSource& from, const std::vector<Resul
   layout.add(from.alias, plan.table->readable_columns());
   Scope scope = context.scope(layout);
   scope.is_standard = scope.is_standard || plan.table->is_view;
+  plan.fails_on_error = scope.follows_postgres = scope.is_standard;
   HW_TRY(bind_columns(columns, scope, plan));
   bool is_range = false;
   if (where) {

@@ -22,6 +22,8 @@ struct PullPlan {
   std::optional<std::vector<Row>> keys;  // distinct; nothing means a scan
   std::int64_t earliest_start = 0;
   std::int64_t latest_start = std::numeric_limits<std::int64_t>::max();
+  bool fails_on_error = false;     // otherwise an expression that fails is NULL, as in ksqlDB
+  std::optional<Query> of_stream;  // if `table` is a stream: the pull query that gives these rows
 };
 
 struct ScanPolicy {

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 namespace highwater::sql {
@@ -29,7 +30,11 @@ class PullTreeBuilder {
     for (const ResultColumn& column : bound.analysis.columns) selected.push_back(column.expr);
     HW_ASSIGN(Flow flow, build(*bound.input, selected));
     HW_TRY(project(flow, selected, selected));
-    PullTree tree{.scans = std::move(scans_), .rows = std::move(flow.rows)};
+    PullTree tree{.scans = std::move(scans_)};
+    tree.rows = [rows = std::move(flow.rows)](PullState& state, const RowVisitor& visit) {
+      rows(state, visit);
+      state.release_shared();
+    };
     for (std::size_t i = 0; i < selected.size(); ++i) {
       HW_TRY(check_column_type(flow.row.type(i), *selected[i]));
       tree.columns.push_back({bound.analysis.columns[i].name, flow.row.type(i)});
@@ -98,6 +103,12 @@ class PullTreeBuilder {
     for (const ExprPtr& column : used) columns.push_back({column->text, column});
     const AliasedSource& from = std::get<RelationNode::Read>(node.operation).from;
     HW_ASSIGN(PullPlan plan, plan_scan(from, columns, conjunction(conditions), context_, policy_, position_));
+    if (from.source->kind == SourceKind::stream) {
+      plan.keys.reset();
+      plan.of_stream = Query{.from = {from.source->name, from.alias, position_}, .where = conjunction(conditions)};
+      for (const ExprPtr& column : used)
+        plan.of_stream->select.push_back({.expr = column, .alias = fmt::format("${}", plan.of_stream->select.size())});
+    }
     Flow flow{.is_small = plan.keys.has_value()};
     flow.rows = [index = scans_.size()](PullState& state, const RowVisitor& visit) { state.read(index, visit); };
     for (std::size_t i = 0; i < used.size(); ++i) flow.row.add(used[i], plan.columns[i].type);
@@ -132,6 +143,7 @@ class PullTreeBuilder {
   }
 
   SqlResult<Flow> build(const RelationNode::Project& projection, const RelationNode& node, const Exprs& used) {
+    if (const auto built = shared_.find(&node); built != shared_.end()) return built->second;
     Exprs columns;
     for (const std::size_t index : node.row.used_by(used)) {
       ExprPtr& column = columns.emplace_back(projection.columns[index]);
@@ -140,6 +152,10 @@ class PullTreeBuilder {
     }
     HW_ASSIGN(Flow flow, build(*node.inputs[0], columns));
     HW_TRY(project(flow, columns, used));
+    if (projection.is_shared) {
+      flow.rows = share_rows(std::move(flow.rows), shared_.size());
+      shared_[&node] = flow;
+    }
     return flow;
   }
 
@@ -271,6 +287,7 @@ class PullTreeBuilder {
   ScanPolicy policy_;
   Position position_;
   std::vector<PullPlan> scans_;
+  std::map<const RelationNode*, Flow> shared_;
 };
 
 }  // namespace

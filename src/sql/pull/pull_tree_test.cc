@@ -57,7 +57,6 @@ class MemoryHost final : public PullHost {
     peak = std::max(peak, held_ = bytes);
     return bytes <= budget;
   }
-  void log(const std::string& error) override { logged += error; }
 
   const std::map<std::string, int> sizes{{"SMALL", 4}, {"LARGE", 3000}, {"NONE", 0}};
   std::string broken;
@@ -67,7 +66,6 @@ class MemoryHost final : public PullHost {
   PullTree tree;
   std::size_t visited = 0;
   std::size_t peak = 0;
-  std::string logged;
 
  private:
   Catalog catalog_;
@@ -126,6 +124,31 @@ TEST_CASE("a pull query holds only its groups, its page, and the side of a join 
   }
 }
 
+TEST_CASE("a pull query joins by equalities wherever they are written") {
+  MemoryHost host;
+  host.max_steps = 20'000;
+  CHECK(host.run("SELECT COUNT(*) FROM large a, large b, large c WHERE a.k = c.k AND b.k = c.k") == "3000;");
+  CHECK(host.run("SELECT COUNT(*) FROM large a, large b WHERE a.k = b.k AND a.v = 1 OR b.k = a.k AND b.v = 2") ==
+        "2000;");
+  CHECK(host.run("SELECT COUNT(*) FROM small a, small b WHERE a.k = b.k OR a.v = 1") == "7;");
+}
+
+TEST_CASE("a correlated subquery reads the outer rows once, and its plan has a limit") {
+  MemoryHost host;
+  CHECK(host.run("SELECT (SELECT COUNT(*) FROM small WHERE k < o.v) FROM small o ORDER BY k") == "0;1;2;0;");
+  CHECK(host.visited == 8);
+  std::string text = "SELECT k FROM small";
+  for (int level = 0; level < 15; ++level)
+    text = "SELECT (SELECT MAX(k) FROM small WHERE k <= o.k) AS k FROM (" + text + ") o";
+  CHECK(host.run(text).contains("too complex"));
+}
+
+TEST_CASE("an aggregate keeps many pages of values in order") {
+  MemoryHost host;
+  CHECK(host.run("SELECT MEDIAN(k * 7 % 3000), ARRAY_AGG(k * 7 % 3000 ORDER BY k * 7 % 3000) = GENERATE_SERIES(0, "
+                 "2999) FROM large") == "1499.5 true;");
+}
+
 TEST_CASE("a pull query computes nothing from a table that it has not read completely") {
   for (const char* text :
        {"SELECT COUNT(*) FROM large", "SELECT s.k FROM small s LEFT JOIN large l ON l.k = s.k",
@@ -141,14 +164,14 @@ TEST_CASE("a pull query computes nothing from a table that it has not read compl
   }
 }
 
-TEST_CASE("a pull query ends at its limit of work, and logs an expression that fails") {
+TEST_CASE("a pull query ends at its limit of work, and at an expression that fails") {
   MemoryHost host;
   host.max_steps = 10'000;
   CHECK(host.run("SELECT COUNT(*) FROM large a JOIN large b ON a.k < b.k").starts_with("A pull query may make or"));
   CHECK(host.run("SELECT MAX(k) OVER (ORDER BY k ROWS BETWEEN 9 PRECEDING AND CURRENT ROW) FROM large")
             .starts_with("A pull query may make or"));
-  CHECK(host.run("SELECT SUM(6 / k) FROM small") == "11;");
-  CHECK(host.logged.contains("by zero"));
+  CHECK(host.run("SELECT SUM(6 / k) FROM small") == "Division by zero.");
+  CHECK(host.run("SELECT SUM(COALESCE(k, 6 / k)) FROM small") == "6;");
 }
 
 }  // namespace

@@ -11,6 +11,7 @@
 #include "common/io/linux/clock.h"
 #include "common/io/linux/wait.h"
 #include "sql/formats/internal_format.h"
+#include "sql/plan/final_group.h"
 #include "sql/runtime/cluster.h"
 #include "sql/runtime/query_properties.h"
 
@@ -89,6 +90,7 @@ class PullRun {
   SqlResult<void> read_partition(std::int32_t partition) {
     if (is_over()) return {};
     HW_TRY(check_lag(partition));
+    HW_TRY(check_revision(partition));
     streams::Query range{.earliest_start = plan_.earliest_start,
                          .latest_start = plan_.latest_start,
                          .partition = partition,
@@ -106,6 +108,7 @@ class PullRun {
         if (result && continues_ && count_visit()) result = read();
       }
     }
+    if (final_error_) return std::unexpected(*final_error_);
     return conclude(result, {partition}, before);
   }
 
@@ -135,6 +138,22 @@ class PullRun {
     return {};
   }
 
+  // After a replacement in place, the stored rows have the earlier columns until their groups were emitted again.
+  SqlResult<void> check_revision(std::int32_t partition) const {
+    const Plan& plan = *running_->plan;
+    if (plan.revision == 0 || !final_group(plan)) return {};
+    bool is_current = false;
+    const auto compare = [&](const streams::Event& event) {
+      is_current = *static_cast<const std::string_view*>(event.value) == std::to_string(plan.revision);
+      return false;
+    };
+    HW_TRY(checked(running_->application.query(
+        "revision", {.partition = partition, .allows_stale = query_.reads_standbys}, compare)));
+    if (is_current) return {};
+    return unavailable(query_.source.paused ? "It gets its new columns when its query resumes."
+                                            : "Its rows are being replaced.");
+  }
+
   bool count_visit() { return ++visited_ % rows_per_tick != 0 || (continues_ = sink_.tick()); }
 
   SqlResult<void> conclude(SqlResult<void> result, const PartitionSet& partitions, std::uint64_t rows_before) {
@@ -157,6 +176,10 @@ class PullRun {
     const bool matches = !plan_.where || plan_.where.test(row_at(stored), error);
     row_.resize(plan_.select.size());
     for (std::size_t i = 0; matches && i < row_.size(); ++i) row_[i] = plan_.select[i].evaluate(row_at(stored), error);
+    if (!error.empty() && plan_.fails_on_error) {
+      final_error_ = invalid(ErrorCause::bad_value, error + ".").error();
+      return continues_ = false;
+    }
     if (!error.empty()) query_.log({.text = error});
     return !matches || emit();
   }
@@ -207,6 +230,8 @@ class PullRun {
     if (result && !response->ok()) {
       const std::string reason = Json::parse(response->body).value_or(Json())["message"].text();
       result = unavailable(fmt::format("{} responded with {}: {}", server, response->status, reason));
+      // An expression has failed there, and would again.
+      if (response->status == 400 && plan_.fails_on_error) result = invalid(ErrorCause::bad_value, result.error().text);
     }
     return conclude(result, partitions, before);
   }
@@ -251,8 +276,8 @@ class VisitingSink final : public RowSink {
 
 class ServerPullHost final : public PullHost {
  public:
-  ServerPullHost(const ScanReader& read, StateBudget& budget, const ProcessingLog& log, RowSink& sink)
-      : read_(read), share_(budget), log_(log), sink_(sink) {}
+  ServerPullHost(const ScanReader& read, StateBudget& budget, RowSink& sink)
+      : read_(read), share_(budget), sink_(sink) {}
 
   SqlResult<void> read(std::size_t scan, const RowVisitor& visit) override {
     VisitingSink sink(visit, sink_);
@@ -260,12 +285,10 @@ class ServerPullHost final : public PullHost {
   }
   bool tick() override { return sink_.tick(); }
   bool resize(std::size_t bytes) override { return share_.resize(bytes); }
-  void log(const std::string& error) override { log_({.text = error}); }
 
  private:
   const ScanReader& read_;
   StateShare share_;
-  const ProcessingLog& log_;
   RowSink& sink_;
 };
 
@@ -281,7 +304,8 @@ SqlResult<void> run_pull_query(const PullQuery& query, const PersistentQueries& 
     if (result || run.is_over()) return {};
     const streams::Status status = queries.report(query.source).status;
     const bool lasts = status.state == streams::State::failed || (status.error && is_unknown_topic(*status.error));
-    if (lasts || retry.is_over(io::read_monotonic())) {
+    if ((lasts && !query.source.successor) || queries.is_outdated(query.source) ||
+        retry.is_over(io::read_monotonic())) {
       return unavailable(fmt::format("Table {} is not available now: {}", quote_identifier(query.plan.table->name),
                                      status.error ? status.error->text : result.error().text));
     }
@@ -299,9 +323,8 @@ SqlResult<void> run_local_pull_query(const PullQuery& query, const PersistentQue
   return {};
 }
 
-SqlResult<void> run_pull_tree(const PullTree& tree, const ScanReader& read, StateBudget& budget,
-                              const ProcessingLog& log, RowSink& sink) {
-  ServerPullHost host(read, budget, log, sink);
+SqlResult<void> run_pull_tree(const PullTree& tree, const ScanReader& read, StateBudget& budget, RowSink& sink) {
+  ServerPullHost host(read, budget, sink);
   PullState state(host);
   tree.rows(state, [&](RowView row) { return sink.add({row}); });
   return state.result();

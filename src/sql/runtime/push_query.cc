@@ -71,7 +71,9 @@ TopicReader::Order order_of(const streams::Graph& graph) {
 // In other plans, the order of the reader's inputs puts the tables first.
 bool holds_lookups(const Plan& plan) {
   const auto is_shared = [&](const AliasedSource& from) { return meets_own_repartition(plan, *from.source); };
-  return plan.is_relational || !plan.recomputed.empty() || std::ranges::any_of(plan.analysis.sources, is_shared);
+  const auto is_captured = [](const AliasedSource& from) { return from.source->has_envelope; };
+  return plan.is_relational || !plan.recomputed.empty() || std::ranges::any_of(plan.analysis.sources, is_captured) ||
+         std::ranges::any_of(plan.analysis.sources, is_shared);
 }
 
 class PushQuery final : public StreamedQuery {
@@ -95,7 +97,16 @@ class PushQuery final : public StreamedQuery {
     RowSink& sink =
         sort ? sorter_.emplace(*sort, RowSorter::Output::result, context.budget, context.sink) : context.sink;
     const auto consume = [this, &sink](const PushedRow& row) { continues_ = continues_ && sink.add(row); };
-    HW_ASSIGN(Topology topology, push_topology(*plan_, consume, context.execution));
+    ExecutionContext execution = context.execution;
+    if (plan_->analysis.query.emit == Emit::none && (plan_->rules.is_standard() || plan_->rules.had_subquery)) {
+      execution.log = [this, log = execution.log](const ProcessingError& error) {
+        if (error.kind != ProcessingError::Kind::processing) return log(error);
+        if (std::exchange(continues_, false))
+          evaluated_ = invalid(ErrorCause::bad_value, std::string(error.text) + ".");
+      };
+    }
+    execution.log = status_.record_errors().counting(execution.log);
+    HW_ASSIGN(Topology topology, push_topology(*plan_, consume, execution));
     topology.graph.ignore_outliers();
     streams::LocalOptions options{.on_error = topology.on_error, .combines_updates = cache_bytes_ > 0};
     // Without stream time, one task for all partitions has the same result wherever the keys are, and survives new
@@ -130,6 +141,7 @@ class PushQuery final : public StreamedQuery {
       return processed && continues_;
     }));
     if (!processed) return query_error(processed.error());
+    HW_TRY(evaluated_);
     if (continues_ && reader().has_finished_time()) HW_TRY(release_lookups());
     if (!close_due_ && std::exchange(outliers_, executor_->outliers()) != executor_->outliers())
       close_due_ = io::deadline_after(backlog_check);
@@ -201,6 +213,7 @@ class PushQuery final : public StreamedQuery {
   std::optional<Instant> flush_due_;  // set while updates may be held back
   std::optional<Instant> close_due_;  // set while a window may close without a record; at most idle_close_ ahead
   std::size_t flushed_bytes_ = 0;     // of the state after the last flush
+  SqlResult<void> evaluated_;         // an expression that fails ends a standard pull query
   bool continues_ = true;
   bool has_unreleased_ = true;
 };

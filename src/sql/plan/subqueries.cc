@@ -1,0 +1,197 @@
+#include "sql/plan/subqueries.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace highwater::sql {
+namespace {
+
+// A walk of the tree visits a shared node once for each reader.
+constexpr std::size_t max_walked_nodes = 10'000;
+
+std::size_t count_walked_nodes(const RelationNode& node) {
+  std::size_t count = 1;
+  for (const RelationPtr& input : node.inputs) count += count_walked_nodes(*input);
+  return count;
+}
+
+ExprPtr innermost_subquery(const Exprs& expressions) {
+  const Exprs found = find_all(expressions, [](const Expr& expr) { return expr.query != nullptr; });
+  const ExprPtr inner = found.empty() ? nullptr : innermost_subquery(found[0]->args);
+  return inner || found.empty() ? inner : found[0];
+}
+
+MembershipUse use_in_condition(const ExprPtr& test, const ExprPtr& term) {
+  if (test == term) return MembershipUse::required;
+  const Exprs operands = find_all(
+      {term}, [](const Expr& it) { return it.kind != ExprKind::logical_and && it.kind != ExprKind::logical_or; });
+  return std::ranges::count(operands, test) > 0 ? MembershipUse::truth : MembershipUse::value;
+}
+
+bool aggregates_all_rows(const Query& query) {
+  return query.group_by.empty() && !calls_in(own_expressions(query), FunctionKind::aggregate).empty();
+}
+
+bool selects_plain_aggregate(const Query& query) {
+  const ExprPtr& value = query.select[0].expr;
+  return value && aggregates_all_rows(query) && !query.having && !query.window && !query.is_distinct &&
+         query.order_by.empty() && !query.limit && !query.offset && query.union_all.empty() &&
+         !contains_subquery(value) && find_all({value}, is_over).empty() &&
+         calls_in({value}, FunctionKind::table).empty();
+}
+
+// A LIMIT that is kept up to date needs an order. Where none is written, any will do.
+void settle_limit(Query& query, ExprKind kind) {
+  if (query.offset || query.limit.value_or(0) == 0) return;
+  if (kind == ExprKind::exists_query) {
+    query.limit.reset();
+  } else if (query.order_by.empty()) {
+    query.order_by = {{make_literal(ExprKind::integer_literal, "1")}};
+  }
+}
+
+}  // namespace
+
+bool contains_subquery(const ExprPtr& expr) { return innermost_subquery({expr}) != nullptr; }
+
+void SubqueryPlanner::start_clause() {
+  domain_source_.reset();
+  values_.clear();
+}
+
+SqlResult<void> SubqueryPlanner::filter(const Exprs& terms, std::string_view clause) {
+  start_clause();
+  Exprs plain, tested;
+  for (const ExprPtr& term : terms) (contains_subquery(term) ? tested : plain).push_back(term);
+  HW_ASSIGN(rows_, filter_relation(rows_, plain, clause, context_));
+  for (const ExprPtr& term : tested) {
+    HW_ASSIGN(const ExprPtr condition, replace_subqueries(term, clause));
+    HW_ASSIGN(rows_, filter_relation(rows_, {condition}, clause, context_));
+  }
+  start_clause();
+  return {};
+}
+
+SqlResult<ExprPtr> SubqueryPlanner::value(const ExprPtr& expr) {
+  if (!contains_subquery(expr)) return expr;
+  ExprPtr& known = values_[to_sql(*expr)];
+  if (!known) {
+    HW_ASSIGN(known, replace_subqueries(expr, {}));
+  }
+  return known;
+}
+
+// `clause` is empty unless the expression is a condition.
+SqlResult<ExprPtr> SubqueryPlanner::replace_subqueries(ExprPtr expr, std::string_view clause) {
+  while (const ExprPtr written = innermost_subquery({expr})) {
+    const MembershipUse use = clause.empty() ? MembershipUse::value : use_in_condition(written, expr);
+    HW_ASSIGN(const Membership joined, join(*written, use, clause));
+    rows_ = joined.rows;
+    expr = rewrite(expr, [&](const ExprPtr& node) { return node == written ? joined.result : nullptr; });
+    // A test repeats its operand, which may be another test.
+    std::size_t terms = 0;
+    find_all({joined.result}, [&](const Expr&) { return ++terms > max_expanded_terms; });
+    if (terms > max_expanded_terms || count_walked_nodes(*rows_) > max_walked_nodes)
+      return invalid("The subqueries are too complex. Create a view for a part of them.", written->position);
+  }
+  return expr;
+}
+
+SqlResult<Membership> SubqueryPlanner::join(const Expr& written, MembershipUse use, std::string_view clause) {
+  const bool is_filtering_in = written.kind == ExprKind::in_query && written.text.empty() && clause == "WHERE" &&
+                               (context_.use == QueryUse::pull || !columns_in(written.args).empty());
+  RelationContext inner = context_;
+  inner.needs_stream = inner.allows_cross_join = false;
+  HW_ASSIGN(const OuterReferences* references,
+            find_outer_references(*written.query, is_filtering_in ? context_ : inner));
+  Exprs outer_columns;  // the subquery reports the others as unknown
+  for (const Exprs* columns : {&references->own, &references->nested}) {
+    for (const ExprPtr& column : *columns) {
+      if (names_.covers(*respell(column, names_, context_)) && !contains_expr(outer_columns, *column))
+        outer_columns.push_back(column);
+      HW_TRY(check_key_terms(outer_columns, "A correlated subquery"));
+    }
+  }
+  if (is_filtering_in && outer_columns.empty()) {
+    HW_ASSIGN(const BoundQuery values, resolve_subquery(*written.query, context_, {}));
+    // Its join cannot compare a DOUBLE with another type.
+    const auto is_double = [&](const ExprPtr& expr, const RelationNode& input) {
+      const SqlResult<BoundExpr> bound = context_.bind(expr, input);
+      return bound && bound->type().is(TypeKind::float64);
+    };
+    if (columns_in(written.args).empty() ||
+        is_double(written.args[0], *rows_) == is_double(values.analysis.columns[0].expr, *values.input))
+      return test_membership(rows_, written.args[0], values, fmt::format("$IN{}", ++count_), use, context_);
+    return join_subquery(rows_, written, {values}, fmt::format("$SUB{}", ++count_), use, context_);
+  }
+  if (!context_.rules.is_standard())
+    return invalid("This query is too old for such a subquery. Drop it and create it again.", written.position);
+  HW_ASSIGN(const KeyedSubquery subquery, resolve(written.kind, *references, outer_columns, inner));
+  return join_subquery(rows_, written, subquery, fmt::format("$SUB{}", ++count_), use, context_);
+}
+
+SqlResult<ExprPtr> SubqueryPlanner::resolve_outer(const ExprPtr& expr) const {
+  HW_ASSIGN(ExprPtr resolved, names_.resolve(respell(expr, names_, context_), "The subquery's"));
+  const Expr* column = rows_->row.missing_column(*resolved);
+  if (column == nullptr) return resolved;
+  return invalid(
+      fmt::format("The subquery reads column {}, which must be in GROUP BY.", quote_identifier(column->text)),
+      expr->position);
+}
+
+SqlResult<RelationPtr> SubqueryPlanner::domain_of(const Exprs& columns, const RelationContext& context) {
+  if (context_.needs_stream && !rows_->changes) {
+    return invalid(
+        "In a stream, a subquery can read the outer row only in equalities of its WHERE. Create a materialized view.",
+        columns[0]->position);
+  }
+  if (!domain_source_) {
+    HW_ASSIGN(rows_, shared_relation(rows_, context));
+    domain_source_ = rows_;
+  }
+  Exprs names;
+  for (const ExprPtr& column : columns)
+    names.push_back(make_column("$OUTER", fmt::format("$C{}", names.size() + 1), column->position));
+  HW_ASSIGN(RelationPtr domain, project_relation(domain_source_, columns, names, context));
+  HW_ASSIGN(domain, distinct_relation(without_window(domain), names, context));
+  return shared_relation(domain, context);
+}
+
+SqlResult<KeyedSubquery> SubqueryPlanner::resolve(ExprKind kind, const OuterReferences& references,
+                                                  const Exprs& outer_columns, RelationContext context) {
+  const Query& query = references.query;
+  const auto is_outer = [&](const ExprPtr& column) { return contains_expr(outer_columns, *column); };
+  if (!outer_columns.empty() && !query.union_all.empty())
+    return invalid("A subquery with UNION ALL cannot read the outer row. Move the union into its FROM.",
+                   outer_columns[0]->position);
+  for (const ExprPtr& call : calls_in(own_expressions(query), FunctionKind::aggregate)) {
+    // By the standard, it would aggregate the outer rows.
+    if (const Exprs columns = columns_in({call}); !columns.empty() && std::ranges::all_of(columns, is_outer))
+      return invalid("An aggregate in a subquery cannot have only outer columns.", call->position);
+  }
+  KeyedSubquery result{.is_plain_aggregate = kind == ExprKind::scalar_query && selects_plain_aggregate(query)};
+  Decorrelated split = split_correlation(query, is_outer);
+  const auto is_no_key = [](const ExprPtr& side) { return contains_subquery(side) || columns_in({side}).empty(); };
+  result.has_domain = std::ranges::any_of(columns_in(own_expressions(split.query)), is_outer) ||
+                      std::ranges::any_of(references.nested, is_outer) || std::ranges::any_of(split.inner, is_no_key) ||
+                      std::ranges::any_of(split.outer, is_no_key) ||
+                      (!split.outer.empty() && aggregates_all_rows(query) && !result.is_plain_aggregate);
+  if (result.has_domain) split = {.query = query, .outer = outer_columns};
+  for (const ExprPtr& expr : split.outer) {
+    HW_ASSIGN(result.outer.emplace_back(), resolve_outer(expr));
+  }
+  Enclosing enclosing{.correlated = split.inner, .is_expression = true};
+  if (result.has_domain) {
+    result.is_plain_aggregate = false;
+    HW_ASSIGN(enclosing.domain, domain_of(result.outer, context));
+    enclosing.correlated = enclosing.domain->row.expressions();
+    enclosing.domain_names = outer_columns;
+    context.allows_cross_join = true;
+  }
+  if (context.use != QueryUse::pull || !result.outer.empty()) settle_limit(split.query, kind);
+  HW_ASSIGN(result.bound, resolve_subquery(split.query, context, enclosing));
+  return result;
+}
+
+}  // namespace highwater::sql
