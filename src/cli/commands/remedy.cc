@@ -1,5 +1,7 @@
 #include "cli/commands/remedy.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <array>
 #include <vector>
@@ -40,15 +42,27 @@ std::string service_options(const Arguments& arguments, const ServiceKind& servi
   const ClusterChoice choice = choose_cluster(arguments).value_or(ClusterChoice());
   const auto given = arguments.text("--url") ? arguments.text("--url") : arguments.text(service.option);
   const auto urls = choice.urls(service, given).value_or(std::vector<std::string>());
-  std::string url = urls.empty() ? std::string(service.local_address) : url_without_login(urls.front());
-  if (urls.size() > 1) url = "URL";  // the first may have other work of the same name
+  std::vector<std::string> shown;
+  for (const std::string& each : urls) shown.push_back(url_without_login(each));
+  std::string url = urls.empty() ? std::string(service.local_address) : fmt::to_string(fmt::join(shown, ","));
+  // The first SQL service may have other work of the same name.
+  const bool is_ambiguous = urls.size() > 1 && service.key != connect_service.key;
+  if (is_ambiguous) url = "URL";
   std::string options = "--url " + client::health::shell_word(url);
   const auto is_listed = [&](const std::string& each) { return choice.client.has_url(each); };
   if (!choice.profile.empty() && std::ranges::all_of(urls, is_listed)) {
-    const bool is_implied = urls.size() <= 1 && urls == choice.client.urls(service);
+    const bool is_implied = !is_ambiguous && urls == choice.client.urls(service);
     options = connection_options(arguments) + (is_implied ? "" : " " + options);
   }
+  if (const std::string cluster = arguments.text("--cluster").value_or(""); !cluster.empty())
+    options += " --cluster " + client::health::shell_word(cluster);
   return options + command_config_option(arguments);
+}
+
+// `text` follows a command's name.
+bool names_its_cluster(std::string_view text) {
+  text = text.substr(0, std::min({text.find('\n'), text.find(". "), text.find("highwater ")}));
+  return text.contains(" --url ") || text.contains(" --profile ");
 }
 
 // The length of a leading name in a shell's quotes, with the space before it.
@@ -66,7 +80,8 @@ std::size_t quoted_name_length(std::string_view text) {
 std::string connection_options(const Arguments& arguments) {
   const ClusterChoice choice = choose_cluster(arguments).value_or(ClusterChoice());
   if (!choice.profile.empty()) return "--profile " + client::health::shell_word(choice.profile);
-  return "--bootstrap-server " + client::health::shell_word(choice.servers.empty() ? local_servers : choice.servers) +
+  const char* const unnamed = arguments.has("--url") ? "HOST:PORT" : local_servers;  // a URL does not tell the brokers
+  return "--bootstrap-server " + client::health::shell_word(choice.servers.empty() ? unnamed : choice.servers) +
          command_config_option(arguments);
 }
 
@@ -84,6 +99,7 @@ std::string with_cluster_named(std::string_view text, const Arguments& arguments
       continue;
     }
     copy(text.find_first_not_of("abcdefghijklmnopqrstuvwxyz-", command->start.size()));
+    if (command->service != nullptr && names_its_cluster(text)) continue;
     named += ' ';
     named +=
         command->service != nullptr ? service_options(arguments, *command->service) : connection_options(arguments);

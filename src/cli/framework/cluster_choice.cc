@@ -30,7 +30,9 @@ bool names_an_address(const ClientFile& file) {
 // The option that gives an address which the profile does not list, or empty.
 std::string_view option_outside_profile(const ClusterRequest& request) {
   if (request.servers && !request.profile.has_servers(*request.servers)) return "--bootstrap-server";
-  if (request.url && !request.profile.has_url(*request.url)) return "--url";
+  const std::vector<std::string> urls = split_urls(request.url.value_or(""));
+  const auto is_listed = [&](const std::string& url) { return request.profile.has_url(url); };
+  if (request.url && (urls.empty() || !std::ranges::all_of(urls, is_listed))) return "--url";
   if (!request.file) return {};
   if (!request.profile.has_servers(request.file->servers())) return "--command-config";
   for (const ServiceKind& service : service_kinds)

@@ -46,7 +46,8 @@ Result<std::string> read_authorization(const tools::Arguments& arguments) {
     if (user->contains(':')) return "Basic " + crypto::encode_base64(*user);
     if (const auto password = option_or_variable(arguments, "--password", "HIGHWATER_PASSWORD"))
       return http::basic_authorization(*user, *password);
-    const char* typed = isatty(STDIN_FILENO) != 0 ? getpass("Password: ") : nullptr;
+    // Once for all the URLs of a command.
+    static const char* const typed = isatty(STDIN_FILENO) != 0 ? getpass("Password: ") : nullptr;
     if (typed == nullptr) return failure("--user needs a password: set --password or HIGHWATER_PASSWORD.");
     return http::basic_authorization(*user, typed);
   }

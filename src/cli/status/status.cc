@@ -133,8 +133,10 @@ std::optional<usage::Trouble> ask_mirror(const usage::Services& services, const 
     if (address.service != usage::Service::connect) continue;
     const auto response =
         address.send({.url = "/connectors/" + http::escape(name) + "/report", .timeout = Duration::from_seconds(5)});
-    if (response && response->ok())
-      return usage::parse_trouble(highwater::Json::parse(response->body).value_or(highwater::Json())["problem"]);
+    if (!response || !response->ok()) continue;
+    auto trouble = usage::parse_trouble(highwater::Json::parse(response->body).value_or(highwater::Json())["problem"]);
+    services.name_cluster(address, trouble);
+    return trouble;
   }
   return std::nullopt;
 }

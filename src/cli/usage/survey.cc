@@ -11,6 +11,7 @@
 
 #include "cli/service_client/endpoint.h"
 #include "cli/service_client/served_cluster.h"
+#include "cli/usage/apache_report.h"
 #include "common/foundation/base/try.h"
 #include "common/http/url.h"
 
@@ -25,11 +26,12 @@ constexpr std::array surveyed_services{std::pair(Service::connect, tools::connec
                                        std::pair(Service::registry, tools::registry_service)};
 
 ServiceAddress address_of(Service service, services::Endpoint opened, bool is_configured) {
+  std::string url = opened.url;
   const auto send = [endpoint = std::make_shared<services::Endpoint>(std::move(opened))](http::ClientRequest request) {
     request.url.insert(0, endpoint->url);
     return endpoint->client.send(request);
   };
-  return {service, send, is_configured};
+  return {service, send, is_configured, std::move(url)};
 }
 
 std::string without_period(std::string text) {
@@ -43,7 +45,8 @@ Result<Report> ask_service(const ServiceAddress& address, const std::string& onl
   const auto response = address.send({.url = std::move(target), .timeout = report_time_max});
   if (!response) return failure(without_period(response.error().text));
   if (response->status == 404)
-    return failure("it does not report on topics, so it is an older release or another program");
+    return failure(Failure::Cause::not_found,
+                   "it does not report on topics, so it is an older release or another program");
   if (response->status == 401) return failure("it did not accept the login");
   if (!response->ok()) return failure(without_period(services::error_message(*response)));
   return parse_report(Json::parse(response->body).value_or(Json()));
@@ -64,7 +67,57 @@ std::set<std::string> ask_withheld(const ServiceAddress& address, std::set<std::
   return topics;
 }
 
+// Apache's workers lack the route for reports. `answers` has one entry for each address.
+void ask_apache_workers(const Services& known, const ClusterEvidence& here, std::vector<Answer>& answers) {
+  std::vector<services::ConnectWorker> workers;
+  std::multimap<std::string, Answer*> by_url;
+  for (std::size_t index = 0; const ServiceAddress& address : known.addresses) {
+    Answer& answer = answers[index++];
+    if (address.service != Service::connect || answer.report ||
+        answer.report.error().cause != Failure::Cause::not_found)
+      continue;
+    workers.push_back({address.url, address.send});
+    by_url.emplace(address.url, &answer);
+  }
+  const auto set_report = [&](const std::string& url, Result<Report> report) {
+    by_url.extract(url).mapped()->report = std::move(report);
+  };
+  const auto clusters = services::ConnectClusters::discover(workers, here.id);
+  for (const auto& [url, error] : clusters.unanswered) set_report(url, std::unexpected(error));
+  for (const std::string& url : clusters.foreign_urls) set_report(url, Report{.cluster_id = "another"});
+  bool has_empty_cluster = false;
+  for (const services::ConnectCluster& cluster : clusters.all) {
+    if (!cluster.is_apache) continue;  // Highwater 1.0.0 hides other teams' connectors
+    // Workers without connectors may be of one cluster, and must not account for two groups.
+    bool is_reported = cluster.statuses.empty() && std::exchange(has_empty_cluster, true);
+    for (const services::ConnectWorker& worker : cluster.workers)
+      set_report(worker.url, std::exchange(is_reported, true) ? Report() : apache_report(cluster, here.topics));
+  }
+}
+
+// A guess by a topic's name is wrong where one of our workers names that topic as its own.
+void drop_refuted_guesses(const std::string& cluster_id, std::vector<Answer>& answers) {
+  std::set<std::string> claimed;
+  std::vector<Dependent*> guesses;
+  for (Answer& answer : answers) {
+    if (!answer.report) continue;
+    for (Dependent& dependent : answer.report->dependents) {
+      if (dependent.kind != Kind::service) continue;
+      if (answer.report->is_apache) guesses.push_back(&dependent);
+      for (const TopicRole& use : dependent.topics)
+        if (!answer.report->is_apache && answer.report->cluster_id == cluster_id) claimed.insert(use.topic);
+    }
+  }
+  for (Dependent* guess : guesses)
+    std::erase_if(guess->topics, [&](const TopicRole& use) { return claimed.contains(use.topic); });
+}
+
 }  // namespace
+
+void Services::name_cluster(const ServiceAddress& address, std::optional<Trouble>& trouble) const {
+  if (trouble && std::ranges::count(addresses, Service::connect, &ServiceAddress::service) > 1)
+    trouble->remedy = services::with_connect_cluster(trouble->remedy, services::worker_address(address.url));
+}
 
 Result<Services> read_services(const tools::Arguments& arguments, std::string_view bootstrap_servers) {
   Services all;
@@ -95,6 +148,11 @@ UseMap survey(ClusterEvidence cluster, const Services& services, const std::stri
       answer.withheld_topics = ask_withheld(address, only_topic.empty() ? here.topics : std::set{only_topic});
     evidence.answers.push_back(std::move(answer));
   }
+  ask_apache_workers(services, evidence.cluster, evidence.answers);
+  drop_refuted_guesses(evidence.cluster.id, evidence.answers);
+  for (std::size_t index = 0; const ServiceAddress& address : services.addresses)
+    if (Result<Report>& report = evidence.answers[index++].report; report && address.service == Service::connect)
+      for (Dependent& dependent : report->dependents) services.name_cluster(address, dependent.trouble);
   return UseMap(std::move(evidence));
 }
 

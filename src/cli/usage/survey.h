@@ -18,7 +18,8 @@ struct ServiceAddress {
   Service service = Service::connect;
   // Sends the request with the caller's credentials. Its `url` is only a path and a query: put the address before it.
   std::function<Result<http::Response, http::ClientError>(http::ClientRequest request)> send;
-  bool is_configured = true;  // see Answer
+  bool is_configured = true;       // see Answer
+  std::string url = "the worker";  // for messages
 };
 
 struct Services {
@@ -26,6 +27,9 @@ struct Services {
   // For the remedies, such as "--connect" or a key of the console.
   std::map<Service, std::string> settings = {
       {Service::connect, "--connect"}, {Service::sql, "--sql"}, {Service::registry, "--registry"}};
+
+  // Of a connector or mirror at this address. If Connect has several, the remedy's command gets --cluster.
+  void name_cluster(const ServiceAddress& address, std::optional<Trouble>& trouble) const;
 };
 
 inline constexpr tools::ArgumentRule connect_rule{
@@ -40,7 +44,7 @@ inline constexpr tools::ArgumentRule registry_rule{"--registry", "", tools::Take
 // localhost:9092, a service that is not named is tried at its default port there, without credentials.
 Result<Services> read_services(const tools::Arguments& arguments, std::string_view bootstrap_servers);
 
-// Blocks for at most 15 seconds per address. With a topic, the map is complete only for that one.
+// Blocks for at most 15 seconds per request. With a topic, the map is complete only for that one.
 UseMap survey(ClusterEvidence cluster, const Services& services, const std::string& only_topic = {});
 
 }  // namespace highwater::usage

@@ -82,6 +82,7 @@ struct Report {
   std::string cluster_id = {};
   std::vector<Dependent> dependents = {};
   std::set<std::string> mirrored_clusters = {};  // the sources of all its mirrors, also of hidden ones
+  bool is_apache = false;                        // it has a group and a state topic, but does not name them
 };
 Json to_json(const Report& report);
 Result<Report> parse_report(const Json& json);

@@ -29,12 +29,23 @@ bool Traces::is_state_topic(std::string_view topic) const {
 }
 
 void Traces::explain(const Report& report) {
+  if (report.is_apache) ++apache_clusters_;
   if (!report.group.empty() && groups_.erase(report.group) == 0 && hidden_groups_ > 0) --hidden_groups_;
   if (is_state_topic(report.state_topic) && topics_.erase(report.state_topic) == 0 && hidden_topics_ > 0)
     --hidden_topics_;
 }
 
+bool Traces::empty() const {
+  return std::ssize(groups_) + hidden_groups_ <= apache_clusters_ &&
+         std::ssize(topics_) + hidden_topics_ <= apache_clusters_;
+}
+
 std::string Traces::example() const {
+  if (apache_clusters_ > 0) {
+    if (std::ssize(groups_) > apache_clusters_) return fmt::format(" (one of the groups {})", fmt::join(groups_, ", "));
+    return std::ssize(topics_) > apache_clusters_ ? fmt::format(" (one of the topics {})", fmt::join(topics_, ", "))
+                                                  : "";
+  }
   if (!groups_.empty()) return fmt::format(" (group {})", *groups_.begin());
   return topics_.empty() ? "" : fmt::format(" (topic {})", *topics_.begin());
 }

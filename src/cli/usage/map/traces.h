@@ -15,7 +15,7 @@ class Traces {
 
   // Removes those of the report's service. Call it once for each Connect cluster or SQL service.
   void explain(const Report& report);
-  bool empty() const { return groups_.empty() && topics_.empty() && hidden_groups_ == 0 && hidden_topics_ == 0; }
+  bool empty() const;
   // Such as " (group connect-cluster)"; empty if the caller may see none of them.
   std::string example() const;
 
@@ -27,6 +27,7 @@ class Traces {
   std::set<std::string> topics_;
   int hidden_groups_ = 0;
   int hidden_topics_ = 0;
+  int apache_clusters_ = 0;  // each explains any one group and one topic
 };
 
 }  // namespace highwater::usage

@@ -5,6 +5,7 @@
 #include <cctype>
 
 #include "common/foundation/base/try.h"
+#include "common/http/url.h"
 #include "connect/runtime/rest/api.h"
 
 namespace highwater::connect {
@@ -18,9 +19,13 @@ Reply get_root(Api& api, const Request& /*request*/) {
                                   api.context().runtime());
   const auto cluster = admin ? admin->describe_cluster() : std::unexpected(admin.error());
   // Tools choose their requests by the version, so it is that of Apache's API.
-  return ok(Json::object({{"version", "4.4.0"},
-                          {"commit", fmt::format("highwater-{}", plugin_version())},
-                          {"kafka_cluster_id", cluster ? Json(cluster->id) : Json()}}));
+  Reply reply = ok(Json::object({{"version", "4.4.0"},
+                                 {"commit", fmt::format("highwater-{}", plugin_version())},
+                                 {"kafka_cluster_id", cluster ? Json(cluster->id) : Json()}}));
+  // By this, our tools tell which URLs belong to one cluster. Strict clients refuse another member of the body.
+  if (const WorkerConfig& worker = api.environment().worker; !worker.is_standalone)
+    reply->headers.push_back({"Highwater-Connect-Group", http::escape(worker.group)});
+  return reply;
 }
 
 http::Response health(const Worker& worker) {
