@@ -1,4 +1,6 @@
 // The command `highwater connector`, a client of the REST API. It also works with Apache's workers.
+#include "connect/migration/command/command.h"
+
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -7,7 +9,8 @@
 
 #include "cli/commands/remedy.h"
 #include "cli/service_client/confirmation.h"
-#include "cli/service_client/endpoint.h"
+#include "cli/service_client/connect_endpoints.h"
+#include "cli/service_client/connector_status.h"
 #include "cli/service_client/output_format.h"
 #include "cli/service_client/table.h"
 #include "common/foundation/base/saved_text.h"
@@ -28,6 +31,47 @@ namespace {
 using tools::Arguments;
 using tools::Need;
 using tools::Takes;
+
+struct Installation {
+  ConnectEndpoints endpoints;
+  ConnectClusters clusters;
+  std::string chosen;  // the cluster of --cluster or the file, or empty
+
+  std::string location(const ConnectCluster& cluster) const {
+    return clusters.are_several() ? " on cluster " + cluster.name : "";
+  }
+};
+
+void print_warning(const Arguments& arguments, std::string_view text) {
+  if (!text.empty()) fmt::print(stderr, "Warning: {}\n", printable(tools::with_cluster_named(text, arguments)));
+}
+
+Result<Installation> open_installation(const Arguments& arguments, const std::string& cluster_of_file = {}) {
+  std::string chosen = arguments.text("--cluster").value_or(cluster_of_file);
+  HW_ASSIGN(ConnectEndpoints endpoints, ConnectEndpoints::open(arguments));
+  // To create a connector, all clusters are needed: another one may run it.
+  if (arguments.command() != "create") endpoints.narrow_to(chosen);
+  HW_ASSIGN(ConnectClusters clusters, chosen.empty() ? endpoints.discover_if_several() : endpoints.discover());
+  for (const std::string& warning : clusters.warnings()) print_warning(arguments, warning);
+  return Installation{std::move(endpoints), std::move(clusters), std::move(chosen)};
+}
+
+Result<const ConnectCluster*> with_choice_advice(Result<const ConnectCluster*> found) {
+  if (!found && found.error().cause == Failure::Cause::invalid_value) found.error().text += " Choose with --cluster.";
+  return found;
+}
+
+// If none has the connector, the first one, which then says so.
+Result<const ConnectCluster*> cluster_of(const Installation& site, const std::string& name) {
+  HW_ASSIGN(const auto candidates, site.clusters.named(site.chosen));
+  HW_ASSIGN(const ConnectCluster* const found, with_choice_advice(site.clusters.find(name, site.chosen)));
+  if (found == nullptr) return candidates.front();
+  if (std::ranges::count_if(candidates, [&](const ConnectCluster* each) { return each->statuses.contains(name); }) > 1)
+    fmt::print(stderr,
+               "Note: several clusters have a connector {}. This is the one on {}; --cluster chooses another.\n",
+               printable(name), printable(found->name));
+  return found;
+}
 
 std::string path_of(const std::string& name) { return "/connectors/" + http::escape(name); }
 
@@ -77,21 +121,34 @@ std::int64_t count_gaps(const Json& status) {
   return count;
 }
 
-Result<void> list(const Endpoint& endpoint, const Arguments& arguments) {
-  HW_ASSIGN(const Json listed, endpoint.call("GET", "/connectors?expand=status"));
+Result<void> list(const Arguments& arguments) {
+  HW_ASSIGN(const Installation site, open_installation(arguments));
+  HW_ASSIGN(const Json listed,
+            site.clusters.are_several() || !site.chosen.empty()
+                ? site.clusters.list_connectors("?expand=status", site.chosen)
+                : site.endpoints.of(site.clusters.all.front()).call("GET", "/connectors?expand=status"));
   const bool only_orphaned = arguments.has("--orphaned");
   Json shown = Json::object();
+  std::vector<std::pair<std::string, const Json*>> entries;
+  for (const auto& [name, about] : listed.members()) {
+    std::vector<const Json*> alike{&about};
+    for (const Json& other : about["namesakes"].items()) alike.push_back(&other);
+    std::erase_if(alike, [&](const Json* each) { return only_orphaned && (*each)["status"]["orphaned"] != true; });
+    if (!alike.empty()) shown.add(name, *alike.front());
+    for (const Json* each : alike) entries.emplace_back(name, each);
+  }
   std::vector<Row> rows{{"NAME", "TYPE", "STATE", "TASKS", "LAG"}};
   if (only_orphaned) rows.front().emplace_back("OWNER");
   const bool has_gaps =
-      std::ranges::any_of(listed.members(), [](const auto& entry) { return count_gaps(entry.value["status"]) > 0; });
+      std::ranges::any_of(entries, [](const auto& entry) { return count_gaps((*entry.second)["status"]) > 0; });
   if (has_gaps) rows.front().emplace_back("GAPS");
-  for (const auto& [name, about] : listed.members()) {
-    if (only_orphaned && about["status"]["orphaned"] != true) continue;
-    shown.add(name, about);
-    rows.push_back(summary(name, about["status"]));
-    if (only_orphaned) rows.back().push_back(about["status"]["owner"].text());
-    if (has_gaps) rows.back().push_back(std::to_string(count_gaps(about["status"])));
+  if (site.clusters.are_several()) rows.front().emplace_back("CLUSTER");
+  for (const auto& [name, about] : entries) {
+    const Json& status = (*about)["status"];
+    rows.push_back(summary(name, status));
+    if (only_orphaned) rows.back().push_back(status["owner"].text());
+    if (has_gaps) rows.back().push_back(std::to_string(count_gaps(status)));
+    if (site.clusters.are_several()) rows.back().push_back((*about)["cluster"].text());
   }
   wants_json(arguments) ? fmt::print("{}\n", shown.dump_indented()) : print_table(rows);
   return {};
@@ -107,11 +164,12 @@ Result<void> hand_over(const Endpoint& endpoint, const Arguments& arguments) {
   return {};
 }
 
-void show_gaps(const Json& status) {
+void show_gaps(const Json& status, const Arguments& arguments) {
   std::vector<Row> rows{{"TABLE", "GAP"}};
   std::int64_t unlisted = 0;
   for (const Json& task : status["tasks"].items()) {
-    for (const Json& gap : task["gaps"].items()) rows.push_back({gap["table"].text(), gap["reason"].text()});
+    for (const Json& gap : task["gaps"].items())
+      rows.push_back({gap["table"].text(), tools::with_cluster_named(gap["reason"].text(), arguments)});
     unlisted += task["unlisted_gaps"].as_int().value_or(0);
   }
   if (rows.size() == 1) return;
@@ -120,31 +178,35 @@ void show_gaps(const Json& status) {
   if (unlisted > 0) fmt::print("and {} more\n", unlisted);
 }
 
-Result<void> show(const Endpoint& endpoint, const Arguments& arguments) {
+// `cluster` is empty if there is only one.
+Result<void> show(const Endpoint& endpoint, const Arguments& arguments, const std::string& cluster) {
   const std::string name = arguments.text("name").value_or("");
   const auto config = endpoint.call("GET", path_of(name) + "/config");
   const auto status =
       connect::and_then(config, [&](const Json&) { return endpoint.call("GET", path_of(name) + "/status"); });
   if (!status) return std::unexpected(status.error());
   if (wants_json(arguments)) {
-    fmt::print("{}\n", Json::object({{"config", *config}, {"status", *status}}).dump_indented());
+    Json shown = Json::object({{"config", *config}, {"status", *status}});
+    if (!cluster.empty()) shown.add("cluster", cluster);
+    fmt::print("{}\n", shown.dump_indented());
     return {};
   }
   std::vector<Row> rows{{"PART", "STATE", "WORKER", "LAG", "LAST PROGRESS", "LAST ERROR"}};
   const auto add = [&](std::string part, const Json& job) {
     const std::string& error = job[job.contains("trace") ? "trace" : "last_error"].text();
     rows.push_back({std::move(part), state_of(job), job["worker_id"].text(), lag_of({&job, 1}), last_progress_of(job),
-                    error.substr(0, error.find('\n'))});
+                    tools::with_cluster_named(trace_summary(error), arguments)});
   };
   add("connector", (*status)["connector"]);
   for (const Json& task : (*status)["tasks"].items()) add("task " + task["id"].text(), task);
   print_table(rows);
-  show_gaps(*status);
+  show_gaps(*status, arguments);
+  if (!cluster.empty()) fmt::print("\nCluster: {}\n", printable(cluster));
   if (status->contains("owner"))
     fmt::print("\nOwner: {}{}\n", printable((*status)["owner"].text()),
                status->contains("orphaned") ? " (has left)" : "");
-  if (status->contains("problem"))
-    fmt::print("\n{}\n", printable(tools::with_cluster_named((*status)["problem"]["remedy"].text(), arguments)));
+  if (const Json problem = connector_problem(*status); problem.contains("remedy"))
+    fmt::print("\n{}\n", printable(tools::with_cluster_named(problem["remedy"].text(), arguments)));
   fmt::print("\n");
   for (const auto& [key, value] : config->members()) {
     connect::Secrets secrets;
@@ -154,7 +216,7 @@ Result<void> show(const Endpoint& endpoint, const Arguments& arguments) {
   return {};
 }
 
-// The body of POST /connectors, with the name also in its configuration.
+// The body of POST /connectors, with the name also in its configuration, and perhaps "cluster".
 Result<Json> read_file(const Arguments& arguments) {
   const std::string path = arguments.text("file").value_or("");
   HW_ASSIGN(const std::string text, program::read_text_file(path == "-" ? "/dev/stdin" : path));
@@ -163,6 +225,8 @@ Result<Json> read_file(const Arguments& arguments) {
   const auto chosen = arguments.text("--name");
   const std::string name = chosen.value_or((*body)["name"].text());
   if (name.empty()) return failure(path + " has no name for the connector; add one or use --name.");
+  if (body->contains("cluster") && (*body)["cluster"].text().empty())
+    return failure(path + ": \"cluster\" takes the name of a Connect cluster.");
   body->set("name", name);
   if (const auto owner = arguments.text("--owner")) body->set("owner", *owner);
   if (chosen || !(*body)["config"].contains("name")) body->find("config")->set("name", connect::trim(name));
@@ -170,7 +234,7 @@ Result<Json> read_file(const Arguments& arguments) {
 }
 
 // Prints the warnings, and returns the errors, one per line.
-Result<std::string> check_config(const Endpoint& endpoint, const Json& config) {
+Result<std::string> check_config(const Endpoint& endpoint, const Json& config, const Arguments& arguments) {
   const std::string_view type = connect::trim(config["connector.class"].text());
   if (type.empty()) return "The configuration has no connector.class";
   HW_ASSIGN(const Json result,
@@ -178,47 +242,82 @@ Result<std::string> check_config(const Endpoint& endpoint, const Json& config) {
   std::string errors;
   for (const Json& key : result["configs"].items()) {
     if (key["definition"]["group"].text() == connect::warnings_group)
-      fmt::print(stderr, "Warning: {}\n", printable(key["definition"]["documentation"].text()));
+      print_warning(arguments, key["definition"]["documentation"].text());
     for (const Json& error : key["value"]["errors"].items()) errors += (errors.empty() ? "" : "\n") + error.text();
   }
   return errors;
 }
 
-Result<void> validate(const Endpoint& endpoint, const Arguments& arguments) {
+Result<const ConnectCluster*> place(const Installation& site, const Json& body, const Arguments& arguments) {
+  HW_ASSIGN(const ConnectCluster* const cluster,
+            with_choice_advice(site.clusters.place(body["name"].text(), body["config"], site.chosen)));
+  if (cluster->is_apache && body.contains("owner"))
+    return failure(fmt::format("Apache's workers have no owners: leave the owner out{}.", site.location(*cluster)));
+  print_warning(arguments, ignored_keys_warning(*cluster, body["config"]));
+  return cluster;
+}
+
+std::unexpected<Failure> refusal_by(const Installation& site, const ConnectCluster& cluster, const std::string& text) {
+  if (!site.clusters.are_several()) return failure(text);
+  return failure(fmt::format("{}\nThat is the response of cluster {}; --cluster chooses another.", text, cluster.name));
+}
+
+Result<void> validate(const Arguments& arguments) {
   HW_ASSIGN(const Json body, read_file(arguments));
-  HW_ASSIGN(const std::string errors, check_config(endpoint, body["config"]));
-  if (!errors.empty()) return failure(errors);
+  HW_ASSIGN(Installation site, open_installation(arguments, body["cluster"].text()));
+  // A file can be checked for one cluster while its connector still runs on another.
+  for (ConnectCluster& each : site.clusters.all)
+    if (!site.chosen.empty() && !each.is_named(site.chosen)) each.statuses.clear();
+  HW_ASSIGN(const ConnectCluster* const cluster, place(site, body, arguments));
+  const auto errors = check_config(site.endpoints.of(*cluster), body["config"], arguments);
+  if (!errors || !errors->empty()) return refusal_by(site, *cluster, errors ? *errors : errors.error().text);
   const std::string& name = body["name"].text();
-  print_result(arguments, name, "valid", true, fmt::format("The configuration of {} is valid.", name));
+  print_result(arguments, name, "valid", true,
+               fmt::format("The configuration of {} is valid{}.", name, site.location(*cluster)));
   return {};
 }
 
-Result<void> create(const Endpoint& endpoint, const Arguments& arguments) {
-  const auto body = read_file(arguments);
-  if (!body) return std::unexpected(body.error());
-  const std::string name = (*body)["name"].text();
+Result<void> create(const Arguments& arguments) {
+  HW_ASSIGN(Json body, read_file(arguments));
+  HW_ASSIGN(const Installation site, open_installation(arguments, body["cluster"].text()));
+  body.erase("cluster");
+  HW_ASSIGN(const ConnectCluster* const cluster, place(site, body, arguments));
+  const Endpoint& endpoint = site.endpoints.of(*cluster);
+  const std::string name = body["name"].text(), location = site.location(*cluster);
   const bool replaces = endpoint.call("GET", path_of(name)).has_value();
   if (replaces && !arguments.has("--replace"))
-    return failure(fmt::format("Connector {} already exists. Use --replace to update it.", name));
-  const Json& owner = (*body)["owner"];
+    return failure(fmt::format("Connector {} already exists{}. Use --replace to update it.", name, location));
+  if (!replaces && arguments.has("--replace") && !site.clusters.unanswered.empty() && site.chosen.empty())
+    return failure(fmt::format("Connector {} may exist on the worker that did not answer. If not, add --cluster {}.",
+                               name, cluster->name));
+  const Json& owner = body["owner"];
   const std::string query = owner.is_null() ? "" : "?owner=" + http::escape(owner.text());
-  const auto done = replaces ? endpoint.call("PUT", path_of(name) + "/config" + query, (*body)["config"])
-                             : endpoint.call("POST", "/connectors", *body);
-  if (!done) return failure(services::without_validation_route(done.error()));
+  const auto done = replaces ? endpoint.call("PUT", path_of(name) + "/config" + query, body["config"])
+                             : endpoint.call("POST", "/connectors", body);
+  if (!done) return refusal_by(site, *cluster, services::without_validation_route(done.error()));
   if (!owner.is_null() && (*done)["owner"] != owner)
     return failure("The connector was updated, but this worker cannot set its owner. Upgrade it.");
-  static_cast<void>(check_config(endpoint, (*body)["config"]));  // for the warnings
+  static_cast<void>(check_config(endpoint, body["config"], arguments));  // for the warnings
   print_result(arguments, name, "action", replaces ? "update" : "create",
-               fmt::format("{} connector {}.", replaces ? "Updated" : "Created", name));
+               fmt::format("{} connector {}{}.", replaces ? "Updated" : "Created", name, location));
   return {};
 }
 
-Result<void> plugins(const Endpoint& endpoint, const Arguments& arguments) {
-  return connect::on_success(endpoint.call("GET", "/connector-plugins"), [&](const Json& all) {
-    std::vector<Row> rows{{"TYPE", "CLASS"}};
-    for (const Json& plugin : all.items()) rows.push_back({plugin["type"].text(), plugin["class"].text()});
-    wants_json(arguments) ? fmt::print("{}\n", all.dump_indented()) : print_table(rows);
-  });
+Result<void> plugins(const Arguments& arguments) {
+  HW_ASSIGN(const Installation site, open_installation(arguments));
+  HW_ASSIGN(const Json all, site.clusters.are_several() || !site.chosen.empty()
+                                ? site.clusters.list_plugins("", site.chosen)
+                                : site.endpoints.of(site.clusters.all.front()).call("GET", "/connector-plugins"));
+  std::vector<Row> rows{{"TYPE", "CLASS"}};
+  if (site.clusters.are_several()) rows.front().emplace_back("CLUSTERS");
+  for (const Json& plugin : all.items()) {
+    rows.push_back({plugin["type"].text(), plugin["class"].text()});
+    std::string names;
+    for (const Json& cluster : plugin["clusters"].items()) names += (names.empty() ? "" : ", ") + cluster.text();
+    if (site.clusters.are_several()) rows.back().push_back(std::move(names));
+  }
+  wants_json(arguments) ? fmt::print("{}\n", all.dump_indented()) : print_table(rows);
+  return {};
 }
 
 Result<void> control(const Endpoint& endpoint, const Arguments& arguments) {
@@ -266,17 +365,44 @@ Result<void> offsets(const Endpoint& endpoint, const Arguments& arguments) {
   return {};
 }
 
-Result<void> run(const Endpoint& endpoint, const Arguments& arguments) {
+Result<int> exit_status(const Result<void>& done) {
+  HW_TRY(done);
+  return 0;
+}
+
+Result<int> run_on_connector(const Arguments& arguments, const std::string& name) {
   const std::string_view command = arguments.command();
-  if (auto valid = check_output_format(arguments); !valid) return valid;
-  if (arguments.text("name") == "") return failure("The connector's name is empty.");
-  if (command == "list") return list(endpoint, arguments);
-  if (command == "show" || command == "describe") return show(endpoint, arguments);
-  if (command == "validate") return validate(endpoint, arguments);
-  if (command == "hand-over") return hand_over(endpoint, arguments);
-  if (command == "create") return create(endpoint, arguments);
-  if (command == "offsets") return offsets(endpoint, arguments);
-  return command == "plugins" ? plugins(endpoint, arguments) : control(endpoint, arguments);
+  if (name.empty()) return failure("The connector's name is empty.");
+  HW_ASSIGN(const Installation site, open_installation(arguments));
+  HW_ASSIGN(const ConnectCluster* const cluster, cluster_of(site, name));
+  const Endpoint& endpoint = site.endpoints.of(*cluster);
+  if (cluster->is_apache && (command == "verify" || command == "hand-over")) {
+    HW_TRY(endpoint.call("GET", path_of(name)));
+    return failure(fmt::format("Connector {} runs on Apache's workers, which do not support {}.", name, command));
+  }
+  if (command == "resume" && cluster->is_apache && !cluster->runs(name) && !site.clusters.unanswered.empty() &&
+      site.chosen.empty())
+    return failure(
+        fmt::format("Connector {} may have moved to the worker that did not answer. If not, add --cluster {}.", name,
+                    cluster->name));
+  if (command == "verify") return verify_connector(endpoint, arguments);
+  if (command == "show" || command == "describe")
+    return exit_status(show(endpoint, arguments, site.clusters.are_several() ? cluster->name : ""));
+  if (command == "hand-over") return exit_status(hand_over(endpoint, arguments));
+  return exit_status(command == "offsets" ? offsets(endpoint, arguments) : control(endpoint, arguments));
+}
+
+Result<int> run(const Arguments& arguments) {
+  const std::string_view command = arguments.command();
+  HW_TRY(check_output_format(arguments));
+  if (command == "list") return exit_status(list(arguments));
+  if (command == "plugins") return exit_status(plugins(arguments));
+  if (command == "validate") return exit_status(validate(arguments));
+  if (command == "create") return exit_status(create(arguments));
+  if (command != "migrate") return run_on_connector(arguments, arguments.text("name").value_or(""));
+  HW_ASSIGN(ConnectEndpoints endpoints, ConnectEndpoints::open(arguments));
+  HW_ASSIGN(const Endpoint* const target, endpoints.choose_highwater_worker());
+  return migrate_connectors(*target, arguments);
 }
 
 }  // namespace
@@ -286,7 +412,10 @@ int connector_command(std::span<const std::string> words) {
   constexpr tools::ArgumentRule json{"--json", "", Takes::nothing, Need::none,
                                      "Print the worker's JSON, with any secrets in it."};
   const auto rules_with = [](std::initializer_list<tools::ArgumentRule> own) {
-    return with_endpoint_rules(own, "A Connect worker (HIGHWATER_CONNECT_URL, or localhost:8083).");
+    auto rules = with_endpoint_rules(
+        own, "A worker of each Connect cluster, with commas (HIGHWATER_CONNECT_URL, or localhost:8083).");
+    rules.push_back(connect_cluster_rule);
+    return rules;
   };
   const auto plain_rules = rules_with({});
   const auto name_rules = rules_with({name, output_format_rule});
@@ -321,6 +450,8 @@ int connector_command(std::span<const std::string> words) {
   auto verification_rules = rules_with({name});
   const auto verify_options = verify_rules();
   verification_rules.insert(verification_rules.begin() + 1, verify_options.begin(), verify_options.end());
+  auto migration_rules = migrate_rules();
+  migration_rules.insert(migration_rules.end(), plain_rules.begin(), plain_rules.end());
   const tools::CommandRule commands[] = {
       {"list",
        "List the connectors with their state and lag.\n"
@@ -374,19 +505,20 @@ int connector_command(std::span<const std::string> words) {
        "Compare the copy that a JDBC or Iceberg sink writes with its source tables.\n"
        "highwater connector verify sink",
        verification_rules},
+      {"migrate",
+       "Plan the move of the connectors of an Apache cluster, or move them.\n"
+       "highwater connector migrate --from http://apache:8083",
+       migration_rules},
       {"plugins",
        "List the connector classes.\n"
        "highwater connector plugins",
        plugin_rules}};
-  const tools::ProgramRule program{"highwater connector", "Manage the connectors of a Connect cluster.", plain_rules,
+  const tools::ProgramRule program{"highwater connector", "Manage the connectors of Connect clusters.", plain_rules,
                                    commands};
   const auto arguments = Arguments::read(program, words);
   if (!arguments) return report(program, arguments.error());
-  const auto endpoint = Endpoint::open(*arguments, tools::connect_service);
-  if (!endpoint) return report(endpoint.error());
-  if (arguments->command() == "verify") return verify_connector(*endpoint, *arguments);
-  const auto done = run(*endpoint, *arguments);
-  return done ? 0 : report(done.error());
+  const Result<int> status = run(*arguments);
+  return status ? *status : report({tools::with_cluster_named(status.error().text, *arguments)});
 }
 
 }  // namespace highwater::services

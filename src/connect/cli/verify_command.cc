@@ -8,6 +8,7 @@
 #include <cstdio>
 #include <ctime>
 
+#include "cli/commands/remedy.h"
 #include "cli/comparison/report.h"
 #include "cli/service_client/output_format.h"
 #include "common/foundation/base/retry.h"
@@ -136,9 +137,7 @@ std::vector<tools::ArgumentRule> verify_rules() {
 }
 
 int verify_connector(const Endpoint& endpoint, const tools::Arguments& arguments) {
-  if (const auto valid = check_output_format(arguments); !valid) return report(valid.error());
   const std::string name = arguments.text("name").value_or("");
-  if (name.empty()) return report(Failure{"The connector's name is empty."});
   const std::string path = "/connectors/" + http::escape(name) + "/verification";
   if (arguments.has("--cancel")) {
     if (const auto done = endpoint.call("DELETE", path); !done) return report(done.error());
@@ -148,9 +147,11 @@ int verify_connector(const Endpoint& endpoint, const tools::Arguments& arguments
   const auto status = connect::and_then(options_of(arguments), [&](const Json& options) {
     return follow(endpoint, path, options, !wants_json(arguments));
   });
-  if (!status) return report(status.error());
-  return comparison::report(parts_of(*status, wants_json(arguments) && arguments.has("--dry-run")),
-                            wants_json(arguments) ? tools::Output::json : tools::Output::table);
+  if (!status) return report({tools::with_cluster_named(status.error().text, arguments)});
+  std::vector<comparison::Part> parts = parts_of(*status, wants_json(arguments) && arguments.has("--dry-run"));
+  for (comparison::Part& part : parts)
+    for (std::string& finding : part.findings) finding = tools::with_cluster_named(finding, arguments);
+  return comparison::report(parts, wants_json(arguments) ? tools::Output::json : tools::Output::table);
 }
 
 }  // namespace highwater::services

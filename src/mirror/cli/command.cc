@@ -1,7 +1,9 @@
 // The command line of `highwater mirror`.
 #include <algorithm>
 
+#include "cli/commands/remedy.h"
 #include "cli/comparison/report.h"
+#include "cli/service_client/connect_endpoints.h"
 #include "cli/service_client/output_format.h"
 #include "common/foundation/base/try.h"
 #include "mirror/cli/commands.h"
@@ -49,7 +51,7 @@ struct MirrorCommand {
 };
 
 std::vector<ArgumentRule> worker_rules() {
-  return with_endpoint_rules({output_format_rule},
+  return with_endpoint_rules({output_format_rule, connect_cluster_rule},
                              "A Connect worker of the target cluster (HIGHWATER_CONNECT_URL, or localhost:8083).");
 }
 
@@ -155,8 +157,10 @@ Result<int> run_mirror_command(const MirrorCommand& command, const tools::Argume
        {"--source", "--source-server", "--bootstrap-server", "--topic", "--target-registry", "--owner"})
     if (arguments.text(option) == "") return failure(std::string(option) + " is empty.");
   if (arguments.integer("--timeout").value_or(1) < 1) return failure("--timeout must be at least 1.");
-  HW_ASSIGN(const Endpoint worker, Endpoint::open(arguments, tools::connect_service));
-  return command.run({worker, arguments, arguments.text("name").value_or("")});
+  HW_ASSIGN(ConnectEndpoints endpoints, ConnectEndpoints::open(arguments));
+  HW_ASSIGN(const Endpoint* const worker, endpoints.choose_highwater_worker());
+  const Result<int> status = command.run({*worker, arguments, arguments.text("name").value_or("")});
+  return status ? status : failure(tools::with_cluster_named(status.error().text, arguments));
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <map>
 
+#include "cli/commands/remedy.h"
 #include "cli/commands/target.h"
 #include "cli/framework/words.h"
 #include "cli/service_client/confirmation.h"
@@ -49,7 +50,8 @@ Result<std::string> confirm_loss(const Invocation& call, const Mirror& mirror, c
   for (const Json& topic : report["topics"].items()) {
     for (const Json& partition : topic["partitions"].items()) {
       if (partition["accept"].is_null()) continue;
-      print_warnings({partition_name(topic, partition) + ": " + partition["error"].text()});
+      print_warnings({partition_name(topic, partition) + ": " +
+                      tools::with_cluster_named(partition["error"].text(), call.arguments)});
       entries += (entries.empty() ? "" : ",") + partition["accept"].text();
       ++partitions;
     }

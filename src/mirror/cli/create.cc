@@ -7,6 +7,7 @@
 #include <tuple>
 #include <utility>
 
+#include "cli/commands/remedy.h"
 #include "cli/framework/profile_store.h"
 #include "cli/service_client/confirmation.h"
 #include "cli/service_client/served_cluster.h"
@@ -224,7 +225,7 @@ Json settled_report(const Mirror& mirror) {
   return std::move(settled).value_or(std::nullopt).value_or(std::move(view)).report;
 }
 
-Result<int> start(const Invocation& call, Properties config) {
+Result<int> start(const Invocation& call, const Arguments& worker_options, Properties config) {
   Mirror mirror(call.worker, call.name);
   const Result<Mirror> existing = Mirror::open(call.worker, call.name);
   if (existing && !call.arguments.has("--replace"))
@@ -273,20 +274,24 @@ Result<int> start(const Invocation& call, Properties config) {
   tell_set_aside(earlier, *report);
   const char* const changed = has_ended(earlier) ? "Restarted" : "Updated";
   const int status = tell_done(call, existing ? changed : "Created", " with " + counted(accepted, "topic"));
-  tell_left_out(mirror);
+  tell_left_out(mirror, worker_options);
   if (!refusals.empty()) return failure(refusals);
   return status;
 }
 
 // The second worker gets no credentials that were given for the first.
-Result<Endpoint> open_other_worker(const Arguments& arguments) {
+Result<Arguments> other_worker_options(const Arguments& arguments) {
   if (arguments.text("--to-url") == "") return failure("--to-url is empty: it takes the URL of a Connect worker.");
   std::vector<std::string> words{"--url=" + arguments.text("--to-url").value_or("")};
   if (const auto path = arguments.text("--to-command-config")) words.push_back("--command-config=" + *path);
   const auto rules = services::with_endpoint_rules({});
   const auto own = Arguments::read({"highwater mirror", "", rules, {}}, words);
   if (!own) return failure(own.error().text);
-  auto worker = Endpoint::open(*own, tools::connect_service);
+  return *own;
+}
+
+Result<Endpoint> open_other_worker(const Arguments& options) {
+  auto worker = Endpoint::open(options, tools::connect_service);
   if (!worker) return failure("The worker of --to-url: " + worker.error().text);
   if (const auto reached = worker->call("GET", "/connectors"); !reached)
     return failure(
@@ -307,7 +312,7 @@ Result<int> create_mirror(const Invocation& call) {
         if (existing->config().contains(key)) config[key] = existing->config()[key].text();
   HW_TRY(add_options(call.worker, call.arguments, {}, config));
   HW_TRY(add_default_registry(call.worker, call.arguments, config));
-  return start(call, config);
+  return start(call, call.arguments, config);
 }
 
 Result<int> fail_back(const Invocation& call) {
@@ -334,9 +339,12 @@ Result<int> fail_back(const Invocation& call) {
         {fmt::format("These keys describe one cluster, and are not carried over: {}. Use --set for those "
                      "that the way back needs.",
                      fmt::join(reverse.dropped, ", "))});
-  HW_ASSIGN(const Endpoint worker, open_other_worker(call.arguments));
+  HW_ASSIGN(const Arguments options, other_worker_options(call.arguments));
+  HW_ASSIGN(const Endpoint worker, open_other_worker(options));
   HW_TRY(add_default_registry(worker, call.arguments, config));
-  return start({worker, call.arguments, call.arguments.text("--name").value_or(call.name + "-back")}, config);
+  const Result<int> status =
+      start({worker, call.arguments, call.arguments.text("--name").value_or(call.name + "-back")}, options, config);
+  return status ? status : failure(tools::with_cluster_named(status.error().text, options));
 }
 
 }  // namespace highwater::mirror_cli

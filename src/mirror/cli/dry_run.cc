@@ -8,6 +8,7 @@
 #include <set>
 #include <utility>
 
+#include "cli/commands/remedy.h"
 #include "cli/commands/target.h"
 #include "cli/framework/console.h"
 #include "cli/service_client/output_format.h"
@@ -287,6 +288,8 @@ Result<int> rehearse_promotion(const Invocation& call, const Mirror& mirror, con
   if (!has_compared_groups(view->report))
     result.find("notes")->push(
         "groups: their latest offsets on the target were not compared; highwater mirror verify does that");
+  for (const char* kind : {"obstacles", "notes"})
+    for (Json& line : result.find(kind)->items()) line = tools::with_cluster_named(line.text(), call.arguments);
   const bool is_safe = result["safe"].as_bool() == true;
   if (services::wants_json(call.arguments)) {
     result.add("name", call.name);

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "cli/commands/remedy.h"
 #include "cli/framework/console.h"
 #include "common/foundation/base/utf8.h"
 
@@ -34,7 +35,7 @@ std::vector<std::string> copy_errors(const Json& report) {
   return lines;
 }
 
-void tell_left_out(const Mirror& mirror) {
+void tell_left_out(const Mirror& mirror, const tools::Arguments& arguments) {
   const auto view =
       mirror.wait_for(listing_time, [](const Json& report) { return report["listed"].as_bool() != false; });
   std::vector<std::string> lines{fmt::format(
@@ -43,7 +44,7 @@ void tell_left_out(const Mirror& mirror) {
     lines = inventory_lines((*view)->report, {mirroring::ItemState::left_out, mirroring::ItemState::conflict});
     for (std::string& error : copy_errors((*view)->report)) lines.push_back(std::move(error));
   }
-  for (const std::string& line : lines) tools::complain("{}\n", printable(line));
+  for (const std::string& line : lines) tools::complain("{}\n", printable(tools::with_cluster_named(line, arguments)));
 }
 
 }  // namespace highwater::mirror_cli

@@ -22,6 +22,6 @@ std::vector<std::string> inventory_lines(const Json& report, std::initializer_li
 std::vector<std::string> copy_errors(const Json& report);
 
 // After the task has started: waits briefly for its inventory, and tells on stderr what will not be copied.
-void tell_left_out(const Mirror& mirror);
+void tell_left_out(const Mirror& mirror, const tools::Arguments& arguments);
 
 }  // namespace highwater::mirror_cli

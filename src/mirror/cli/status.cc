@@ -7,6 +7,7 @@
 #include <set>
 #include <utility>
 
+#include "cli/commands/remedy.h"
 #include "cli/commands/target.h"
 #include "cli/framework/words.h"
 #include "cli/service_client/output_format.h"
@@ -193,6 +194,8 @@ Result<int> show_status(const Invocation& call) {
   for (const char* kind : {"groups", "connectors", "schemas", "acls", "inventory"}) status.add(kind, view.report[kind]);
   const bool has_problems = status.add("problems", problems_of(view)).size() > 0;
   status.add("notes", notes_of(view));
+  for (const char* kind : {"problems", "notes"})
+    for (Json& line : status.find(kind)->items()) line = tools::with_cluster_named(line.text(), call.arguments);
   if (services::wants_json(call.arguments)) {
     print_json(status);
   } else {

@@ -26,7 +26,7 @@ AUTHORIZER = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.Sta
 # The examples that need more than this test has, with their errors.
 FAILING_EXAMPLES = {"mirror (failover|delete)": "--yes", "mirror failback": "neither promoted", "tiered": "server.properties",
                     "topic restore": "backups/monday", "grow": "other nodes", "connector verify": "no JDBC", r"\w+ hand-over": "login",
-                    "topic delete": "in use", "status --production": "voter|replica"}
+                    "topic delete": "in use", "status --production": "voter|replica", "connector migrate": "--from"}
 KAFKA_TOOLS = ("topics --list", "acls --list", "configs --describe --topic orders", "consumer-groups --list", "cluster cluster-id",
                "features describe", "metadata-quorum describe --status", "transactions list", "get-offsets --topic orders", "groups --list",
                "log-dirs --describe --broker-list 1", "broker-api-versions", "share-groups --list", "streams-groups --list",
@@ -47,7 +47,7 @@ def help_examples(*words):
     page = help_text.ask(BINARY, *words)
     if any(entry.name == "--command-config" for entry in page.entries) and not page.commands:
         assert page.examples, f"the help of {words} has no example"
-        yield from (re.sub(r" -b \S+", "", example).replace("old:8083", "127.0.0.1:1") for example in page.examples)
+        yield from (re.sub("(old|apache):8083", "127.0.0.1:1", re.sub(r" -b \S+", "", example)) for example in page.examples)
     for command in page.commands:
         if words or not Path(BINARY).with_name(f"kafka-{command}").exists():
             yield from help_examples(*words, command)
