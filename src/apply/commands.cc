@@ -38,7 +38,7 @@ std::vector<ArgumentRule> with_target_rules(std::vector<ArgumentRule> rules) {
                    "A server of the cluster (the profile's, or localhost:9092)."});
   rules.push_back({"--registry", "", Takes::text, Need::none, "The registry's URL (HIGHWATER_REGISTRY_URL)."});
   rules.push_back({"--connect", "", Takes::text, Need::none,
-                   "A Connect worker's URL (HIGHWATER_CONNECT_URL). After commas: other clusters that use topics."});
+                   "The URL of each Connect cluster, with commas (HIGHWATER_CONNECT_URL)."});
   rules.push_back({"--sql", "", Takes::text, Need::none,
                    "A SQL server's URL (HIGHWATER_SQL_URL). After commas: other services that use topics."});
   rules.push_back({"--scope", "", Takes::text, Need::none,

@@ -5,6 +5,8 @@
 
 #include "apply/cluster/export.h"
 #include "apply/cluster/plan.h"
+#include "cli/service_client/connector_status.h"
+#include "cli/usage/admin/survey.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/regex/regex.h"
 #include "common/http/message.h"
@@ -25,20 +27,22 @@ struct Current {
   Json problem;
 };
 
-// An earlier release and Apache's workers have only the states.
-Json problem_in(const Json& status) {
-  if (!status["problem"].is_null()) return status["problem"];
-  std::vector<const Json*> jobs{&status["connector"]};
-  for (const Json& task : status["tasks"].items()) jobs.push_back(&task);
-  for (const Json* job : jobs) {
-    const std::string& state = (*job)["state"].text();
-    const std::string& trace = (*job)["trace"].text();
-    if (state == "FAILED" || (state == "PAUSED" && !trace.empty()))
-      return Json::object(
-          {{"kind", state == "FAILED" ? "failed" : "held"}, {"cause", trace.substr(0, trace.find('\n'))}});
+using services::ConnectCluster;
+using services::ConnectClusters;
+
+// One Connect cluster.
+struct Site {
+  const ConnectCluster& cluster;
+  Service service;
+  std::string name;  // empty if it is the only one
+  std::map<std::string, Current> connectors = {};
+  bool is_pruned = false;
+
+  std::vector<std::string> with_cluster(std::vector<std::string> details) const {
+    if (!name.empty()) details.insert(details.begin(), "cluster: " + name);
+    return details;
   }
-  return {};
-}
+};
 
 // Its configuration is the state of `highwater mirror`, such as a request for a promotion.
 bool is_mirror(const Current& connector) {
@@ -57,9 +61,39 @@ Result<std::map<std::string, Current>> read_connectors(const Service& connect) {
     // With a trace, the worker has paused it for its owner's rights.
     const bool is_wanted = state == "stopped" || (state == "paused" && !status.contains("trace"));
     connectors[name] = {entry["info"]["config"], is_wanted ? state : "running", entry["status"]["owner"].text(),
-                        problem_in(entry["status"])};
+                        services::connector_problem(entry["status"])};
   }
   return connectors;
+}
+
+// One for each cluster.
+Result<std::vector<Site>> read_sites(const Targets& targets, const ConnectClusters& clusters) {
+  std::vector<Site> sites;
+  for (const ConnectCluster& cluster : clusters.all) {
+    Site site{cluster,
+              {targets.connect_endpoints->of(cluster), targets.connect->option},
+              clusters.are_several() ? cluster.name : ""};
+    HW_ASSIGN(site.connectors, read_connectors(site.service));
+    // Apache's list lacks a new connector until it has a status.
+    for (const auto& [name, status] : cluster.statuses) {
+      if (site.connectors.contains(name)) continue;
+      HW_ASSIGN(const auto config, site.service.find("GET", path_of(name) + "/config"));
+      if (config) site.connectors[name] = {*config, "running"};
+    }
+    site.is_pruned = cluster.worker().url == targets.connect->endpoint.url;
+    sites.push_back(std::move(site));
+  }
+  return sites;
+}
+
+// A URL that does not answer may only be a further worker of a known cluster. The brokers' groups tell.
+Result<bool> lacks_a_cluster(const Targets& targets, const ConnectClusters& clusters) {
+  if (clusters.unanswered.empty()) return false;
+  usage::Services answering;
+  for (const ConnectCluster& cluster : clusters.all)
+    answering.addresses.push_back({.send = cluster.worker().send, .url = cluster.worker().url});
+  HW_ASSIGN(const usage::UseMap map, checked(usage::survey(targets.admin, answering)));
+  return std::ranges::count(map.gaps(), usage::name_of(usage::Service::connect), &usage::Gap::source) > 0;
 }
 
 Result<Json> validate(const Service& connect, const Json& config) {
@@ -68,16 +102,19 @@ Result<Json> validate(const Service& connect, const Json& config) {
       config);
 }
 
-void check_config(Planner& planner, const Connector& connector, const Json& config) {
+void check_config(Planner& planner, const Site& site, const Connector& connector, const Json& config) {
   const auto place_of = [&](const std::string& key) {
     return connector.config.contains(key) ? connector.config.at(key).place : connector.place;
   };
-  const Result<Json> validated = validate(*planner.targets.connect, config);
-  if (!validated) return planner.findings.error(place_of("connector.class"), validated.error().text);
+  if (const std::string ignored = ignored_keys_warning(site.cluster, config); !ignored.empty())
+    planner.findings.note(connector.place, ignored);
+  const std::string origin = site.name.empty() ? "" : fmt::format(" (on cluster {})", site.name);
+  const Result<Json> validated = validate(site.service, config);
+  if (!validated) return planner.findings.error(place_of("connector.class"), validated.error().text + origin);
   for (const Json& entry : (*validated)["configs"].items()) {
     const std::string& key = entry["value"]["name"].text();
     for (const Json& error : entry["value"]["errors"].items())
-      planner.findings.error(place_of(key), fmt::format("{}: {}", key, error.text()));
+      planner.findings.error(place_of(key), fmt::format("{}: {}{}", key, error.text(), origin));
     if (entry["definition"]["group"].text() == connect::warnings_group)
       planner.findings.note(place_of(key), entry["definition"]["documentation"].text());
   }
@@ -155,39 +192,45 @@ void warn_of_old_records(Planner& planner, const std::string& name, const Json& 
   }
 }
 
-void plan_new_connector(Planner& planner, const std::string& name, const Connector& connector, const Json& config,
-                        std::vector<std::string> details) {
+std::string owner_at(Planner& planner, const Site& site, const Connector& connector) {
+  std::string owner = planner.owner_for(connector.owner, planner.targets.login());
+  if (owner.empty() || !site.cluster.is_apache) return owner;
+  planner.findings.note(connector.place, "its owner has no effect on Apache's workers");
+  return "";
+}
+
+void plan_new_connector(Planner& planner, const Site& site, const std::string& name, const Connector& connector,
+                        const Json& config, std::vector<std::string> details) {
   Json body = Json::object({{"name", name}, {"config", config}});
   warn_of_old_records(planner, name, config, details);
   if (connector.state.value_or("running") != "running") {
     body.add("initial_state", *connector.state == "paused" ? "PAUSED" : "STOPPED");
     details.push_back("state: " + *connector.state);
   }
-  if (const std::string owner = planner.owner_for(connector.owner, planner.targets.login()); !owner.empty()) {
+  if (const std::string owner = owner_at(planner, site, connector); !owner.empty()) {
     body.add("owner", owner);
     details.push_back(owner_detail("", owner));
   }
-  planner.changes.push_back(
-      {Change::Kind::create, "connector " + name, std::move(details), connector.place,
-       [&connect = *planner.targets.connect, body] { return connect.change("POST", "/connectors", body); }});
+  planner.changes.push_back({Change::Kind::create, "connector " + name, site.with_cluster(std::move(details)),
+                             connector.place,
+                             [connect = site.service, body] { return connect.change("POST", "/connectors", body); }});
 }
 
 // `details` are the changes of the configuration.
-void plan_update(Planner& planner, const std::string& name, const Connector& connector, const Current& current,
-                 const Json& config, std::vector<std::string> details) {
+void plan_update(Planner& planner, const Site& site, const std::string& name, const Connector& connector,
+                 const Current& current, const Json& config, std::vector<std::string> details) {
   const std::string object = "connector " + name;
   const std::size_t earlier_changes = planner.changes.size();
   const auto put = [&](std::vector<std::string> shown, const std::string& action, const Json& body) {
-    planner.changes.push_back({Change::Kind::update, object, std::move(shown), connector.place,
-                               [&connect = *planner.targets.connect, path = path_of(name) + action, body] {
-                                 return connect.change("PUT", path, body);
-                               }});
+    planner.changes.push_back(
+        {Change::Kind::update, object, site.with_cluster(std::move(shown)), connector.place,
+         [connect = site.service, path = path_of(name) + action, body] { return connect.change("PUT", path, body); }});
   };
   const std::string state = connector.state.value_or(current.state);
   const std::string state_detail = fmt::format("state: {} -> {}", current.state, state);
   // A connector runs only with the configuration that was declared for running.
   if (state != current.state && state != "running") put({state_detail}, state == "paused" ? "/pause" : "/stop", {});
-  const std::string owner = planner.owner_for(connector.owner, planner.targets.login());
+  const std::string owner = owner_at(planner, site, connector);
   const bool changes_config = !details.empty();
   if (!owner.empty() && owner != current.owner) details.push_back(owner_detail(current.owner, owner));
   if (changes_config) {
@@ -196,10 +239,15 @@ void plan_update(Planner& planner, const std::string& name, const Connector& con
     put(details, "/owner", Json::object({{"owner", owner}}));
   }
   if (state != current.state && state == "running") put({state_detail}, "/resume", {});
-  if (planner.changes.size() == earlier_changes && state == "running") planner.report(object, current.problem);
+  if (planner.changes.size() != earlier_changes || state != "running") return;
+  Json problem = current.problem;
+  if (!site.name.empty() && problem.contains("remedy"))
+    problem.set("remedy", services::with_connect_cluster(problem["remedy"].text(), site.name));
+  planner.report(object, problem);
 }
 
-void plan_connector(Planner& planner, const std::string& name, const Connector& connector, const Current* current) {
+void plan_connector(Planner& planner, const Site& site, const std::string& name, const Connector& connector) {
+  const Current* const current = site.connectors.contains(name) ? &site.connectors.at(name) : nullptr;
   const std::string object = "connector " + name;
   const std::size_t earlier_errors = planner.findings.errors.size();
   Json config = current != nullptr ? current->config : Json::object({{"name", name}});
@@ -223,13 +271,66 @@ void plan_connector(Planner& planner, const std::string& name, const Connector& 
     config.erase(key);
     details.push_back(key + ": removed");
   }
-  if (!details.empty() && planner.findings.errors.size() == earlier_errors) check_config(planner, connector, config);
+  if (!details.empty() && planner.findings.errors.size() == earlier_errors)
+    check_config(planner, site, connector, config);
   if (!details.empty()) planner.effects.topic_users.emplace_back(object, std::bind_front(names_topic, config));
-  if (current == nullptr) return plan_new_connector(planner, name, connector, config, std::move(details));
+  if (current == nullptr) return plan_new_connector(planner, site, name, connector, config, std::move(details));
   planner.effects.ends_use[name] = [old = current->config, config](const std::string& topic) {
     return names_topic(old, topic) && !names_topic(config, topic);
   };
-  plan_update(planner, name, connector, *current, config, std::move(details));
+  plan_update(planner, site, name, connector, *current, config, std::move(details));
+}
+
+Result<const ConnectCluster*> place_connector(Planner& planner, const ConnectClusters& clusters,
+                                              const std::string& name, const Connector& connector) {
+  Json config = Json::object();
+  for (const auto& [key, value] : connector.config)
+    config.add(key,
+               clusters.are_several() && key == "connection.url" ? planner.resolve(value).value_or("") : value.text);
+  auto placed = clusters.place(name, config, connector.cluster);
+  if (!placed && placed.error().cause == Failure::Cause::invalid_value)
+    placed.error().text += " Choose with 'cluster'.";
+  return placed;
+}
+
+// A further URL may only be listed for the map of use, and its connectors belong to other files.
+void prune_connectors(Planner& planner, const Site& site) {
+  std::vector<std::string> kept;
+  for (const auto& [name, connector] : site.connectors) {
+    if (planner.wanted.connectors.contains(name) || !planner.wanted.scope.covers_name(name) ||
+        planner.wanted.unmanaged_connectors.contains(name) || is_mirror(connector))
+      continue;
+    if (!site.is_pruned) {
+      kept.push_back(name);
+      continue;
+    }
+    planner.effects.removed.emplace(usage::Kind::connector, name);
+    planner.remove("connector " + name,
+                   [connect = site.service, name] { return connect.change("DELETE", path_of(name)); });
+    planner.removals.back().details = site.with_cluster({});
+    if (!connector.owner.empty()) planner.removals.back().details.push_back(owner_detail("", connector.owner));
+  }
+  if (kept.empty()) return;
+  planner.findings.note(
+      "", fmt::format("these connectors stay, because the files have none on cluster {}: {}. To delete one, run: {}",
+                      site.cluster.name, fmt::join(kept, ", "),
+                      services::with_connect_cluster("highwater connector delete NAME", site.cluster.name)));
+}
+
+Connector exported_connector(const Site& site, const std::string& name, const Current& current) {
+  Connector connector{.cluster = site.name};
+  if (current.owner.starts_with("Group:")) connector.owner = current.owner;
+  if (current.state != "running") connector.state = current.state;
+  const std::set<std::string> known = public_keys(site.service, current.config);
+  for (const auto& [key, json] : current.config.members()) {
+    if (key == "name" || json.is_null()) continue;
+    const std::string& value = json.text();
+    const bool is_plain = value.empty() || value == "true" || value == "false" || is_provider_reference(value);
+    const bool is_known = known.contains(key) || key.ends_with(".schema.registry.url");
+    const bool is_public = (is_plain || (is_known && !may_be_secret(key, value))) && !has_secret_reference(value);
+    connector.config[key] = {is_public ? value : secret_reference(name + "/" + key)};
+  }
+  return connector;
 }
 
 }  // namespace
@@ -238,53 +339,56 @@ Result<void> plan_connectors(Planner& planner) {
   const auto& wanted = planner.wanted.connectors;
   if (wanted.empty() && !planner.prunes("connectors")) return {};
   if (!planner.targets.connect) return failure("The file has connectors: name a worker with --connect URL.");
-  const Service& connect = *planner.targets.connect;
-  HW_ASSIGN(const auto current, read_connectors(connect));
+  const bool names_clusters =
+      std::ranges::any_of(wanted, [](const auto& entry) { return !entry.second.cluster.empty(); });
+  const services::ConnectEndpoints& endpoints = *planner.targets.connect_endpoints;
+  HW_ASSIGN(const ConnectClusters clusters, names_clusters ? endpoints.discover() : endpoints.discover_if_several());
+  HW_ASSIGN(std::vector<Site> sites, read_sites(planner.targets, clusters));
+  HW_ASSIGN(const bool is_incomplete, lacks_a_cluster(planner.targets, clusters));
+  for (const std::string& warning : clusters.warnings()) planner.findings.note("", warning);
   for (const auto& [name, connector] : wanted) {
     if (name.empty() || connect::trim(name) != name)
       planner.findings.error(connector.place, "a connector's name cannot be empty, or begin or end with a space");
-    plan_connector(planner, name, connector, current.contains(name) ? &current.at(name) : nullptr);
-  }
-  for (const auto& [name, connector] : current) {
-    if (!planner.prunes("connectors") || wanted.contains(name) || !planner.wanted.scope.covers_name(name) ||
-        planner.wanted.unmanaged_connectors.contains(name) || is_mirror(connector))
+    auto placed = place_connector(planner, clusters, name, connector);
+    if (placed && is_incomplete && connector.cluster.empty() && !(*placed)->runs(name) && connector.state != "stopped")
+      placed = failure(
+          "it may run on the Connect cluster that did not answer. If not, add 'cluster: " + (*placed)->name + "'");
+    if (!placed) {
+      planner.findings.error(connector.place, placed.error().text);
       continue;
-    planner.effects.removed.emplace(usage::Kind::connector, name);
-    planner.remove("connector " + name, [&connect, name] { return connect.change("DELETE", path_of(name)); });
-    if (!connector.owner.empty()) planner.removals.back().details = {owner_detail("", connector.owner)};
+    }
+    Site& site = *std::ranges::find(sites, *placed, [](const Site& each) { return &each.cluster; });
+    site.is_pruned = true;
+    plan_connector(planner, site, name, connector);
   }
+  for (const Site& site : sites)
+    if (planner.prunes("connectors")) prune_connectors(planner, site);
   return {};
 }
 
 Result<void> export_connectors(Exporter& exporter) {
-  const Service& connect = *exporter.targets.connect;
-  const auto connectors = read_connectors(connect);
-  if (exporter.is_denied(connectors, "connectors")) return {};
-  HW_TRY(connectors);
+  const auto clusters = exporter.targets.connect_endpoints->discover_if_several();
+  const auto sites = clusters ? read_sites(exporter.targets, *clusters) : std::unexpected(clusters.error());
+  if (exporter.is_denied(sites, "connectors")) return {};
+  if (!sites) return std::unexpected(sites.error());
+  for (const std::string& warning : clusters->warnings()) exporter.findings.note("", warning);
   exporter.state.sections.insert("connectors");
-  std::vector<std::string> mirrors;
-  std::vector<std::string> denied;
-  std::vector<std::string> of_users;
-  for (const auto& [name, current] : *connectors) {
-    if (!exporter.state.scope.covers_name(name)) continue;
-    if (is_mirror(current) || !current.config.is_object()) {
-      (is_mirror(current) ? mirrors : denied).push_back(name);
-      continue;
-    }
-    Connector& connector = exporter.state.connectors[name];
-    if (current.owner.starts_with("Group:")) connector.owner = current.owner;
-    if (current.owner.starts_with("User:")) of_users.push_back(name);
-    if (current.state != "running") connector.state = current.state;
-    const std::set<std::string> known = public_keys(connect, current.config);
-    for (const auto& [key, json] : current.config.members()) {
-      if (key == "name" || json.is_null()) continue;
-      const std::string& value = json.text();
-      const bool is_plain = value.empty() || value == "true" || value == "false" || is_provider_reference(value);
-      const bool is_known = known.contains(key) || key.ends_with(".schema.registry.url");
-      const bool is_public = (is_plain || (is_known && !may_be_secret(key, value))) && !has_secret_reference(value);
-      connector.config[key] = {is_public ? value : secret_reference(name + "/" + key)};
+  std::vector<std::string> mirrors, denied, of_users, namesakes;
+  for (const Site& site : *sites) {
+    for (const auto& [name, current] : site.connectors) {
+      if (!exporter.state.scope.covers_name(name)) continue;
+      const ConnectCluster* const holder = clusters->find(name).value_or(nullptr);
+      if (is_mirror(current) || !current.config.is_object()) {
+        (is_mirror(current) ? mirrors : denied).push_back(name);
+      } else if (exporter.state.connectors.contains(name) || (holder != nullptr && holder != &site.cluster)) {
+        namesakes.push_back(name + " on " + site.name);
+      } else {
+        exporter.state.connectors[name] = exported_connector(site, name, current);
+        if (current.owner.starts_with("User:")) of_users.push_back(name);
+      }
     }
   }
+  exporter.leave_out("these connectors", "another cluster has one of the same name", namesakes);
   exporter.leave_out("these mirrors", "highwater mirror manages them", mirrors);
   exporter.leave_out("these connectors", "you may not read their configuration", denied);
   exporter.leave_out("the owners of these connectors", user_owners_reason, of_users);

@@ -12,12 +12,21 @@
 namespace highwater::declared {
 namespace {
 
-Result<std::optional<Service>> open_service(const tools::Arguments& arguments, const tools::ServiceKind& kind,
-                                            bool is_local) {
+Result<void> open_service(Targets& targets, const tools::ServiceKind& kind, bool is_local,
+                          std::optional<Service>& service) {
+  const tools::Arguments& arguments = *targets.arguments;
   HW_ASSIGN(const auto urls, services::named_urls(arguments, kind, kind.option));
-  if (!is_local && urls.empty() && !arguments.has(kind.option)) return std::nullopt;
-  HW_ASSIGN(services::Endpoint endpoint, services::Endpoint::open(arguments, kind, kind.option));
-  return Service{std::move(endpoint), std::string(kind.option), arguments.has(kind.option) || !is_local};
+  if (!is_local && urls.empty() && !arguments.has(kind.option)) return {};
+  const bool is_connect = kind.key == tools::connect_service.key;
+  if (is_connect) {
+    HW_ASSIGN(targets.connect_endpoints, services::ConnectEndpoints::open(arguments, kind.option));
+  } else {
+    HW_ASSIGN(services::Endpoint endpoint, services::Endpoint::open(arguments, kind, kind.option));
+    targets.other_endpoints.push_back(std::make_unique<services::Endpoint>(std::move(endpoint)));
+  }
+  service.emplace(Service{is_connect ? targets.connect_endpoints->first() : *targets.other_endpoints.back(),
+                          std::string(kind.option), arguments.has(kind.option) || !is_local});
+  return {};
 }
 
 io::Task<bool> wait_for(io::Reactor& reactor, Duration time) {
@@ -73,9 +82,9 @@ Result<Targets> Targets::open(const tools::Arguments& arguments) {
   HW_ASSIGN(const kafka::Admin admin, checked(kafka::Admin::open(client)));
   Targets targets{std::move(client), admin.with({.unreachable_timeout = kafka::Milliseconds(10'000)}), {}, {}, {},
                   &arguments};
-  HW_ASSIGN(targets.registry, open_service(arguments, tools::registry_service, is_local));
-  HW_ASSIGN(targets.connect, open_service(arguments, tools::connect_service, is_local));
-  HW_ASSIGN(targets.sql, open_service(arguments, tools::sql_service, is_local));
+  HW_TRY(open_service(targets, tools::registry_service, is_local, targets.registry));
+  HW_TRY(open_service(targets, tools::connect_service, is_local, targets.connect));
+  HW_TRY(open_service(targets, tools::sql_service, is_local, targets.sql));
   return targets;
 }
 

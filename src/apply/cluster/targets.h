@@ -4,20 +4,21 @@
 #include <highwater/admin.h>
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <type_traits>
 
-#include "cli/service_client/endpoint.h"
+#include "cli/service_client/connect_endpoints.h"
 #include "cli/usage/survey.h"
 
 namespace highwater::declared {
 
 struct Service {
-  services::Endpoint endpoint;
-  std::string option;     // that names its URL
-  bool is_named = false;  // by an option, or together with its cluster
+  const services::Endpoint& endpoint;  // of Targets
+  std::string option;                  // that names its URL
+  bool is_named = false;               // by an option, or together with its cluster
 
   // Nothing if the service has no such object. The code of a failure is its HTTP status.
   Result<std::optional<Json>> find(std::string_view method, const std::string& target, const Json& body = {}) const;
@@ -33,10 +34,12 @@ struct Targets {
   kafka::Config client;
   kafka::Admin admin;
   std::optional<Service> registry;
-  std::optional<Service> connect;
+  std::optional<Service> connect;  // at its first URL
   std::optional<Service> sql;
   const tools::Arguments* arguments = nullptr;  // outlives the object
   std::optional<usage::Services> all_services = {};
+  std::optional<services::ConnectEndpoints> connect_endpoints = {};  // set with `connect`
+  std::vector<std::unique_ptr<services::Endpoint>> other_endpoints = {};
 
   // Unless a cluster is named, the services default to those of `highwater dev`. Otherwise they must be named, so that
   // one run never changes two clusters.

@@ -196,11 +196,12 @@ Subject read_subject(NodeReader& reader, const Node& node, const std::string& fo
 }
 
 Connector read_connector(NodeReader& reader, const Node& node) {
-  reader.expect_keys(node, {"state", "owner", "config"});
+  reader.expect_keys(node, {"state", "owner", "cluster", "config"});
   Connector connector{.place = node.place, .config = reader.values(with_helm_numbers(reader.required(node, "config")))};
   if (node["config"].kind == Node::Kind::map) reader.required(node["config"], "connector.class");
   if (node.has("state")) connector.state = reader.choice(node["state"], {"running", "paused", "stopped"});
   connector.owner = read_owner(reader, node["owner"]);
+  if (node.has("cluster")) connector.cluster = reader.text(node["cluster"]);
   return connector;
 }
 

@@ -88,7 +88,8 @@ struct Connector {
   Place place = {};
   std::optional<std::string> state = {};  // running, paused or stopped
   Values config = {};
-  std::string owner = {};  // empty: State::owner
+  std::string owner = {};    // empty: State::owner
+  std::string cluster = {};  // of Connect; empty: any
 };
 
 // SQL statements. A SET lasts to its end.

@@ -190,6 +190,7 @@ Json connectors_json(const State& state) {
     Json& entry = json.add(name, Json::object());
     if (connector.state) entry.add("state", *connector.state);
     if (!connector.owner.empty()) entry.add("owner", connector.owner);
+    if (!connector.cluster.empty()) entry.add("cluster", connector.cluster);
     entry.add("config", values_json(connector.config));
   }
   return json;

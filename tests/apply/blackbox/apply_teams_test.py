@@ -228,6 +228,7 @@ acls:
             self.assertEqual(created.status, 201, created)
         printed = site.apply("topics: {}\nconnectors: {}", "--connect", f"{first.url},{second.url}", "--prune", "topics,connectors", "--yes")
         self.assertEqual(signs(printed), ["- connector sink"])
+        self.assertIn("the files have none on cluster second: sink", printed)
         self.assertIn("topic theirs stays, because connector sink", printed)
 
 
