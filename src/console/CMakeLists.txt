@@ -16,7 +16,7 @@ highwater_module(console/records
   DEPS cli/formats cli/framework common/foundation/crypto common/foundation/json common/protocol/api console/decoders serde/avro
     serde/json_schema serde/plain serde/protobuf serde/registry sql/expression sql/functions sql/syntax sql/types)
 highwater_module(console ADMIN
-  DEPS cli/activity cli/usage/admin client/internal common/auth/client common/foundation/crypto common/foundation/json common/http
+  DEPS cli/activity cli/service_client cli/usage/admin client/internal common/auth/client common/foundation/crypto common/foundation/json common/http
     common/http/server common/io/linux common/machines/sasl common/protocol/api console/oidc console/records serde/registry service/host sql/syntax
   GENERATED ${console_assets}
   COLD_FILES browse group_lags history import_route lag_history produce query_relay record_.* topic_reader traffic.*)

@@ -2,7 +2,6 @@
 
 #include <fmt/core.h>
 
-#include <functional>
 #include <set>
 #include <utility>
 
@@ -20,8 +19,8 @@ Outcome<usage::UseMap> survey_topic(const std::vector<Upstream>& upstreams, cons
     using enum usage::Service;
     const usage::Service service = upstream.name() == "connect" ? connect : upstream.name() == "sql" ? sql : registry;
     services.settings[service] = upstream.url_key();
-    if (upstream.is_configured())
-      services.addresses.push_back({service, std::bind_front(&Upstream::send, &upstream, std::cref(call.caller))});
+    for (const auto& [url, send] : upstream.installations(call.caller))
+      services.addresses.push_back({.service = service, .send = send, .url = url});
   }
   return checked(usage::survey(call.admin(), services, topic));
 }

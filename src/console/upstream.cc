@@ -69,7 +69,8 @@ Upstream::Upstream(services::Context& context, const Mount& mount, std::string n
       url_key_(prefix + "url"),
       urls_(read_urls(context.settings(), url_key_)),
       client_(upstream_options(context, prefix)),
-      runtime_(context.runtime()) {}
+      runtime_(context.runtime()),
+      connect_(name_ == "connect" ? std::make_unique<ConnectProxy>() : nullptr) {}
 
 Result<http::ClientRequest, http::Response> Upstream::upstream_request(const Caller& caller,
                                                                        const http::Request& request) const {
@@ -95,10 +96,11 @@ Result<std::string, http::Response> Upstream::body_that_only_reads(const http::R
   return body->dump();
 }
 
-Result<http::Response, http::ClientError> Upstream::send_to_any(http::ClientRequest& request) const {
+Result<http::Response, http::ClientError> Upstream::send_to_any(const std::vector<std::string>& urls,
+                                                                http::ClientRequest& request) const {
   const std::string target = request.url;
   Result<http::Response, http::ClientError> response;
-  for (const std::string& url : urls_) {
+  for (const std::string& url : urls) {
     request.url = url + target;
     response = client_.send(request);
     if (response || response.error().kind != http::ClientError::Kind::unreachable) break;
@@ -106,11 +108,30 @@ Result<http::Response, http::ClientError> Upstream::send_to_any(http::ClientRequ
   return response;
 }
 
-Result<http::Response, http::ClientError> Upstream::send(const Caller& caller, http::ClientRequest request) const {
-  if (!caller.authorization.empty()) request.headers.push_back({"Authorization", caller.authorization});
-  if (!request.timeout) request.timeout = Duration::from_seconds(15);
-  const kafka::BlockingScope blocking;
-  return send_to_any(request);
+services::ConnectWorker Upstream::sender_to(const Caller& caller, const std::vector<std::string>& urls) const {
+  const auto send = [this, &caller, urls](http::ClientRequest request) {
+    if (!caller.authorization.empty()) request.headers.push_back({"Authorization", caller.authorization});
+    if (!request.timeout) request.timeout = Duration::from_seconds(15);
+    const kafka::BlockingScope blocking;
+    return send_to_any(urls, request);
+  };
+  return {urls.front(), send};
+}
+
+std::vector<services::ConnectWorker> Upstream::workers(const Caller& caller) const {
+  std::vector<services::ConnectWorker> all;
+  for (const std::string& url : urls_) all.push_back(sender_to(caller, {url}));
+  return all;
+}
+
+std::vector<services::ConnectWorker> Upstream::installations(const Caller& caller) const {
+  std::vector<services::ConnectWorker> all;
+  if (connect_ && urls_.size() > 1) {
+    const services::ConnectClusters clusters = connect_->discover(workers(caller));
+    for (const services::ConnectCluster& cluster : clusters.all) all.push_back(cluster.worker());
+  }
+  if (all.empty() && is_configured()) all.push_back(sender_to(caller, urls_));
+  return all;
 }
 
 void Upstream::forward(Sessions& sessions, http::Exchange& exchange) const {
@@ -124,6 +145,8 @@ void Upstream::forward(Sessions& sessions, http::Exchange& exchange) const {
     if (!checked_body) return exchange.respond(as_data(std::move(checked_body.error())));
     request->body = *checked_body;
   }
+  auto urls = connect_ ? connect_->route(workers(*caller), *request) : urls_;
+  if (!urls) return exchange.respond(as_data(std::move(urls.error())));
   const std::string target = request->url;
   bool has_begun = false;
   std::optional<QueryRelay> query;
@@ -141,7 +164,7 @@ void Upstream::forward(Sessions& sessions, http::Exchange& exchange) const {
   const auto has_logged_out = sessions.watch(exchange.request());
   request->is_cancelled = [&] { return exchange.is_closed() || has_logged_out(); };
 
-  auto response = send_to_any(*request);
+  auto response = send_to_any(*urls, *request);
   if (query && response) return query->finish();
   if (query) return query->fail(end_cause(*caller, has_logged_out(), response.error()));
   if (has_begun) return response ? exchange.finish() : exchange.abort();

@@ -2,9 +2,11 @@
 // credentials, and its response is streamed back. Thread-safe.
 #pragma once
 
+#include <memory>
 #include <string>
 #include <vector>
 
+#include "console/connect_proxy.h"
 #include "console/sessions.h"
 
 namespace highwater::console {
@@ -20,12 +22,16 @@ class Upstream {
   const std::string& url_key() const { return url_key_; }
   bool is_configured() const { return !urls_.empty(); }
   void forward(Sessions& sessions, http::Exchange& exchange) const;
-  // A request of the console's own in the caller's name. Its `url` is only a path and a query. Blocks.
-  Result<http::Response, http::ClientError> send(const Caller& caller, http::ClientRequest request) const;
+  // For the console's own requests in the caller's name: one for each Connect cluster, or else one that tries all URLs.
+  // `caller` outlives them. Blocks.
+  std::vector<services::ConnectWorker> installations(const Caller& caller) const;
 
  private:
+  services::ConnectWorker sender_to(const Caller& caller, const std::vector<std::string>& urls) const;
+  std::vector<services::ConnectWorker> workers(const Caller& caller) const;
   // Tries the URLs in turn. While it runs, `request.url` is the whole URL.
-  Result<http::Response, http::ClientError> send_to_any(http::ClientRequest& request) const;
+  Result<http::Response, http::ClientError> send_to_any(const std::vector<std::string>& urls,
+                                                        http::ClientRequest& request) const;
   Result<http::ClientRequest, http::Response> upstream_request(const Caller& caller,
                                                                const http::Request& request) const;
   Result<std::string, http::Response> body_that_only_reads(const http::Request& request) const;
@@ -38,6 +44,7 @@ class Upstream {
   std::vector<std::string> urls_;  // tried in turn
   http::Client client_;
   kafka::Runtime runtime_;
+  std::unique_ptr<ConnectProxy> connect_;  // null for the other services
 };
 
 // The URLs of a setting, without a trailing slash.

@@ -60,7 +60,7 @@ export function Tabs({ tabs }: { tabs: [label: string, to: string][] }) {
   return (
     <nav className="tabs" aria-label="Sections">
       {tabs.map(([label, to]) => (
-        <Link key={to} to={to} aria-current={to === path ? "page" : undefined}>
+        <Link key={to} to={to} aria-current={to.split("?")[0] === path ? "page" : undefined}>
           {label}
         </Link>
       ))}

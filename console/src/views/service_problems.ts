@@ -2,7 +2,7 @@
 import { useEffect, useState } from "react";
 import { api, asError, proxy, Service, useSession } from "../api";
 import { href } from "../router";
-import { Status } from "./connectors/connect";
+import { causeOf, CLUSTERS, Clusters, connectorPage, errorOf, Status, withNamesakes } from "./connectors/connect";
 import { CONNECTORS, Connectors, isMirror, mirrorsWithProblems } from "./mirrors/report";
 import { execute, QuerySummary } from "./sql/ksql";
 
@@ -35,10 +35,14 @@ const QUERY_SUMMARIES: Partial<Record<string, string>> = {
 async function connectorTroubles(): Promise<Trouble[]> {
   const entries = await api<Connectors>("GET", CONNECTORS);
   const mirrors = await mirrorsWithProblems(entries);
-  return Object.entries(entries).flatMap(([name, { status, info }]): Trouble[] => {
+  const { missing } = await api<Clusters>("GET", CLUSTERS);
+  const outages = missing
+    .filter(({ is_outage }) => is_outage)
+    .map(({ cause }) => ({ summary: "Connect workers that do not answer", name: cause, to: "/connectors" }));
+  const troubles = withNamesakes(entries).flatMap(({ status, info, cluster }): Trouble[] => {
     if (!status) return [];
-    const { connector, tasks, problem }: Status & Reported = status;
-    const to = isMirror(info?.config) ? href`/mirrors/${name}` : href`/connectors/${name}`;
+    const { name, connector, tasks, problem }: Status & Reported = status;
+    const to = isMirror(info?.config) ? href`/mirrors/${name}` : connectorPage(name, cluster);
     if (problem?.kind === "held" || (connector.state === "PAUSED" && connector.trace))
       return [{ summary: "Connectors and mirrors that are held", name, to, problem }];
     const summary = "Connectors and tasks that have failed";
@@ -46,8 +50,15 @@ async function connectorTroubles(): Promise<Trouble[]> {
     if (problem?.kind === "stalled") return [{ summary: "Connectors and mirrors that are stalled", name, to, problem }];
     const failed = tasks.filter((task) => task.state === "FAILED").map((task) => `task ${task.id} of ${name}`);
     const names = connector.state === "FAILED" ? [name] : failed;
-    return names.map((text) => ({ summary, name: text, to: href`/connectors/${name}`, problem }));
+    const job = [connector, ...tasks].find(({ state }) => state === "FAILED");
+    const traced = job && {
+      kind: "failed",
+      cause: causeOf(errorOf(job)),
+      remedy: "Remove the cause, then restart it.",
+    };
+    return names.map((text) => ({ summary, name: text, to: connectorPage(name, cluster), problem: problem ?? traced }));
   });
+  return [...outages, ...troubles];
 }
 
 async function queryTroubles(): Promise<Trouble[]> {

@@ -3,6 +3,7 @@ import { proxy, url } from "../../api";
 import { ownerText } from "../../components/owner";
 import { WorkProblem } from "../../components/state";
 import { bytes, count, timestamp, UNKNOWN } from "../../format";
+import { href } from "../../router";
 
 export type Settings = Record<string, string>;
 
@@ -29,6 +30,8 @@ export interface Job {
 export interface Status {
   name: string;
   type: string;
+  cluster?: string; // only with several Connect clusters
+  is_apache?: boolean; // likewise
   owner?: string; // only with login
   orphaned?: boolean; // the owner has left
   problem?: WorkProblem | null;
@@ -36,9 +39,22 @@ export interface Status {
   tasks: (Job & { id: number })[];
 }
 
+export interface Entry {
+  status?: Status;
+  info?: { config: Settings };
+  cluster?: string;
+  namesakes?: Entry[]; // on other Connect clusters
+}
+
+export interface Clusters {
+  clusters: string[];
+  missing: { cause: string; is_outage: boolean }[];
+}
+
 export interface Plugin {
   class: string;
   type: string;
+  clusters?: string[];
 }
 
 export interface Key {
@@ -56,16 +72,35 @@ export interface Key {
 export interface Validation {
   error_count: number;
   configs: Key[];
+  cluster?: string;
+  warning?: string;
 }
 
-export const connect = (path: string) => proxy("connect", path);
+export const CLUSTERS = proxy("connect", "/highwater/clusters");
+export const withNamesakes = (entries: Record<string, Entry>) =>
+  Object.values(entries).flatMap((entry) => [entry, ...(entry.namesakes ?? [])]);
+export const connectorPage = (name: string, cluster?: string, tab = "") =>
+  href`/connectors/${name}` + tab + (cluster ? url`?connect=${cluster}` : "");
+
+/** On the Connect cluster that the page's query names. Otherwise the server chooses. */
+export function connect(path: string) {
+  const cluster = new URLSearchParams(location.search).get("connect");
+  return proxy("connect", (cluster ? url`/clusters/${cluster}` : "") + path);
+}
+
 export const connectorPath = (name: string) => connect(url`/connectors/${name}`);
 export const shortName = (className = "") => className.slice(className.lastIndexOf(".") + 1);
 
 export const ownerOf = ({ owner, orphaned }: Status) => ownerText(owner, orphaned);
 export const stateOf = (job: Job) => (job.retrying && job.state === "RUNNING" ? "RETRYING" : job.state);
 export const errorOf = (job: Job) => job.trace ?? job.last_error ?? "";
-export const firstLine = (text: string) => text.split("\n", 1)[0];
+/** The root cause of a Java exception without its package, or else the first line. */
+export const causeOf = (trace: string) =>
+  trace
+    .split("\nCaused by: ")
+    .pop()!
+    .split("\n", 1)[0]
+    .replace(/^([a-z]\w*\.)+(?=\w+(Exception|Error)\b)/, "");
 
 /** A connector is RUNNING even if its tasks are not, so their trouble takes precedence. */
 export function overallState({ connector, tasks }: Status): string {

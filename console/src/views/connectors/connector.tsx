@@ -1,3 +1,4 @@
+import { useEffect } from "react";
 import { api, useResource, useSession } from "../../api";
 import { ActionButton } from "../../components/action";
 import { Code } from "../../components/code";
@@ -8,13 +9,14 @@ import { Card, Empty, Loaded, Page, Tabs } from "../../components/page";
 import { Obstacle, State } from "../../components/state";
 import { Table } from "../../components/table";
 import { plural, timestamp } from "../../format";
-import { href, Link, navigate, Params } from "../../router";
+import { href, Link, navigate, Params, setQuery, useParam } from "../../router";
 import { MirrorSettings } from "../mirrors/mirrors";
 import { isMirror } from "../mirrors/report";
 import {
+  causeOf,
+  connectorPage,
   connectorPath,
   errorOf,
-  firstLine,
   gapCount,
   Job,
   lagOf,
@@ -32,11 +34,17 @@ import { Offsets } from "./offsets";
 import { isVerifiable, Verification } from "./verification";
 
 export function Connector({ params: { name, tab } }: { params: Params }) {
+  const [cluster] = useParam("connect");
   const status = useResource<Status>(`${connectorPath(name)}/status`, 2000);
   const config = useResource<Settings>(`${connectorPath(name)}/config`);
   const { data } = status;
   const isReadOnly = useSession().read_only;
-  const base = href`/connectors/${name}`;
+  const page = (path: string) => connectorPage(name, cluster, path);
+  // The page stays with this connector, also if it stops and another cluster has one of its name.
+  const found = data?.cluster;
+  useEffect(() => {
+    if (found && !cluster) setQuery({ connect: found });
+  }, [found, cluster]);
   return (
     <Page
       title={name}
@@ -47,6 +55,7 @@ export function Connector({ params: { name, tab } }: { params: Params }) {
         [
           shortName(config.data?.["connector.class"]),
           plural(data.tasks.length, "task"),
+          data.cluster && `on cluster ${data.cluster}`,
           data.owner &&
             `owned by ${ownerName(data.owner)}${data.orphaned ? `, ${data.owner.startsWith("Group:") ? "which" : "who"} ${absence(data.owner)}` : ""}`,
         ]
@@ -58,11 +67,13 @@ export function Connector({ params: { name, tab } }: { params: Params }) {
       <Obstacle problem={data?.problem} />
       <Tabs
         tabs={[
-          ["Status", base],
-          ["Configuration", `${base}/config`],
+          ["Status", page("")],
+          ["Configuration", page("/config")],
           // A mirror's position is the end of each topic that it writes.
-          ...(isMirror(config.data) ? [] : [["Offsets", `${base}/offsets`] as [string, string]]),
-          ...(isVerifiable(config.data) ? [["Verification", `${base}/verification`] as [string, string]] : []),
+          ...(isMirror(config.data) ? [] : [["Offsets", page("/offsets")] as [string, string]]),
+          ...(isVerifiable(config.data) && !data?.is_apache
+            ? [["Verification", page("/verification")] as [string, string]]
+            : []),
         ]}
       />
       {tab === "config" ? (
@@ -145,7 +156,7 @@ function Tasks({ status }: { status: Status }) {
             { title: "Worker", value: (task) => task.worker_id },
             { title: "Lag", kind: "number", value: (task) => lagOf([task]), cell: (task) => lagText([task]) },
             { title: "Last progress", value: (task) => progressOf([task]), cell: (task) => progressText([task]) },
-            { title: "Last error", kind: "wide", cell: (task) => firstLine(errorOf(task)) },
+            { title: "Last error", kind: "wide", cell: (task) => causeOf(errorOf(task)) },
             {
               title: "Actions",
               kind: "buttons",

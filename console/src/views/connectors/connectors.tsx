@@ -2,15 +2,19 @@ import { query, useResource, useSession } from "../../api";
 import { Search } from "../../components/form";
 import { Icon } from "../../components/icon";
 import { Owner } from "../../components/owner";
-import { Badge, Card, Empty, Loaded, Page, Writable } from "../../components/page";
+import { Badge, Card, Empty, Loaded, Notice, Page, Writable } from "../../components/page";
 import { State } from "../../components/state";
 import { Table } from "../../components/table";
 import { includes, plural, UNKNOWN } from "../../format";
-import { href, Link, navigate, useParam } from "../../router";
+import { Link, navigate, useParam } from "../../router";
 import {
+  causeOf,
+  CLUSTERS,
+  Clusters,
   connect,
+  connectorPage,
+  Entry,
   errorOf,
-  firstLine,
   gapCount,
   lagOf,
   lagText,
@@ -19,17 +23,12 @@ import {
   Plugin,
   progressOf,
   progressText,
-  Settings,
   shortName,
   stateOf,
   Status,
+  withNamesakes,
 } from "./connect";
 import { Editor } from "./editor";
-
-interface Entry {
-  status?: Status;
-  info?: { config: Settings };
-}
 
 export function Connectors() {
   const [create] = useParam("create");
@@ -38,10 +37,26 @@ export function Connectors() {
   if (!create || isReadOnly) return <List />;
   return (
     <Page title="New connector" parent={["Connectors", "/connectors"]} subtitle={!plugin && "Choose a plugin."}>
+      <MissingClusters />
       {plugin ? <Editor key={plugin} initial={{ "connector.class": plugin }} /> : <Plugins />}
     </Page>
   );
 }
+
+function MissingClusters() {
+  const missing = useResource<Clusters>(CLUSTERS, 5000).data?.missing ?? [];
+  return (
+    <>
+      {missing.map(({ cause }) => (
+        <Notice key={cause} tone="warn">
+          Connectors may be missing: {cause}
+        </Notice>
+      ))}
+    </>
+  );
+}
+
+const clusterColumn = { title: "Cluster", value: (row: Status) => row.cluster ?? "" };
 
 const ownerColumn = {
   title: "Owner",
@@ -58,9 +73,13 @@ const gapColumn = {
 function List() {
   const entries = useResource<Record<string, Entry>>(connect("/connectors?expand=status&expand=info"), 3000);
   const [search, setSearch] = useParam("q");
-  const rows = Object.values(entries.data ?? {})
-    .flatMap(({ status, info }) => (status ? [{ ...status, plugin: shortName(info?.config["connector.class"]) }] : []))
-    .filter((row) => includes(`${row.name} ${row.plugin} ${overallState(row)} ${ownerOf(row)}`, search))
+  const rows = withNamesakes(entries.data ?? {})
+    .flatMap(({ status, info, cluster }) =>
+      status ? [{ ...status, cluster, plugin: shortName(info?.config["connector.class"]) }] : [],
+    )
+    .filter((row) =>
+      includes(`${row.name} ${row.plugin} ${row.cluster ?? ""} ${overallState(row)} ${ownerOf(row)}`, search),
+    )
     .sort((a, b) => a.name.localeCompare(b.name));
   return (
     <Page
@@ -73,6 +92,7 @@ function List() {
         </Writable>
       }
     >
+      <MissingClusters />
       <Loaded resource={entries}>
         {() => (
           <Card>
@@ -82,7 +102,7 @@ function List() {
             </div>
             <Table
               rows={rows}
-              rowKey={(row) => row.name}
+              rowKey={(row) => connectorPage(row.name, row.cluster)}
               empty={
                 search ? (
                   <Empty title="No connector matches" icon="search" />
@@ -96,13 +116,14 @@ function List() {
                 {
                   title: "Name",
                   value: ({ name }) => name,
-                  cell: ({ name }) => (
-                    <Link to={href`/connectors/${name}`} title={name}>
+                  cell: ({ name, cluster }) => (
+                    <Link to={connectorPage(name, cluster)} title={name}>
                       {name}
                     </Link>
                   ),
                 },
                 { title: "Plugin", value: (row) => row.plugin },
+                ...(rows.some((row) => row.cluster) ? [clusterColumn] : []),
                 ...(rows.some(ownerOf) ? [ownerColumn] : []),
                 { title: "State", value: overallState, cell: (row) => <State state={overallState(row)} /> },
                 ...(rows.some((row) => gapCount(row.tasks)) ? [gapColumn] : []),
@@ -133,7 +154,7 @@ function LastError({ status }: { status: Status }) {
   const current = jobs.find((job) => job.trace || job.retrying);
   const job = current ?? jobs.find(errorOf);
   if (!job) return null;
-  const text = firstLine(errorOf(job));
+  const text = causeOf(errorOf(job));
   return (
     <span className={current ? "bad" : "muted"} title={text}>
       {text}
@@ -154,7 +175,10 @@ function Plugins() {
             <Link key={plugin.class} className="card" to={`?${query({ create: true, class: plugin.class })}`}>
               <strong>{shortName(plugin.class)}</strong>
               <Badge tone={plugin.type === "source" ? "good" : "info"}>{plugin.type}</Badge>
-              <small>{plugin.class.slice(0, -shortName(plugin.class).length - 1)}</small>
+              <small>
+                {plugin.class.slice(0, -shortName(plugin.class).length - 1)}
+                {plugin.clusters && ` · on ${plugin.clusters.join(", ")}`}
+              </small>
             </Link>
           ))}
         </div>

@@ -1,13 +1,13 @@
 // A connector's configuration, as a form or as JSON. The worker validates it while the user types.
 import { FormEvent, useState } from "react";
 import { useAnswer } from "../../answer";
-import { api, asError, reloadAll, url, useDebounced } from "../../api";
+import { api, asError, reloadAll, url, useDebounced, useResource } from "../../api";
 import { toast } from "../../components/dialog";
 import { TextArea } from "../../components/form";
 import { Card, Loaded, Notice } from "../../components/page";
 import { plural } from "../../format";
-import { href, navigate } from "../../router";
-import { connect, connectorPath, Settings, shortName, Validation } from "./connect";
+import { navigate, useParam } from "../../router";
+import { CLUSTERS, Clusters, connect, connectorPage, connectorPath, Settings, shortName, Validation } from "./connect";
 import { Fields } from "./fields";
 
 const validatePath = (settings: Settings) =>
@@ -32,6 +32,8 @@ function parseSettings(text: string): Settings {
 
 /** Edits the connector `name`, or creates one. */
 export function Editor({ name, initial }: { name?: string; initial: Settings }) {
+  const [cluster, setCluster] = useParam("connect");
+  const clusters = useResource<Clusters>(name === undefined ? CLUSTERS : null).data?.clusters ?? [];
   const [settings, setSettings] = useState(initial);
   const [json, setJson] = useState<{ text: string; error?: string }>();
   const [hasSubmitted, setSubmitted] = useState(false);
@@ -62,7 +64,7 @@ export function Editor({ name, initial }: { name?: string; initial: Settings }) 
     if (name === undefined) await api("POST", connect("/connectors"), { name: settings.name, config: settings });
     else await api("PUT", `${connectorPath(name)}/config`, settings);
     toast(name === undefined ? "Connector created" : "Configuration saved");
-    navigate(href`/connectors/${name ?? settings.name.trim()}`);
+    navigate(connectorPage(name ?? settings.name.trim(), cluster));
     reloadAll();
   };
   const submit = async (event: FormEvent) => {
@@ -112,6 +114,17 @@ export function Editor({ name, initial }: { name?: string; initial: Settings }) 
         )}
         <footer>
           {problem && <Notice>{problem}</Notice>}
+          {!problem && validation.data?.warning && <Notice tone="warn">{validation.data.warning}</Notice>}
+          {clusters.length > 1 && (
+            <select aria-label="Connect cluster" value={cluster} onChange={(event) => setCluster(event.target.value)}>
+              <option value="">
+                Cluster by its plugins{!cluster && validation.data?.cluster && `: ${validation.data.cluster}`}
+              </option>
+              {clusters.map((each) => (
+                <option key={each}>{each}</option>
+              ))}
+            </select>
+          )}
           <button className="primary" disabled={!!json?.error} aria-busy={isBusy}>
             {name === undefined ? "Create" : "Save"}
           </button>

@@ -1,6 +1,6 @@
 // Mirrors that keep offsets are connectors whose task publishes a report. Null is unknown.
-import { api, ApiError } from "../../api";
-import { connect, connectorPath, errorOf, overallState, Settings, Status } from "../connectors/connect";
+import { api, ApiError, proxy } from "../../api";
+import { connectorPath, Entry, errorOf, overallState, Settings, Status } from "../connectors/connect";
 
 export interface Lag {
   lag: number | null;
@@ -48,9 +48,9 @@ export interface Report extends Lag {
   inventory?: Item[];
 }
 
-export type Connectors = Record<string, { status?: Status; info?: { config: Settings } }>;
+export type Connectors = Record<string, Entry>;
 
-export const CONNECTORS = connect("/connectors?expand=status&expand=info");
+export const CONNECTORS = proxy("connect", "/connectors?expand=status&expand=info");
 export const reportPath = (name: string) => `${connectorPath(name)}/report`;
 export const isMirror = (config?: Settings) =>
   /^(io\.highwater\.connect\.MirrorConnector|MirrorConnector|Mirror)$/.test(config?.["connector.class"]?.trim() ?? "");

@@ -1,0 +1,34 @@
+// Makes the Connect clusters behind connect.url look like one. A path may begin with /clusters/NAME to choose one, and
+// /highwater/clusters lists their names and the URLs that do not count. Thread-safe; calls block.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "cli/service_client/connect_clusters.h"
+#include "common/foundation/base/mutex.h"
+
+namespace highwater::console {
+
+class ConnectProxy {
+ public:
+  services::ConnectClusters discover(std::vector<services::ConnectWorker> workers);
+  // The URLs to try in turn, or else the response. `request.url` is a path and a query, and loses the cluster's name.
+  Result<std::vector<std::string>, http::Response> route(const std::vector<services::ConnectWorker>& workers,
+                                                         http::ClientRequest& request);
+
+ private:
+  struct Outage {
+    Instant retry_at;
+    http::ClientError error;
+  };
+  Result<http::Response, http::ClientError> send_unless_silent(const services::ConnectWorker& worker,
+                                                               http::ClientRequest request);
+
+  Mutex mutex_;
+  // By URL. A worker that hangs must not delay every request for the other clusters.
+  std::map<std::string, Outage> outages_ HW_GUARDED_BY(mutex_);
+};
+
+}  // namespace highwater::console
