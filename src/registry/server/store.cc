@@ -42,6 +42,14 @@ std::unexpected<Error> store_error(const kafka::Error& error) {
   return refuse(is_permanent(error) ? Code::store : Code::timeout, "Error in the backend data store: " + error.text);
 }
 
+// Brokers create that topic on demand, unless they are fewer than its replicas.
+bool lacks_transaction_log(const services::TopicLogOptions& options) {
+  auto admin = kafka::Admin::open(options.client, *options.runtime);
+  if (!admin) return false;
+  const auto topic = admin->with({.timeout = 2s}).describe_topic("__transaction_state");
+  return !topic && has_code(topic.error(), api::ErrorCode::unknown_topic_or_partition);
+}
+
 // The time is random, so that instances that fenced each other do not meet again.
 void back_off(int attempts) {
   std::random_device random;
@@ -79,9 +87,9 @@ void Store::stop() {
 }
 
 Result<std::unique_ptr<Store>> Store::open(StoreOptions options, const kafka::Runtime& runtime, const Logger& log) {
+  options.log.runtime = runtime;
   std::unique_ptr<Store> store(new Store(std::move(options), log));
   services::TopicLogOptions topic_options = store->options_.log;
-  topic_options.runtime = runtime;
   topic_options.timeout = store->options_.write_timeout / 3;
   topic_options.on_record = std::bind_front(&Store::apply, store.get());
   auto topic = services::TopicLog::open(topic_options, log);
@@ -207,6 +215,12 @@ Outcome<Json> Store::write(Freshness freshness, const Decide& decide_change) {
     if (attempts > 0) back_off(attempts);
     if (const auto done = attempt(write); !done) {
       error = done.error();
+      if (takeovers_ > 0 || !has_code(error, api::ErrorCode::coordinator_not_available)) continue;
+      error.text +=
+          ". The registry needs transactions: with fewer than three brokers, lower their "
+          "transaction.state.log.replication.factor and transaction.state.log.min.isr";
+      // Serializers give up before the last attempt, and would report only their timeout.
+      if (lacks_transaction_log(options_.log)) break;
       continue;
     }
     // A repeated delete finds nothing if the earlier attempt was committed after all.
