@@ -172,7 +172,8 @@ class FileSystem:
         if operation == "CREATE":
             self.files[path] = request.body
         elif operation == "LISTSTATUS":
-            return 200, {"FileStatuses": {"FileStatus": [{"pathSuffix": name[len(path) + 1:]} for name in self.files if name.startswith(path + "/")]}}
+            names = {name[len(path) + 1:].split("/")[0] for name in self.files if name.startswith(path + "/")}
+            return 200, {"FileStatuses": {"FileStatus": [{"pathSuffix": name} for name in sorted(names)]}}
         elif operation == "DELETE":
             self.files = {name: body for name, body in self.files.items() if not f"{name}/".startswith(path + "/")}
         elif operation == "RENAME":

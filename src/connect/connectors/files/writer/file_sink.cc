@@ -9,6 +9,7 @@
 #include "common/foundation/base/try.h"
 #include "common/http/message.h"
 #include "connect/connectors/files/writer/commit_log.h"
+#include "connect/connectors/files/writer/existing_files.h"
 #include "connect/connectors/files/writer/file_encoder.h"
 #include "connect/connectors/files/writer/partitioner.h"
 #include "serde/datetime/calendar.h"
@@ -63,15 +64,18 @@ class FileSink final : public SinkTask {
   }
 
   TaskResult<> open(const kafka::Partitions& added) override {
+    std::map<std::string, std::set<std::int32_t>> without_commit;
     for (const kafka::Partition& name : added) {
       CommitLog log(*store_, fmt::format("{}_commits/{}/{}/{}", root_, escape_name(context_.connector_name()),
                                          name.topic, name.index));
       HW_ASSIGN(const std::optional<kafka::Position> stored, log.recover());
       if (stored) context_.seek(name, *stored);
+      if (!stored && options_.names_last_offset) without_commit[name.topic].insert(name.index);
       partitions_.insert_or_assign(name, PartitionFiles{.log = std::move(log),
                                                         .next = stored.value_or(kafka::Position()),
                                                         .has_commit = stored.has_value()});
     }
+    for (const auto& [topic, indexes] : without_commit) HW_TRY(continue_after_files(topic, indexes));
     return {};
   }
 
@@ -112,6 +116,23 @@ class FileSink final : public SinkTask {
   }
 
  private:
+  TaskResult<> continue_after_files(const std::string& topic, const std::set<std::int32_t>& indexes) {
+    const FileSearch search{root_ + escape_name(topic),
+                            topic,
+                            indexes,
+                            config_.text("file.delim"),
+                            std::string(format_.extension()),
+                            config_.text("partitioner.class").ends_with(".DefaultPartitioner")};
+    HW_ASSIGN(const auto ends, find_file_ends(*store_, search));
+    for (const auto& [index, end] : ends) {
+      const kafka::Partition name{topic, index};
+      context_.log().warn("{}-{} skips to offset {}, where the files in {} end", topic, index, end, search.directory);
+      partitions_.at(name).next.offset = end;
+      context_.seek(name, partitions_.at(name).next);
+    }
+    return {};
+  }
+
   // The commits of earlier releases have none.
   TaskResult<> adopt_topic_id(const kafka::Partition& name, PartitionFiles& partition) {
     partition.next.topic_id = context_.topic_id(name);
