@@ -28,6 +28,10 @@ void add_iceberg_connectors(std::vector<ConnectorClass>& classes) {
                      .validate = iceberg::validate_sink,
                      .start_sink = start_iceberg,
                      .offset_use = iceberg_offset_use});
+  ConnectorClass tabular = classes.back();
+  tabular.name = "io.tabular.iceberg.connect.IcebergSinkConnector";
+  tabular.task_class = "io.tabular.iceberg.connect.IcebergSinkTask";
+  classes.push_back(std::move(tabular));
 }
 
 }  // namespace highwater::connect

@@ -18,6 +18,15 @@ struct ReadAddress {
   }
 };
 
+TEST_CASE("a host or port that repeats the URL's gets a warning, and another is refused") {
+  for (const char* url : {"jdbc:postgresql://db/shop", "jdbc:mysql://db:5432/shop"}) {
+    const ReadAddress same(url, {{"connection.host", "db"}, {"connection.port", "5432"}});
+    CHECK(same.config.errors().empty());
+    CHECK(same.config.warnings().contains("connection.host"));
+    CHECK(ReadAddress(url, {{"connection.host", "other"}}).config.errors().contains("connection.host"));
+  }
+}
+
 TEST_CASE("a JDBC URL gives network servers and the parameters that act") {
   const ReadAddress read("jdbc:postgresql://a,[::1]:6/d%20b?ssl=true&connectTimeout=10&prepareThreshold=0");
   CHECK(read.address.settings == postgres::Settings{{"host", "a,::1"},

@@ -13,6 +13,17 @@
 namespace highwater::connect::jdbc {
 namespace {
 
+// Files for Confluent Cloud name the server with such keys.
+bool repeats_url(std::string_view url, std::string_view name, std::string_view value) {
+  if (!is_in("host,port", name) || !url.contains("://")) return false;
+  const std::string_view rest = url.substr(url.find("://") + 3);
+  const auto servers =
+      parse_endpoints(rest.substr(0, rest.find_first_of("/?")), url.starts_with("jdbc:postgresql:") ? 5432 : 3306);
+  if (!servers || servers->size() != 1) return false;
+  return http::equals_ignoring_case(value,
+                                    name == "host" ? servers->front().host : std::to_string(servers->front().port));
+}
+
 void read_properties(Config& config, const ParameterReader& read) {
   for (const auto& [key, value] : config.values()) {
     if (!key.starts_with(property_prefix)) continue;
@@ -20,7 +31,7 @@ void read_properties(Config& config, const ParameterReader& read) {
     if (is_in("url,user,username,password,attempts,backoff.ms,provider,restart.on.errors", name) ||
         name.starts_with("pool."))
       continue;
-    const auto acts = read(name, value);
+    const auto acts = repeats_url(config.text(url_key), name, value) ? false : read(name, value);
     if (!acts) config.reject(key, acts.error().text);
     if (acts && !*acts) config.warn(key, "has no effect");
   }
