@@ -52,6 +52,7 @@ struct TaskError {
     no_row_order,           // no key orders the table's rows for an incremental snapshot
     server_id_in_use,       // another replica of the MySQL server has the same id
     duplicate_primary_key,  // in MySQL, which has one code for all unique indexes
+    schema_refused,         // by the registry, as it would be for every later record of the topic
   };
   Kind kind = Kind::fatal;
   std::string text;

@@ -236,7 +236,7 @@ class PositionsTest(unittest.TestCase):
         self.send("bcd")
         self.remove_records_below(3)
         self.resume()
-        self.assertRegex(self.lab.wait_for_failure(self.name), f"{self.name}.*{TOLERANCE}=all.*offset to 3 with PATCH")
+        self.assertRegex(self.lab.wait_for_failure(self.name), f"{self.name}.*offset to 3 with PATCH.*{TOLERANCE}=all")
         self.stop()
         self.set_offset(0)
         self.resume()

@@ -23,11 +23,25 @@ std::unexpected<ApiError> failed(const ConnectorConfig& config, const Error& err
   return api_error(500, "Cannot access the connector's offsets: " + config.secrets.redact(error.text));
 }
 
-// An invalid value elsewhere in the configuration does not matter here.
-ApiResult<ConnectorConfig> parse(const TaskEnvironment& environment, const ConnectorState& state) {
+bool locates_offsets(std::string_view key) {
+  return key == "name" || key == "offsets.storage.topic" || key == restricted_key || key.contains(".override.");
+}
+
+// An invalid value elsewhere in the configuration does not matter here. Nor does the class: the offsets of a Java
+// plugin are stored where those of a file connector with the same name would be.
+ApiResult<ConnectorConfig> parse_for_reading(const TaskEnvironment& environment, const ConnectorState& state) {
   ConnectorConfig config = parse_connector_config(state.config, environment.worker);
-  if (config.type == nullptr) return api_error(400, config.error_text());
-  return config;
+  if (config.type != nullptr) return config;
+  Properties plain = state.config;
+  // Some sources have the key `topics` too.
+  const std::string_view name = trimmed_value(state.config, "connector.class");
+  const bool is_sink = (plain.contains("topics") || plain.contains("topics.regex")) &&
+                       !name.substr(name.rfind('.') + 1).contains("Source");
+  std::erase_if(plain, [](const auto& entry) { return !locates_offsets(entry.first); });
+  plain["connector.class"] = is_sink ? "FileStreamSink" : "FileStreamSource";
+  ConnectorConfig substitute = parse_connector_config(plain, environment.worker);
+  if (substitute.type == nullptr) return api_error(400, config.error_text());
+  return substitute;
 }
 
 template <class T, class Error>
@@ -66,8 +80,9 @@ ApiResult<Offsets> read_source(const TaskEnvironment& environment, const Connect
 std::string commit_log_message(const ConnectorConfig& config) {
   return config.secrets.redact(fmt::format(
       "This connector resumes from the offsets in _commits below its topics.dir, which this request cannot change. To "
-      "move it, delete its directory in _commits and the files to be written again, then reset the consumer group {} "
-      "with kafka-consumer-groups. To skip a bad record, set errors.tolerance=all.",
+      "write its topics again, give it another topics.dir, then reset the consumer group {} with "
+      "kafka-consumer-groups. "
+      "To pass a bad record and keep it, set errors.tolerance=all and errors.deadletterqueue.topic.name.",
       config.group()));
 }
 
@@ -129,24 +144,25 @@ ApiResult<> alter_source(const TaskEnvironment& environment, const ConnectorStat
 }  // namespace
 
 ApiResult<Offsets> read_offsets(const TaskEnvironment& environment, const ConnectorState& state) {
-  HW_ASSIGN(const ConnectorConfig config, parse(environment, state));
+  HW_ASSIGN(const ConnectorConfig config, parse_for_reading(environment, state));
   return config.type->is_sink() ? read_sink(environment, config) : read_source(environment, config);
 }
 
 ApiResult<> change_offsets(const TaskEnvironment& environment, const ConnectorState& state,
                            std::optional<Offsets> changes) {
-  const auto config = parse(environment, state);
-  if (!config) return std::unexpected(config.error());
-  if (config->type->stores_positions) return api_error(400, commit_log_message(*config));
-  if (config->type->is_sink())
-    return changes ? alter_sink(environment, *config, *changes) : reset_sink(environment, *config);
+  const ConnectorConfig config = parse_connector_config(state.config, environment.worker);
+  // Only a connector's own code can check its offsets, and knows whether it also keeps them elsewhere.
+  if (config.type == nullptr) return api_error(400, config.error_text());
+  if (config.type->stores_positions) return api_error(400, commit_log_message(config));
+  if (config.type->is_sink())
+    return changes ? alter_sink(environment, config, *changes) : reset_sink(environment, config);
   if (!changes) {
-    auto stored = read_source(environment, *config);
+    auto stored = read_source(environment, config);
     if (!stored) return std::unexpected(stored.error());
     for (SourceOffset& entry : *stored) entry.offset = {};
     changes = std::move(*stored);
   }
-  return alter_source(environment, state, *config, *changes);
+  return alter_source(environment, state, config, *changes);
 }
 
 }  // namespace highwater::connect

@@ -37,6 +37,11 @@ std::string find_compacted_topic(const TaskEnvironment& environment, const Conne
 
 void add_copy_risks(const TaskEnvironment& environment, ConnectorConfig& parsed) {
   if (!declares_copy(parsed.own)) return;
+  if (const ConverterClass* converter = parsed.value_converter.type; converter != nullptr && converter->uses_registry)
+    parsed.warnings.emplace(
+        "value.converter",
+        "Unless its subjects have the compatibility NONE, the registry refuses some changes of a table, such as a new "
+        "NOT NULL column without a default. The source then fails until you set that and restart it.");
   std::string risks;
   for (const TransformConfig& step : parsed.transforms)
     if (const std::string_view name = step.transform.type->name;

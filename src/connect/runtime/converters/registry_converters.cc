@@ -1,4 +1,5 @@
 // Avro, Protobuf and JSON Schema in Confluent's wire format, with their schemas in a registry.
+#include <fmt/core.h>
 #include <highwater/serde/serializer.h>
 
 #include <algorithm>
@@ -20,6 +21,21 @@ std::unexpected<TaskError> task_error(const serde::Error& error) {
   return error.is_retriable() ? retriable(error.text) : fatal(error.text);
 }
 
+std::unexpected<TaskError> encoding_error(const serde::Error& error, std::string_view topic, RecordPart part) {
+  const bool is_incompatible = error.kind == serde::Error::Kind::incompatible;
+  if (!is_incompatible && error.kind != serde::Error::Kind::not_found) return task_error(error);
+  const std::string subject =
+      fmt::format("its subject (by default {}-{})", topic, part == RecordPart::key ? "key" : "value");
+  const std::string remedy = is_incompatible ? fmt::format("Set the compatibility of {} to NONE", subject)
+                                             : "Register the schema under " + subject;
+  // The remedy comes first, because the registry's text may be long enough to be cut off.
+  return std::unexpected(TaskError{
+      .text = fmt::format(
+          "The registry {} the schema for topic {}. {}, and restart the connector; no record is lost. The cause: {}",
+          is_incompatible ? "refuses" : "lacks", topic, remedy, error.text),
+      .cause = TaskError::Cause::schema_refused});
+}
+
 class RegistryConverter final : public Converter {
  public:
   RegistryConverter(const std::shared_ptr<serde::Registry>& registry, const serde::SerializerOptions& options,
@@ -36,7 +52,7 @@ class RegistryConverter final : public Converter {
     if (value.value.is_null()) return NullableBytes();
     const auto serialized =
         codec_for(value.schema).serializer.serialize(topic, value.schema, value.value, bytes_, &header_);
-    if (!serialized) return task_error(serialized.error());
+    if (!serialized) return encoding_error(serialized.error(), topic, part_);
     return bytes_;
   }
 

@@ -188,7 +188,7 @@ TaskResult<> SinkPositions::check_offset_use(const kafka::Partition& partition, 
   }
   return fatal(fmt::format(
       "Topic {} {}, and this connector uses offsets as {}: new records would {} earlier ones. To continue, stop the "
-      "connector, give it a new or emptied target, and reset its offsets with DELETE /connectors/NAME/offsets",
+      "connector, give it a new target, and reset its offsets with DELETE /connectors/NAME/offsets",
       partition.topic, is_recreated ? "was recreated" : "has got more partitions", use.purpose,
       use.orders_keys ? "be ignored in favour of" : "collide with"));
 }
@@ -344,7 +344,7 @@ TaskResult<> SinkPositions::report_replaced_tables(const kafka::Partition& parti
         "Run `highwater connector verify --repair`{}",
         partition.topic,
         keeps_copy(offset_use()) ? ""
-                                 : ". If the sink only adds rows, stop it, empty the table, and reset the offsets");
+                                 : ". If the sink only adds rows, stop it, give it a new table, and reset the offsets");
     HW_TRY(on_gap_(table, replaced_cause, reason));
     HW_TRY(note_table(partition, table));
   }
@@ -477,10 +477,14 @@ TaskResult<> SinkPositions::tolerate_gap(const kafka::Partition& partition, std:
     warn_(fmt::format("{}; continuing because of {}=all", cause, tolerance_key));
     return {};
   }
-  const std::string advice = fmt::format("{}. To continue, set {}=all", cause, tolerance_key);
-  if (config_.type->stores_positions) return fatal(advice);
-  return fatal(fmt::format("{}, or stop the connector and set its offset{} with PATCH /connectors/NAME/offsets", advice,
-                           next_offset ? fmt::format(" to {}", *next_offset) : ""));
+  if (config_.type->stores_positions)
+    return fatal(fmt::format(
+        "{}. To continue without those records, set {}=all. Remove it afterwards, because it also accepts later losses",
+        cause, tolerance_key));
+  return fatal(
+      fmt::format("{}. To continue without those records, stop the connector and set its offset{} with PATCH "
+                  "/connectors/NAME/offsets. {}=all would also accept later losses",
+                  cause, next_offset ? fmt::format(" to {}", *next_offset) : "", tolerance_key));
 }
 
 TaskResult<> SinkPositions::handle_missing_offset(kafka::Consumer& consumer, const kafka::TopicEvent& event) {

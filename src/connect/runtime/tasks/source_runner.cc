@@ -481,6 +481,8 @@ class SourceRunner final : public TaskRunner, public KafkaSourceContext {
     }
     const auto encoded = pipeline_.encode(record);
     if (!encoded && encoded.error().error.is_retriable()) return repeatable(encoded.error().describe());
+    if (!encoded && encoded.error().error.cause == TaskError::Cause::schema_refused)
+      return fatal(encoded.error().describe());
     if (!encoded) return skip(record.topic, encoded.error().describe());
     return write_record(*encoded);
   }

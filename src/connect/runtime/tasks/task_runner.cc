@@ -329,7 +329,14 @@ TaskResult<> TaskRunner::tolerate(const std::string& text, std::string_view cont
     next_skip_log_ms_ = now + skip_log_interval_ms;
     log_.warn("Skipped {} records so far (errors.log.enable=true logs each). {}", counters_.skipped + 1, text);
   }
-  if (!skips) return fatal(text + ". Set errors.tolerance=all to skip such records.");
+  if (!skips) {
+    const char* const alternative = config().type->is_sink()
+                                        ? "If the record itself is wrong, errors.tolerance=all with "
+                                          "errors.deadletterqueue.topic.name moves such records to that topic."
+                                        : "With errors.tolerance=all, such records would be lost.";
+    return fatal(fmt::format("{}. Correct the cause and restart the connector, which tries the record again. {}", text,
+                             alternative));
+  }
   ++counters_.skipped;
   details_.last_error = redacted(text);
   details_.last_error_ms = wall_clock_ms();
