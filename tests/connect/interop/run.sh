@@ -8,6 +8,7 @@ if jars=$(tests/harness/apache/jars.sh) && with_file_connectors=$(tests/harness/
   for check in rest_exchanges handover; do
     python3 -m "tests.connect.interop.$check" build/release/bin/highwater "$with_file_connectors"
   done
+  python3 -m tests.connect.interop.beside_apache_test
   python3 -m tests.connect.interop.transforms --jars "$jars"
 else
   echo "NOT RUN: the Connect checks that need Apache's jars"
