@@ -64,10 +64,15 @@ console_key() {
   if [[ $key == @(connect|ksql|schema.registry).url && -n ${variables[$name]} && ${variables[$name]} != *@(://|\$\{)* ]]; then
     variables[$name]=http://${variables[$name]//,*( )/,http://}
   fi
+  # Control Center has a variable for each Connect cluster.
+  if [[ $name == CONTROL_CENTER_CONNECT_*_CLUSTER && -n ${variables[$name]} ]]; then
+    connect_urls+=${connect_urls:+,}${variables[$name]}
+    variables[$name]=$connect_urls
+  fi
 }
 
 put_service_variables() {
-  local name option prefix=${prefixes[$1]} is_bitnami_registry=${variables[SCHEMA_REGISTRY_KAFKA_BROKERS]:-}
+  local name option connect_urls='' prefix=${prefixes[$1]} is_bitnami_registry=${variables[SCHEMA_REGISTRY_KAFKA_BROKERS]:-}
   for name in "${names[@]}"; do
     is_for_the_jvm "$name" "$prefix" && continue
     [[ $name == "$prefix"* ]] || continue

@@ -103,6 +103,13 @@ services:
   sql: {enabled: false, replicas: 1, config: {}}
   console: {enabled: false, replicas: 1, config: {}}
 
+# Apache's Connect workers beside services.connect, for Java plugins. They also take the pod keys listed above `brokers`, except probes.
+apacheConnect:
+  enabled: false
+  replicas: 1
+  image: apache/kafka:4.3.1  # or one that is built on it, with plugins in /opt/kafka/plugins
+  config: {}
+
 # What `highwater apply` makes the cluster match after each installation, upgrade and rollback.
 apply:
   objects: {}  # the content of its file

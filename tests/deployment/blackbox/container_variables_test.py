@@ -220,6 +220,8 @@ class ContainerVariablesTest(NodeTest):
     def test_addresses_are_read_as_the_other_images_and_testcontainers_write_them(self) -> None:
         console = {"CONTROL_CENTER_BOOTSTRAP_SERVERS": "b:9092", "CONTROL_CENTER_CONNECT_CONNECT-DEFAULT_CLUSTER": "one:8083, two:8083"}
         self.assertEqual(self.settings(console, verb="console")["connect.url"], "http://one:8083,http://two:8083")
+        urls = self.settings(console | {"CONTROL_CENTER_CONNECT_JAVA_CLUSTER": "java:8083"}, verb="console")["connect.url"]
+        self.assertEqual(urls, "http://one:8083,http://two:8083,http://java:8083")
         self.assertEqual(self.settings(NODE | {"KAFKA_ADVERTISED_LISTENERS": "PLAINTEXT://a:9092,"})["advertised.listeners"], "PLAINTEXT://a:9092")
 
     def test_the_steps_of_confluent_may_be_edited(self) -> None:

@@ -16,6 +16,7 @@ from pathlib import Path
 
 from tests.deployment.kubernetes.control_plane import HOST, ApiError, ControlPlane, run
 from tests.deployment.kubernetes.pods import ZONES, Agent
+from tests.harness.apache import two_runtimes
 from tests.harness.paths import BINARY, DOCS, ROOT
 from tests.harness.security.certificates import RSA, Authority
 from tests.harness.waiting import PATIENCE, until
@@ -560,6 +561,31 @@ class ChartTest(unittest.TestCase):
         post = f"-H 'Content-Type: {kind}' -d @body" if body else ""
         return self.shell(f'curl -sS --fail-with-body --cacert ca.crt -u "admin:$(< admin.password)" {post} '
                           f"'https://kafka-{service}.{self.domain}:{port}{path}'")
+
+    def test_apache_workers_run_beside_ours_with_tls_and_a_login(self):
+        script = self.work / "bin/connect-distributed.sh"
+        script.parent.mkdir()
+        script.write_text("#!/bin/sh\nexec java -XX:TieredStopAtLevel=1 $KAFKA_OPTS -cp '/opt/kafka/libs/*' org.apache.kafka.connect.cli.ConnectDistributed $1\n")
+        script.chmod(0o755)
+        java = {str(path): path for path in (Path("/etc/alternatives"), *Path("/etc").glob("java*"))}
+        agent.images["apache/kafka:4.3.1"] = java | {"/opt/kafka/bin": script.parent, "/opt/kafka/libs": Path(two_runtimes.connect_jars())}
+        self.authority = Authority(str(self.work / "ca"))
+        self.issue_certificate()
+        (self.work / "admin.password").write_text(PASSWORD)
+        objects, values = re.findall(r"(?s)```yaml\n(.*?)```", two_runtimes.PAGE)[:2]
+        (self.work / "values.yaml").write_text(values + "apply:\n  objects:\n    topics: {orders: {}}\n" + re.sub(r"(?m)^", "    ", objects))
+        self.shell("kubectl create secret generic tls --from-file=tls.crt --from-file=tls.key --from-file=ca.crt;"
+                   "kubectl create secret generic users --from-file=admin=admin.password")
+        self.install("-f values.yaml --set brokers.replicas=1,controllers.replicas=1,tls.secretName=tls,sasl.secretName=users,apacheConnect.replicas=2 "
+                     r"--set 'apacheConnect.config.plugin\.discovery=service_load'")
+        self.http("console", "/api/topics/orders/records", {"value": '{"schema": null, "payload": "first"}'})
+        outputs = [pod.folder / "tmp/orders.txt" for pod in self.pods("kafka-apache")]
+        self.wait("the record", lambda: any(path.exists() and path.read_text() == "first\n" for path in outputs))
+        self.assertEqual(json.loads(self.http("console", "/api/proxy/connect/connectors/archive/status"))["cluster"], "apache")
+        self.refused(f"curl -fsS --cacert ca.crt https://kafka-apache.{self.domain}:8083/connectors", "401")
+        # One of the two forwards this to the leader.
+        for pod in self.pods("kafka-apache"):
+            self.shell(f'curl -fsS --cacert ca.crt -u "admin:$(< admin.password)" -X POST https://{pod.name}.kafka-pods.{self.domain}:8083/connectors/archive/restart')
 
     def test_separate_controllers_with_tls_sasl_racks_load_balancers_and_services(self):
         self.authority = Authority(str(self.work / "ca"))

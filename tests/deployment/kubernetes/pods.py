@@ -11,6 +11,7 @@ import os
 import re
 import shlex
 import signal
+import socket
 import ssl
 import subprocess
 import threading
@@ -141,6 +142,7 @@ class Pod(threading.Thread):
         root, user = self.agent.root, self.spec["securityContext"]
         mounts = {"/usr": "/usr", "/dev": "/dev", "/etc/hosts": self.agent.hosts, "/opt/highwater/bin": self.agent.programs}
         mounts.update({mount["mountPath"]: volumes[mount["name"]] for mount in container["volumeMounts"]})
+        mounts.update(self.agent.images.get(container["image"], {}))
         # Only the mount points of this container exist, because the scripts look for them.
         script = [f"mount -t tmpfs -o mode=755 none {root}", f"cd {root}", "mkdir etc proc", "touch etc/hosts", "mount -t proc none proc",
                   "ln -s usr/bin usr/lib usr/lib64 .", "echo 'hosts: files' > etc/nsswitch.conf", "echo 'multi on' > etc/host.conf"]
@@ -170,8 +172,12 @@ class Pod(threading.Thread):
         return process.wait(self.spec["terminationGracePeriodSeconds"])
 
     def passes(self, probe: Any) -> bool:
-        get, timeout = probe["httpGet"], probe["timeoutSeconds"]
+        get, timeout = probe.get("httpGet") or probe["tcpSocket"], probe["timeoutSeconds"]
         port = next(port["containerPort"] for port in self.spec["containers"][0]["ports"] if port["name"] == get["port"])
+        if "tcpSocket" in probe:
+            with suppress(OSError), socket.create_connection((self.address, port), timeout):
+                return True
+            return False
         with suppress(OSError, HTTPException), closing(HTTPConnection(self.address, port, timeout) if get["scheme"] == "HTTP" else
                                                        HTTPSConnection(self.address, port, timeout=timeout, context=self.agent.any_tls)) as connection:
             connection.request("GET", get["path"])
@@ -191,6 +197,7 @@ class Agent(threading.Thread):
         self.any_tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)  # the kubelet checks no certificate
         self.any_tls.check_hostname, self.any_tls.verify_mode = False, ssl.CERT_NONE
         self.pods: dict[str, Pod] = {}  # by uid, also those that have ended
+        self.images: dict[str, dict[str, Path]] = {}  # the directories that stand for another image, by their mount points
         self.failures: list[str] = []
         self.stops: list[tuple[str, set[str]]] = []  # each pod that got SIGTERM, with the pods that were ready then
         self.numbers, self.closed = itertools.count(), threading.Event()

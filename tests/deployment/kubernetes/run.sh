@@ -18,6 +18,7 @@ if ! type helm kubectl kube-apiserver kube-controller-manager etcd &> /dev/null;
   PATH=$tools:$PATH
 fi
 helm lint --quiet --strict packaging/helm/highwater
+tests/harness/apache/jars.sh 4.3 > /dev/null || true  # without them, one test is skipped
 # Nothing reaches the machine's network, and every process ends with the test.
 exec timeout 3600 unshare --net --mount --pid --fork --kill-child --mount-proc \
   python3 -m unittest discover -v -t . -s tests/deployment/kubernetes -p '*_test.py' "$@"

@@ -189,6 +189,13 @@ is_ready() {
   [ -z "$1" ] || curl -fs --max-time 5 -o /dev/null "${trust[@]}" "$1/readyz"
 }
 
+# Apache's worker responds with 404 until it has started.
+has_connect_api() {
+  local trust=()
+  if [ -d /etc/highwater/tls ]; then trust=(--cacert /etc/highwater/tls/ca.crt); fi
+  [[ $(curl -s --max-time 5 -o /dev/null -w '%{http_code}' "${trust[@]}" "$1/connectors") =~ 200|401 ]]
+}
+
 have_all_started() {
   local broker started=0
   read_brokers || return 1
@@ -200,9 +207,12 @@ have_all_started() {
 
 apply_objects() {
   local url
-  for url in "$HIGHWATER_REGISTRY_URL" "$HIGHWATER_CONNECT_URL" "$HIGHWATER_SQL_URL"; do
+  for url in "$HIGHWATER_REGISTRY_URL" "${HIGHWATER_CONNECT_URL%,*}" "$HIGHWATER_SQL_URL"; do
     wait_until is_ready "$url" || fail "$url is not ready"
   done
+  if [[ $HIGHWATER_CONNECT_URL == *,* ]]; then
+    wait_until has_connect_api "${HIGHWATER_CONNECT_URL#*,}" || fail "Apache's Connect workers are not ready"
+  fi
   highwater apply $chart/objects.yaml "${cluster[@]}" --secrets /etc/highwater/secrets --throttle "$DRAIN_THROTTLE" --yes ${PRUNE:+--prune "$PRUNE"}
 }
 

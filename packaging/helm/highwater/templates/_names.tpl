@@ -3,6 +3,7 @@
 {{/* With --reuse-values, Helm passes the defaults of the installed chart, which may lack these. Each template begins with this. */}}
 {{- define "highwater.completeValues" -}}
 {{- $defaults := dict "image" (dict "digest" "") "controllers" (dict "added" 0) "serviceAccount" dict
+      "apacheConnect" (dict "enabled" false "replicas" 1 "image" "apache/kafka:4.3.1" "config" dict)
       "networkPolicy" (dict "clients" (list (dict "podSelector" dict)))
       "tls" (dict "clientAuth" false "adminSubject" "") "apply" (dict "objects" dict "prune" list "useHook" true) }}
 {{- range $section, $keys := $defaults }}
@@ -81,6 +82,12 @@ http{{ if .Values.tls.secretName }}s{{ end }}
 {{- if (get $root.Values.services (last .)).enabled -}}
 {{ include "highwater.scheme" $root }}://{{ include "highwater.name" $root }}-{{ last . }}.{{ include "highwater.domain" $root }}:{{ include "highwater.servicePort" . }}
 {{- end }}
+{{- end }}
+
+{{/* One URL of each Connect cluster, with commas. */}}
+{{- define "highwater.connectUrls" -}}
+{{ include "highwater.serviceUrl" (list . "connect") }}
+{{- if .Values.apacheConnect.enabled }},{{ include "highwater.scheme" . }}://{{ include "highwater.name" . }}-apache.{{ include "highwater.domain" . }}:8083{{ end }}
 {{- end }}
 
 {{/* root, and optionally a component */}}

@@ -195,6 +195,7 @@
 {{- range $prefix, $upstream := dict "schema.registry." "registry" "connect." "connect" "ksql." "sql" }}
 {{- include "highwater.addUpstream" (list $root $keys $prefix $upstream) }}
 {{- end }}
+{{- with include "highwater.connectUrls" $root }}{{ $_ := set $keys "connect.url" . }}{{ end }}
 {{- if include "highwater.hasMetrics" $root }}
 {{- $urls := list }}
 {{- range until (int $root.Values.brokers.replicas) }}

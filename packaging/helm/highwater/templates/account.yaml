@@ -3,6 +3,7 @@
 {{- $components := dict "broker" .Values.brokers }}
 {{- if .Values.controllers.separate }}{{ $_ := set $components "controller" .Values.controllers }}{{ end }}
 {{- range $name, $service := .Values.services }}{{ if $service.enabled }}{{ $_ := set $components $name $service }}{{ end }}{{ end }}
+{{- if .Values.apacheConnect.enabled }}{{ $_ := set $components "apache" .Values.apacheConnect }}{{ end }}
 {{- range $name, $options := $components }}
 {{- with $options.serviceAccount }}
 {{- /* Components may share an account, which one of them creates or annotates. */}}

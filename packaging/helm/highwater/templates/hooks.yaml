@@ -24,7 +24,7 @@ objects.yaml: | {{- toPrettyJson $root.Values.apply.objects | nindent 2 }}
 - {name: BROKERS, value: {{ int .Values.brokers.replicas | quote }}}
 - {name: PRUNE, value: {{ join "," .Values.apply.prune | quote }}}
 - {name: HIGHWATER_REGISTRY_URL, value: {{ include "highwater.serviceUrl" (list . "registry") | quote }}}
-- {name: HIGHWATER_CONNECT_URL, value: {{ include "highwater.serviceUrl" (list . "connect") | quote }}}
+- {name: HIGHWATER_CONNECT_URL, value: {{ include "highwater.connectUrls" . | quote }}}
 - {name: HIGHWATER_SQL_URL, value: {{ include "highwater.serviceUrl" (list . "sql") | quote }}}
 {{- end }}
 {{- /* root, options */}}
