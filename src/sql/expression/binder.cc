@@ -77,6 +77,38 @@ SqlResult<NodePtr> assign_to(const NodePtr& node, const Type& type, const std::s
   return invalid(subject + " must be " + type.text() + ", not " + node->type().text() + ". Add a CAST.", position);
 }
 
+// The operands after the first value are not evaluated, so they cannot fail the query.
+NodePtr coalesce_node(const Type& type, Nodes operands) {
+  for (NodePtr& operand : operands) operand = make_conversion(operand, type, Conversion::cast);
+  return make_node(type, [operands](EvalFrame& frame) {
+    const bool failed_before = frame.lambda_failed;
+    Value value;
+    for (std::size_t i = 0; i < operands.size() && value.is_null(); ++i) value = operands[i]->evaluate(frame);
+    frame.lambda_failed = failed_before;
+    return value;
+  });
+}
+
+NodePtr single_value_node(const NodePtr& value, const NodePtr& rows) {
+  return make_node(value->type(), [value, rows](EvalFrame& frame) {
+    const Value count = rows->evaluate(frame);
+    if (count.is_null() || count.as_int() <= 1) return value->evaluate(frame);
+    return frame.fail("A subquery that is used as a value has more than one row");
+  });
+}
+
+// As in PostgreSQL, exact numbers and dates may stand beside a string, and with `||` booleans too.
+void convert_concatenated(Nodes& operands, const Expr& call) {
+  if (std::ranges::none_of(operands, [](const NodePtr& it) { return it->type().is(TypeKind::string); })) return;
+  for (NodePtr& operand : operands) {
+    const Type type = operand->type();
+    if ((type.kind() >= (call.names.empty() ? TypeKind::integer : TypeKind::boolean) &&
+         type.kind() <= TypeKind::decimal) ||
+        type.is(TypeKind::date))
+      operand = make_conversion(operand, TypeKind::string, Conversion::cast);
+  }
+}
+
 NodePtr variable_node(const Type& type, std::size_t index) {
   return make_node(type, [index](EvalFrame& frame) { return frame.variables[index]; });
 }
@@ -94,6 +126,17 @@ SqlResult<void> read_time_literals(const Expr& expr, Nodes& operands) {
     operands[i] = make_constant(TypeKind::bigint, Value::int64(*time));
   }
   return {};
+}
+
+// As in PostgreSQL, NULL and a quoted number or boolean take the type of the other operand.
+void adapt_literals(const Expr& expr, Nodes& operands) {
+  for (std::size_t i = 0; i < operands.size(); ++i) {
+    const Type other = operands[i == 0 ? 1 : 0]->type();
+    if (expr.args[i]->kind == ExprKind::null_literal) operands[i] = make_constant(other, {});
+    if (expr.args[i]->kind != ExprKind::string_literal || !operands[i]->type().is(TypeKind::string)) continue;
+    if (other.is(TypeKind::boolean)) operands[i] = coerce(operands[i], other).value_or(operands[i]);
+    if (const NodePtr number = other.is_numeric() ? number_literal(expr.args[i]->text) : nullptr) operands[i] = number;
+  }
 }
 
 class Binder {
@@ -120,10 +163,18 @@ class Binder {
   }
 
   SqlResult<NodePtr> bind_function(const Expr& call) {
+    if (scope_.is_standard && (call.text == "LPAD" || call.text == "RPAD") && call.args.size() == 2)
+      return bind_function(*make_call(
+          call.text, {call.args[0], call.args[1], make_literal(ExprKind::string_literal, " ")}, call.position));
     HW_ASSIGN(Nodes operands, bind_all(call.args));
+    if (scope_.is_standard && (call.text == "CONCAT" || call.text == "CONCAT_WS")) convert_concatenated(operands, call);
+    if (call.text == "DATE_PART" && operands.size() == 2) HW_TRY(check_interval_part(call, operands));
     HW_ASSIGN(ResolvedFunction resolved, resolve_and_coerce(call, operands));
     if (function_kind(call.text) == FunctionKind::table) resolved.match.result = Type::array(resolved.match.result);
-    const ScalarFunction& found = *resolved.overload.scalar;
+    if (scope_.follows_postgres && call.text == "COALESCE")
+      return fold(coalesce_node(resolved.match.result, operands), operands);
+    const ScalarFunction& found =
+        scope_.follows_postgres ? with_back_references(*resolved.overload.scalar) : *resolved.overload.scalar;
     const PreparedScalar function(scope_.is_standard ? standard_scalar(found) : found, std::move(resolved.match),
                                   describe_arguments(call, operands));
     const bool is_operator = scope_.is_standard && !call.names.empty();
@@ -184,12 +235,17 @@ class Binder {
       return invalid("Only TRANSFORM, FILTER and REDUCE take a lambda, as their last arguments.");
     if (expr.kind == ExprKind::column && expr.qualifier.empty() && expr.text == "CURRENT_TIMESTAMP")
       return bind_function(*make_call("NOW", {}, expr.position));
+    if (expr.kind == ExprKind::column && expr.qualifier.empty() && expr.text == "CURRENT_DATE")
+      return bind_function(*make_call("DATE", {make_call("NOW", {})}, expr.position));
     if (const Expr* months = months_in(expr)) return bind_with_months(expr, *months);
     const bool has_subject = expr.kind == ExprKind::between || expr.kind == ExprKind::simple_case;
     if (has_subject) variables_.emplace_back();
     HW_ASSIGN(Nodes operands, bind_all(expr.args));
     if (has_subject) variables_.pop_back();
     if (expr.kind == ExprKind::comparison || expr.kind == ExprKind::between) HW_TRY(read_time_literals(expr, operands));
+    if (scope_.follows_postgres &&
+        (expr.kind == ExprKind::comparison || expr.kind == ExprKind::between || expr.kind == ExprKind::arithmetic))
+      adapt_literals(expr, operands);
     HW_ASSIGN(const NodePtr node, build(expr, operands));
     return expr.kind == ExprKind::lambda_variable ? node : fold(node, operands);
   }
@@ -250,13 +306,14 @@ class Binder {
       case ExprKind::simple_case:
         return bind_with_subject(expr, args);
       case ExprKind::like:
-        return bind_like(args[0], args[1], expr.text);
+        return bind_like(args[0], args[1], scope_.follows_postgres && expr.names.empty() ? "\\" : expr.text);
       case ExprKind::in_list:
         return bind_in_list(args, logic());
       case ExprKind::searched_case:
         return bind_case(args);
       case ExprKind::cast:
-        return bind_cast(expr, args[0], scope_.types, overflow());
+        return bind_cast(expr, args[0], scope_.types, overflow(),
+                         scope_.follows_postgres ? Booleans::postgres : Booleans::java);
       case ExprKind::make_array:
       case ExprKind::make_map:
       case ExprKind::make_struct:
@@ -272,7 +329,11 @@ class Binder {
       case ExprKind::over_call:
         return invalid("OVER can be used only in SELECT, outside aggregates and other calls with OVER.");
       case ExprKind::in_query:
-        return invalid("IN (SELECT ...) can be used only in WHERE.");
+      case ExprKind::exists_query:
+      case ExprKind::scalar_query:
+        return invalid("A subquery cannot be used here. Select its result in a subquery of FROM.");
+      case ExprKind::single_value:
+        return single_value_node(args[0], args[1]);
       case ExprKind::column:
       case ExprKind::call:
       case ExprKind::lambda:
@@ -413,6 +474,11 @@ FunctionKind function_kind(std::string_view name) {
   return found->second.category == "AGGREGATE" ? FunctionKind::aggregate : FunctionKind::scalar;
 }
 
+bool is_reserved_function(std::string_view name) {
+  const auto found = all_functions().find(name);
+  return found != all_functions().end() && found->second.is_reserved;
+}
+
 void BoundAggregate::retract_exactly(std::string_view name) {
   if (is_standard) name = standard_aggregate_name(name);
   if (AggregatePtr exact = exact_aggregate(name, function->type()))
@@ -432,10 +498,14 @@ SqlResult<BoundAggregate> bind_aggregate(const Expr& call, const Scope& scope) {
   for (std::size_t i = 0; i < operands.size(); ++i) {
     const std::string_view parameter = resolved.match.parameters[i];
     const Value* option = operands[i]->constant();
-    if (parameter != "INTEGER" && parameter != "BOOLEAN") {
+    if (parameter != "INTEGER" && parameter != "BOOLEAN" && parameter != "FRACTION") {
       bound.arguments.emplace_back(operands[i]);
     } else if (option == nullptr || option->is_null()) {
       return invalid("This argument of " + call.text + " must be a constant.", full.args[i]->position);
+    } else if (parameter == "FRACTION") {
+      setup.fraction = option->as_double();
+      if (!(setup.fraction >= 0 && setup.fraction <= 1))
+        return invalid("The fraction must be from 0 to 1.", full.args[i]->position);
     } else if (parameter == "BOOLEAN") {
       setup.ignores_nulls = option->as_bool();
     } else {

@@ -35,6 +35,8 @@ struct Scope {
   // Integers do not wrap around, sums have a wider type, and an aggregate of no values is NULL, except for counts.
   // A comparison with NULL is NULL.
   bool is_standard = false;
+  // Strings become booleans as in PostgreSQL, and \1 in REGEXP_REPLACE is a group.
+  bool follows_postgres = false;
 };
 
 // Immutable, cheap to copy and thread-safe.
@@ -71,6 +73,8 @@ SqlResult<void> bind_body(DefinedFunction& function, const Expr& body, Scope sco
 
 enum class FunctionKind : std::uint8_t { unknown, scalar, aggregate, table };
 FunctionKind function_kind(std::string_view name);
+// Whether it is a built-in function whose name no defined function can have.
+bool is_reserved_function(std::string_view name);
 
 struct BoundAggregate {
   AggregatePtr function;

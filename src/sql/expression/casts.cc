@@ -35,11 +35,34 @@ std::optional<std::int64_t> exact_integer(const Value& number, TypeKind kind, bo
   return whole >= -0x1p63 && whole < 0x1p63 ? std::optional(static_cast<std::int64_t>(whole)) : std::nullopt;
 }
 
+Value postgres_boolean(const Value& text, EvalFrame& frame) {
+  const std::string word = upper_case(trim_controls(text.as_string()));
+  if (word == "1" || word == "ON") return Value::boolean(true);
+  if (word == "0" || word == "OF" || word == "OFF") return Value::boolean(false);
+  const Result<Value> truth = convert(text, TypeKind::string, TypeKind::boolean, Conversion::implicit);
+  return truth ? *truth : frame.fail(truth.error().text);
+}
+
+// Between BOOLEAN and INTEGER, and from STRING to BOOLEAN. Null for other types.
+NodePtr boolean_cast(const NodePtr& operand, TypeKind to) {
+  const TypeKind from = operand->type().kind();
+  const bool makes_boolean = to == TypeKind::boolean && (from == TypeKind::string || from == TypeKind::integer);
+  if (!makes_boolean && (from != TypeKind::boolean || to != TypeKind::integer)) return nullptr;
+  return make_node(to, [operand, from](EvalFrame& frame) {
+    const Value value = operand->evaluate(frame);
+    if (value.is_null()) return value;
+    if (from == TypeKind::string) return postgres_boolean(value, frame);
+    return from == TypeKind::integer ? Value::boolean(value.as_int() != 0) : Value::int32(value.as_bool() ? 1 : 0);
+  });
+}
+
 }  // namespace
 
-SqlResult<NodePtr> bind_cast(const Expr& cast, const NodePtr& operand, const CustomTypes& types, Overflow overflow) {
+SqlResult<NodePtr> bind_cast(const Expr& cast, const NodePtr& operand, const CustomTypes& types, Overflow overflow,
+                             Booleans booleans) {
   const Type& from = operand->type();
   HW_ASSIGN(const Type to, cast_target(*cast.type, from, types));
+  if (NodePtr node = booleans == Booleans::postgres ? boolean_cast(operand, to.kind()) : nullptr) return node;
   if (!can_cast(from, to)) return invalid("Cannot CAST " + from.text() + " to " + to.text() + ".");
   const bool rounds = !cast.text.empty();
   const bool narrows = from.is_numeric() && to.is_numeric() && to.kind() <= TypeKind::bigint && from.kind() > to.kind();

@@ -18,13 +18,18 @@ SqlResult<NodePtr> bind_sign(char sign, const NodePtr& operand, Overflow overflo
 SqlResult<NodePtr> bind_arithmetic(char op, const NodePtr& left, const NodePtr& right, Overflow overflow);
 
 // casts.cc
+enum class Booleans : std::uint8_t { java, postgres };
 // `::` rounds to an integer, as in PostgreSQL, and never wraps around.
-SqlResult<NodePtr> bind_cast(const Expr& cast, const NodePtr& operand, const CustomTypes& types, Overflow overflow);
+SqlResult<NodePtr> bind_cast(const Expr& cast, const NodePtr& operand, const CustomTypes& types, Overflow overflow,
+                             Booleans booleans);
 
 // time_arithmetic.cc
 // The operand of `+` or `-` that is an INTERVAL of months, or null.
 const Expr* months_in(const Expr& expr);
-// A time plus or minus an INTERVAL, or the milliseconds between two TIMESTAMPs. Null for other arithmetic.
+// DATE_PART takes a number for an interval, which a time in milliseconds is not.
+SqlResult<void> check_interval_part(const Expr& call, const Nodes& operands);
+// A time plus or minus an INTERVAL, a DATE plus or minus days, or the difference of two times: days between DATEs,
+// and otherwise milliseconds. Null for other arithmetic.
 NodePtr bind_time_arithmetic(const Expr& expr, const NodePtr& left, const NodePtr& right);
 
 // predicates.cc

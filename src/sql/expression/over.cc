@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "sql/functions/standard_aggregates.h"
 #include "sql/syntax/parser.h"
 
 namespace highwater::sql {
@@ -56,6 +57,8 @@ SqlResult<OverFunction> bind_framed(const OverCall& over, const Scope& scope) {
     call.text = call.text == "FIRST_VALUE" ? "EARLIEST_BY_OFFSET" : "LATEST_BY_OFFSET";
     call.args.push_back(make_expr({.kind = ExprKind::boolean_literal, .text = "false"}));
   }
+  if (sorts_its_values(call.text))
+    return invalid(call.text + " is not supported with OVER. Use GROUP BY.", call.position);
   if (function_kind(call.text) != FunctionKind::aggregate) {
     return invalid(call.text +
                        " is not supported with OVER. Use an aggregate, ROW_NUMBER, RANK, DENSE_RANK, LAG, LEAD, "

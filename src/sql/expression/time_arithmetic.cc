@@ -51,7 +51,38 @@ NodePtr shifted_time(TypeKind result, const NodePtr& time, const NodePtr& length
   });
 }
 
+NodePtr day_arithmetic(TypeKind result, const NodePtr& left, const NodePtr& right, bool subtracts) {
+  return make_node(result, [=](EvalFrame& frame) {
+    const Value first = left->evaluate(frame);
+    const Value second = right->evaluate(frame);
+    if (first.is_null() || second.is_null()) return frame.null_operand();
+    const std::int64_t days = first.as_int() + (subtracts ? -second.as_int() : second.as_int());
+    if (days < INT32_MIN || days > INT32_MAX) return frame.fail("The date is out of range");
+    return result == TypeKind::date ? Value::date(days) : Value::int32(static_cast<std::int32_t>(days));
+  });
+}
+
+NodePtr time_difference(const NodePtr& left, const NodePtr& right) {
+  if (left->type().is(TypeKind::date) && right->type().is(TypeKind::date))
+    return day_arithmetic(TypeKind::integer, left, right, true);
+  if (left->type().is(TypeKind::time) != right->type().is(TypeKind::time)) return nullptr;
+  const NodePtr start =
+      right->type().is(TypeKind::date) ? make_conversion(right, TypeKind::timestamp, Conversion::cast) : right;
+  return shifted_time(TypeKind::bigint, left, start, true, false);
+}
+
 }  // namespace
+
+SqlResult<void> check_interval_part(const Expr& call, const Nodes& operands) {
+  const Type& type = operands[1]->type();
+  const auto is_difference = [](const Expr& it) { return it.kind == ExprKind::arithmetic && it.text == "-"; };
+  const bool is_epoch = is_literal(*call.args[0]) && upper_case(call.args[0]->text) == "EPOCH";
+  if (!type.is_numeric() || (!type.is(TypeKind::integer) && (is_epoch || is_interval(*call.args[1]) ||
+                                                             !find_all({call.args[1]}, is_difference).empty())))
+    return {};
+  return invalid("DATE_PART does not accept this " + type.text() +
+                 ". It needs a time, or the difference of two TIMESTAMPs.");
+}
 
 const Expr* months_in(const Expr& expr) {
   if (expr.kind != ExprKind::arithmetic || (expr.text != "+" && expr.text != "-")) return nullptr;
@@ -63,11 +94,12 @@ const Expr* months_in(const Expr& expr) {
 NodePtr bind_time_arithmetic(const Expr& expr, const NodePtr& left, const NodePtr& right) {
   const bool subtracts = expr.text == "-";
   if (!subtracts && expr.text != "+") return nullptr;
-  if (subtracts && left->type().is(TypeKind::timestamp) && right->type().is(TypeKind::timestamp))
-    return shifted_time(TypeKind::bigint, left, right, true, false);
+  if (subtracts && left->type().is_temporal() && right->type().is_temporal()) return time_difference(left, right);
   const bool is_reversed = !subtracts && right->type().is_temporal();
   const NodePtr& time = is_reversed ? right : left;
   const NodePtr& length = is_reversed ? left : right;
+  if (time->type().is(TypeKind::date) && length->type().is(TypeKind::integer))
+    return day_arithmetic(TypeKind::date, time, length, subtracts);
   const bool has_months = months_in(expr) != nullptr;
   const bool is_time_of_day = time->type().is(TypeKind::time);
   if (!time->type().is_temporal() || !length->type().is(TypeKind::bigint) || (has_months && is_time_of_day) ||

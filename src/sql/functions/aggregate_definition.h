@@ -19,6 +19,7 @@ struct AggregateSetup {
   bool ignores_nulls = true;
   const Properties& properties;
   bool wraps_around = true;  // a sum of integers; otherwise it fails
+  double fraction = 0.5;
 };
 
 inline constexpr std::size_t max_collected_values = 1'000'000;
@@ -36,5 +37,7 @@ AggregatePtr create_aggregate(const AggregateSetup& setup) {
 std::span<const AggregateDefinition> numeric_aggregates();
 std::span<const AggregateDefinition> collecting_aggregates();
 std::span<const AggregateDefinition> distinct_count_aggregates();
+std::span<const AggregateDefinition> variance_aggregates();
+std::span<const AggregateDefinition> sorting_aggregates();
 
 }  // namespace highwater::sql

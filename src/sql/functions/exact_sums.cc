@@ -7,6 +7,8 @@
 #include <utility>
 #include <vector>
 
+#include "sql/functions/aggregate_definition.h"
+
 namespace highwater::sql {
 namespace {
 
@@ -59,7 +61,15 @@ class Expansion {
   std::vector<double> parts_;
 };
 
-enum class Measure : std::uint8_t { sum, mean, variance, deviation, correlation };
+enum class Measure : std::uint8_t {
+  sum,
+  mean,
+  variance,
+  deviation,
+  population_variance,
+  population_deviation,
+  correlation
+};
 
 class ExactAggregate final : public Aggregate {
  public:
@@ -94,8 +104,9 @@ class ExactAggregate final : public Aggregate {
     if (measure_ == Measure::correlation)
       return Value::float64(
           std::clamp(comoment(sums, xy, x, y) / std::sqrt(spread) / std::sqrt(comoment(sums, yy, y, y)), -1.0, 1.0));
-    const double variance = std::max(spread, 0.0) / (count * (count - 1));
-    return Value::float64(measure_ == Measure::variance ? variance : std::sqrt(variance));
+    const double variance = std::max(spread, 0.0) / (count * (measure_ <= Measure::deviation ? count - 1 : count));
+    const bool is_root = measure_ == Measure::deviation || measure_ == Measure::population_deviation;
+    return Value::float64(is_root ? std::sqrt(variance) : variance);
   }
 
  private:
@@ -160,7 +171,21 @@ class ExactAggregate final : public Aggregate {
   Measure measure_;
 };
 
+template <Measure measure>
+AggregatePtr create_exact(const AggregateSetup& /*setup*/) {
+  return std::make_shared<ExactAggregate>(measure);
+}
+
+constexpr auto variance_table = std::to_array<AggregateDefinition>({
+    {"STDDEV_POP(DOUBLE) DOUBLE", create_exact<Measure::population_deviation>},
+    {"VARIANCE(DOUBLE) DOUBLE", create_exact<Measure::variance>},
+    {"VAR_POP(DOUBLE) DOUBLE", create_exact<Measure::population_variance>},
+    {"VAR_SAMP(DOUBLE) DOUBLE", create_exact<Measure::variance>},
+});
+
 }  // namespace
+
+std::span<const AggregateDefinition> variance_aggregates() { return variance_table; }
 
 AggregatePtr exact_aggregate(std::string_view name, const Type& result) {
   constexpr std::array<std::pair<std::string_view, Measure>, 6> measures{{{"SUM", Measure::sum},

@@ -137,9 +137,28 @@ constexpr auto numeric_table = std::to_array<ScalarFunction>({
     {"TRUNC(DOUBLE, INTEGER) DOUBLE", round_down},
 });
 
+Value modulo(const Call& call) {
+  const TypeKind kind = call.match.result.kind();
+  if (kind == TypeKind::decimal) {
+    const auto rest = call[0].as_decimal().remainder(call[1].as_decimal());
+    return rest ? Value::decimal(*rest) : call.fail("Division by zero");
+  }
+  if (call.number(1) == 0) return call.fail("Division by zero");
+  if (kind == TypeKind::float64) return Value::float64(std::fmod(call.number(0), call.number(1)));
+  return wrap_integer(kind, static_cast<std::uint64_t>(call.integer(1) == -1 ? 0 : call.integer(0) % call.integer(1)));
+}
+
+constexpr auto postgres_numeric_table = std::to_array<ScalarFunction>({
+    {"CEILING(NUMBER) NUMBER", [](const Call& call) { return round_toward(call, Rounding::ceiling); }},
+    {"LOG10(DOUBLE) DOUBLE", real_function<::log10l>},
+    {"MOD(NUMBER, NUMBER) NUMBER", modulo},
+    {"POW(DOUBLE, DOUBLE) DOUBLE", power},
+});
+
 }  // namespace
 
 ScalarFunctions numeric_functions() { return numeric_table; }
+ScalarFunctions postgres_numeric_functions() { return postgres_numeric_table; }
 
 const ScalarFunction& standard_scalar(const ScalarFunction& function) {
   static constexpr ScalarFunction to_places{"ROUND(NUMBER, [INTEGER]) NUMBER",

@@ -1,6 +1,7 @@
 #include <array>
 
 #include "sql/functions/scalar.h"
+#include "sql/functions/standard_scalars.h"
 
 namespace highwater::sql {
 namespace {
@@ -43,6 +44,40 @@ Value replace_matches(const Call& call) {
   return text ? Value::string(*text) : call.fail(text.error().text);
 }
 
+// Turns PostgreSQL's \1 and \& into Java's references. With `keeps_java`, the rest is in Java's notation already.
+std::string java_replacement(std::string_view text, std::size_t groups, bool keeps_java) {
+  const auto is_digit = [&](std::size_t at) { return at < text.size() && text[at] >= '0' && text[at] <= '9'; };
+  std::string out;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    const char escaped = text[i] == '\\' && i + 1 < text.size() ? text[i + 1] : '\0';
+    if (escaped == '&' || (escaped >= '1' && escaped <= '9')) {
+      const char group = escaped == '&' ? '0' : escaped;
+      if (static_cast<std::size_t>(group - '0') <= groups) out += {'$', group};
+      if (is_digit(++i + 1)) out += {'\\', text[++i]};
+    } else if (escaped == '\\' || (escaped != '\0' && keeps_java)) {
+      out += {'\\', text[++i]};
+    } else {
+      if (!keeps_java && (text[i] == '$' || text[i] == '\\')) out += '\\';
+      out += text[i];
+    }
+  }
+  return out;
+}
+
+Value replace_by_flags(const Call& call) {
+  const std::string_view flags = call.has(3) ? call.text(3) : "g";
+  if (flags.find_first_not_of("gi") != std::string_view::npos) return call.fail("The flags are g and i");
+  Result<Regex> regex = std::get<Regex>(call.compiled[1]);
+  if (flags.contains('i')) regex = Regex::compile("(?i)" + regex->pattern());
+  if (!regex) return call.fail(regex.error().text);
+  const std::string replacement = java_replacement(call.text(2), regex->group_count(), !call.has(3));
+  const auto text = flags.contains('g') ? regex->replace_all(call.text(0), replacement)
+                                        : regex->replace_first(call.text(0), replacement);
+  return text ? Value::string(*text) : call.fail(text.error().text);
+}
+
+constexpr ScalarFunction flagged_replace{"REGEXP_REPLACE(STRING, REGEX, STRING, STRING) STRING", replace_by_flags};
+
 Value split_at_matches(const Call& call) {
   const std::string_view text = call.text(0);
   std::vector<Value> items;
@@ -65,11 +100,16 @@ constexpr auto regex_table = std::to_array<ScalarFunction>({
     {"REGEXP_EXTRACT_ALL(REGEX, STRING, [INTEGER]) ARRAY<STRING>", extract_all_matches},
     {"REGEXP_LIKE(STRING, REGEX) BOOLEAN", has_match},
     {"REGEXP_REPLACE(STRING, REGEX, STRING) STRING", replace_matches},
+    flagged_replace,
     {"REGEXP_SPLIT_TO_ARRAY(STRING, REGEX) ARRAY<STRING>", split_at_matches},
 });
 
 }  // namespace
 
 ScalarFunctions regex_functions() { return regex_table; }
+
+const ScalarFunction& with_back_references(const ScalarFunction& function) {
+  return function.body == replace_matches ? flagged_replace : function;
+}
 
 }  // namespace highwater::sql

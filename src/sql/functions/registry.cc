@@ -44,6 +44,15 @@ std::map<std::string_view, FunctionEntry> collect_functions() {
        }) {
     add("LAMBDA", {signature});
   }
+  for (auto& [name, entry] : entries) entry.is_reserved = true;
+  add_scalars("STRING", postgres_string_functions());
+  add_scalars("ARRAY", postgres_array_functions());
+  add_scalars("MATHEMATICAL", postgres_numeric_functions());
+  add_scalars("DATE / TIME", postgres_time_functions());
+  add_scalars("CONVERSIONS", to_char_functions());
+  for (const auto definitions : {variance_aggregates(), sorting_aggregates()})
+    for (const AggregateDefinition& definition : definitions)
+      add("AGGREGATE", {definition.signature, nullptr, &definition});
   return entries;
 }
 
@@ -58,7 +67,8 @@ SqlResult<const FunctionEntry*> find_function(std::string_view name, Position po
   if (const auto found = all_functions().find(name); found != all_functions().end()) return &found->second;
   NearestWord nearest(name);
   for (const auto& [known, entry] : all_functions()) nearest.offer(known);
-  return invalid("Unknown function " + std::string(name) + "." + did_you_mean(nearest.found()), position);
+  return invalid(ErrorCause::unknown_function,
+                 "Unknown function " + std::string(name) + "." + did_you_mean(nearest.found()), position);
 }
 
 std::string usage_of(const FunctionEntry& entry) {

@@ -22,6 +22,7 @@ struct Overload {
 struct FunctionEntry {
   std::string_view category;  // as in SHOW FUNCTIONS; AGGREGATE and TABLE are categories too
   std::vector<Overload> overloads;
+  bool is_reserved = false;  // otherwise CREATE FUNCTION may take the name, as it could before this function existed
 };
 
 const std::map<std::string_view, FunctionEntry>& all_functions();

@@ -91,5 +91,10 @@ ScalarFunctions standard_time_functions();
 ScalarFunctions standard_json_functions();
 ScalarFunctions standard_regex_functions();
 ScalarFunctions standard_string_functions();
+ScalarFunctions postgres_string_functions();
+ScalarFunctions postgres_array_functions();
+ScalarFunctions postgres_numeric_functions();
+ScalarFunctions postgres_time_functions();
+ScalarFunctions to_char_functions();
 
 }  // namespace highwater::sql

@@ -17,6 +17,7 @@ std::string_view key_pattern(std::string_view pattern) { return pattern.substr(4
 
 std::optional<Type> concrete_type(std::string_view pattern) {
   if (pattern == "REGEX" || pattern == "PATTERN" || pattern == "ZONE") return TypeKind::string;
+  if (pattern == "FRACTION") return TypeKind::float64;
   if (pattern == "UNIT") return TypeKind::bigint;
   for (int kind = 0; kind < static_cast<int>(TypeKind::array); ++kind) {
     if (pattern == kind_name(static_cast<TypeKind>(kind)) && pattern != "DECIMAL") return static_cast<TypeKind>(kind);
@@ -36,6 +37,7 @@ class TypeVariables {
     }
     if (const auto concrete = concrete_type(pattern)) return can_assign(type, *concrete);
     if ((pattern == "NUMBER" && !type.is_numeric()) || (pattern == "PRIMITIVE" && type.is_nested()) ||
+        (pattern == "ORDERING" && !type.is(TypeKind::structure)) ||
         (pattern == "DECIMAL" && !type.is(TypeKind::decimal)) ||
         (pattern == "TEXT" && !type.is(TypeKind::string) && !type.is(TypeKind::bytes))) {
       return false;

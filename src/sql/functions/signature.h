@@ -5,6 +5,8 @@
 //   ANY                             any type, independently of other arguments
 //   REGEX, PATTERN, ZONE            a STRING that is compiled, only once if it is constant
 //   UNIT                            a keyword such as HOURS, passed in milliseconds
+//   ORDERING                        the ORDER BY of an aggregate, as the parser has written it
+//   FRACTION                        a constant DOUBLE from 0 to 1
 #pragma once
 
 #include <optional>

@@ -56,8 +56,8 @@ Type standard_aggregate_type(std::string_view name, const Type& result) {
 }
 
 std::int64_t values_needed(std::string_view name) {
-  if (name == "SUM" || name == "AVG") return 1;
-  return name == "STDDEV_SAMPLE" || name == "CORRELATION" ? 2 : 0;
+  if (name == "SUM" || name == "AVG" || name == "VAR_POP" || name == "STDDEV_POP") return 1;
+  return name == "STDDEV_SAMPLE" || name == "CORRELATION" || name == "VARIANCE" || name == "VAR_SAMP" ? 2 : 0;
 }
 
 AggregatePtr null_below(std::int64_t values, AggregatePtr function) {

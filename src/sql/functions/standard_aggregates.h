@@ -10,6 +10,7 @@ namespace highwater::sql {
 
 // The function that computes `name`: in ksqlDB, STDDEV_SAMP is the variance.
 std::string_view standard_aggregate_name(std::string_view name);
+bool sorts_its_values(std::string_view name);
 // Sums have more digits than their terms.
 Type standard_aggregate_type(std::string_view name, const Type& result);
 // The result is NULL while the function has fewer values. 0 if that needs no count.

@@ -4,11 +4,11 @@
 #include <chrono>
 #include <cmath>
 #include <optional>
-#include <set>
 
 #include "serde/datetime/calendar.h"
 #include "serde/plain/conversion.h"
 #include "sql/functions/java_text.h"
+#include "sql/functions/postgres_text.h"
 #include "sql/functions/scalar.h"
 #include "sql/types/json_value.h"
 
@@ -103,6 +103,41 @@ Value by_time_part(const Call& call) {
                                 : Value::int64(part_of_time(*part, time));
 }
 
+Value part_of_interval(const Call& call) {
+  const std::optional<TimePart> part = find_time_part(call.text(0), TimePart::epoch);
+  const double length = call.number(1);
+  if (part == TimePart::epoch) return Value::float64(length / 1000);
+  if (!part || *part > TimePart::day) return call.fail("An interval has the parts SECOND, MINUTE, HOUR, DAY and EPOCH");
+  const std::size_t index = std::to_underlying(*part);
+  const double rest =
+      part == TimePart::day ? length : std::fmod(length, static_cast<double>(time_part_lengths[index + 1]));
+  const double units = rest / static_cast<double>(time_part_lengths[index]);
+  return Value::float64((part == TimePart::second ? units : std::trunc(units)) + 0.0);  // without -0
+}
+
+Value date_of_parts(const Call& call) {
+  constexpr std::int64_t max_year = 5'000'000;
+  const std::int64_t days = datetime::days_from_civil({call.integer(0), call.integer(1), call.integer(2)});
+  const datetime::CivilDate date = datetime::civil_from_days(days);
+  if (date.year != call.integer(0) || date.month != call.integer(1) || date.day != call.integer(2) || date.year < 1 ||
+      date.year > max_year)
+    return call.fail("There is no such date");
+  return Value::date(days);
+}
+
+Value date_of_time(const Call& call) {
+  const Result<Value> date = convert(call[0], call.match.types[0], TypeKind::date, Conversion::cast);
+  return date ? *date : call.fail(date.error().text);
+}
+
+Value start_of_bin(const Call& call) {
+  const std::int64_t size = call.integer(0);
+  if (size <= 0 || size >= max_calendar_time) return call.fail("The interval is out of range");
+  if (call.integer(1) < -max_calendar_time) return call.fail("The time is out of range");
+  return Value::timestamp(call.integer(1) -
+                          floor_mod(floor_mod(call.integer(1), size) - floor_mod(call.integer(2), size), size));
+}
+
 Value whole_units_between(const Call& call) {
   std::int64_t difference = 0;
   if (__builtin_sub_overflow(call.integer(2), call.integer(1), &difference))
@@ -180,21 +215,7 @@ Value decode_utf8(const Call& call) {
   return Value::string(repair_utf8(call.text(0)));
 }
 
-Value trim_characters(const Call& call) {
-  std::set<std::uint32_t> trimmed;
-  for (std::string_view rest = call.has(1) ? call.text(1) : " "; !rest.empty();) trimmed.insert(take_code_point(rest));
-  std::string_view kept;
-  for (std::string_view rest = call.text(0); !rest.empty();) {
-    const char* start = rest.data();
-    if (!trimmed.contains(take_code_point(rest))) kept = {kept.empty() ? start : kept.data(), rest.data()};
-  }
-  return Value::string(kept);
-}
-
-Value count_characters(const Call& call) {
-  const auto starts_character = [](char byte) { return (static_cast<unsigned char>(byte) & 0xc0U) != 0x80; };
-  return Value::int32(static_cast<std::int32_t>(std::ranges::count_if(call.text(0), starts_character)));
-}
+Value count_characters(const Call& call) { return Value::int32(character_count(call.text(0))); }
 
 // Unlike SPLIT_TO_MAP, it keeps an entry without a value, and delimiters within a value.
 Value text_to_map(const Call& call) {
@@ -222,6 +243,7 @@ constexpr auto standard_time_table = std::to_array<ScalarFunction>({
     {"DATE_FORMAT(TIMESTAMP, PATTERN) STRING", format_in_utc},
     time_part_function<TimePart::epoch>("DATE_PART(STRING, TIMESTAMP) BIGINT"),
     time_part_function<TimePart::epoch>("DATE_PART(STRING, DATE) BIGINT"),
+    {"DATE_PART(STRING, DOUBLE) DOUBLE", part_of_interval, Evaluation::strict, check_time_part<TimePart::epoch>},
     time_part_function<TimePart::year>("DATE_TRUNC(STRING, TIMESTAMP) TIMESTAMP"),
     time_part_function<TimePart::year>("DATE_TRUNC(STRING, DATE) TIMESTAMP"),
     {"MZ_NOW() BIGINT", wall_clock, Evaluation::varying},
@@ -230,6 +252,13 @@ constexpr auto standard_time_table = std::to_array<ScalarFunction>({
     {"TIMESTAMPDIFF(UNIT, TIMESTAMP, TIMESTAMP) BIGINT", whole_units_between},
     {"TO_TIMESTAMP(DOUBLE) TIMESTAMP", timestamp_of_seconds},
     {"TO_TIMESTAMP(STRING) TIMESTAMP", timestamp_of_text},
+});
+
+constexpr auto postgres_time_table = std::to_array<ScalarFunction>({
+    {"DATE(TIMESTAMP) DATE", date_of_time},
+    {"DATE(DATE) DATE", date_of_time},
+    {"DATE_BIN(BIGINT, TIMESTAMP, TIMESTAMP) TIMESTAMP", start_of_bin},
+    {"MAKE_DATE(INTEGER, INTEGER, INTEGER) DATE", date_of_parts},
 });
 
 constexpr auto standard_json_table = std::to_array<ScalarFunction>({
@@ -245,7 +274,7 @@ constexpr auto standard_regex_table = std::to_array<ScalarFunction>({
 });
 
 constexpr auto standard_string_table = std::to_array<ScalarFunction>({
-    {"BTRIM(STRING, [STRING]) STRING", trim_characters},
+    {"BTRIM(STRING, [STRING]) STRING", [](const Call& call) { return trim_characters(call, TrimmedEnd::both); }},
     {"CHAR_LENGTH(STRING) INTEGER", count_characters},
     {"CONVERT_FROM(BYTES, STRING) STRING", decode_utf8},
     {"LENGTH(STRING) INTEGER", count_characters},
@@ -257,6 +286,7 @@ constexpr auto standard_string_table = std::to_array<ScalarFunction>({
 }  // namespace
 
 ScalarFunctions standard_time_functions() { return standard_time_table; }
+ScalarFunctions postgres_time_functions() { return postgres_time_table; }
 ScalarFunctions standard_json_functions() { return standard_json_table; }
 ScalarFunctions standard_regex_functions() { return standard_regex_table; }
 ScalarFunctions standard_string_functions() { return standard_string_table; }

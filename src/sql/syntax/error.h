@@ -26,11 +26,22 @@ enum class ErrorKind : std::uint8_t {
   too_many,         // the user's requests together exceed one
 };
 
+// Refines ErrorKind::invalid, for clients that expect a code.
+enum class ErrorCause : std::uint8_t {
+  other,
+  unknown_source,
+  unknown_column,
+  unknown_function,
+  duplicate_source,
+  bad_value
+};
+
 struct Error {
   ErrorKind kind = ErrorKind::invalid;
   std::string text;
   Position position;
   std::size_t quote_bytes = 0;  // at the end of the text: they quote the statement, which may hold a password
+  ErrorCause cause = ErrorCause::other;
 
   // "line 2:14: text", or the text alone.
   std::string message() const {
@@ -44,6 +55,10 @@ using SqlResult = std::expected<T, Error>;
 
 inline std::unexpected<Error> invalid(std::string text, Position position = {}) {
   return std::unexpected(Error{ErrorKind::invalid, std::move(text), position});
+}
+
+inline std::unexpected<Error> invalid(ErrorCause cause, std::string text, Position position = {}) {
+  return std::unexpected(Error{.text = std::move(text), .position = position, .cause = cause});
 }
 
 inline std::unexpected<Error> not_implemented(std::string text, Position position = {}) {

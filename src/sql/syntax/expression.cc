@@ -23,6 +23,13 @@ ExprPtr make_call(std::string function, std::vector<ExprPtr> args, Position posi
       {.kind = ExprKind::call, .text = std::move(function), .args = std::move(args), .position = position});
 }
 
+ExprPtr make_operator(ExprKind kind, std::vector<ExprPtr> args, std::string text) {
+  const Position at = args[0]->position;
+  return make_expr({.kind = kind, .text = std::move(text), .args = std::move(args), .position = at});
+}
+
+ExprPtr make_literal(ExprKind kind, std::string text) { return make_expr({.kind = kind, .text = std::move(text)}); }
+
 ExprPtr make_interval(std::int64_t milliseconds, Position position) {
   return make_expr({.kind = ExprKind::interval_literal, .text = std::to_string(milliseconds), .position = position});
 }

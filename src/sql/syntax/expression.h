@@ -25,7 +25,8 @@ struct TypeName {
 
 // NOT LIKE, NOT IN, NOT BETWEEN, IS NOT NULL and IS NOT DISTINCT FROM are a logical_not around the plain form.
 // `a || b` is a call of CONCAT, and ILIKE, SIMILAR TO, EXTRACT and the JSON operators become calls too. COUNT(*) is a
-// call without arguments.
+// call without arguments. The ORDER BY of an aggregate is a last argument: a STRUCT with field names like
+// "1 DESC FIRST".
 enum class ExprKind : std::uint8_t {
   null_literal,
   boolean_literal,   // text: "true" or "false"
@@ -61,7 +62,10 @@ enum class ExprKind : std::uint8_t {
   aggregate_call,    // a call with DISTINCT or FILTER; see split_aggregate()
   row_number,        // ROW_NUMBER() OVER (...); see split_row_number()
   over_call,         // any other function with OVER; see split_over()
-  in_query,          // args[0] IN (*query)
+  in_query,          // args[0] IN (*query); with a comparison in text: args[0] text ANY (*query)
+  exists_query,      // EXISTS (*query)
+  scalar_query,      // (*query)
+  single_value,      // args[0], which fails if the number of rows args[1] exceeds 1; only the planner makes it
 };
 
 struct Expr;
@@ -83,6 +87,9 @@ struct Expr {
 ExprPtr make_expr(Expr node);
 ExprPtr make_column(std::string qualifier, std::string name, Position position = {});
 ExprPtr make_call(std::string function, std::vector<ExprPtr> args, Position position = {});
+// Has the position of its first operand.
+ExprPtr make_operator(ExprKind kind, std::vector<ExprPtr> args, std::string text = {});
+ExprPtr make_literal(ExprKind kind, std::string text);
 ExprPtr make_interval(std::int64_t milliseconds, Position position = {});
 // The milliseconds of an INTERVAL without months.
 std::optional<std::int64_t> fixed_interval(const Expr& expr);

@@ -88,8 +88,16 @@ std::string over_sql(const Expr& expr) {
 
 std::string interval_sql(std::int64_t milliseconds) { return "INTERVAL '" + duration_sql(milliseconds) + "'"; }
 
+std::string column_names_sql(const Relation& relation) {
+  std::string out;
+  for (const std::string& name : relation.column_names) out += (out.empty() ? " (" : ", ") + quote_identifier(name);
+  return out.empty() ? out : out + ")";
+}
+
 std::string relation_sql(const Relation& relation) {
-  const std::string alias = relation.alias == relation.name ? "" : " AS " + quote_identifier(relation.alias);
+  const std::string alias = relation.alias == relation.name && relation.column_names.empty()
+                                ? ""
+                                : " AS " + quote_identifier(relation.alias) + column_names_sql(relation);
   if (relation.unnest) {
     return "UNNEST(" + to_sql(*relation.unnest) + ")" +
            (alias.empty() ? "" : alias + " (" + quote_identifier(relation.column) + ")");
@@ -183,7 +191,7 @@ std::string to_sql(const Expr& expr) {
     case ExprKind::between:
       return infix_sql(expr, "BETWEEN", " AND " + to_sql(*args[2]));
     case ExprKind::like:
-      return infix_sql(expr, "LIKE", expr.text.empty() ? "" : " ESCAPE " + quote_string(expr.text));
+      return infix_sql(expr, "LIKE", expr.names.empty() ? "" : " ESCAPE " + quote_string(expr.text));
     case ExprKind::in_list:
       return "(" + to_sql(*args[0]) + " IN (" + list_sql(args.subspan(1)) + "))";
     case ExprKind::searched_case:
@@ -208,7 +216,14 @@ std::string to_sql(const Expr& expr) {
     case ExprKind::over_call:
       return over_sql(expr);
     case ExprKind::in_query:
-      return "(" + to_sql(*args[0]) + " IN (" + to_sql(*expr.query) + "))";
+      return "(" + to_sql(*args[0]) + (expr.text.empty() ? " IN (" : " " + expr.text + " ANY (") + to_sql(*expr.query) +
+             "))";
+    case ExprKind::exists_query:
+      return "EXISTS (" + to_sql(*expr.query) + ")";
+    case ExprKind::scalar_query:
+      return "(" + to_sql(*expr.query) + ")";
+    case ExprKind::single_value:
+      return "SINGLE VALUE(" + list_sql(args) + ")";
   }
   return {};
 }
@@ -261,7 +276,8 @@ std::string to_sql(const WindowClause& window) {
 std::string to_sql(const Query& query) {
   std::string out;
   for (const Relation& named : query.with)
-    out += (out.empty() ? "WITH " : ",\n") + quote_identifier(named.name) + " AS (" + to_sql(*named.query) + ")";
+    out += (out.empty() ? "WITH " : ",\n") + quote_identifier(named.name) + column_names_sql(named) + " AS (" +
+           to_sql(*named.query) + ")";
   if (!out.empty()) out += "\n";
   out += query.is_distinct ? "SELECT DISTINCT " : "SELECT ";
   for (const SelectItem& item : query.select) out += (&item == query.select.data() ? "" : ", ") + item_sql(item);

@@ -1,6 +1,8 @@
 #include <algorithm>
+#include <array>
 #include <cmath>
 #include <cstdlib>
+#include <utility>
 
 #include "common/foundation/base/whole_number.h"
 #include "sql/syntax/grammar.h"
@@ -78,8 +80,9 @@ class ExpressionParser {
     ExprPtr left = concatenation();
     const Position at = in_.position();
     for (const std::string_view op : {"=", "<>", "!=", "<", "<=", ">", ">="}) {
-      if (in_.accept(op)) return node(ExprKind::comparison, at, op == "!=" ? "<>" : op, {left, concatenation()});
+      if (in_.accept(op)) return comparison(left, op == "!=" ? "<>" : op, at);
     }
+    if (in_.peek().kind == TokenKind::symbol && in_.peek().text.contains('~')) return regex_match(left, at);
     const bool is = in_.accept("IS");
     const bool negated = in_.accept("NOT");
     ExprPtr test = is ? null_test(left, at) : range_test(left, at);
@@ -88,7 +91,41 @@ class ExpressionParser {
     return left;
   }
 
+  // After the opening parenthesis.
+  ExprPtr subquery(Expr expr) {
+    if (!query_.read_subquery || !lambda_variables_.empty()) {
+      in_.fail("A subquery can stand only in a query, outside lambdas.", expr.position);
+      return make_expr({});
+    }
+    expr.query = query_.read_subquery();
+    return finish(std::move(expr));
+  }
+
+  // `x < ALL (...)` is `NOT x >= ANY (...)`.
+  ExprPtr comparison(const ExprPtr& left, std::string_view op, Position at) {
+    const bool is_all = in_.peek().is("ALL");
+    if (!(is_all || in_.peek().is("ANY") || in_.peek().is("SOME")) || !in_.peek(1).is("(") || !at_select(2))
+      return node(ExprKind::comparison, at, op, {left, concatenation()});
+    in_.take();
+    in_.take();
+    constexpr std::array<std::string_view, 6> opposites{"=", "<>", "<", ">=", ">", "<="};
+    if (is_all) op = opposites[static_cast<std::size_t>(std::ranges::find(opposites, op) - opposites.begin()) ^ 1U];
+    ExprPtr any = subquery(
+        {.kind = ExprKind::in_query, .text = std::string(op == "=" ? "" : op), .args = {left}, .position = at});
+    return is_all ? node(ExprKind::logical_not, at, {}, {any}) : any;
+  }
+
+  ExprPtr regex_match(const ExprPtr& text, Position at) {
+    const std::string_view op = in_.take().text;
+    const ExprPtr flags = node(ExprKind::string_literal, at, op.ends_with('*') ? "(?si)" : "(?s)");
+    const ExprPtr pattern = node(ExprKind::arithmetic, at, "+", {flags, concatenation()});
+    ExprPtr match = node(ExprKind::call, at, "REGEXP_LIKE", {text, pattern});
+    return op.starts_with('!') ? node(ExprKind::logical_not, at, {}, {match}) : match;
+  }
+
   ExprPtr null_test(const ExprPtr& left, Position at) {
+    if (in_.peek().is("TRUE") || in_.peek().is("FALSE"))
+      return node(ExprKind::logical_not, at, {}, {node(ExprKind::is_distinct, at, {}, {left, primary()})});
     if (in_.accept("NULL")) return node(ExprKind::is_null, at, {}, {left});
     if (in_.accept("DISTINCT", "FROM")) return node(ExprKind::is_distinct, at, {}, {left, concatenation()});
     return nullptr;
@@ -102,11 +139,12 @@ class ExpressionParser {
     }
     if (in_.accept("LIKE")) {
       const ExprPtr pattern = concatenation();
-      return node(ExprKind::like, at, in_.accept("ESCAPE") ? in_.string() : "", {left, pattern});
+      return like({left, pattern}, at);
     }
     if (in_.peek(1).is("TO") && in_.accept("SIMILAR", "TO")) return similar(left, at);
     if (in_.peek().is("ILIKE") && is_before_operand()) return like_in_any_case(left, at);
-    if (!in_.accept("IN", "(")) return nullptr;
+    // Without a parenthesis, it belongs to POSITION(a IN b).
+    if ((query_.nesting == position_nesting_ && !in_.peek(1).is("(")) || !in_.accept("IN", "(")) return nullptr;
     if (at_select() && query_.read_subquery)
       return finish({.kind = ExprKind::in_query, .args = {left}, .position = at, .query = query_.read_subquery()});
     std::vector<ExprPtr> args = separated(&ExpressionParser::expression, ",");
@@ -115,7 +153,7 @@ class ExpressionParser {
     return node(ExprKind::in_list, at, {}, std::move(args));
   }
 
-  bool at_select() const { return in_.peek().is("SELECT") || in_.peek().is("WITH"); }
+  bool at_select(std::size_t ahead = 0) const { return in_.peek(ahead).is("SELECT") || in_.peek(ahead).is("WITH"); }
 
   // After a word that could also be an alias.
   bool is_before_operand() const {
@@ -124,11 +162,21 @@ class ExpressionParser {
     return next.kind == TokenKind::string || next.kind == TokenKind::quoted_identifier || next.is("(");
   }
 
+  // The name tells ESCAPE '' from the default.
+  ExprPtr like(std::vector<ExprPtr> args, Position at) {
+    Expr expr{.kind = ExprKind::like, .args = std::move(args), .position = at};
+    if (in_.accept("ESCAPE")) {
+      expr.text = in_.string();
+      expr.names = {"ESCAPE"};
+    }
+    return finish(std::move(expr));
+  }
+
   ExprPtr like_in_any_case(const ExprPtr& text, Position at) {
     in_.take();
     std::vector<ExprPtr> args{text, concatenation()};
     for (ExprPtr& arg : args) arg = node(ExprKind::call, at, "LCASE", {arg});
-    return node(ExprKind::like, at, in_.accept("ESCAPE") ? in_.string() : "", std::move(args));
+    return like(std::move(args), at);
   }
 
   ExprPtr similar(const ExprPtr& text, Position at) {
@@ -235,7 +283,11 @@ class ExpressionParser {
     if (accept_constructor("ARRAY", "[")) return constructor(ExprKind::make_array, at, "]");
     if (accept_constructor("MAP", "(")) return constructor(ExprKind::make_map, at, ")");
     if (accept_constructor("STRUCT", "(")) return constructor(ExprKind::make_struct, at, ")");
+    if (accept_constructor("EXISTS", "(")) return subquery({.kind = ExprKind::exists_query, .position = at});
+    for (const std::string_view reserved : {"LEFT", "RIGHT"})
+      if (accept_constructor(reserved, "(")) return call(reserved, at);
     if (!in_.accept("(")) return named(at);
+    if (at_select()) return subquery({.kind = ExprKind::scalar_query, .position = at});
     ExprPtr inner = expression();
     in_.expect(")");
     return inner;
@@ -258,9 +310,7 @@ class ExpressionParser {
   }
 
   ExprPtr named(Position at) {
-    if (at_select() && at_query(in_))
-      in_.fail("A subquery as a value is not supported. Join it, or write x IN (SELECT ...) in a query.", at);
-    if (in_.peek().is("EXISTS")) in_.fail("EXISTS is not supported. Write x IN (SELECT ...).", at);
+    if (at_select() && at_query(in_)) in_.fail("A subquery needs parentheses of its own.", at);
     if (!in_.at_identifier()) in_.unexpected("an expression");
     const std::string name = in_.identifier();
     if (in_.accept("(")) return call(upper_case(name), at);
@@ -304,7 +354,73 @@ class ExpressionParser {
     return finish(std::move(expr));
   }
 
+  // TRIM(LEADING 'x' FROM text). A column may have the name of a side.
+  bool at_trim_side() const {
+    const Token& next = in_.peek(1);
+    const bool has_side = in_.peek().is("BOTH") || in_.peek().is("LEADING") || in_.peek().is("TRAILING");
+    return has_side && (next.is("FROM") || is_before_operand()) && !next.is("(");
+  }
+
+  ExprPtr trim_side(Position at) {
+    const std::string_view name = in_.peek().is("BOTH") ? "BTRIM" : in_.peek().is("LEADING") ? "LTRIM" : "RTRIM";
+    in_.take();
+    std::vector<ExprPtr> args;
+    if (!in_.peek().is("FROM")) args.push_back(expression());
+    if (in_.accept("FROM")) args.insert(args.begin(), expression());
+    in_.expect(")");
+    return node(ExprKind::call, at, name, std::move(args));
+  }
+
+  // Reads the arguments that keywords separate from the first one, and returns the function that takes them.
+  std::string_view keyword_arguments(std::string_view name, std::vector<ExprPtr>& args) {
+    if (name == "SUBSTRING" && (in_.peek().is("FROM") || in_.peek().is("FOR"))) {
+      args.push_back(in_.accept("FROM") ? expression() : make_literal(ExprKind::integer_literal, "1"));
+      if (in_.accept("FOR")) args.push_back(expression());
+      return "SUBSTR";
+    }
+    if (!(name == "POSITION" && in_.accept("IN")) && !(name == "TRIM" && in_.accept("FROM"))) return name;
+    args.insert(args.begin(), expression());
+    return name == "TRIM" ? "BTRIM" : "STRPOS";
+  }
+
+  ExprPtr aggregate_order() {
+    Expr order{.kind = ExprKind::make_struct, .position = in_.position()};
+    in_.expect("ORDER");
+    in_.expect("BY");
+    do {
+      const SortItem item = read_sort_item(in_, expression());
+      order.args.push_back(item.expr);
+      order.names.push_back(std::to_string(order.args.size()) + (item.descends ? " DESC" : " ASC") +
+                            (item.nulls_first ? " FIRST" : " LAST"));
+    } while (in_.accept(","));
+    return finish(std::move(order));
+  }
+
+  // Reads the closing parenthesis, with an ORDER BY before it or WITHIN GROUP after it.
+  void end_arguments(std::string_view name, bool is_distinct, std::vector<ExprPtr>& args) {
+    if (in_.peek().is("ORDER") && !args.empty()) {
+      const ExprPtr order = args.emplace_back(aggregate_order());
+      if (name != "STRING_AGG" && name != "ARRAY_AGG")
+        in_.fail("Only STRING_AGG and ARRAY_AGG take ORDER BY.", order->position);
+      if (is_distinct && (order->args.size() > 1 || !same_expr(*order->args[0], *args[0])))
+        in_.fail("With DISTINCT, ORDER BY can have only the aggregated value.", order->position);
+    }
+    in_.expect(")");
+    if (!accept_constructor("WITHIN", "GROUP")) return;
+    in_.expect("(");
+    const ExprPtr order = aggregate_order();
+    in_.expect(")");
+    if (order->args.size() > 1 || (name != "MODE" && !name.starts_with("PERCENTILE_")))
+      in_.fail("WITHIN GROUP takes one value, after PERCENTILE_CONT, PERCENTILE_DISC or MODE.", order->position);
+    // Only the direction is needed, and a copy of the value would double the tree at each level.
+    Expr direction = *order;
+    direction.args = {make_literal(ExprKind::boolean_literal, "true")};
+    args.insert(args.begin(), {order->args[0], finish(std::move(direction))});
+  }
+
   ExprPtr call(std::string_view name, Position at) {
+    if (name == "TRIM" && at_trim_side()) return trim_side(at);
+    const std::uint32_t outer_position = std::exchange(position_nesting_, name == "POSITION" ? query_.nesting + 1 : 0);
     const bool is_distinct = in_.peek().is("DISTINCT") && in_.accept("DISTINCT");
     std::vector<ExprPtr> args;
     for (bool more = !in_.accept("*") && !in_.peek().is(")"); more; more = in_.accept(",")) {
@@ -322,7 +438,9 @@ class ExpressionParser {
         args.push_back(at_lambda() ? lambda() : expression());
       }
     }
-    in_.expect(")");
+    position_nesting_ = outer_position;
+    if (args.size() == 1) name = keyword_arguments(name, args);
+    end_arguments(name, is_distinct, args);
     AggregateCall parts{node(ExprKind::call, at, name, std::move(args)), is_distinct};
     if (accept_constructor("FILTER", "(")) {
       in_.expect("WHERE");
@@ -374,6 +492,7 @@ class ExpressionParser {
   TokenCursor& in_;
   EnclosingQuery& query_;
   std::vector<std::string> lambda_variables_;
+  std::uint32_t position_nesting_ = 0;  // of the first argument of POSITION, while that is read
 };
 
 }  // namespace

@@ -30,6 +30,16 @@ std::string read_alias(TokenCursor& in) {
   return in.at_identifier() && !at_unreserved_clause(in) ? in.identifier() : "";
 }
 
+std::vector<std::string> read_column_names(TokenCursor& in) {
+  std::vector<std::string> names;
+  in.expect("(");
+  do {
+    names.push_back(in.identifier());
+  } while (in.accept(","));
+  in.expect(")");
+  return names;
+}
+
 SelectItem read_select_item(TokenCursor& in, EnclosingQuery& query) {
   SelectItem item{.kind = SelectItem::Kind::all_columns, .position = in.position()};
   if (in.peek(1).is(".") && in.peek(2).is("*")) {
@@ -99,7 +109,7 @@ WindowClause read_window(TokenCursor& in) {
 
 // Tells `(a, b)` from `(a + b) * c`.
 bool at_parenthesized_list(const TokenCursor& in) {
-  if (!in.peek().is("(")) return false;
+  if (!in.peek().is("(") || at_query(in)) return false;
   int depth = 1;
   for (std::size_t ahead = 1; depth > 0 && in.peek(ahead).kind != TokenKind::end; ++ahead) {
     const Token& token = in.peek(ahead);
@@ -271,7 +281,7 @@ class QueryParser {
   // Each level adds the depth of its expressions to a walk of the tree.
   std::shared_ptr<const Query> tested_subquery() {
     if (++tested_nesting_ > max_tested_nesting)
-      in_.fail("IN (SELECT ...) may be nested at most " + std::to_string(max_tested_nesting) + " deep.",
+      in_.fail("Subqueries in expressions may be nested at most " + std::to_string(max_tested_nesting) + " deep.",
                in_.position());
     auto result = subquery();
     --tested_nesting_;
@@ -287,6 +297,7 @@ class QueryParser {
       named.name = in_.identifier();
       if (std::ranges::count(with, named.name, &Relation::name) > 0)
         in_.fail("WITH defines " + quote_identifier(named.name) + " twice.", named.position);
+      if (in_.peek().is("(")) named.column_names = read_column_names(in_);
       in_.expect("AS");
       in_.expect("(");
       named.query = subquery();
@@ -326,6 +337,7 @@ class QueryParser {
     if (named != names_.rend()) {
       if (std::exchange(named->is_used, true)) count_subqueries(named->subqueries, relation.position);
       relation.query = named->relation.query;
+      relation.column_names = named->relation.column_names;
     }
     return relation;
   }
@@ -399,7 +411,9 @@ class QueryParser {
     has_cross_as_alias_ = in_.peek().is("CROSS") && in_.peek(1).is("JOIN");
     relation.alias = read_alias(in_);
     if (relation.alias.empty()) relation.alias = relation.name;
-    if (relation.unnest && in_.accept("(")) {
+    if (relation.query && !relation.alias.empty() && in_.peek().is("(")) {
+      relation.column_names = read_column_names(in_);
+    } else if (relation.unnest && in_.accept("(")) {
       relation.column = in_.identifier();
       in_.expect(")");
     } else if (relation.unnest) {
@@ -517,7 +531,8 @@ SortItem read_sort_item(TokenCursor& in, ExprPtr expr) {
 
 bool at_query(const TokenCursor& in) {
   const std::size_t first = in.peek().is("(") ? 1 : 0;
-  return in.peek(first).is("SELECT") || (in.peek(first).is("WITH") && in.peek(first + 2).is("AS"));
+  return in.peek(first).is("SELECT") || (in.peek(first).is("WITH") && !in.peek(first + 1).is("(") &&
+                                         (in.peek(first + 2).is("AS") || in.peek(first + 2).is("(")));
 }
 
 Query read_query(TokenCursor& in, StatementKind statement) { return QueryParser(in).statement(statement); }

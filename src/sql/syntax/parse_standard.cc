@@ -120,6 +120,10 @@ ExprPtr read_interval(TokenCursor& in) {
   if (text.find_first_not_of(" +-.0123456789") == std::string::npos) {
     if (find_interval_unit(in.peek().text) == nullptr) in.unexpected("a unit of time, such as MINUTE");
     text += in.take().text;
+    if (in.peek().is("(") && in.accept("(")) {  // the number of digits, as in DAY (3)
+      in.integer();
+      in.expect(")");
+    }
   }
   const std::optional<IntervalSum> sum = parse_interval(text);
   const auto fits = [](double number) { return std::abs(number) <= static_cast<double>(max_interval); };

@@ -158,7 +158,8 @@ TEST_CASE("ORDER BY has a direction and a place for nulls, and ORDER is still a 
 }
 
 TEST_CASE("an error explains the syntax of other dialects") {
-  CHECK(outcome("SELECT (SELECT a FROM t) FROM s;").contains("A subquery as a value is not supported. Join it"));
+  CHECK(outcome("SELECT ABS(SELECT a FROM t) FROM s;").contains("parentheses of its own"));
+  CHECK(outcome("INSERT INTO s VALUES ((SELECT 1));").contains("only in a query"));
   CHECK(outcome("SELECT * FROM s MATCH_RECOGNIZE (PATTERN (a));").contains("MATCH_RECOGNIZE is not supported"));
   CHECK(outcome("SELECT a FROM s EXCEPT SELECT a FROM t;").contains("NOT IN"));
   CHECK(outcome("SELECT a FROM s UNION SELECT a FROM t;").contains("SELECT DISTINCT"));

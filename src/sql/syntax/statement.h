@@ -47,6 +47,7 @@ struct Relation {
   ExprPtr unnest;      // the array
   std::string column;  // of its elements
   bool is_lateral = false;
+  std::vector<std::string> column_names;  // for the first columns of a subquery
 
   bool is_source() const { return !name.empty() && !query; }
 };
@@ -128,6 +129,7 @@ struct Query {
   // The SELECTs after this one. Only in a subquery without ORDER BY, EMIT, LIMIT and OFFSET: the parser puts
   // `SELECT * FROM (...)` around any other union.
   std::vector<std::shared_ptr<const Query>> union_all;
+  bool had_subquery = false;  // see merge_subqueries()
 
   // Only a pull query may lack FROM.
   bool has_from() const { return !from.name.empty() || from.query; }
