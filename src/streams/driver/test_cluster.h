@@ -36,7 +36,7 @@ class TestCluster final : public TaskHost {
     for (std::size_t topic = 0; topic < counts_.size(); ++topic)
       if (const auto given = inputs.find(plan_.graph.topics[topic].name); given != inputs.end())
         for (const OutputRecord& record : given->second)
-          lanes_[{topic, partition_of(record.key, topic), 0}].push_back({record, record.timestamp});
+          lanes_[{topic, partition_for(record.key, topic), 0}].push_back({record, record.timestamp});
     for (std::set<std::int32_t> done; done.size() < plan_.subtopologies.size();) {
       for (const auto& [index, part] : plan_.subtopologies) {
         const auto is_unwritten = [&](const NodeSpec& node) {
@@ -65,7 +65,7 @@ class TestCluster final : public TaskHost {
     if (!spec.is_internal) REQUIRE(newest_result_ - time <= spec.disorder);
     // Without an order, the reader takes the writers one after another.
     const std::int64_t order = spec.ordered_writer ? task_->record_time() : spec.is_internal ? -1 : time;
-    lanes_[{topic, record.partition.value_or(partition_of(partition_key, topic)), task_->options().partition}]
+    lanes_[{topic, record.partition.value_or(partition_for(partition_key, topic)), task_->options().partition}]
         .push_back({{std::optional<std::string>(record.key), std::optional<std::string>(record.value), time}, order});
     return {};
   }
@@ -83,7 +83,7 @@ class TestCluster final : public TaskHost {
   using Changelog = std::vector<std::pair<std::string, std::optional<std::string>>>;
 
   std::uint64_t draw() { return (seed_ = seed_ * 6364136223846793005U + 1442695040888963407U) >> 33; }
-  std::int32_t partition_of(NullableBytes key, std::size_t topic) const {
+  std::int32_t partition_for(NullableBytes key, std::size_t topic) const {
     std::uint32_t sum = 0;
     for (const char byte : key.value_or("")) sum += static_cast<unsigned char>(byte);
     return static_cast<std::int32_t>(sum % static_cast<std::uint32_t>(counts_[topic]));
