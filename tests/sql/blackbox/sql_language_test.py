@@ -36,7 +36,7 @@ class SqlLanguage(DocTest):
             self.assertEqual(self.shell(command), "PASS\trevenue.json\trevenue per customer\n")
 
     def test_the_statements_of_the_manual_are_valid(self):
-        for page in ("sql.md", "sql-standard.md"):
+        for page in ("sql.md", "sql-replacing.md", "sql-standard.md"):
             statements = re.findall(r"(?s)```sql\n(.*?)```", (DOCS / page).read_text())
             self.assertRegex(self.verdict({"name": page, "statements": statements}), "^PASS")
 
