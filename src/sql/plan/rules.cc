@@ -86,7 +86,9 @@ Rules choose_rules(const Query& query, const Catalog& catalog, QueryUse use, con
   // A view may have a NULL key, which ksqlDB's operators lack.
   const bool is_beyond_ksql = use == QueryUse::pull ? combines_rows(query) : is_view || reads_view(query, catalog);
   const bool is_standard = has_standard_syntax(query, catalog, version) || has_standard_clauses(query, catalog, use);
-  return {version, !is_beyond_ksql && !is_standard, is_view, query.had_subquery};
+  // To a pull query, a view is a stored subquery.
+  const bool had_subquery = query.had_subquery || (use == QueryUse::pull && reads_view(query, catalog));
+  return {version, !is_beyond_ksql && !is_standard, is_view, had_subquery};
 }
 
 bool may_be_standard(const Query& query, const Catalog& catalog) {

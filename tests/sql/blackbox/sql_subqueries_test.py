@@ -133,6 +133,7 @@ class Subqueries(ResultsTest):
                   "CREATE MATERIALIZED VIEW every_day AS SELECT * FROM due;"
                   + "".join(f"INSERT INTO due VALUES ({n}, CURRENT_DATE + {n});" for n in range(-3, 4)))
         self.assert_rows("SELECT COUNT(*) FROM every_day;", [[7]])
+        self.assertEqual(self.rows("SELECT 'n' || k, (k > 0)::INT FROM every_day WHERE k = '1' OR d = NULL;"), [["n1", 1]])
         for number, (condition, count) in enumerate((("d = CURRENT_DATE", 1), ("d > CURRENT_DATE - 2 AND d < CURRENT_DATE + 1", 2))):
             self.ksql(f"CREATE MATERIALIZED VIEW near{number} AS SELECT * FROM due WHERE {condition};")
             self.assert_rows(f"SELECT COUNT(*), COUNT(*) FILTER (WHERE {condition}) FROM near{number};", [[count, count]])
