@@ -21,6 +21,20 @@ std::string steps_of(const std::string& explained) {
   return steps;
 }
 
+// Each subtopology with its topics and stores, in order. Operators without state of their own may come and go.
+std::string state_layout_of(const std::string& topology) {
+  std::istringstream lines(topology);
+  std::string layout;
+  for (std::string line; std::getline(lines, line);) {
+    if (line.contains("Sub-topology: ")) layout += line + "\n";
+    if (!line.contains('(') || line.ends_with("(stores: [])")) continue;
+    const std::string used = line.substr(line.find('(')) + "\n";
+    if (!used.starts_with("(stores") || !layout.contains(used)) layout += used;
+  }
+  CHECK(layout.contains("(topics: ["));
+  return layout;
+}
+
 // Each line has a command that the release stored, and what its EXPLAIN showed for the query. Returns how many queries
 // have the standard rules.
 int replay_commands_of(const std::string& release) {
@@ -38,7 +52,7 @@ int replay_commands_of(const std::string& release) {
     const PersistentQuery& query = engine.queries().at(command.query_id);
     CHECK(steps_of(query.plan->text()) == steps_of(stored["steps"].text()));
     const Topology topology = persistent_topology(*query.plan, *query.target, {}).value();
-    CHECK(topology.graph.describe().value().text() == stored["topology"].text());
+    CHECK(state_layout_of(topology.graph.describe().value().text()) == state_layout_of(stored["topology"].text()));
     if (query.plan->rules.is_standard()) ++standard;
     ++queries;
   }
