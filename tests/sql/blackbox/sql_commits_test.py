@@ -91,6 +91,7 @@ class Commits(ResultsTest):
         self.write("odd", 0, ("a", {"v": "n/a"}, START), ("a", {"v": 1}, START))
         self.assert_rows("SELECT n, s FROM large;", [[1, 5000]])
         for server in servers:
+            eventually("both servers in the status", lambda server=server: len(self.explain(query, server)["ksqlHostQueryStatus"]) == 2)
             self.assertGreater(self.explain(query, server)["droppedRecords"]["unreadable"], 0)
             self.assertIn("odd-0, offset 0", self.explain(query, server)["lastRecordError"]["message"])
         self.write("odd", 1, ("a", {"v": 1_000_000}, START))
