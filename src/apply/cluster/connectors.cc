@@ -350,9 +350,17 @@ Result<void> plan_connectors(Planner& planner) {
     if (name.empty() || connect::trim(name) != name)
       planner.findings.error(connector.place, "a connector's name cannot be empty, or begin or end with a space");
     auto placed = place_connector(planner, clusters, name, connector);
-    if (placed && is_incomplete && connector.cluster.empty() && !(*placed)->runs(name) && connector.state != "stopped")
-      placed = failure(
-          "it may run on the Connect cluster that did not answer. If not, add 'cluster: " + (*placed)->name + "'");
+    if (placed && is_incomplete && connector.cluster.empty() && !(*placed)->runs(name) &&
+        connector.state != "stopped") {
+      const std::string doubt =
+          "it may run on the Connect cluster that did not answer. If not, add 'cluster: " + (*placed)->name + "'";
+      // Scripts that list further workers for the map of use rely on the first URL alone.
+      if (&endpoints.of(**placed) == &endpoints.first()) {
+        planner.findings.note(connector.place, doubt);
+      } else {
+        placed = failure(doubt);
+      }
+    }
     if (!placed) {
       planner.findings.error(connector.place, placed.error().text);
       continue;

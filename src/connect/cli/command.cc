@@ -287,7 +287,10 @@ Result<void> create(const Arguments& arguments) {
   const bool replaces = endpoint.call("GET", path_of(name)).has_value();
   if (replaces && !arguments.has("--replace"))
     return failure(fmt::format("Connector {} already exists{}. Use --replace to update it.", name, location));
-  if (!replaces && arguments.has("--replace") && !site.clusters.unanswered.empty() && site.chosen.empty())
+  // Scripts that list further workers for the map of use rely on the first URL alone.
+  const bool is_at_first_url = &endpoint == &site.endpoints.first();
+  if (!replaces && arguments.has("--replace") && !site.clusters.unanswered.empty() && site.chosen.empty() &&
+      !is_at_first_url)
     return failure(fmt::format("Connector {} may exist on the worker that did not answer. If not, add --cluster {}.",
                                name, cluster->name));
   const Json& owner = body["owner"];

@@ -29,4 +29,4 @@ class InstallationTest(unittest.TestCase):
         return {"connector.class": SINK, "topics": topic, "file": f"{self.platform.folder}/{topic}.txt"}
 
     def use(self, *urls):
-        self.shell(f"highwater profile create all -b {self.platform.bootstrap} --connect {','.join(urls)}; highwater profile use all")
+        self.shell(f"highwater profile create all --replace -b {self.platform.bootstrap} --connect {','.join(urls)}; highwater profile use all")

@@ -18,7 +18,7 @@ class ConnectClusters(InstallationTest):
     def worker(self, group, platform=None):
         return (platform or self.platform).start("connect", cluster_settings(group) | {"highwater.file.allowed.paths": self.platform.folder})
 
-    def test_commands_and_the_console_reach_each_connector_and_none_is_started_twice(self):
+    def test_commands_and_the_console_reach_each_connector(self):
         one, two = self.worker("one"), self.worker("two")
         urls = one.url, one.url.replace("127.0.0.1", "localhost"), two.url
         self.use(*urls)
@@ -43,10 +43,16 @@ class ConnectClusters(InstallationTest):
         two.stop()
         del connectors["b"]["cluster"]
         self.save("all.json", {"connectors": connectors})
+        self.use(two.url, one.url)
         self.assertIn("did not answer", self.shell("highwater apply all.json", 1))
+        self.use(one.url, two.url)
         self.assertIn("Connectors may be missing", self.shell("highwater export"))
         self.assertEqual(len(console.get("/api/proxy/connect/highwater/clusters").json()["missing"]), 1)
         self.assertEqual(one.get("/connectors").json(), ["a"])
+        self.assertIn("did not answer", self.shell("highwater apply all.json"))
+        self.save("c.json", {"name": "c", "config": self.sink("orders")})
+        self.assertIn("Connectors may be missing", self.shell("highwater connector create c.json --replace"))
+        self.assertCountEqual(one.get("/connectors").json(), "abc")
 
     def test_a_worker_that_is_down_or_serves_another_kafka_cluster_is_passed_over(self):
         here, there = self.worker("one"), self.worker("one", self.enterContext(Platform(BINARY)))
