@@ -1,6 +1,7 @@
 """What an existing installation brings along: Java classes, files of Confluent's sink, and a registry with its defaults."""
 
 import json
+import time
 import unittest
 
 from tests.harness.connect.connect_api import cluster_settings, consume, offsets, produce, wait_for_records, wait_for_states
@@ -44,9 +45,19 @@ class Takeover(unittest.TestCase):
             for name in ("0+0000000000+0000000005.json", "1+0000000000+0000000099.json", "0+0000000000+0000000099.avro"):
                 files.files[f"topics/{topic}/{directory}/{topic}+{name}"] = b""
             self.lab.produce(topic, numbered(8))
+            files.modified_ms = int(time.time() * 1000)
             self.lab.create(topic, hdfs(self.enterContext(Mock(files, [])).url) | config | {"topics": topic})
             self.lab.wait("the last records", lambda files=files: written(files)[-2:] == [6, 7])
             self.assertEqual(written(files), [6, 7])
+
+    def test_an_hdfs_sink_skips_nothing_for_the_files_of_an_earlier_topic(self):
+        files = FileSystem()
+        files.files["topics/again/partition=0/again+0+0000000000+0000000005.json"] = b""
+        files.modified_ms = int(time.time() - 60) * 1000
+        self.lab.produce("again", numbered(8))
+        self.lab.create("again", hdfs(self.enterContext(Mock(files, [])).url) | {"topics": "again"})
+        self.assertIn("choose another topics.dir", self.lab.wait_for_failure("again"))
+        self.assertEqual(written(files), [])
 
     def test_the_iceberg_sink_has_the_class_name_of_tabular(self):
         self.assertEqual(self.lab.worker.get("/connector-plugins/io.tabular.iceberg.connect.IcebergSinkConnector/config").status, 200)

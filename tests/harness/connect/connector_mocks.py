@@ -163,6 +163,7 @@ def hdfs_error(status, name):
 class FileSystem:
     def __init__(self):
         self.files = {}
+        self.modified_ms = 0  # of every file
 
     def __call__(self, request):
         path, operation = request.path.removeprefix("/webhdfs/v1/"), request.query["op"]
@@ -171,6 +172,8 @@ class FileSystem:
             return 307, "", {"Location": request.target + "&datanode"}
         if operation == "CREATE":
             self.files[path] = request.body
+        elif operation == "LISTSTATUS" and path in self.files:
+            return 200, {"FileStatuses": {"FileStatus": [{"pathSuffix": "", "modificationTime": self.modified_ms}]}}
         elif operation == "LISTSTATUS":
             names = {name[len(path) + 1:].split("/")[0] for name in self.files if name.startswith(path + "/")}
             return 200, {"FileStatuses": {"FileStatus": [{"pathSuffix": name} for name in sorted(names)]}}

@@ -115,6 +115,14 @@ class FileSystem final : public storage::Store {
     return names;
   }
 
+  TaskResult<std::int64_t> modified_ms(const std::string& path) override {
+    const auto response = call("GET", path, "LISTSTATUS");
+    if (!response || !response->ok()) return error_of(response);
+    const Json body = body_of(*response);
+    const auto& files = body["FileStatuses"]["FileStatus"].items();
+    return files.empty() ? 0 : files.front()["modificationTime"].as_int().value_or(0);
+  }
+
  private:
   std::string rename_to(const std::string& path) const {
     return "RENAME&destination=" + http::escape(nodes_.root + "/" + path);

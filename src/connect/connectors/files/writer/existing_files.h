@@ -20,7 +20,13 @@ struct FileSearch {
   bool has_partition_directories = false;  // those of the default partitioner
 };
 
-// For each of the partitions that has files, the offset after their last record.
-TaskResult<std::map<std::int32_t, std::int64_t>> find_file_ends(Store& store, const FileSearch& search);
+struct LastFile {
+  std::string path;
+  std::int64_t end = 0;  // the offset after its last record
+  std::int64_t modified_ms = 0;
+};
+
+// For each of the partitions that has files.
+TaskResult<std::map<std::int32_t, LastFile>> find_file_ends(Store& store, const FileSearch& search);
 
 }  // namespace highwater::connect::storage

@@ -38,6 +38,7 @@ struct PartitionFiles {
   kafka::Position next;                   // without an id until the topic's is adopted
   bool has_commit = false;                // also of an earlier task
   std::int64_t checked_put = 0;           // the last put() whose topic id was compared with `next`
+  LastFile existing = {};                 // of another sink, if this one has found no commit
   // Of the open files:
   std::int64_t records = 0;
   std::size_t memory_bytes = 0;
@@ -124,13 +125,21 @@ class FileSink final : public SinkTask {
                             std::string(format_.extension()),
                             config_.text("partitioner.class").ends_with(".DefaultPartitioner")};
     HW_ASSIGN(const auto ends, find_file_ends(*store_, search));
-    for (const auto& [index, end] : ends) {
-      const kafka::Partition name{topic, index};
-      context_.log().warn("{}-{} skips to offset {}, where the files in {} end", topic, index, end, search.directory);
-      partitions_.at(name).next.offset = end;
-      context_.seek(name, partitions_.at(name).next);
+    for (const auto& [index, file] : ends) {
+      context_.log().warn("{}-{} skips the records before offset {}, where {} ends", topic, index, file.end, file.path);
+      partitions_.at({topic, index}).existing = file;
     }
     return {};
+  }
+
+  // Names do not tell which topic of that name the files are from, but they cannot hold a later record.
+  static TaskResult<> check_skipped(const kafka::Received& record, const LastFile& file) {
+    constexpr std::int64_t clock_skew_ms = 10'000;
+    if (std::max<std::int64_t>(record.timestamp, 0) - clock_skew_ms <= file.modified_ms) return {};
+    return fatal(
+        fmt::format("Offset {} of {}-{} is newer than {}. If the topic was recreated, choose another topics.dir. If "
+                    "the files do have the record, stop the connector and reset its group to offset {}",
+                    record.offset, record.topic, record.partition, file.path, file.end));
   }
 
   // The commits of earlier releases have none.
@@ -162,6 +171,7 @@ class FileSink final : public SinkTask {
     const auto found = partitions_.find({std::string(origin.topic), origin.partition});
     if (found == partitions_.end()) return retriable("received a record of a partition that is not open");
     PartitionFiles& partition = found->second;
+    if (origin.offset < partition.existing.end) return check_skipped(origin, partition.existing);
     if (std::exchange(partition.checked_put, puts_) != puts_)
       HW_TRY(check_position(found->first, partition, origin.offset));
     if (record.value.value.is_null()) {

@@ -45,6 +45,8 @@ class Store {
   virtual bool can_remove() const { return true; }
   // The names after `after` in a directory, which need not exist: all, or at least the first `page_names`.
   virtual TaskResult<std::vector<std::string>> list(const std::string& directory, const std::string& after) = 0;
+  // Only of a store whose sink continues after existing files.
+  virtual TaskResult<std::int64_t> modified_ms(const std::string& /*path*/) { return 0; }
 };
 
 }  // namespace highwater::connect::storage
