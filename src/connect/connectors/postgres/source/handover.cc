@@ -10,6 +10,7 @@
 #include "connect/connectors/postgres/source/obstacles.h"
 #include "connect/connectors/postgres/source/position.h"
 #include "connect/connectors/postgres/source/publication.h"
+#include "connect/connectors/postgres/source/replication.h"
 
 namespace highwater::connect::postgres_source {
 namespace {
@@ -47,7 +48,7 @@ class SlotHandover {
       case Handover::Step::prepare:
         return has_other_plugin() ? prepare() : TaskResult<>();
       case Handover::Step::take_over:
-        return old_plugin.empty() ? TaskResult<>() : take_over();
+        return old_plugin.empty() ? advance_offset() : take_over();
       case Handover::Step::release:
         return old_plugin.empty() ? TaskResult<>() : convert(old_plugin);
       case Handover::Step::hand_back:
@@ -74,16 +75,55 @@ class SlotHandover {
     }
     if (offset_ == nullptr && options_.snapshot_mode != "no_data")
       handover_.notes.emplace_back("It has no offset yet, so it takes a snapshot.");
+    // The validation of the configuration reports the risks.
+    Findings findings;
+    Options resumed = options_;
+    if (position() && resumed.snapshot_mode != "always") resumed.snapshot_mode = "no_data";
+    HW_TRY(find_obstacles(resumed, context_, findings));
+    for (const std::string& text : findings.obstacles) handover_.obstacles.push_back(text + ".");
+    if (findings.obstacles.empty()) HW_TRY(check_position());
     if (!has_other_plugin()) return {};
     handover_.notes.push_back(fmt::format("The publication {} is set up, and the slot {} is converted from {}.",
                                           options_.publication, options_.slot, slot_->plugin));
     return check_conversion();
   }
 
+  TaskResult<> check_position() {
+    Options without_slot = options_;
+    without_slot.slot.clear();
+    HW_ASSIGN(Replication replication, open_replication(without_slot, context_));
+    const auto stored = position();
+    if (!stored) return {};
+    // A reader advances its slot. Without one, a slot beyond the offset may have been dropped and created again.
+    replication.server.slot = slot_->is_active ? Slot() : Slot{slot_->confirmed, slot_->restart};
+    const std::string gap = find_gap(*stored, replication.server, options_.slot);
+    if (gap.empty()) return {};
+    std::string& text = handover_.obstacles.emplace_back(fmt::format("It could not continue, because {}.", gap));
+    if (!stored->is_own && stored->lsn < slot_->restart)
+      text += fmt::format(
+          R"( If its tables were only idle in between, stop it and set its offset to {{"lsn": {}, "ts_usec": 0}}.)",
+          slot_->confirmed);
+    return {};
+  }
+
+  // The other plugins send every column.
+  TaskResult<> check_columns(CapturedTable table, bool has_publication) {
+    if (!has_publication) table.has_published_generated_columns = publishes_generated_columns(connection_);
+    HW_ASSIGN(const Attributes attributes, list_attributes(connection_, table.relation));
+    const Relation published = table.published(attributes);
+    for (const Attribute& attribute : attributes) {
+      const std::string column = full_name(table.relation) + "." + attribute.column.name;
+      if (options_.columns.admits(column) &&
+          std::ranges::count(published.columns, attribute.column.name, &RelationColumn::name) == 0)
+        handover_.obstacles.push_back(fmt::format(
+            "Events would lose the column {}. {}, or exclude it from the connector's columns.", column,
+            attribute.is_generated ? "It is generated: use PostgreSQL 18 and publish_generated_columns = stored"
+                                   : "Add it to the publication"));
+    }
+    return {};
+  }
+
   TaskResult<> check_conversion() {
-    Findings findings;
-    HW_TRY(find_obstacles(options_, context_, findings));
-    for (const std::string& text : findings.obstacles) handover_.obstacles.push_back(text + ".");
     HW_ASSIGN(const auto publication, postgres_catalog::find_publication(connection_, options_.publication));
     if (!publication && options_.publication_mode == "all_tables")
       handover_.obstacles.emplace_back("It would publish all tables; set publication.autocreate.mode=filtered.");
@@ -96,6 +136,7 @@ class SlotHandover {
                                : fmt::format("PostgreSQL would refuse updates of {} once it is published; give it a "
                                              "primary key or REPLICA IDENTITY FULL, or exclude it.",
                                              full_name(table.relation)));
+    for (const CapturedTable& table : tables) HW_TRY(check_columns(table, publication.has_value()));
     HW_ASSIGN(const auto full, connection_.query("SELECT count(*) >= current_setting('max_replication_slots')::int "
                                                  "FROM pg_replication_slots"));
     if (full.flag(0, 0))
@@ -158,13 +199,20 @@ class SlotHandover {
     if (has_other_plugin()) HW_TRY(await_delivery());
     if (!handover_.awaited.empty()) return {};
     HW_TRY(convert("pgoutput"));
-    if (const auto stored = position()) {
-      if (stored->lsn < barrier()) set_offset(barrier());
-      return {};
-    }
+    if (position()) return advance_offset();
     if (slot_->confirmed >= barrier()) return {};
     return connection_.execute(fmt::format("SELECT pg_replication_slot_advance({}, '{}')", quote_literal(options_.slot),
                                            format_lsn(barrier())));
+  }
+
+  // While the tables are idle, Debezium advances the slot but not its offset. Our task would take that for a gap.
+  TaskResult<> advance_offset() {
+    const auto stored = position();
+    if (!stored) return {};
+    if (!slot_) return fatal(fmt::format("the slot {} is missing", options_.slot));
+    const Lsn start = stored->is_own ? barrier() : std::max(barrier(), slot_->confirmed);
+    if (stored->lsn < start) set_offset(start);
+    return {};
   }
 
   // Slots cannot be renamed. At every moment, the slot or the spare one holds the changes.
@@ -199,10 +247,10 @@ class SlotHandover {
         quote_literal(name));
   }
 
-  // Between two transactions, with only the members that Debezium knows.
+  // Between two transactions, with only the members that Debezium knows. Given lsn_commit, releases before 2.6.2 take a
+  // change at `lsn` for one that they have sent, and skip its transaction up to there (WalPositionLocator).
   void set_offset(Lsn lsn) {
-    *offset_ =
-        Json::object({{"lsn", lsn}, {"lsn_commit", lsn}, {"ts_usec", (*offset_)["ts_usec"].as_int().value_or(0)}});
+    *offset_ = Json::object({{"lsn", lsn}, {"ts_usec", (*offset_)["ts_usec"].as_int().value_or(0)}});
   }
 
   void reduce_offset() {
