@@ -54,6 +54,22 @@ class Migrate(unittest.TestCase):
         self.write()
         self.assertEqual(wait_for_lines(f"{self.path}.out", len(self.lines)), self.lines)
 
+    def stop(self, lab, name):
+        lab.worker.put(f"/connectors/{name}/stop")
+        wait_for_states(lab.worker, name, "STOPPED")
+
+    def set_offset(self, lab, name, offset):
+        entry = {"partition": {"server": name}, "offset": offset}
+        self.assertEqual(lab.worker.request("PATCH", f"/connectors/{name}/offsets", {"offsets": [entry]}).status, 200)
+
+    def capture(self, name, settings=None):
+        """Returns the database, once the old cluster has sent the only row of its table t."""
+        database = self.enterContext(Postgres())
+        database.run("CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)")
+        self.old.create(name, database.source(name, "public.t") | PLAIN | (settings or {}))
+        self.old.wait("the snapshot", lambda: offsets(self.old.worker, name))
+        return database
+
     def test_a_move_that_is_killed_after_each_step_copies_each_line_once(self):
         self.copy_file("killed")
         for lab, arguments in ((self.new, ()), (self.old, ("--back",))):
@@ -79,8 +95,7 @@ class Migrate(unittest.TestCase):
         self.assertEqual(status(self.new.worker, "kept-sink")["connector"]["state"], "PAUSED")
         self.new.worker.put("/connectors/kept-sink/resume")
         self.check_copy()
-        self.new.worker.put("/connectors/kept/stop")
-        wait_for_states(self.new.worker, "kept", "STOPPED")
+        self.stop(self.new, "kept")
         self.assertIn("kept has moved", self.migration.run("--execute"))
         self.assertEqual(offsets(self.new.worker, "kept"), [{"position": os.path.getsize(self.path)}])
         self.new.worker.request("PATCH", "/connectors/kept/config", {"topic": "other"})
@@ -100,6 +115,25 @@ class Migrate(unittest.TestCase):
         self.assertEqual(self.new.worker.get("/connectors").json(), [])
         self.assertIn("has no connector missing", self.migration.run("--connector", "missing", statuses=(1,)))
 
+    def test_the_plan_hides_passwords_in_worker_settings(self):
+        path = write_properties(f"{self.files}/worker.properties", {"producer.schema.registry.url": "http://user:hunter2@127.0.0.1:1"})
+        with Migration(self.old.worker, self.new.worker, "--worker-config", path) as migration:
+            for output in (migration.run(), migration.run("-o", "json")):
+                self.assertIn("http://user:[hidden]@", output)
+
+    def test_a_connector_of_the_same_name_on_a_second_cluster_stays(self):
+        self.copy_file("twin")
+        self.migration.run("--execute", "--connector", "twin")
+        second = Lab(self.platform.bootstrap, self.platform.start("connect", cluster_settings("second") | {"highwater.file.allowed.paths": self.files}))
+        second.create("twin", {"connector.class": SOURCE, "file": self.path, "topic": "second"})
+        self.stop(second, "twin")
+        with Migration(second.worker, self.new.worker) as migration:
+            for arguments in ((), ("--back",)):
+                self.assertIn("from another cluster", migration.run("--execute", "--connector", "twin", *arguments, statuses=(1,)))
+        with Migration(self.old.worker, self.new.worker) as by_other_url:
+            self.assertIn("Moved twin", by_other_url.run("--execute", "--back"))
+        self.check_copy()
+
     def test_the_commands_of_the_manual_run(self):
         self.copy_file("orders")
         script = commands_of("connect-migration.md").replace("http://apache:8083", self.old.worker.url)
@@ -115,6 +149,49 @@ class Migrate(unittest.TestCase):
         self.assertNotIn("Debezium before 3.2", self.new.worker.put(route, config | {"transforms.row.drop.tombstones": "false"}).text)
 
     @unittest.skipUnless(PROGRAMS, "needs Debian's postgresql")
+    def test_a_snapshot_that_begins_after_the_plan_ends_where_it_began(self):
+        self.capture("late")
+        queue = {"incremental_snapshot_collections": "public.t"}
+        for count, lab, arguments in ((2, self.old, ()), (3, self.new, ("--back",))):
+            self.migration.run("--execute", *arguments, statuses=(KILLED,), kills_after=lambda step: step[2].endswith("/idle"))
+            self.set_offset(lab, "late", offsets(lab.worker, "late")[0] | queue)
+            self.assertIn("begun a snapshot", self.migration.run("--execute", *arguments, statuses=(1,)))
+            self.assertEqual(running_on(lab.worker), {"late"})
+            lab.wait_for_records("late.public.t", count)
+            lab.wait("the snapshot's end", lambda lab=lab: not {"snapshot_queue", *queue} & set(offsets(lab.worker, "late")[0]))
+            self.assertIn("Moved late", self.migration.run("--execute", *arguments))
+
+    @unittest.skipUnless(PROGRAMS, "needs Debian's postgresql")
+    def test_an_idle_source_continues_at_its_slot(self):
+        database = self.capture("idle", {"snapshot.mode": "when_needed"})
+        self.migration.run("--execute", statuses=(KILLED,), kills_after=lambda step: step[2].endswith("/idle/idle"))
+        self.set_offset(self.old, "idle", {"lsn": 1, "lsn_commit": 1, "ts_usec": 1})  # Debezium's, which the slot has passed
+        database.run("INSERT INTO t VALUES (2)")
+        self.migration.run("--execute")
+        self.assertEqual([json.loads(record["payload"])["op"] for record in self.new.wait_for_records("idle.public.t", 2)], ["r", "c"])
+
+    @unittest.skipUnless(PROGRAMS, "needs Debian's postgresql")
+    def test_a_source_stays_if_it_could_not_continue(self):
+        database = self.capture("gap")
+        self.stop(self.old, "gap")
+        self.old.wait("an idle slot", lambda: not database.rows("SELECT 1 FROM pg_replication_slots WHERE active"))
+        for lsn, expected in ((1 << 50, "of another server"), (1, "no longer has the changes")):
+            self.set_offset(self.old, "gap", {"lsn": lsn})
+            reason = "".join(self.migration.plan()["gap"]["reasons"])
+            self.assertIn(expected, reason)
+        self.set_offset(self.old, "gap", json.loads(reason[reason.index("{"):-1]))
+        self.assertEqual(self.migration.plan()["gap"]["action"], "move")
+        database.run("ALTER PUBLICATION gap SET (publish = 'insert')")
+        self.assertIn("leaves out updates", str(self.migration.plan()["gap"]["reasons"]))
+
+    @unittest.skipUnless(PROGRAMS, "needs Debian's postgresql")
+    def test_debezium_gets_an_offset_with_which_it_skips_nothing(self):
+        self.capture("back")
+        body = self.old.worker.get("/connectors/back/offsets").json() | {"config": self.old.worker.get("/connectors/back/config").json(), "apache": True}
+        returned = self.new.worker.request("POST", "/migrations/back/hand-back", body).json()
+        self.assertEqual(set(returned["offsets"][0]["offset"]), {"lsn", "ts_usec"})
+
+    @unittest.skipUnless(PROGRAMS, "needs Debian's postgresql")
     def test_a_slot_of_another_plugin_is_converted_once_its_older_changes_are_delivered(self):
         """The test sets the offsets that Debezium would commit."""
         database = self.enterContext(Postgres())
@@ -124,13 +201,15 @@ class Migrate(unittest.TestCase):
         self.old.create("slot", config)
         self.assertIn("highwater connector migrate", self.old.wait_for_failure("slot"))
         self.assertIn("refuse updates of public.keyless", self.migration.plan()["slot"]["reasons"][0])
+        database.run("ALTER TABLE keyless REPLICA IDENTITY FULL, ADD twice int GENERATED ALWAYS AS (2 * n) STORED")
+        plan = self.migration.plan()["slot"]
+        self.assertIn("public.keyless has no key", str(plan["notes"]))
+        self.assertEqual("lose the column public.keyless.twice" in str(plan["reasons"]), int(database.run("SHOW server_version_num")) < 180000)
         database.run("DROP TABLE keyless")
-        self.old.worker.put("/connectors/slot/stop")
-        wait_for_states(self.old.worker, "slot", "STOPPED")
+        self.stop(self.old, "slot")
 
         def commit(lsn, transaction=0):
-            entry = {"partition": {"server": "slot"}, "offset": {"lsn": lsn, "lsn_proc": lsn, "lsn_commit": start, "txId": transaction}}
-            self.assertEqual(self.old.worker.request("PATCH", "/connectors/slot/offsets", {"offsets": [entry]}).status, 200)
+            self.set_offset(self.old, "slot", {"lsn": lsn, "lsn_proc": lsn, "lsn_commit": start, "txId": transaction})
 
         commit(start)
         with database.transaction("INSERT INTO t VALUES (1), (2)"):
@@ -151,8 +230,7 @@ class Migrate(unittest.TestCase):
         wait_for_states(self.new.worker, "slot", "RUNNING", "RUNNING")
         event = json.loads(self.new.wait_for_records("slot.public.t", 1)[0]["payload"])
         self.assertEqual((event["op"], event["before"]), ("d", {"id": 1}))
-        self.new.worker.put("/connectors/slot/stop")
-        wait_for_states(self.new.worker, "slot", "STOPPED")
+        self.stop(self.new, "slot")
         self.assertNotIn("lsn_proc", offsets(self.new.worker, "slot")[0], "Debezium would skip the changes of a transaction up to there")
         # As if the worker had died in the middle of the conversion.
         database.run(f"SELECT pg_copy_logical_replication_slot('slot', 'highwater_move_{crc32c(b'slot'):08x}', false, 'test_decoding')")

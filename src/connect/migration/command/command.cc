@@ -24,10 +24,10 @@ Json texts_json(const std::vector<std::string>& texts) {
   return list;
 }
 
-std::string shown_value(const AddedSetting& setting) {
+std::string shown_value(std::string_view key, std::string_view value) {
   Secrets secrets;
-  secrets.add_from(setting.key, setting.value);
-  return secrets.redact(setting.value);
+  secrets.add_from(key, value);
+  return secrets.redact(value);
 }
 
 Json plan_json(const Plan& plan) {
@@ -35,7 +35,8 @@ Json plan_json(const Plan& plan) {
   Json connectors = Json::array();
   for (const ConnectorPlan& one : plan.connectors) {
     Json added = Json::object();
-    for (const AddedSetting& setting : one.translation.added) added.set(setting.key, shown_value(setting));
+    for (const AddedSetting& setting : one.translation.added)
+      added.set(setting.key, shown_value(setting.key, setting.value));
     connectors.push(Json::object({{"name", one.name},
                                   {"class", trimmed_value(one.translation.config, "connector.class")},
                                   {"version", one.translation.version},
@@ -45,8 +46,10 @@ Json plan_json(const Plan& plan) {
                                   {"differences", texts_json(one.translation.differences)},
                                   {"notes", texts_json(one.notes)}}));
   }
+  Json settings = Json::object();
+  for (const auto& [key, value] : plan.worker_settings) settings.add(key, shown_value(key, value));
   return Json::object({{"connectors", connectors},
-                       {"worker_settings", config_json(plan.worker_settings)},
+                       {"worker_settings", settings},
                        {"obstacles", texts_json(plan.obstacles)},
                        {"notes", texts_json(plan.notes)}});
 }
@@ -65,7 +68,7 @@ void print_connector(const ConnectorPlan& plan, Direction direction) {
   for (const std::string& text : plan.reasons) print("because", text);
   if (plan.outcome != Outcome::move) return;
   for (const AddedSetting& setting : plan.translation.added)
-    print("set", fmt::format("{}={} ({})", setting.key, shown_value(setting), setting.why));
+    print("set", fmt::format("{}={} ({})", setting.key, shown_value(setting.key, setting.value), setting.why));
   for (const std::string& text : plan.translation.differences) print("differs", text);
   for (const std::string& text : plan.notes) print("note", text);
 }
@@ -73,7 +76,8 @@ void print_connector(const ConnectorPlan& plan, Direction direction) {
 void print_plan(const Plan& plan, Direction direction) {
   for (const ConnectorPlan& one : plan.connectors) print_connector(one, direction);
   if (!plan.worker_settings.empty()) fmt::print("\nAdd to the file of the new workers, and restart them:\n");
-  for (const auto& [key, value] : plan.worker_settings) fmt::print("  {}={}\n", printable(key), printable(value));
+  for (const auto& [key, value] : plan.worker_settings)
+    fmt::print("  {}={}\n", printable(key), printable(shown_value(key, value)));
   for (const std::string& text : plan.notes) fmt::print("\n{}\n", text);
   if (plan.obstacles.empty())
     fmt::print("\nConnectors to move: {} of {}.\n",

@@ -51,6 +51,7 @@ class Driver {
       case Operation::stop_old:
         return stop_old();
       case Operation::take_over:
+        HW_TRY(cancel_if_in_snapshot(old_, Phase::preparing));
         return copy_offsets("take-over", old_, new_);
       case Operation::start_new:
         HW_TRY(await_stop(old_));  // somebody may have resumed it
@@ -60,6 +61,7 @@ class Driver {
       case Operation::stop_new:
         return stop(new_);
       case Operation::return_offsets:
+        HW_TRY(cancel_if_in_snapshot(new_, Phase::moved));
         return copy_offsets("hand-back", new_, old_);
       case Operation::release:
         return await_step("release", nullptr);
@@ -153,6 +155,16 @@ class Driver {
     const auto limit_ms = whole_number<std::int32_t>(trimmed_value(settings, "task.shutdown.graceful.timeout.ms"));
     io::wait_until(io::deadline_after(std::chrono::milliseconds(limit_ms.value_or(5000))));
     return {};
+  }
+
+  // A snapshot may have begun since the plan, or since the last commit before it.
+  Result<void> cancel_if_in_snapshot(const Endpoint& worker, Phase before_stop) {
+    HW_ASSIGN(const Json offsets, fetch_offsets(worker, name_));
+    if (!has_unfinished_snapshot(offsets)) return {};
+    HW_TRY(start(worker));
+    HW_TRY((*this)(before_stop));
+    return failure(fmt::format("It has begun a snapshot, so it remains {} at {}. Wait for the snapshot's end.",
+                               progress_.state, worker.url));
   }
 
   // Sinks share their consumer group, so theirs are usually equal.

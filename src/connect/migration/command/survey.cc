@@ -49,6 +49,17 @@ Result<Instances> read_instances(const Endpoint& worker) {
   return instances;
 }
 
+Identity identify(const Cluster& cluster, const Instances& instances) {
+  constexpr std::size_t max_workers = 100;
+  Identity identity;
+  if (cluster.settings) identity.group = trimmed_value(*cluster.settings, "group.id");
+  for (const auto& [name, instance] : instances)
+    if (const std::string& worker = instance.status["connector"]["worker_id"].text();
+        !worker.empty() && identity.workers.size() < max_workers)
+      identity.workers.insert(worker);
+  return identity;
+}
+
 Result<Assessment> assess(const Endpoint& worker, const std::string& name, const Properties& config,
                           const Json& offsets) {
   const std::string_view type = trimmed_value(config, "connector.class");
@@ -104,6 +115,7 @@ Result<Survey> survey_clusters(const Workers& workers, std::optional<Properties>
   survey.new_cluster.settings = properties_of((*stored)["settings"]);
   HW_ASSIGN(const Instances on_old, read_instances(workers.old_worker));
   HW_ASSIGN(const Instances on_new, read_instances(workers.new_worker));
+  survey.old_cluster.identity = identify(survey.old_cluster, on_old);
   std::set<std::string> known;
   for (const auto& entry : on_old) known.insert(entry.first);
   for (const auto& entry : (*stored)["connectors"].members())

@@ -36,6 +36,8 @@ Progress Progress::from_json(const Json& json) {
   for (std::size_t index = 0; index < phase_names.size(); ++index)
     if (phase_names[index] == json["phase"].text()) progress.phase = static_cast<Phase>(index);
   for (const Json& key : json["edited_keys"].items()) progress.edited_keys.insert(key.text());
+  progress.origin.group = json["old_group"].text();
+  for (const Json& worker : json["old_workers"].items()) progress.origin.workers.insert(worker.text());
   return progress;
 }
 
@@ -43,10 +45,14 @@ Json Progress::to_json() const {
   if (phase == Phase::none) return Json::object();
   Json keys = Json::array();
   for (const std::string& key : edited_keys) keys.push(key);
+  Json workers = Json::array();
+  for (const std::string& worker : origin.workers) workers.push(worker);
   return Json::object({{"phase", phase_names[static_cast<std::size_t>(phase)]},
                        {"state", state},
                        {"edited_keys", keys},
-                       {"mark", mark}});
+                       {"mark", mark},
+                       {"old_group", origin.group},
+                       {"old_workers", workers}});
 }
 
 bool Evidence::is_unstarted() const {

@@ -18,11 +18,18 @@ using Release = std::pair<int, int>;  // major and minor
 // Of a text such as 2.7.4.Final.
 std::optional<Release> parse_release(std::string_view version);
 
+// Apache's API has no id of a Connect cluster, and any number of URLs can lead to one.
+struct Identity {
+  std::string group;              // empty without the worker's file
+  std::set<std::string> workers;  // the ids of those that have a connector
+};
+
 struct Cluster {
   Json root;            // GET /
   Properties versions;  // of the plug-ins, by class
   // Of the old cluster, if the user gave its file. Of the new one, those that GET /migrations shows.
   std::optional<Properties> settings;
+  Identity identity = {};  // only of the old cluster
 
   bool is_highwater() const { return root["commit"].text().starts_with("highwater-"); }
 };
@@ -47,6 +54,7 @@ struct Progress {
   std::string state;                  // that the connector gets where it arrives
   std::set<std::string> edited_keys;  // in which the two configurations differ on purpose
   Json mark;                          // what the worker has noted in the step `prepare`
+  Identity origin;                    // the old cluster, when the move began
 
   static Progress from_json(const Json& json);
   Json to_json() const;

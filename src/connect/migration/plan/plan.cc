@@ -41,7 +41,7 @@ void check_can_leave(const Instance& instance, const Result<Json>& offsets, Conn
                                        state.empty() ? "unknown" : state));
   if (!offsets) {
     plan.reasons.push_back("Its offsets cannot be read: " + offsets.error().text);
-  } else if (std::ranges::any_of(offsets->items(), is_in_snapshot)) {
+  } else if (has_unfinished_snapshot(*offsets)) {
     plan.reasons.emplace_back("It is taking a snapshot, which the other cluster cannot continue. Wait for its end.");
   }
 }
@@ -58,6 +58,24 @@ std::string differing_keys(const Evidence& evidence) {
   return keys;
 }
 
+// The stored progress is that of another cluster's connector with the same name. Empty otherwise.
+std::string find_other_origin(const Evidence& evidence, const Identity& given, Direction direction) {
+  const bool is_name_free = direction == Direction::forward && !evidence.on_new && evidence.is_unstarted();
+  if (evidence.progress.phase == Phase::none || is_name_free) return "";
+  const Identity& origin = evidence.progress.origin;
+  constexpr std::string_view taken = "The new cluster's connector of this name is from another cluster";
+  const bool has_groups = !origin.group.empty() && !given.group.empty();
+  if (has_groups && origin.group != given.group) return fmt::format("{}, with group.id={}.", taken, origin.group);
+  const auto is_present = [&](const std::string& worker) { return given.workers.contains(worker); };
+  if (!evidence.on_old || origin.workers.empty() || std::ranges::any_of(origin.workers, is_present)) return "";
+  // All workers may have been replaced since.
+  const std::string keys = evidence.on_new ? differing_keys(evidence) : "";
+  if (keys.empty() && (has_groups || evidence.on_old->state() == "STOPPED")) return "";
+  return fmt::format("{}, with the worker {}. Only if that was a worker of this cluster, {}.", taken,
+                     *origin.workers.begin(),
+                     keys.empty() ? "stop the old connector" : "make the two configurations equal in " + keys);
+}
+
 // Somebody has started the instance whose offsets are not valid. Empty otherwise.
 std::string find_conflict(const Evidence& evidence) {
   const Phase phase = evidence.progress.phase;
@@ -72,7 +90,7 @@ std::string find_conflict(const Evidence& evidence) {
 void plan_whole_move(const Evidence& evidence, const Cluster& old_cluster, Properties& needed, ConnectorPlan& plan) {
   const Assessment& assessment = evidence.assessment;
   plan.translation = translate(*evidence.on_old, old_cluster);
-  plan.progress = {.edited_keys = plan.translation.edited_keys};
+  plan.progress = {.edited_keys = plan.translation.edited_keys, .origin = old_cluster.identity};
   for (const auto& [key, text] : assessment.errors) {
     plan.reasons.push_back(text);
     add_settings_to_allow(key, trimmed_value(plan.translation.config, key), old_cluster, needed);
@@ -165,6 +183,8 @@ bool has_offsets_api(const Cluster& cluster) {
   return !number || *number >= Release{is_confluent ? 7 : 3, 6};
 }
 
+bool has_unfinished_snapshot(const Json& offsets) { return std::ranges::any_of(offsets.items(), is_in_snapshot); }
+
 Plan make_plan(const Cluster& old_cluster, const Cluster& new_cluster, std::span<const Evidence> connectors,
                Direction direction) {
   if (is_one_cluster(old_cluster, new_cluster, connectors))
@@ -181,7 +201,9 @@ Plan make_plan(const Cluster& old_cluster, const Cluster& new_cluster, std::span
         plan.connectors.emplace_back(ConnectorPlan{.name = evidence.name, .progress = evidence.progress});
     if (const auto& instance = evidence.on_new ? evidence.on_new : evidence.on_old)
       one.translation.config = instance->config;
-    if (!evidence.on_old) {
+    if (const std::string other = find_other_origin(evidence, old_cluster.identity, direction); !other.empty()) {
+      one.reasons.push_back(other);
+    } else if (!evidence.on_old) {
       one.reasons.emplace_back("The old cluster does not have it. Create it there with initial_state STOPPED.");
     } else if (const std::string conflict = find_conflict(evidence); !conflict.empty()) {
       one.outcome = Outcome::conflict;

@@ -54,6 +54,8 @@ struct Plan {
 
 // KIP-875.
 bool has_offsets_api(const Cluster& cluster);
+// Of an array of offsets. Only the cluster that has begun a snapshot can continue it.
+bool has_unfinished_snapshot(const Json& offsets);
 Plan make_plan(const Cluster& old_cluster, const Cluster& new_cluster, std::span<const Evidence> connectors,
                Direction direction);
 // The entries of a PATCH that turns one array of offsets into another.

@@ -133,6 +133,29 @@ TEST_CASE("a connector stays if its migration could lose or change records") {
   CHECK((plan.steps.empty() && !plan.reasons.empty()));
 }
 
+TEST_CASE("the progress of a migration applies only to the cluster that the connector has left") {
+  Evidence evidence{.on_old = instance_in("STOPPED"),
+                    .on_new = instance_in("RUNNING"),
+                    .progress = {.phase = Phase::moved, .origin = {"one", {"a:1", "b:1"}}}};
+  evidence.progress = Progress::from_json(evidence.progress.to_json());
+  const auto outcome = [&](Identity identity, Direction direction = Direction::forward) {
+    Cluster apache = apache_with("2.7.0.Final");
+    apache.identity = std::move(identity);
+    return plan_for(evidence, direction, apache).connectors.at(0).outcome;
+  };
+  CHECK(outcome({"two", {"a:1"}}) == Outcome::stay);
+  CHECK(outcome({"two", {"c:1"}}, Direction::back) == Outcome::stay);
+  CHECK(outcome({"", {"c:1"}}, Direction::back) == Outcome::move);
+  evidence.on_old->config["database.hostname"] = "other";
+  CHECK(outcome({"", {"b:1", "c:1"}}) == Outcome::moved);
+  CHECK(outcome({"one", {"c:1"}}) == Outcome::stay);
+  evidence.on_old = instance_in("RUNNING");
+  CHECK(outcome({"", {"c:1"}}) == Outcome::stay);
+  CHECK(outcome({"one", {"c:1"}}) == Outcome::conflict);
+  evidence.on_new.reset();
+  CHECK(outcome({"two", {"c:1"}}) == Outcome::move);
+}
+
 TEST_CASE("a migration needs one Kafka cluster and the offsets API") {
   const auto obstacles = [](const char* key, const char* value) {
     Cluster apache = apache_with("2.7.0.Final");
