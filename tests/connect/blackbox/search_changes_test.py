@@ -40,6 +40,16 @@ class Changes(unittest.TestCase):
             lab.wait(words, lambda words=words: words in str(gaps_of(lab, "t")), interval=0.2)
         self.assertNotIn("--repair", str(gaps_of(lab, "t")))
 
+    def test_a_refused_mapping_is_a_warning(self):
+        self.documents = {}
+        platform, server = self.enterContext(Platform(BINARY)), self.enterContext(Mock(self.respond, [("GET /t/_mapping", (403, ""))]))
+        lab = Lab(platform.bootstrap, platform.start("connect", worker_settings("search")))
+        day = {"field": "day", "type": "int32", "name": "org.apache.kafka.connect.data.Date"}
+        lab.produce("t", [("", {"schema": {"type": "struct", "fields": [day]}, "payload": {"day": 7}})])
+        lab.create_sink("t", {"connector.class": elasticsearch()["connector.class"], "connection.url": server.url, "schema.ignore": "true", "key.ignore": "true"})
+        lab.wait("the document", lambda: self.documents == {"t+0+0": {"day": 7}})
+        lab.wait_for_trouble("t", "dates are written in days")
+
 
 if __name__ == "__main__":
     unittest.main()

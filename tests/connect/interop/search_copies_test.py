@@ -2,11 +2,13 @@
 
 import json
 import os
+import threading
 import unittest
 
 from tests.connect.support.search_copies import UNWRAP, gaps_of, routed
 from tests.harness.connect.connect_api import offsets
-from tests.harness.connect.connector_fixture import Lab, worker_settings
+from tests.harness.connect.connector_fixture import Lab, with_schema, worker_settings
+from tests.harness.connect.connector_mocks import Mock
 from tests.harness.databases.postgres import Postgres
 from tests.harness.paths import BINARY
 from tests.harness.services import Platform
@@ -52,6 +54,57 @@ class Copies(unittest.TestCase):
             self.postgres.run(sql)
             self.expect("SELECT * FROM a", topic, "merged")
         self.assertEqual(gaps_of(self.lab, "replaced") + gaps_of(self.lab, "merged"), [])
+
+    def forward(self, request):
+        with self.search.open(request.method, request.target, request.body or None) as response:
+            return response.status, response.read()
+
+    def test_equal_rows_that_another_task_upserts_during_a_truncate_stay(self):
+        removing, reloaded = threading.Event(), threading.Event()
+        self.addCleanup(reloaded.set)
+
+        def delay_removal(request):
+            if b"external_gte" in request.body:
+                removing.set()
+                reloaded.wait()
+            is_reload = removing.is_set() and b"doc_as_upsert" in request.body
+            response = self.forward(request)
+            if is_reload:
+                reloaded.set()
+            return response
+
+        def owners():
+            lines = self.platform.tool("consumer-groups", "--describe", "--group", "connect-reloaded").splitlines()
+            return {line.split()[-1] for line in lines if topic in line} - {"-"}
+
+        load = "INSERT INTO f SELECT generate_series(1, 20)"
+        self.postgres.run(f"CREATE TABLE f (id int PRIMARY KEY); {load}")
+        topic, proxy = self.capture("f", partitions=2), self.enterContext(Mock(delay_removal, []))
+        self.copy("reloaded", topic, TRUNCATES | {"tasks.max": 2, "write.method": "upsert", "connection.url": proxy.url, "read.timeout.ms": 60_000})
+        self.expect("SELECT * FROM f", topic)
+        self.lab.wait("a partition for each task", lambda: len(owners()) == 2, interval=0.3)
+        self.postgres.run("TRUNCATE f")
+        self.lab.wait("the removal", removing.is_set)
+        self.postgres.run(load)
+        self.lab.wait("the end of the removal", lambda: proxy.seen("DELETE /_search/scroll"))
+        self.expect("SELECT * FROM f", topic)
+
+    def test_a_repeated_write_does_not_undo_a_delete_that_the_index_has_forgotten(self):
+        def throttle_first(request):
+            rest = self.search.post("/_bulk?refresh", request.body.split(b"\n", 2)[2]).json()["items"]
+            self.assertIn("delete", rest[0])
+            # The server's clock is coarse. A later delete shows when it has passed this one.
+            self.search.delete("/g/_doc/probe?version_type=external&version=2")
+            self.lab.wait("gc_deletes", lambda: self.search.delete("/g/_doc/probe?version_type=external&version=1").status == 404)
+            return 200, {"items": [{"index": {"status": 429, "error": {"type": "injected"}}}, *rest]}
+
+        self.search.put("/g", {"settings": {"index.gc_deletes": "0s"}})
+        proxy = self.enterContext(Mock(self.forward, [("_bulk", throttle_first)]))
+        row = with_schema({"id": 1})
+        self.lab.produce("g", [(row, row), (row, None)])
+        self.copy("forgotten", "g", {"connection.url": proxy.url, "transforms": "id", "read.timeout.ms": 60_000})
+        self.lab.wait("the offset", lambda: offsets(self.lab.worker, "forgotten") == [{"kafka_offset": 2}])
+        self.assertEqual(self.search.documents("g"), {})
 
     def test_after_retention_only_an_index_with_the_full_name_is_emptied(self):
         self.postgres.run("CREATE TABLE c (id int PRIMARY KEY); INSERT INTO c VALUES (1), (2)")

@@ -17,6 +17,8 @@ namespace {
 constexpr std::size_t max_id_bytes = 512;
 constexpr std::size_t max_index_bytes = 255;
 constexpr std::string_view upsert_start = R"({"doc_as_upsert":true,"doc":)";
+// A truncate event tells a document that was written again by its version, which an equal one would keep.
+constexpr std::string_view forced_upsert_start = R"({"doc_as_upsert":true,"detect_noop":false,"doc":)";
 
 // Otherwise a map is a list of {"key", "value"}. Without a schema, a map is a JSON object.
 bool map_is_object(const Schema& schema, const DocumentOptions& options) {
@@ -66,7 +68,7 @@ Result<std::int64_t> version_of(const Record& record, const std::string& header_
 
 void set_document(Action& action, const Json& document) {
   action.lines.resize(action.lines.find('\n') + 1);
-  if (!action.is_versioned) action.lines += upsert_start;
+  action.lines += action.upsert_start;
   document.dump_to(action.lines);
   action.lines += action.is_versioned ? "\n" : "}\n";
 }
@@ -202,7 +204,8 @@ Result<Action> make_action(const Record& record, const DocumentOptions& options,
   }
   out += "}}\n";
   if (value.is_null()) return action;
-  if (is_update) out += upsert_start;
+  if (is_update) action.upsert_start = options.truncates ? forced_upsert_start : upsert_start;
+  out += action.upsert_start;
   append_document(out, value, record.value.schema, options, dates);
   out += is_update ? "}\n" : "\n";
   return action;

@@ -23,6 +23,7 @@ struct DocumentOptions {
   std::set<std::string> topics_ignoring_keys;
   bool generates_ids = false;  // the server does, where keys are ignored
   bool upserts = false;
+  bool truncates = false;
   bool compacts_maps = true;
   std::string version_header;
   IndexMap indexes;
@@ -36,6 +37,7 @@ struct Action {
   std::string id;
   std::string lines;  // of the bulk request
   bool is_versioned = false;
+  std::string_view upsert_start;         // precedes the document
   std::vector<std::string> unavailable;  // the fields that have a placeholder
 };
 

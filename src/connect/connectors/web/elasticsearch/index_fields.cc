@@ -98,6 +98,7 @@ TaskResult<IndexFields> IndexFields::read(Servers& servers, const std::string& i
   HW_ASSIGN(const http::Response response, servers.call("GET", path + "/_mapping"));
   const Json indexes = body_of(response);
   IndexFields fields;
+  if (!response.ok()) fields.refusal = web::describe(server, response);
   if (!response.ok() || indexes.members().empty()) return fields;
   // Of an alias, the newest index has the highest number.
   const Json& mapping = std::ranges::max_element(indexes.members(), {}, &Json::Member::key)->value["mappings"];

@@ -19,10 +19,11 @@ struct IndexFields {
   std::vector<std::string> dates_in_days;
   // The fields of a captured row that the index converts to numbers.
   std::vector<std::pair<std::size_t, cdc::NumberColumn>> numbers;
+  // Why the mapping is unknown, so that the others are empty.
+  std::string refusal;
 
   // Whether the result of read() can differ from the default.
   static bool matter_for(const Schema& schema);
-  // A user who may not read the mapping gets the default.
   static TaskResult<IndexFields> read(Servers& servers, const std::string& index, const Schema& schema);
 
   // The first field in which searches would find another value than the row has.
