@@ -313,7 +313,7 @@ class Binder {
         return bind_case(args);
       case ExprKind::cast:
         return bind_cast(expr, args[0], scope_.types, overflow(),
-                         scope_.follows_postgres ? Booleans::postgres : Booleans::java);
+                         scope_.follows_postgres ? CastRules::postgres : CastRules::java);
       case ExprKind::make_array:
       case ExprKind::make_map:
       case ExprKind::make_struct:

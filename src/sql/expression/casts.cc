@@ -2,6 +2,7 @@
 #include <cmath>
 
 #include "sql/expression/operators.h"
+#include "sql/types/postgres_output.h"
 
 namespace highwater::sql {
 namespace {
@@ -56,15 +57,29 @@ NodePtr boolean_cast(const NodePtr& operand, TypeKind to) {
   });
 }
 
+NodePtr postgres_text_cast(const NodePtr& operand) {
+  return make_node(TypeKind::string, [operand](EvalFrame& frame) {
+    const Value value = operand->evaluate(frame);
+    if (value.is_null()) return value;
+    std::string text;
+    append_postgres_output(text, value, operand->type());
+    return Value::string(text);
+  });
+}
+
 }  // namespace
 
 SqlResult<NodePtr> bind_cast(const Expr& cast, const NodePtr& operand, const CustomTypes& types, Overflow overflow,
-                             Booleans booleans) {
+                             CastRules rules) {
   const Type& from = operand->type();
   HW_ASSIGN(const Type to, cast_target(*cast.type, from, types));
-  if (NodePtr node = booleans == Booleans::postgres ? boolean_cast(operand, to.kind()) : nullptr) return node;
+  if (NodePtr node = rules == CastRules::postgres ? boolean_cast(operand, to.kind()) : nullptr) return node;
   if (!can_cast(from, to)) return invalid("Cannot CAST " + from.text() + " to " + to.text() + ".");
   const bool rounds = !cast.text.empty();
+  // CAST(x AS STRING) is ksqlDB's, and keeps its format.
+  const bool is_postgres = rules == CastRules::postgres && (rounds || cast.type->name == "TEXT");
+  if (is_postgres && to.is(TypeKind::string) && (from.is_temporal() || from.is(TypeKind::float64)))
+    return postgres_text_cast(operand);
   const bool narrows = from.is_numeric() && to.is_numeric() && to.kind() <= TypeKind::bigint && from.kind() > to.kind();
   if (!narrows || (!rounds && overflow == Overflow::wrap)) return make_conversion(operand, to, Conversion::cast);
   return make_node(to, [operand, to, rounds](EvalFrame& frame) {

@@ -18,10 +18,10 @@ SqlResult<NodePtr> bind_sign(char sign, const NodePtr& operand, Overflow overflo
 SqlResult<NodePtr> bind_arithmetic(char op, const NodePtr& left, const NodePtr& right, Overflow overflow);
 
 // casts.cc
-enum class Booleans : std::uint8_t { java, postgres };
+enum class CastRules : std::uint8_t { java, postgres };
 // `::` rounds to an integer, as in PostgreSQL, and never wraps around.
 SqlResult<NodePtr> bind_cast(const Expr& cast, const NodePtr& operand, const CustomTypes& types, Overflow overflow,
-                             Booleans booleans);
+                             CastRules rules);
 
 // time_arithmetic.cc
 // The operand of `+` or `-` that is an INTERVAL of months, or null.

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "sql/functions/java_text.h"
+#include "sql/types/postgres_output.h"
 
 namespace highwater::sql {
 namespace {
@@ -88,7 +89,7 @@ Value text_of_array(const Call& call) {
   std::string_view delimiter;
   for (const Value& item : call[0].items()) {
     if (item.is_null()) continue;
-    out.append(delimiter).append(value_text(item, call.match.types[0].element()));
+    append_postgres_output(out.append(delimiter), item, call.match.types[0].element());
     if (out.size() > max_result_bytes) return call.too_large();
     delimiter = call.text(1);
   }

@@ -10,6 +10,7 @@
 #include "sql/pgwire/values.h"
 #include "sql/types/conversion.h"
 #include "sql/types/json_value.h"
+#include "sql/types/postgres_output.h"
 
 namespace highwater::sql::pg {
 namespace {
@@ -20,14 +21,8 @@ using datetime::ms_per_day;
 constexpr std::int64_t first_day = -2'440'588;
 constexpr std::int64_t last_day = 106'762'939;
 
-std::string clock_text(std::int64_t ms) {
-  std::string text =
-      fmt::format("{:02}:{:02}:{:02}.{:03}", ms / 3'600'000, ms / 60'000 % 60, ms / 1000 % 60, ms % 1000);
-  text.resize(ms % 1000 == 0 ? text.size() - 4 : text.find_last_not_of('0') + 1);
-  return text;
-}
-
-PgResult<void> encode_temporal(std::string& out, std::int64_t number, TypeKind kind, Format format) {
+PgResult<void> encode_temporal(std::string& out, const Value& value, TypeKind kind, Format format) {
+  const std::int64_t number = value.as_int();
   const std::int64_t days = kind == TypeKind::date ? number : datetime::floor_div(number, ms_per_day);
   if (days < first_day || days > last_day)
     return pg_error(sqlstate::datetime_overflow, "A date or timestamp is beyond PostgreSQL's range. Cast it to text.");
@@ -36,13 +31,8 @@ PgResult<void> encode_temporal(std::string& out, std::int64_t number, TypeKind k
     if (kind == TypeKind::date) append_integer(out, days - epoch_days, 4);
     if (kind == TypeKind::time) append_integer(out, ms * 1000, 8);
     if (kind == TypeKind::timestamp) append_integer(out, (number - epoch_days * ms_per_day) * 1000, 8);
-  } else if (kind == TypeKind::time) {
-    out += clock_text(ms);
   } else {
-    const auto [year, month, day] = datetime::civil_from_days(days);
-    out += fmt::format("{:04}-{:02}-{:02}", year > 0 ? year : 1 - year, month, day);
-    if (kind == TypeKind::timestamp) out += ' ' + clock_text(ms);
-    if (year <= 0) out += " BC";
+    append_postgres_output(out, value, kind);
   }
   return {};
 }
@@ -71,23 +61,6 @@ void encode_binary_scalar(std::string& out, const Value& value, const PgType& ty
   if (type.kind == TypeKind::float64) return append_integer(out, std::bit_cast<std::int64_t>(value.as_double()), 8);
   if (type.kind != TypeKind::bytes) return append_integer(out, value.as_int(), static_cast<std::size_t>(type.size));
   out += value.as_string();
-}
-
-void encode_text_scalar(std::string& out, const Value& value, TypeKind kind) {
-  if (kind == TypeKind::boolean) {
-    out += value.as_bool() ? 't' : 'f';
-  } else if (kind == TypeKind::decimal) {
-    out += value.as_decimal().to_string();
-  } else if (kind == TypeKind::float64) {
-    const double number = value.as_double();
-    out += std::isfinite(number) ? fmt::format("{}", number) : serde::double_text(number);
-  } else if (kind == TypeKind::bytes) {
-    out += "\\x";
-    for (const char byte : value.as_string())
-      for (const int shift : {4, 0}) out += "0123456789abcdef"[byte >> shift & 15];
-  } else {
-    out += std::to_string(value.as_int());
-  }
 }
 
 PgResult<void> encode_sized(std::string& out, const Value& value, Oid type, Format format) {
@@ -172,13 +145,13 @@ PgResult<void> encode_value(std::string& out, const Value& value, Oid type, Form
     if (element == nullptr) return pg_error(sqlstate::not_supported, fmt::format("Type {} is not supported.", type));
     return (format == Format::text ? encode_text_array : encode_binary_array)(out, value.items(), element->oid);
   }
-  if (scalar->category == 'D') return encode_temporal(out, value.as_int(), scalar->kind, format);
+  if (scalar->category == 'D') return encode_temporal(out, value, scalar->kind, format);
   if (type == oids::character && format == Format::binary) {
     out += value.as_string().empty() ? '\0' : value.as_string()[0];
   } else if (scalar->kind == TypeKind::string) {
     append_valid_text(out, value.as_string());
   } else if (format == Format::text) {
-    encode_text_scalar(out, value, scalar->kind);
+    append_postgres_output(out, value, scalar->kind);
   } else {
     encode_binary_scalar(out, value, *scalar);
   }

@@ -45,7 +45,7 @@ Value as_key_value(const Expr& expr, const Type& key) {
 
 class KeyFinder {
  public:
-  explicit KeyFinder(Columns keys) : keys_(std::move(keys)) {}
+  KeyFinder(Columns keys, const Scope& scope) : keys_(std::move(keys)), follows_postgres_(scope.follows_postgres) {}
 
   SqlResult<KeyPatterns> patterns(const Expr& expr) const {
     if (expr.kind == ExprKind::logical_and || expr.kind == ExprKind::logical_or) {
@@ -85,7 +85,12 @@ class KeyFinder {
 
   Row pattern(std::size_t index, const Expr& value) const {
     Row row(keys_.size());
-    row[index] = as_key_value(value, keys_[index].type);
+    const Type& key = keys_[index].type;
+    const bool is_quoted_integer =
+        value.kind == ExprKind::string_literal && (key.is(TypeKind::integer) || key.is(TypeKind::bigint));
+    row[index] = is_quoted_integer
+                     ? convert(Value::string(value.text), TypeKind::string, key, Conversion::implicit).value_or(Value())
+                     : as_key_value(value, key);
     return row;
   }
 
@@ -95,7 +100,8 @@ class KeyFinder {
     const Column& key = keys_[*index];
     KeyPatterns found;
     for (const ExprPtr& item : std::span(list.args).subspan(1)) {
-      if (item->kind == ExprKind::null_literal || (item->kind == ExprKind::string_literal && key.type.is_numeric())) {
+      if (!follows_postgres_ &&
+          (item->kind == ExprKind::null_literal || (item->kind == ExprKind::string_literal && key.type.is_numeric()))) {
         return invalid(fmt::format("{} cannot be a value of the key column {} {}.", to_sql(*item),
                                    quote_identifier(key.name), key.type.text()),
                        item->position);
@@ -119,6 +125,7 @@ class KeyFinder {
   }
 
   Columns keys_;
+  bool follows_postgres_;
 };
 
 std::optional<std::vector<Row>> complete_keys(const KeyPatterns& patterns) {
@@ -222,7 +229,7 @@ SqlResult<PullPlan> plan_scan(const AliasedSource& from, const std::vector<Resul
   if (where) {
     scope.is_standard = true;  // so that a query has the rows that COUNT(*) counts
     HW_ASSIGN(plan.where, bind_predicate(*where, scope, "WHERE"));
-    const KeyFinder finder(plan.table->columns_of(RecordPart::key));
+    const KeyFinder finder(plan.table->columns_of(RecordPart::key), scope);
     HW_ASSIGN(const KeyPatterns patterns, finder.patterns(*where));
     plan.keys = complete_keys(patterns);
     is_range = !plan.table->window && finder.is_one_string() && finder.count_ranges(*where) == 1;
