@@ -13,6 +13,7 @@ import re
 import ssl
 import subprocess
 import tempfile
+import time
 import urllib.parse
 
 from tests.harness.node import Node
@@ -29,6 +30,11 @@ def services_program(binary, verb):
     if verb in ("sample", "call"):
         return built_program("highwater-sample")
     return os.path.join(os.path.dirname(os.path.abspath(binary)), "highwater-services")
+
+
+def unsigned_token(subject, lifetime):
+    parts = ({"alg": "none"}, {"sub": subject, "iat": int(time.time()) - 7200, "exp": int(time.time()) + lifetime})
+    return "".join(base64.urlsafe_b64encode(json.dumps(part).encode()).decode().rstrip("=") + "." for part in parts)
 
 
 def write_properties(path, settings):

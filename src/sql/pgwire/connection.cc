@@ -3,80 +3,19 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <map>
 #include <utility>
 
-#include "common/foundation/base/utf8.h"
 #include "common/foundation/base/whole_number.h"
-#include "sql/pgwire/session_state.h"
+#include "sql/pgwire/prepared.h"
 #include "sql/pgwire/settings.h"
-#include "sql/syntax/parser.h"
+#include "sql/pgwire/startup.h"
 
 namespace highwater::sql::pg {
 namespace {
 
-constexpr std::uint32_t protocol_3_0 = 3 << 16;
-constexpr std::uint32_t cancel_request = 80'877'102;
-constexpr std::uint32_t tls_request = 80'877'103;
-constexpr std::uint32_t gss_request = 80'877'104;
 constexpr std::size_t read_ahead_bytes = 64 << 10;
-constexpr std::size_t max_name_bytes = 256;
 constexpr std::size_t max_session_tokens = 100;
-
-// Bytes that are read from the front. A view stays valid until the next call of tail().
-class Backlog {
- public:
-  std::string_view view() const { return std::string_view(bytes_).substr(consumed_); }
-  void consume(std::size_t count) { consumed_ += count; }
-  std::string& tail() {
-    if (consumed_ > view().size())
-      std::string(std::string_view(bytes_).substr(std::exchange(consumed_, 0))).swap(bytes_);
-    return bytes_;
-  }
-  std::size_t memory_bytes() const { return bytes_.capacity(); }
-
- private:
-  std::string bytes_;
-  std::size_t consumed_ = 0;
-};
-
-// Keeps its size in a total, because there may be thousands.
-struct Prepared {
-  explicit Prepared(std::size_t& sum) : total(sum) {}
-  Prepared(const Prepared&) = delete;
-  Prepared& operator=(const Prepared&) = delete;
-  ~Prepared() { total -= counted; }
-
-  void count() {
-    const std::size_t bytes =
-        sizeof(Prepared) + max_name_bytes + text.size() + columns.size() + sizeof(Oid) * types.size();
-    total += bytes - std::exchange(counted, bytes);
-  }
-
-  std::string text;
-  StatementClass kind = StatementClass::empty;
-  std::size_t characters_before = 0;
-  std::vector<Oid> types;
-  std::string columns;  // column_signature() of the last description that the client got
-  std::size_t& total;
-  std::size_t counted = 0;
-};
-using PreparedPtr = std::shared_ptr<Prepared>;
-
-struct Portal {
-  enum class Phase : std::uint8_t { bound, started, done, expired };
-
-  PreparedPtr statement;
-  std::string arguments = {};
-  Phase phase = Phase::bound;
-  bool owes_description = false;
-  std::unique_ptr<Reply> reply = {};  // null if `received` has all of it
-  Backlog received = {};
-  Instant last_read = {};
-
-  std::size_t memory_bytes() const { return arguments.size() + received.memory_bytes(); }
-};
-using PortalPtr = std::shared_ptr<Portal>;
+constexpr char cancelled_text[] = "The statement was cancelled.";
 
 // The reply that is being passed to the client.
 struct Transfer {
@@ -90,20 +29,6 @@ struct Transfer {
 
   bool changes() const { return goal == Goal::execute && portal->statement->kind == StatementClass::change; }
 };
-
-// The statements of a Query message that have not begun.
-struct Script {
-  Backlog rest = {};
-  std::size_t characters_before = 0;
-};
-
-PgResult<void> check_complete(const FieldReader& in) {
-  return in.is_complete() ? PgResult<void>() : pg_error(sqlstate::protocol_violation, "The message is malformed.");
-}
-
-PgResult<void> check_utf8(std::string_view text) {
-  return is_utf8(text) ? PgResult<void>() : pg_error(sqlstate::invalid_encoding, "The query is not UTF-8.");
-}
 
 class ServerConnection final : public Connection {
  public:
@@ -123,36 +48,35 @@ class ServerConnection final : public Connection {
   }
 
   State state() const override {
-    if (phase_ == Phase::closed) return State::closed;
-    if (phase_ == Phase::tls) return State::awaits_tls;
-    if (phase_ < Phase::login) return State::starting;
-    return login_ || transfer_ || script_ || first_message(input_.view()) ? State::busy : State::idle;
+    if (is_closed_) return State::closed;
+    if (startup_) return startup_->state();
+    return transfer_ || script_ || first_message(input_.view()) ? State::busy : State::idle;
   }
 
   std::size_t memory_bytes() const override {
-    std::size_t bytes = input_.memory_bytes() + prepared_bytes_ + session_.memory_bytes();
-    for (const auto& [name, portal] : portals_) bytes += portal->memory_bytes();
-    for (const auto& [name, value] : properties_) bytes += name.size() + value.size();
-    return bytes + (script_ ? script_->rest.memory_bytes() : 0);
+    return input_.memory_bytes() + prepared_.memory_bytes() + session_.memory_bytes() +
+           (script_ ? script_->rest.memory_bytes() : 0);
   }
 
-  void cancel() override { interrupt("The statement was cancelled."); }
+  void cancel() override {
+    if (state() == State::busy) is_cancelled_ = true;
+    interrupt(cancelled_text);
+  }
 
   void close(const PgError& cause) override {
-    if (std::exchange(phase_, Phase::closed) != Phase::closed) append_report(out_, Severity::fatal, cause);
+    if (state() != State::closed) append_report(out_, Severity::fatal, cause);
+    is_closed_ = true;
     transfer_.reset();
   }
 
  private:
-  enum class Phase : std::uint8_t { startup, tls, password, login, ready, closed };
   using Goal = Transfer::Goal;
 
   // Each step returns false if it has to wait.
   bool step() {
-    if (phase_ == Phase::tls || phase_ == Phase::closed) return false;
+    if (is_closed_) return false;
     const PgResult<bool> stepped = [this]() -> PgResult<bool> {
-      if (phase_ == Phase::startup) return read_startup();
-      if (phase_ == Phase::login) return finish_login();
+      if (startup_) return continue_startup();
       if (transfer_) return continue_transfer();
       return script_ ? continue_script() : read_message();
     }();
@@ -160,14 +84,20 @@ class ServerConnection final : public Connection {
     return stepped.value_or(true);
   }
 
+  PgResult<bool> continue_startup() {
+    if (startup_->state() != State::idle) return startup_->step();
+    session_ = SessionState(startup_->settings());
+    startup_.reset();
+    send_ready();
+    return true;
+  }
+
   void check_timeouts() {
-    if (phase_ < Phase::login && now_ >= startup_deadline_)
+    if ((state() == State::starting || state() == State::awaits_tls) && now_ >= startup_deadline_)
       close({sqlstate::protocol_violation, "The login arrived too slowly."});
     if (transfer_) transfer_->portal->last_read = now_;
     if (transfer_ && now_ >= transfer_->deadline) interrupt("The statement was cancelled after statement_timeout.");
-    for (const auto& [name, portal] : portals_)
-      if (portal->reply && now_ >= portal->last_read + options_.fetch_timeout && !portal->reply->is_complete())
-        *portal = {.statement = portal->statement, .phase = Portal::Phase::expired};
+    prepared_.expire_portals(now_, options_.fetch_timeout);
   }
 
   void interrupt(std::string text) {
@@ -175,13 +105,22 @@ class ServerConnection final : public Connection {
   }
 
   void fail(const PgError& error) {
-    if (phase_ != Phase::ready || error.code == sqlstate::invalid_password) return close(error);
-    append_report(out_, Severity::error, error);
-    recover();
+    if (startup_ || error.code == sqlstate::invalid_password) return close(error);
+    std::string report;
+    append_report(report, Severity::error, error);
+    pass_error({'E', std::string_view(report).substr(message_header_bytes), report});
   }
 
-  void recover() {
-    if (transfer_) std::erase_if(portals_, [this](const auto& entry) { return entry.second == transfer_->portal; });
+  void pass_error(const Message& report) {
+    const bool ends_block = transfer_ && transfer_->portal->statement->kind == StatementClass::ends_block;
+    std::string outcome = ends_block ? "" : session_.remaining_changes();
+    const std::string_view code = code_of(report);
+    if (transfer_ && transfer_->changes() && (code == sqlstate::system_error || code == sqlstate::internal_error)) {
+      session_.note_change(SessionState::Outcome::unknown);
+      outcome = fmt::format("The statement may have taken effect.{}{}", outcome.empty() ? "" : " ", outcome);
+    }
+    append_extended_report(out_, report, outcome);
+    if (transfer_) prepared_.close_portal(transfer_->portal);
     transfer_.reset();
     session_.note_error();
     skips_to_sync_ = true;
@@ -190,99 +129,28 @@ class ServerConnection final : public Connection {
 
   void send_ready() {
     script_.reset();
-    skips_to_sync_ = false;
-    if (!session_.is_in_block()) portals_.clear();
+    skips_to_sync_ = is_cancelled_ = false;
+    session_.note_ready();
+    if (!session_.is_in_block()) prepared_.close_portals();
     if (reported_ != session_.settings())
       append_setting_changes(out_, std::exchange(reported_, session_.settings()), session_.settings());
     const char status = session_.status();
     MessageWriter(out_, 'Z').bytes({&status, 1});
   }
 
-  // -- Startup --
-
-  PgResult<bool> read_startup() {
-    FieldReader packet(input_.view());
-    const std::size_t size = packet.uint32();
-    if (packet.has_failed()) return false;
-    if (size < 8 || size > max_startup_bytes)
-      return pg_error(sqlstate::protocol_violation, "This port expects the startup message of PostgreSQL's protocol.");
-    FieldReader in(packet.bytes(size - 4));
-    if (packet.has_failed()) return false;
-    input_.consume(size);
-    const std::uint32_t code = in.uint32();
-    if (code == cancel_request) {
-      host_.cancel(in.bytes(size - 8));
-      phase_ = Phase::closed;
-    } else if (code == tls_request && options_.needs_tls) {
-      if (!input_.view().empty())
-        return pg_error(sqlstate::protocol_violation, "Plain text follows the request for TLS.");
-      out_ += 'S';
-      phase_ = Phase::tls;
-    } else if (code == tls_request || code == gss_request) {
-      out_ += 'N';
-    } else {
-      HW_TRY(start_session(code, in));
-    }
-    return true;
-  }
-
-  PgResult<void> start_session(std::uint32_t protocol, FieldReader& in) {
-    if (protocol >> 16U != 3) return pg_error(sqlstate::not_supported, "The server supports protocol 3.0.");
-    if (options_.needs_tls)
-      return pg_error(sqlstate::invalid_authorization, "This server requires TLS. Set sslmode=verify-full.");
-    const Properties startup = read_properties(in);
-    HW_TRY(check_complete(in));
-    const auto is_extension = [](const auto& entry) { return entry.first.starts_with("_pq_."); };
-    if (const auto count = std::ranges::count_if(startup, is_extension); count > 0 || protocol != protocol_3_0) {
-      MessageWriter negotiation(out_, 'v');
-      negotiation.int32(protocol_3_0).int32(count);
-      for (const auto& entry : startup)
-        if (is_extension(entry)) negotiation.text(entry.first);
-    }
-    HW_ASSIGN(const Properties settings, initial_settings(startup));
-    session_ = SessionState(settings);
-    phase_ = options_.needs_password ? Phase::password : Phase::login;
-    if (options_.needs_password) MessageWriter(out_, 'R').int32(3);
-    return {};
-  }
-
-  PgResult<void> read_password(const Message& message) {
-    if (message.type != 'p') return pg_error(sqlstate::protocol_violation, "The server expects a password.");
-    FieldReader in(message.body);
-    host_.set_credentials(session_.settings().at("session_authorization"), in.text());
-    phase_ = Phase::login;
-    return check_complete(in);
-  }
-
-  PgResult<bool> finish_login() {
-    if (!login_) login_ = host_.start({});
-    std::string reply;
-    HW_TRY(login_->read(reply));
-    if (reply.empty()) return false;
-    HW_ASSIGN(const std::string key, host_.admit());
-    login_.reset();
-    phase_ = Phase::ready;
-    MessageWriter(out_, 'R').int32(0);
-    MessageWriter(out_, 'K').bytes(key);
-    send_ready();
-    return true;
-  }
-
   // -- Messages --
 
   PgResult<bool> read_message() {
-    if (input_.view().size() < message_header_bytes) return false;
-    const std::size_t size = FieldReader(input_.view().substr(1)).uint32();
-    const std::size_t limit = phase_ == Phase::password ? max_password_bytes : options_.max_message_bytes;
-    if (size < 4 || size > limit) {
-      close({sqlstate::protocol_violation, fmt::format("A message must have from 4 to {} bytes.", limit)});
+    const PgResult<std::size_t> size = announced_size(input_.view(), options_.max_message_bytes);
+    if (!size) {
+      close(size.error());
       return false;
     }
     const std::optional<Message> message = first_message(input_.view());
-    awaited_bytes_ = message ? 0 : size + 1;
+    awaited_bytes_ = message ? 0 : *size;
     if (!message) return false;
     input_.consume(message->whole.size());
-    HW_TRY(phase_ == Phase::password ? read_password(*message) : handle(*message));
+    HW_TRY(handle(*message));
     return true;
   }
 
@@ -293,9 +161,13 @@ class ServerConnection final : public Connection {
       case 'Q':
         return query(in);
       case 'P':
-        return parse(in);
+        HW_TRY(prepared_.parse(in));
+        append_message(out_, '1');
+        return {};
       case 'B':
-        return bind(message.body);
+        HW_TRY(prepared_.bind(message.body));
+        append_message(out_, '2');
+        return {};
       case 'D':
         return describe(in);
       case 'E':
@@ -306,7 +178,7 @@ class ServerConnection final : public Connection {
         send_ready();
         return {};
       case 'X':
-        phase_ = Phase::closed;
+        is_closed_ = true;
         return {};
       case 'F':
         script_ = Script();
@@ -325,102 +197,21 @@ class ServerConnection final : public Connection {
   PgResult<void> query(FieldReader& in) {
     script_ = Script();
     script_->rest.tail() = in.text();
-    statements_.erase("");
+    prepared_.close_statement("");
     HW_TRY(check_complete(in));
-    return check_utf8(script_->rest.view());
+    return script_->check_encoding();
   }
 
   PgResult<bool> continue_script() {
-    HW_ASSIGN(const PreparedPtr statement, take_statement(*script_));
+    HW_ASSIGN(const PreparedPtr statement, prepared_.take_statement(*script_));
     if (statement->kind == StatementClass::empty) {
       if (statement->characters_before == 0) append_message(out_, 'I');
       send_ready();
       return true;
     }
-    if (!statement->types.empty()) return pg_error(sqlstate::undefined_parameter, "A simple query has no parameters.");
-    portals_[""] = std::make_shared<Portal>(Portal{.statement = statement, .owes_description = true});
-    HW_TRY(begin_transfer({portals_[""]}));
+    if (statement->parameters > 0) return pg_error(sqlstate::undefined_parameter, "A simple query has no parameters.");
+    HW_TRY(begin_transfer({prepared_.bind_simple(statement)}));
     return true;
-  }
-
-  PgResult<PreparedPtr> take_statement(Script& script) {
-    // The window bounds the work of one step.
-    const std::string_view window = script.rest.view().substr(0, 2 * max_statement_bytes);
-    const ScriptPart part = first_statement(window);
-    const std::size_t end = part.offset + part.statement.size();
-    if (end > max_statement_bytes ||
-        (window.size() < script.rest.view().size() && !PgLexer(window.substr(end)).next().is(";")))
-      return pg_error(sqlstate::program_limit,
-                      fmt::format("The statement is longer than {} bytes.", max_statement_bytes));
-    auto statement = std::make_shared<Prepared>(prepared_bytes_);
-    HW_ASSIGN(statement->kind, classify(part.statement));
-    statement->text = part.statement;
-    statement->types.resize(part.parameters);
-    if (!part.statement.empty()) script.characters_before += count_characters(window.substr(0, part.offset));
-    statement->characters_before = script.characters_before;
-    script.characters_before += count_characters(part.statement);
-    script.rest.consume(end);
-    return statement;
-  }
-
-  static PgResult<void> check_room(const std::string& name, std::size_t count, std::size_t limit,
-                                   std::string_view what) {
-    if (name.empty() || (name.size() <= max_name_bytes && count < limit)) return {};
-    return pg_error(sqlstate::program_limit, fmt::format("A connection may have {} {}, with names of up to {} bytes.",
-                                                         limit, what, max_name_bytes));
-  }
-
-  PgResult<void> parse(FieldReader& in) {
-    const std::string name(in.text());
-    Script script;
-    script.rest.tail() = in.text();
-    std::vector<Oid> types = read_oids(in);
-    if (name.empty()) statements_.erase(name);
-    HW_TRY(check_complete(in));
-    HW_TRY(check_utf8(script.rest.view()));
-    HW_TRY(check_room(name, statements_.size(), max_prepared_statements, "prepared statements"));
-    if (statements_.contains(name))
-      return pg_error(sqlstate::duplicate_statement, "The prepared statement exists already.");
-    HW_ASSIGN(const PreparedPtr statement, take_statement(script));
-    HW_ASSIGN(const PreparedPtr second, take_statement(script));
-    if (second->kind != StatementClass::empty)
-      return pg_error(sqlstate::syntax_error, "Only one statement can be prepared at a time.");
-    std::ranges::replace(types, oids::unknown, oids::unspecified);
-    types.resize(std::max(types.size(), statement->types.size()));
-    statement->types = std::move(types);
-    statement->count();
-    statements_[name] = statement;
-    append_message(out_, '1');
-    return {};
-  }
-
-  PgResult<PreparedPtr> find_statement(std::string_view name) const {
-    if (const auto found = statements_.find(name); found != statements_.end()) return found->second;
-    return pg_error(sqlstate::unknown_statement, "The prepared statement does not exist.");
-  }
-
-  PgResult<PortalPtr> find_portal(std::string_view name) const {
-    if (const auto found = portals_.find(name); found != portals_.end()) return found->second;
-    return pg_error(sqlstate::unknown_portal, "The portal does not exist.");
-  }
-
-  PgResult<void> bind(std::string_view body) {
-    FieldReader in(body);
-    const std::string name(in.text());
-    const std::string_view source = in.text();
-    const std::string_view rest = in.bytes(body.size() - name.size() - source.size() - 2);
-    HW_TRY(check_complete(in));
-    HW_ASSIGN(const PreparedPtr statement, find_statement(source));
-    HW_ASSIGN(const Arguments arguments, Arguments::parse(rest));
-    if (arguments.parameters.size() != statement->types.size())
-      return pg_error(sqlstate::protocol_violation, fmt::format("Bind has {} parameters, but the statement needs {}.",
-                                                                arguments.parameters.size(), statement->types.size()));
-    HW_TRY(check_room(name, portals_.size(), max_portals, "portals"));
-    if (!name.empty() && portals_.contains(name))
-      return pg_error(sqlstate::duplicate_portal, "The portal exists already.");
-    portals_[name] = std::make_shared<Portal>(Portal{statement, std::string(rest)});
-    append_message(out_, '2');
-    return {};
   }
 
   struct Target {
@@ -439,10 +230,10 @@ class ServerConnection final : public Connection {
   PgResult<void> describe(FieldReader& in) {
     HW_ASSIGN(const Target target, read_target(in));
     if (!target.is_portal) {
-      HW_ASSIGN(const PreparedPtr statement, find_statement(target.name));
+      HW_ASSIGN(const PreparedPtr statement, prepared_.find_statement(target.name));
       return begin_transfer({std::make_shared<Portal>(Portal{statement, {}, {}, true}), Goal::describe_statement});
     }
-    HW_ASSIGN(const PortalPtr portal, find_portal(target.name));
+    HW_ASSIGN(const PortalPtr portal, prepared_.find_portal(target.name));
     // Usually its Execute follows, and the query is planned only once.
     const std::optional<Message> next = first_message(input_.view());
     portal->owes_description = portal->phase == Portal::Phase::bound && next && next->type == 'E' &&
@@ -456,7 +247,7 @@ class ServerConnection final : public Connection {
     const std::string_view name = in.text();
     const std::int64_t max_rows = in.integer(4);
     HW_TRY(check_complete(in));
-    HW_ASSIGN(const PortalPtr portal, find_portal(name));
+    HW_ASSIGN(const PortalPtr portal, prepared_.find_portal(name));
     if (portal->phase == Portal::Phase::expired)
       return pg_error(sqlstate::canceled,
                       "The query was ended, because no rows were fetched for highwater.http.write.timeout.ms.");
@@ -469,7 +260,7 @@ class ServerConnection final : public Connection {
 
   PgResult<void> close_named(FieldReader& in) {
     HW_ASSIGN(const Target target, read_target(in));
-    target.is_portal ? portals_.erase(target.name) : statements_.erase(target.name);
+    target.is_portal ? prepared_.close_portal(target.name) : prepared_.close_statement(target.name);
     append_message(out_, '3');
     return {};
   }
@@ -480,29 +271,31 @@ class ServerConnection final : public Connection {
     Portal& portal = *transfer.portal;
     const Prepared& statement = *portal.statement;
     HW_TRY(session_.check_allowed(statement.kind));
+    if (is_cancelled_ && statement.kind >= StatementClass::read) return pg_error(sqlstate::canceled, cancelled_text);
     if (const int ms = whole_number<int>(session_.settings().at("statement_timeout")).value_or(0); ms > 0)
       transfer.deadline = now_ + Duration::from_ms(ms);
     portal.last_read = now_;
     transfer_ = std::move(transfer);
     if (std::exchange(portal.phase, Portal::Phase::started) != Portal::Phase::bound) return {};
     if (statement.kind < StatementClass::read) return reply_here(portal);
-    portal.reply = host_.start({transfer_->goal == Goal::execute ? Call::Kind::execute : Call::Kind::describe,
-                                statement.text, statement.characters_before, statement.types, portal.arguments,
-                                portal.owes_description ? "" : statement.columns, session_.settings(), properties_});
+    portal.reply =
+        host_.start({transfer_->goal == Goal::execute ? Call::Kind::execute : Call::Kind::describe, statement.text,
+                     statement.characters_before, statement.parameter_types(), portal.arguments,
+                     portal.owes_description ? "" : statement.columns, session_.settings(), session_.properties()});
     return {};
   }
 
   PgResult<void> reply_here(Portal& portal) {
     const Prepared& statement = *portal.statement;
     std::string& reply = portal.received.tail();
-    append_parameter_description(reply, statement.types);
+    append_parameter_description(reply, statement.parameter_types());
     HW_ASSIGN(PgTokens in, PgTokens::read(statement.text, max_session_tokens));
     if (statement.kind == StatementClass::show) return show(in, portal.arguments, reply);
     append_message(reply, 'n');
     if (statement.kind == StatementClass::empty) append_message(reply, 'I');
     if (statement.kind == StatementClass::empty || transfer_->goal != Goal::execute) return {};
     HW_ASSIGN(const std::string tag, statement.kind == StatementClass::release ? release(in) : session_.run(in));
-    if (statement.kind == StatementClass::ends_block && !session_.is_in_block()) portals_.clear();
+    if (statement.kind == StatementClass::ends_block && !session_.is_in_block()) prepared_.close_portals();
     MessageWriter(reply, 'C').text(tag);
     return {};
   }
@@ -525,14 +318,13 @@ class ServerConnection final : public Connection {
     HW_TRY(expect_end(in));
     if (!name.is("all")) {
       if (discards) return pg_error(sqlstate::not_supported, "Write DISCARD ALL.");
-      HW_TRY(find_statement(name.value));
-      statements_.erase(name.value);
+      HW_TRY(prepared_.find_statement(name.value));
+      prepared_.close_statement(name.value);
       return "DEALLOCATE";
     }
-    std::erase_if(statements_, [](const auto& entry) { return !entry.first.empty(); });
+    prepared_.close_named_statements();
     if (!discards) return "DEALLOCATE ALL";
     session_.reset();
-    properties_.clear();
     return "DISCARD ALL";
   }
 
@@ -557,20 +349,24 @@ class ServerConnection final : public Connection {
       transfer_.reset();
     } else if (message.type == 't') {
       portal.statement->types = read_oids(in);
+      portal.statement->count();
       if (transfer_->goal == Goal::describe_statement) out_ += message.whole;
     } else if (message.type == 'T' || message.type == 'n') {
       pass_description(message, portal);
     } else if (message.type == properties_message) {
-      properties_ = read_properties(in);
+      session_.set_properties(read_properties(in));
     } else if (message.type == 'N') {
-      const std::string& least = session_.settings().at("client_min_messages");
-      if (least != "error" && (least != "warning" || severity_of(message) == Severity::warning)) out_ += message.whole;
+      if (wants(severity_of(message))) out_ += message.whole;
     } else if (message.type == 'E') {
-      out_ += message.whole;
-      recover();
+      pass_error(message);
     } else {
       pass_completion(message, portal);
     }
+  }
+
+  bool wants(Severity notice) const {
+    const std::string& least = session_.settings().at("client_min_messages");
+    return least != "error" && (least != "warning" || notice == Severity::warning);
   }
 
   void pass_description(const Message& message, Portal& portal) {
@@ -583,12 +379,17 @@ class ServerConnection final : public Connection {
   }
 
   void pass_completion(const Message& message, Portal& portal) {
+    // A client that disconnects instead of ROLLBACK gets no other sign.
+    if (transfer_->changes() && session_.is_in_block() && !session_.has_changes() && wants(Severity::warning))
+      append_report(
+          out_, Severity::warning,
+          {sqlstate::warning, "There are no transactions: each change takes effect at once, without COMMIT."});
     if (FieldReader(message.body).text() == "SELECT") {
       MessageWriter(out_, 'C').text(fmt::format("SELECT {}", transfer_->rows));
     } else {
       out_ += message.whole;
     }
-    if (transfer_->changes()) session_.note_change();
+    if (transfer_->changes()) session_.note_change(SessionState::Outcome::done);
     portal.phase = Portal::Phase::done;
     portal.reply.reset();
     transfer_.reset();
@@ -598,20 +399,18 @@ class ServerConnection final : public Connection {
   ConnectionOptions options_;
   Instant now_;
   Instant startup_deadline_;
-  Phase phase_ = Phase::startup;
   Backlog input_;
   std::size_t awaited_bytes_ = 0;  // of a message whose length has been checked
   std::string out_;
-  std::unique_ptr<Reply> login_;
+  std::optional<Startup> startup_{std::in_place, host_, options_, input_, out_};  // until the login has succeeded
   SessionState session_;
   Properties reported_;  // the settings as the client knows them
-  Properties properties_;
-  std::size_t prepared_bytes_ = 0;  // outlives the members below
-  std::map<std::string, PreparedPtr, std::less<>> statements_;
-  std::map<std::string, PortalPtr, std::less<>> portals_;
+  PreparedObjects prepared_;
   std::optional<Script> script_;
   std::optional<Transfer> transfer_;  // no message is read meanwhile
   bool skips_to_sync_ = false;
+  bool is_cancelled_ = false;  // until ReadyForQuery
+  bool is_closed_ = false;
 };
 
 }  // namespace

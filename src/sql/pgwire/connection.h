@@ -27,13 +27,18 @@ class Reply {
   virtual bool is_complete() const = 0;
 };
 
+struct Admission {
+  std::string cancel_key;  // eight bytes
+  std::string user = {};   // as the login has established it; empty if none is required
+};
+
 class ConnectionHost {
  public:
   // For all later calls. If they are refused, a reply fails with sqlstate::invalid_password.
   virtual void set_credentials(std::string_view user, std::string_view password) = 0;
   virtual std::unique_ptr<Reply> start(const Call& call) = 0;
-  // After the login. Returns the eight bytes with which the client can cancel its statements.
-  virtual PgResult<std::string> admit() = 0;
+  // After the login.
+  virtual PgResult<Admission> admit() = 0;
   virtual void cancel(std::string_view key) = 0;
 
  protected:
@@ -69,7 +74,7 @@ class Connection {
   virtual State state() const = 0;
   virtual std::size_t memory_bytes() const = 0;
 
-  // The next advance() returns the output of these. A statement that changes something cannot be cancelled.
+  // The next advance() returns the output of these. A running change is completed, and the next statement cancelled.
   virtual void cancel() = 0;
   virtual void close(const PgError& cause) = 0;
 };

@@ -14,7 +14,7 @@ struct Dialogue {
   // The types of the messages, with an error's code and the status of ReadyForQuery.
   std::string send(const Sent& sent = {}) {
     connection->receive(sent.bytes);
-    const std::string bytes = connection->advance(now, SIZE_MAX);
+    bytes = connection->advance(now, SIZE_MAX);
     std::string text;
     std::string_view rest = bytes;
     while (const auto message = first_message(rest)) {
@@ -32,6 +32,7 @@ struct Dialogue {
     return send();
   }
 
+  std::string bytes;  // the last output
   TestHost host;
   Instant now;
   std::unique_ptr<Connection> connection;
@@ -78,8 +79,8 @@ TEST_CASE("a portal is read in parts until its block ends or it is forgotten") {
 TEST_CASE("a transaction block promises nothing that it cannot keep") {
   Dialogue talk;
   CHECK(talk.query("begin; select; rollback") == "CTDDDCC/I");
-  CHECK(talk.query("begin; insert; rollback") == "CC(0A000)/I");
-  CHECK(talk.query("begin; insert; savepoint a; set x = 1") == "CCC(42704)/E");
+  CHECK(talk.query("begin; insert; rollback") == "CNC(0A000)/I");
+  CHECK(talk.query("begin; insert; savepoint a; set x = 1") == "CNCC(42704)/E");
   CHECK(talk.query("select") == "(25P02)/E");
   CHECK(talk.query("rollback to a; commit") == "CC/I");
   CHECK(talk.query("begin isolation level repeatable read") == "(0A000)/I");
@@ -98,6 +99,42 @@ TEST_CASE("a query is cancelled on request and after its timeout, but a change i
   CHECK(talk.query("insert wait").empty());
   talk.connection->cancel();
   CHECK(talk.wait(9).empty());
+}
+
+TEST_CASE("an error counts the changes that PostgreSQL would roll back") {
+  Dialogue talk;
+  CHECK(talk.send(Sent().query("insert").parse("insert").bind().execute().bind().execute().parse("copy").sync()) ==
+        "C/I12C2C(0A000)/I");
+  CHECK(talk.bytes.contains("Changes that remain: 2."));
+  CHECK(talk.query("begin; insert; insert; commit; select lost") == "CNCCC(58000)/I");
+  CHECK(!talk.bytes.contains("Lost."));
+  CHECK(talk.query("insert; rollback") == "C(0A000)/I");
+  CHECK(talk.query("begin; insert lost") == "C(58000)/E");
+  CHECK(talk.bytes.contains("Lost. The statement may have taken effect."));
+  CHECK(talk.query("rollback") == "(0A000)/I");
+  CHECK(talk.bytes.contains("Changes that may remain: 1."));
+}
+
+TEST_CASE("a cancel during a change or between statements ends the rest of the batch") {
+  for (const std::size_t room : {1U, 6U, 11U, 16U}) {
+    Dialogue talk;
+    talk.connection->receive(
+        Sent().parse("insert").bind().describe("P").execute().parse("drop").bind().execute().sync().bytes);
+    talk.connection->advance(talk.now, room);
+    talk.connection->cancel();
+    CHECK(talk.send().ends_with("(57014)/I"));
+    CHECK(talk.host.last.statement != "drop");
+    talk.connection->cancel();
+    CHECK(talk.query("insert") == "C/I");
+  }
+}
+
+TEST_CASE("a parameter's number takes no memory until the statement is described") {
+  Dialogue talk;
+  CHECK(talk.send(Sent().parse("select $65535", "a")) == "1");
+  CHECK(talk.connection->memory_bytes() < 1 << 16);
+  CHECK(talk.send(Sent().describe("Sa")) == "tT");
+  CHECK(talk.connection->memory_bytes() > 1 << 18);
 }
 
 TEST_CASE("the startup negotiates TLS and the version") {

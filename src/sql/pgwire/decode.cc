@@ -86,7 +86,18 @@ Decoded decode_text_boolean(const std::string& word) {
   return std::nullopt;
 }
 
+// The engine compares a UUID as a string, so every spelling becomes the standard one.
+Decoded decode_text_uuid(std::string_view text) {
+  if (text.starts_with('{') && text.ends_with('}')) text = text.substr(1, text.size() - 2);
+  std::string digits = lower_case(text);
+  std::erase(digits, '-');
+  if (digits.size() != 32 || digits.find_first_not_of("0123456789abcdef") != std::string::npos) return std::nullopt;
+  for (const std::size_t at : {20U, 16U, 12U, 8U}) digits.insert(at, "-");
+  return Value::string(digits);
+}
+
 Decoded decode_text_scalar(std::string_view text, const PgType& type) {
+  if (type.oid == oids::uuid) return decode_text_uuid(text);
   if (type.kind == TypeKind::string) return string_value(text);
   if (type.kind == TypeKind::bytes) return decode_text_bytes(text);
   text = trimmed(text);
@@ -123,8 +134,7 @@ Decoded decode_binary_string(std::string_view bytes, Oid type) {
   if (bytes.size() != 16) return std::nullopt;
   std::string text;
   for (const char byte : bytes) text += fmt::format("{:02x}", byte & 0xFF);
-  for (const std::size_t at : {20U, 16U, 12U, 8U}) text.insert(at, "-");
-  return Value::string(text);
+  return decode_text_uuid(text);
 }
 
 Decoded decode_binary_scalar(std::string_view bytes, const PgType& type) {

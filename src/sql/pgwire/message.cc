@@ -1,5 +1,7 @@
 #include "sql/pgwire/message.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <array>
 
@@ -37,6 +39,10 @@ std::optional<std::string_view> FieldReader::sized() {
   const std::int64_t size = integer(4);
   if (size == -1) return std::nullopt;
   return bytes(static_cast<std::size_t>(size));
+}
+
+PgResult<void> check_complete(const FieldReader& in) {
+  return in.is_complete() ? PgResult<void>() : pg_error(sqlstate::protocol_violation, "The message is malformed.");
 }
 
 void append_integer(std::string& out, std::int64_t number, std::size_t size) {
@@ -96,6 +102,13 @@ std::optional<Message> first_message(std::string_view bytes) {
   return Message{bytes[0], bytes.substr(message_header_bytes, size - message_header_bytes), bytes.substr(0, size)};
 }
 
+PgResult<std::size_t> announced_size(std::string_view bytes, std::size_t limit) {
+  if (bytes.size() < message_header_bytes) return 0;
+  const std::size_t length = FieldReader(bytes.substr(1)).uint32();
+  if (length >= 4 && length <= limit) return length + 1;
+  return pg_error(sqlstate::protocol_violation, fmt::format("A message must have from 4 to {} bytes.", limit));
+}
+
 void append_message(std::string& out, char type) { const MessageWriter empty(out, type); }
 
 void append_report(std::string& out, Severity severity, const PgError& error, std::size_t position) {
@@ -110,6 +123,25 @@ void append_report(std::string& out, Severity severity, const PgError& error, st
 Severity severity_of(const Message& report) {
   const std::string_view name = FieldReader(report.body.substr(1)).text();
   return static_cast<Severity>(std::ranges::find(severity_names, name) - severity_names.begin());
+}
+
+std::string_view code_of(const Message& report) {
+  FieldReader in(report.body);
+  for (std::string_view field = in.text(); !field.empty(); field = in.text())
+    if (field[0] == 'C') return field.substr(1);
+  return {};
+}
+
+void append_extended_report(std::string& out, const Message& report, std::string_view more_text) {
+  FieldReader in(report.body);
+  MessageWriter copy(out, report.type);
+  for (std::string_view field = in.text(); !field.empty(); field = in.text()) {
+    copy.bytes(field);
+    if (field[0] == 'M' && !more_text.empty())
+      copy.bytes(field.ends_with('.') || field.ends_with('?') ? " " : ". ").bytes(more_text);
+    copy.text("");
+  }
+  copy.text("");
 }
 
 std::size_t count_characters(std::string_view text) {

@@ -35,6 +35,8 @@ class FieldReader {
   bool has_failed_ = false;
 };
 
+PgResult<void> check_complete(const FieldReader& in);
+
 void append_integer(std::string& out, std::int64_t number, std::size_t size);
 // Overwrites four bytes.
 void set_length(std::string& out, std::size_t at, std::size_t length);
@@ -67,6 +69,8 @@ struct Message {
 };
 // Nothing if it is incomplete, or its length is impossible.
 std::optional<Message> first_message(std::string_view bytes);
+// The size of the whole first message, or 0 until its header has arrived.
+PgResult<std::size_t> announced_size(std::string_view bytes, std::size_t limit);
 
 // A message without fields.
 void append_message(std::string& out, char type);
@@ -74,8 +78,10 @@ void append_message(std::string& out, char type);
 enum class Severity : std::uint8_t { notice, warning, error, fatal };
 // An ErrorResponse or a NoticeResponse. `position` counts the characters of the query from 1; 0 is none.
 void append_report(std::string& out, Severity severity, const PgError& error, std::size_t position = 0);
-// Of a message that append_report() wrote.
+// For a message that append_report() wrote.
 Severity severity_of(const Message& report);
+std::string_view code_of(const Message& report);
+void append_extended_report(std::string& out, const Message& report, std::string_view more_text);
 
 std::size_t count_characters(std::string_view text);
 

@@ -57,7 +57,22 @@ char SessionState::status() const {
   return is_in_block() ? 'T' : 'I';
 }
 
-std::size_t SessionState::memory_bytes() const { return (savepoints_.size() + 2) * savepoint_bytes; }
+std::size_t SessionState::memory_bytes() const {
+  std::size_t bytes = (savepoints_.size() + 2) * savepoint_bytes;
+  for (const auto& [name, value] : properties_) bytes += name.size() + value.size();
+  return bytes;
+}
+
+void SessionState::note_ready() {
+  if (!is_in_block()) changes_ = {};
+}
+
+void SessionState::reset() {
+  const std::string read_only = settings_.at("transaction_read_only");
+  settings_ = lasting_ = initial_;
+  if (is_in_block()) settings_["transaction_read_only"] = read_only;
+  properties_.clear();
+}
 
 PgResult<void> SessionState::check_allowed(StatementClass statement) const {
   if (has_failed_ && statement != StatementClass::ends_block && statement != StatementClass::empty)
@@ -92,7 +107,7 @@ PgResult<std::string> SessionState::run(PgTokens& in) {
 PgResult<void> SessionState::begin(PgTokens& in) {
   if (!in.accept("work")) in.accept("transaction");
   if (is_in_block()) return set_modes(in, Scope::block);
-  savepoints_.push_back({"", changes_, settings_, lasting_});
+  savepoints_.push_back({"", {}, settings_, lasting_});
   const PgResult<void> result = set_modes(in, Scope::block);
   if (!result) leave_block();
   return result;
@@ -108,7 +123,8 @@ PgResult<std::string> SessionState::end(PgTokens& in) {
   }
   HW_TRY(expect_end(in));
   const bool commits = wants_commit && !has_failed_;
-  const PgResult<void> undone = commits || !is_in_block() ? PgResult<void>() : roll_back(0);
+  if (commits) changes_ = {};
+  const PgResult<void> undone = !commits && is_in_block() ? roll_back(0) : refuse_to_undo({});
   leave_block();
   HW_TRY(undone);
   return commits ? "COMMIT" : "ROLLBACK";
@@ -146,11 +162,19 @@ PgResult<void> SessionState::roll_back(std::size_t savepoint) {
   settings_ = target.settings;
   lasting_ = target.lasting;
   has_failed_ = false;
-  const std::uint64_t count = std::exchange(changes_, target.changes) - target.changes;
-  if (count == 0) return {};
-  return pg_error(
-      sqlstate::not_supported,
-      fmt::format("Each statement takes effect at once and cannot be rolled back. Changes that remain: {}.", count));
+  return refuse_to_undo(target.changes);
+}
+
+PgResult<void> SessionState::refuse_to_undo(Changes earlier) {
+  std::string text = std::exchange(changes_, earlier).text_since(earlier);
+  return text.empty() ? PgResult<void>() : pg_error(sqlstate::not_supported, std::move(text));
+}
+
+std::string SessionState::Changes::text_since(Changes earlier) const {
+  std::string counts;
+  if (done > earlier.done) counts += fmt::format(" Changes that remain: {}.", done - earlier.done);
+  if (unknown > earlier.unknown) counts += fmt::format(" Changes that may remain: {}.", unknown - earlier.unknown);
+  return counts.empty() ? "" : "Earlier statements cannot be rolled back." + counts;
 }
 
 PgResult<void> SessionState::set(PgTokens& in) {

@@ -31,30 +31,46 @@ PgResult<StatementClass> classify(std::string_view statement);
 
 class SessionState {
  public:
+  enum class Outcome : std::uint8_t { done, unknown };
+
   SessionState() = default;
   explicit SessionState(const Properties& initial) : initial_(initial), settings_(initial), lasting_(initial) {}
 
   const Properties& settings() const { return settings_; }
+  // The engine's query properties.
+  const Properties& properties() const { return properties_; }
+  void set_properties(Properties properties) { properties_ = std::move(properties); }
   // As in ReadyForQuery.
   char status() const;
   bool is_in_block() const { return !savepoints_.empty(); }
   std::size_t memory_bytes() const;
 
   PgResult<void> check_allowed(StatementClass statement) const;
-  void note_change() { ++changes_; }
+  void note_change(Outcome outcome) { ++(outcome == Outcome::done ? changes_.done : changes_.unknown); }
   void note_error() { has_failed_ = is_in_block(); }
+  // Outside a block, PostgreSQL commits at ReadyForQuery.
+  void note_ready();
+  // Of the changes that PostgreSQL would not have committed yet. The text is for an error, and empty without any.
+  bool has_changes() const { return changes_.done + changes_.unknown > 0; }
+  std::string remaining_changes() const { return changes_.text_since({}); }
 
   // For the classes `session` and `ends_block`. Returns the command tag.
   PgResult<std::string> run(PgTokens& in);
   // Returns the name and the value.
   PgResult<std::pair<std::string, std::string>> show(PgTokens& in) const;
-  void reset() { settings_ = lasting_ = initial_; }
+  void reset();
 
  private:
   enum class Scope : std::uint8_t { session, block };
+  struct Changes {
+    std::uint64_t done = 0;
+    std::uint64_t unknown = 0;
+
+    std::string text_since(Changes earlier) const;
+  };
   struct Savepoint {
     std::string name;
-    std::uint64_t changes = 0;
+    Changes changes;
     Properties settings, lasting;
   };
 
@@ -63,6 +79,7 @@ class SessionState {
   PgResult<void> add_savepoint(PgTokens& in);
   PgResult<std::size_t> find_savepoint(PgTokens& in) const;
   PgResult<void> roll_back(std::size_t savepoint);
+  PgResult<void> refuse_to_undo(Changes earlier);
   PgResult<void> set(PgTokens& in);
   PgResult<void> set_modes(PgTokens& in, Scope scope);
   // Without a value, the initial one.
@@ -73,7 +90,8 @@ class SessionState {
   Properties settings_;
   Properties lasting_;                 // without those of SET LOCAL
   std::vector<Savepoint> savepoints_;  // the first is BEGIN
-  std::uint64_t changes_ = 0;
+  Properties properties_;
+  Changes changes_;
   bool has_failed_ = false;
 };
 

@@ -1,4 +1,5 @@
 // A server for tests of Connection. A SELECT has three rows, unless its text has "wait"; then no reply ever comes.
+// A statement with "lost" fails with an unknown outcome.
 #pragma once
 
 #include <memory>
@@ -23,13 +24,14 @@ struct TestHost final : ConnectionHost {
   };
 
   void set_credentials(std::string_view, std::string_view) override {}
-  PgResult<std::string> admit() override { return "12345678"; }
+  PgResult<Admission> admit() override { return Admission{"12345678"}; }
   void cancel(std::string_view) override {}
 
   std::unique_ptr<Reply> start(const Call& call) override {
     last = Call::decode(call.encode()).value();
     auto reply = std::make_unique<FixedReply>();
     if (call.statement.contains("wait")) return reply;
+    if (call.statement.contains("lost")) append_report(reply->bytes, Severity::error, {sqlstate::system_error, "Lost"});
     append_parameter_description(reply->bytes, call.parameter_types);
     const PgColumn columns[] = {{"n", oids::int4}};
     const bool selects = call.statement.starts_with("select");

@@ -178,8 +178,17 @@ class Translator {
     if (index < values_.size() && values_[index].bytes) {
       HW_ASSIGN(constant.value, decode_value(*values_[index].bytes, constant.type, values_[index].format));
     }
-    if (cast && is_widening(constant.type, *cast)) constant.type = *cast;
-    return constant;
+    return cast && is_widening(constant.type, *cast) ? widened(constant, *cast) : constant;
+  }
+
+  static PgResult<Constant> widened(const Constant& constant, Oid type) {
+    const PgType* element = find_element(type);
+    if ((element != nullptr ? element->oid : type) != oids::uuid || constant.value.is_null())
+      return Constant{type, constant.value};
+    std::string text;
+    HW_TRY(encode_value(text, constant.value, constant.type, Format::text));
+    HW_ASSIGN(const Value value, decode_value(text, type, Format::text));
+    return Constant{type, value};
   }
 
   static bool is_widening(Oid from, Oid to) {

@@ -128,7 +128,7 @@ class PostgresSession final : public http::Session, private pg::ConnectionHost {
   }
 
   // These connections are never evicted, so half of the limit is left for HTTP.
-  pg::PgResult<std::string> admit() override {
+  pg::PgResult<pg::Admission> admit() override {
     user_ = login_usage_->user();
     const std::size_t limit = http::user_share(dispatcher_.limits().connections, 50);
     const auto own = std::ranges::count(all_->by_key, user_,
@@ -142,7 +142,7 @@ class PostgresSession final : public http::Session, private pg::ConnectionHost {
       key_ = crypto::secure_random(8);
       key_[0] &= 0x7F;  // clients take the first half for a process id
     } while (!all_->by_key.emplace(key_, this).second);
-    return key_;
+    return pg::Admission{key_, user_.substr(user_.starts_with("User:") ? 5 : 0)};
   }
 
   void cancel(std::string_view key) override {

@@ -1,24 +1,17 @@
 """What all services share: settings, health, TLS, login and permissions."""
 
 import base64
-import json
 import os
 import shutil
 import ssl
 import subprocess
-import time
 import unittest
 from contextlib import closing
 
 from tests.harness.paths import BINARY
 from tests.harness.servers import free_port
-from tests.harness.services import Http, Platform, write_properties
+from tests.harness.services import Http, Platform, unsigned_token, write_properties
 from tests.harness.waiting import PATIENCE, until
-
-
-def unsigned_token(subject, lifetime):
-    parts = ({"alg": "none"}, {"sub": subject, "iat": int(time.time()) - 7200, "exp": int(time.time()) + lifetime})
-    return "".join(base64.urlsafe_b64encode(json.dumps(part).encode()).decode().rstrip("=") + "." for part in parts)
 
 
 class HostTest(unittest.TestCase):

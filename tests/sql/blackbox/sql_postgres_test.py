@@ -11,9 +11,10 @@ import unittest
 
 from tests.harness.cases.page_runner import PageTest, commands_of
 from tests.harness.databases.postgres import PROGRAMS, Postgres
-from tests.harness.services import write_properties
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform, unsigned_token, write_properties
 from tests.harness.waiting import PATIENCE
-from tests.sql.blackbox.sql_server_test import SqlTest, eventually, stream
+from tests.sql.blackbox.sql_server_test import BROKER, SqlTest, eventually, stream
 
 needs_psql = unittest.skipUnless(PROGRAMS, "needs Debian's postgresql")
 OURS = "FROM pg_class c JOIN pg_attribute a ON attrelid = c.oid AND attnum > 0 WHERE relname LIKE 'listed%'"
@@ -126,6 +127,32 @@ class Statements(PostgresTest):
         self.assertEqual(wire.run("SELECT k FROM sums WHERE k = ANY($1) LIMIT ALL", f"{{a,{json.dumps(keys[1])}}}"), [keys[1]])
         self.assertEqual(wire.run(None, "{}"), [])
 
+    def test_literals_and_casts_are_those_of_postgresql(self):
+        self.start()
+        self.ksql("CREATE TABLE typed (id INT PRIMARY KEY, t TIMESTAMP, n DOUBLE) WITH (kafka_topic='typed', format='JSON', partitions=2);"
+                  "CREATE MATERIALIZED VIEW shown AS SELECT * FROM typed; INSERT INTO typed VALUES (1, '2024-02-29T13:25:00', 1e7);")
+        self.assert_rows("SELECT CAST(t AS STRING) FROM shown;", [["2024-02-29T13:25:00.000"]])
+        uuid = "a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11"
+        wire = Wire(self, self.port)
+        for text, expected in (("t::text FROM shown", "2024-02-29 13:25:00"), ("CAST(t::time AS text) FROM shown", "13:25:00"),
+                               ("n::text FROM shown", "10000000"), ("array_to_string(ARRAY[n > 0, n < 0], ',') FROM shown", "t,f"),
+                               ("id FROM shown WHERE n = NULL OR id IN ('1', NULL)", "1"),
+                               (f"'{{{uuid.upper()}}}'::uuid", uuid), (f"'{{{uuid.replace('-', '')}}}'::uuid[]", f"{{{uuid}}}"), ("'a0'::uuid", "22P02")):
+            with self.subTest(text):
+                self.assertEqual(wire.run(f"SELECT {text}"), [expected])
+        self.assertEqual(wire.run("SET 'ksql.query.pull.table.scan.enabled' = 'false'") + wire.run("SELECT id FROM shown WHERE id = '1'"), ["1"])
+        self.assertEqual(wire.run("SELECT $1::text || $1::uuid", uuid.upper()), [uuid.upper() + uuid])
+
+    def test_a_session_reports_its_changes_and_is_reset(self):
+        self.start()
+        self.ksql(stream("batched") + "CREATE MATERIALIZED VIEW batches AS SELECT k, COUNT(*) AS n FROM batched GROUP BY k;")
+        insert = "INSERT INTO batched VALUES ('a', 1)"
+        for text, expected in ((f"{insert}; INSERT INTO absent VALUES (1)", "42P01.*Changes that remain: 1"), (f"BEGIN; {insert}", "WARNING.*no transactions"),
+                               (f"BEGIN READ ONLY; RESET ALL; DISCARD ALL; {insert}", "25006"),
+                               ("SET 'ksql.query.pull.table.scan.enabled' = 'false'; RESET ALL; SELECT k FROM batches WHERE n < 0", "^SET\nRESET$")):
+            with self.subTest(text):
+                self.assertRegex(self.psql(text), expected)
+
     def test_a_prepared_statement_notices_other_columns(self):
         self.start()
         self.ksql(stream("altered"))
@@ -184,6 +211,23 @@ class Logins(PostgresTest):
         self.wait_for_push_queries(1)
         self.platform.add_user("ann", "another")
         self.assertIn("FATAL:  28P01", client.communicate(timeout=PATIENCE)[0])
+
+
+@needs_psql
+class Tokens(PostgresTest):
+    secure = True
+
+    @classmethod
+    def setUpClass(cls):
+        package, listener = "org.apache.kafka.common.security.oauthbearer", "listener.name.sasl_ssl.oauthbearer.sasl"
+        cls.platform = cls.enterClassContext(Platform(BINARY, BROKER | {
+            "sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER",
+            f"{listener}.jaas.config": f'{package}.OAuthBearerLoginModule required unsecuredLoginStringClaim_sub="x";',
+            f"{listener}.server.callback.handler.class": f"{package}.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler"}, secure=True))
+
+    def test_the_user_is_the_subject_of_the_token(self):
+        self.start()
+        self.assertEqual(self.psql("SELECT current_user", "RESET ALL", "SELECT session_user", login=("admin", unsigned_token("tom", 600))), "tom\nRESET\ntom")
 
 
 @needs_psql

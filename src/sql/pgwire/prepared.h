@@ -1,0 +1,92 @@
+// The prepared statements and portals of a connection, with their limits.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "sql/pgwire/backlog.h"
+#include "sql/pgwire/connection.h"
+#include "sql/pgwire/session_state.h"
+
+namespace highwater::sql::pg {
+
+// Keeps its size in a total, because there may be thousands.
+struct Prepared {
+  explicit Prepared(std::size_t& sum) : total(sum) {}
+  Prepared(const Prepared&) = delete;
+  Prepared& operator=(const Prepared&) = delete;
+  ~Prepared() { total -= counted; }
+
+  void count();
+  std::vector<Oid> parameter_types() const;
+
+  std::string text;
+  StatementClass kind = StatementClass::empty;
+  std::size_t characters_before = 0;
+  std::size_t parameters = 0;
+  std::vector<Oid> types;  // only those that the client or the server has sent, so that "$65535" takes no memory
+  std::string columns;     // column_signature() of the last description that the client got
+  std::size_t& total;
+  std::size_t counted = 0;
+};
+using PreparedPtr = std::shared_ptr<Prepared>;
+
+struct Portal {
+  enum class Phase : std::uint8_t { bound, started, done, expired };
+
+  PreparedPtr statement;
+  std::string arguments = {};
+  Phase phase = Phase::bound;
+  bool owes_description = false;
+  std::unique_ptr<Reply> reply = {};  // null if `received` has all of it
+  Backlog received = {};
+  Instant last_read = {};
+
+  std::size_t memory_bytes() const { return arguments.size() + received.memory_bytes(); }
+};
+using PortalPtr = std::shared_ptr<Portal>;
+
+// The statements of a Query message that have not begun.
+struct Script {
+  Backlog rest = {};
+  std::size_t characters_before = 0;
+
+  PgResult<void> check_encoding() const;
+};
+
+// It must outlive the statements and portals that it returns.
+class PreparedObjects {
+ public:
+  // These read the body of a message.
+  PgResult<void> parse(FieldReader& in);
+  PgResult<void> bind(std::string_view body);
+
+  // For simple queries. The statement is not stored, and the portal is the unnamed one.
+  PgResult<PreparedPtr> take_statement(Script& script);
+  PortalPtr bind_simple(PreparedPtr statement);
+
+  PgResult<PreparedPtr> find_statement(std::string_view name) const;
+  PgResult<PortalPtr> find_portal(std::string_view name) const;
+
+  void close_statement(const std::string& name) { statements_.erase(name); }
+  void close_named_statements();
+  void close_portal(const std::string& name) { portals_.erase(name); }
+  void close_portal(const PortalPtr& portal);
+  void close_portals() { portals_.clear(); }
+  // Ends the running queries that were not read for `timeout`.
+  void expire_portals(Instant now, Duration timeout);
+
+  std::size_t memory_bytes() const;
+
+ private:
+  std::size_t prepared_bytes_ = 0;  // outlives the members below
+  std::map<std::string, PreparedPtr, std::less<>> statements_;
+  std::map<std::string, PortalPtr, std::less<>> portals_;
+};
+
+}  // namespace highwater::sql::pg
