@@ -7,9 +7,10 @@ import struct
 import unittest
 
 from tests.connect.support.mysql_jdbc import JdbcTest
+from tests.connect.support.search_copies import gaps_of
 from tests.harness.connect.connect_api import offsets
 from tests.harness.connect.connector_fixture import Lab, with_schema, worker_settings
-from tests.harness.databases.postgres import PROGRAMS, Postgres
+from tests.harness.databases.postgres import PASSWORD, PROGRAMS, Postgres
 from tests.harness.paths import BINARY
 from tests.harness.services import Platform
 
@@ -72,6 +73,17 @@ class Copies:
         self.expect_all_written("child", 2)
         self.expect_all_written("parent", 2)
         self.expect("SELECT parent.id FROM parent LEFT JOIN child ON up = parent.id", [(2,)])
+        self.assertNotIn("CASCADE", str(gaps_of(self.lab, self.prefix + "parent")))
+
+    def test_a_delete_or_truncate_that_can_cascade_is_a_gap(self):
+        for name, rule, removal in (("erased", "CASCADE", event(1)), ("emptied", "SET NULL", ("", event(1, op="t")[1]))):
+            with self.subTest(name):
+                self.copy(name, [event(1, n=0)], **{"truncate.enabled": "true"})
+                self.expect_all_written(name, 1)
+                self.run_sql(f"CREATE TABLE of_{name} (up bigint, FOREIGN KEY (up) REFERENCES {name} (id) ON DELETE {rule}); INSERT INTO of_{name} VALUES (1)")
+                self.lab.produce(self.prefix + name, [removal])
+                self.expect(f"SELECT up FROM of_{name} WHERE up = 1", [])
+                self.lab.wait("the gap", lambda name=name: "ON DELETE CASCADE" in str(gaps_of(self.lab, self.prefix + name)), interval=0.2)
 
     def test_children_beyond_the_memory_limit_wait_unread_for_their_parents(self):
         self.run_sql("CREATE TABLE buyer (id int PRIMARY KEY, n int); CREATE TABLE sale (id int PRIMARY KEY, up int, FOREIGN KEY (up) REFERENCES buyer (id))")
@@ -187,6 +199,12 @@ class InMySql(Copies, JdbcTest):
     def setUp(self):
         self.target, self.run_sql, self.quoted = self.database, self.database.sql, "`{}`".format
 
+    def test_a_user_with_rights_only_on_tables_sees_a_cascade(self):
+        self.run_sql(f"""CREATE TABLE head (id int PRIMARY KEY); CREATE TABLE tail (up int, FOREIGN KEY (up) REFERENCES head (id) ON DELETE CASCADE);
+                         CREATE USER narrow IDENTIFIED BY '{PASSWORD}'; GRANT SELECT, DELETE ON head TO narrow; GRANT INSERT ON tail TO narrow""")
+        self.copy("head", [event(1)], **{"connection.username": "narrow", "collection.name.format": "shop.head"})
+        self.lab.wait_for_trouble("my-head", "ON DELETE CASCADE")
+
     def test_a_truncate_among_several_partitions_fails_the_task(self):
         self.run_sql("CREATE TABLE spread (id int PRIMARY KEY); INSERT INTO spread VALUES (1)")
         self.platform.tool("topics", "--create", "--topic", "my-spread", "--partitions", "2")
@@ -217,6 +235,18 @@ class InPostgres(Copies, unittest.TestCase):
         self.run_sql("CREATE TABLE ring (id int PRIMARY KEY, next int REFERENCES ring DEFERRABLE INITIALLY DEFERRED)")
         self.copy("ring", [event(n, next=(n + 1) % 30) for n in range(30)], **{"batch.size": 5, "highwater.missing.row.timeout.ms": 3_600_000})
         self.expect_all_written("ring", 30)
+
+    def test_a_pause_before_the_deletes_of_orphans_ends_with_advice(self):
+        self.run_sql("CREATE TABLE purged (id int PRIMARY KEY); CREATE TABLE late (id int PRIMARY KEY, up int CONSTRAINT up REFERENCES purged)")
+        records = [*(event(n, up=(INT | {"doc": "x" * 500_000}, n)) for n in range(160)), *(event(n) for n in range(160))]
+        self.copy("late", records, **{"highwater.missing.row.timeout.ms": 250})
+        # On a slow machine, the ordinary timeout precedes the pause.
+        self.assertRegex(self.lab.wait_for_failure("pg-late"), "offset 0.*(Drop that key in the copy|correct the table)")
+        self.run_sql("ALTER TABLE late DROP CONSTRAINT up")
+        self.lab.remove("pg-late")
+        self.copy("late", [])
+        self.expect_all_written("late", len(records))
+        self.expect("SELECT * FROM late", [])
 
     def test_identity_columns_get_the_values_of_the_original(self):
         self.run_sql("CREATE TABLE counted (id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY, seq int GENERATED ALWAYS AS IDENTITY, n int)")

@@ -102,6 +102,8 @@ class Database {
   virtual TaskResult<TableState> inspect(const std::string& table) = 0;
   // An error that is not retriable is a refusal, which leaves the transaction usable.
   virtual TaskResult<Answer> run(const std::string& sql) = 0;
+  // The foreign keys by which a delete in the table deletes or changes other rows. Errors are as in run().
+  virtual TaskResult<Answer> count_cascades(const std::string& table) = 0;
   // Within a transaction, which it may commit. It waits briefly for the open transactions that have written the table.
   virtual TaskResult<Commented> set_comment(const std::string& table, const std::string& comment) = 0;
 };
@@ -137,6 +139,12 @@ const Dialect& mysql_dialect();
 inline const Dialect& dialect_of(const Options& options) {
   return options.address.mysql ? mysql_dialect() : postgres_dialect();
 }
+
+// The text of a gap. Topics are not ordered among each other, so a cascade can reach rows that the source has kept.
+inline constexpr std::string_view cascade_gap =
+    "Rows that reference it, directly or not, may be missing or changed: the sink has deleted from it, and a foreign "
+    "key has ON DELETE CASCADE, SET NULL or SET DEFAULT. Make that NO ACTION in the copy, and include the referencing "
+    "tables in the repair";
 
 // -- For the implementations --
 

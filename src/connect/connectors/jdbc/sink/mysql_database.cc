@@ -72,6 +72,26 @@ std::string short_type(const std::string& type, const std::string& comment) {
 // Deprecated syntax, and statements that are unsafe for a statement-based binlog.
 bool is_harmless_warning(std::int64_t code) { return code == 1287 || code == 1681 || code == 1592; }
 
+// The database, table and name of each enforced foreign key that references the table.
+std::string referencing_keys_sql(const std::string& table) {
+  const auto as_text = [](const std::string& quoted) {
+    return fmt::format("REPLACE({}, '``', '`')", mysql::quote_text(quoted.substr(1, quoted.size() - 2)));
+  };
+  const std::size_t start = name_start(table);
+  return fmt::format(
+      "SELECT table_schema, table_name, constraint_name FROM information_schema.key_column_usage WHERE "
+      "referenced_table_schema = {} AND referenced_table_name = {} AND ordinal_position = 1 AND @@foreign_key_checks",
+      start == 0 ? "DATABASE()" : as_text(table.substr(0, start - 1)), as_text(table.substr(start)));
+}
+
+// True also if the table's definition does not show the key.
+bool may_cascade(std::string_view ddl, std::string_view key) {
+  const std::size_t start = ddl.find(fmt::format("CONSTRAINT {} FOREIGN KEY", mysql::quote_name(key)));
+  if (start == std::string_view::npos) return true;
+  const std::string_view line = ddl.substr(start, ddl.find('\n', start) - start);
+  return line.contains("ON DELETE CASCADE") || line.contains("ON DELETE SET NULL");
+}
+
 class MysqlDatabase final : public Database {
  public:
   MysqlDatabase(const Options& options, const TaskContext& context)
@@ -166,6 +186,21 @@ class MysqlDatabase final : public Database {
     const bool is_conflict = cause_of(connection_->last_error_code(), "") == Refusal::Cause::conflict;
     return Answer{.refusal = Refusal{.reason = rows.error().text,
                                      .cause = is_conflict ? Refusal::Cause::conflict : Refusal::Cause::table}};
+  }
+
+  // MariaDB hides referential_constraints from a user who has rights only on tables.
+  TaskResult<Answer> count_cascades(const std::string& table) override {
+    const auto keys = connection_->query(referencing_keys_sql(table));
+    if (!keys && keys.error().is_retriable()) return std::unexpected(keys.error());
+    if (!keys) return Answer{.refusal = Refusal{.reason = keys.error().text, .cause = Refusal::Cause::table}};
+    Answer answer;
+    for (int row = 0; row < keys->size(); ++row) {
+      const auto child =
+          mysql_catalog::show_table(*connection_, mysql::quote_name(keys->text(row, 0), keys->text(row, 1)));
+      if (!child && child.error().is_retriable()) return std::unexpected(child.error());
+      if (!child || may_cascade(child->ddl, keys->text(row, 2))) ++answer.number;
+    }
+    return answer;
   }
 
   // While ALTER TABLE waits for a long query, all others wait for it.

@@ -93,6 +93,7 @@ class PostgresDatabase final : public Database {
   TaskResult<> end(Ending ending) override;
   TaskResult<TableState> inspect(const std::string& table) override;
   TaskResult<Answer> run(const std::string& sql) override;
+  TaskResult<Answer> count_cascades(const std::string& table) override;
   TaskResult<Commented> set_comment(const std::string& table, const std::string& comment) override;
 
  private:
@@ -367,6 +368,13 @@ TaskResult<Database::Answer> PostgresDatabase::run(const std::string& sql) {
   const bool is_conflict = error.sql_state == foreign_key_violation || error.sql_state == "23001";
   return Answer{.refusal = Refusal{.reason = error.text,
                                    .cause = is_conflict ? Refusal::Cause::conflict : Refusal::Cause::table}};
+}
+
+TaskResult<Database::Answer> PostgresDatabase::count_cascades(const std::string& table) {
+  return run(fmt::format(
+      "SELECT count(*) FROM pg_constraint WHERE confrelid = to_regclass({}) AND confdeltype IN ('c', 'n', 'd') AND "
+      "current_setting('session_replication_role') <> 'replica'",
+      jdbc::literal(table)));
 }
 
 TaskResult<Database::Commented> PostgresDatabase::set_comment(const std::string& table, const std::string& comment) {

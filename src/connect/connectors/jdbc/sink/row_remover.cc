@@ -182,6 +182,10 @@ class RowRemover final : public RemovalTarget {
     if (answer.refusal && answer.refusal->cause != Refusal::Cause::conflict)
       return fatal(fmt::format("Cannot apply a truncate event to the table {}: {}", table_, answer.refusal->reason));
     if (answer.refusal) return Outcome{.kind = Outcome::Kind::refused, .reason = answer.refusal->reason};
+    if (counts.front() > 0) {
+      HW_ASSIGN(const Database::Answer keys, database_->count_cascades(table_));
+      if (keys.refusal || keys.number > 0) HW_TRY(gaps_.report_rows(table_, "cascade", cascade_gap));
+    }
     if (counts[1] > 0) HW_TRY(gaps_.report_unknown_origins(table_));
     HW_TRY(answer.number == 0 ? claim_and_commit(scope) : database_->end(Database::Ending::commit));
     return Outcome{.doubtful = answer.number, .removed = counts.front()};

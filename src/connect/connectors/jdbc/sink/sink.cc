@@ -33,6 +33,10 @@ constexpr std::string_view other_identity =
 constexpr std::string_view missing_row =
     "the source did not send an unchanged large value, and the table has no row with it; take a snapshot, or give the "
     "source's table REPLICA IDENTITY FULL";
+constexpr std::string_view too_many_orphans =
+    "Too many records wait on a foreign key for the sink to read on, as when it is behind and their parents are "
+    "deleted "
+    "already. Drop that key in the copy, restart the task, and add the key again once the sink has caught up";
 
 std::int64_t steady_ms() {
   return std::chrono::duration_cast<Milliseconds>(std::chrono::steady_clock::now().time_since_epoch()).count();
@@ -75,8 +79,10 @@ class TableSink final : public SinkTask, private origins::RemovalTargets {
     }
     HW_TRY(removals_.run());
     HW_TRY(review_queues(records.empty() ? idle_refusals_ms : 0));
+    note_full_partitions();
     HW_TRY(review_waiting());
-    context_.pause_reading(waiting_.full_partitions());
+    note_full_partitions();
+    context_.pause_reading(full_partitions_);
     is_planned_ = false;
     return {};
   }
@@ -397,6 +403,8 @@ class TableSink final : public SinkTask, private origins::RemovalTargets {
         return cannot_write(entry.record, fmt::format("{}. Over {} MiB of records conflict with other rows",
                                                       entry.conflict, WaitingChanges::max_bytes >> 20));
       }
+      if (entry.is_captured && entry.queue != Queue::none && !full_partitions_.empty())
+        return cannot_write(entry.record, fmt::format("{}. {}", entry.conflict, too_many_orphans));
       HW_TRY(give_up(entry));
     }
     context_.report_waiting(reason_to_wait());
@@ -475,9 +483,15 @@ class TableSink final : public SinkTask, private origins::RemovalTargets {
     return count;
   }
 
+  // A pause that merely lasts is no progress: what its changes wait for may be among its own unread records.
+  void note_full_partitions() {
+    kafka::Partitions full = waiting_.full_partitions();
+    if (full != full_partitions_) waiting_.on_loading(steady_ms());
+    full_partitions_ = std::move(full);
+  }
+
   // Refusals get a small share of the time, since the parents are more likely among the unread records.
   TaskResult<> review_queues(std::int64_t allowed_ms) {
-    if (!waiting_.full_partitions().empty()) waiting_.on_loading(steady_ms());
     const std::vector<std::string> tables = waiting_.blocked_tables();
     if (tables.empty() || steady_ms() < queues_ms_) return {};
     Round all;
@@ -601,6 +615,7 @@ class TableSink final : public SinkTask, private origins::RemovalTargets {
   std::int64_t queues_ms_ = 0;                               // the same for its blocked tables
   bool has_deferred_keys_ = false;                           // a foreign key has refused a commit
   std::map<const Statement*, std::string> refused_repairs_;  // in this put(), with the reasons
+  kafka::Partitions full_partitions_;
   origins::Removals removals_{context_, *this};
   UnappliedChanges unapplied_{options_, context_, removals_.gaps()};
   bool is_at_truncate_ = false;             // it precedes unwritten_, and is not applied yet

@@ -19,6 +19,7 @@ using origins::TableOrigins;
 
 constexpr int max_table_changes = 20;  // while one transaction is prepared
 constexpr std::int64_t comment_pause_s = 60;
+constexpr int cascades_pause_factor = 20;  // of the time that their query takes
 
 std::int64_t steady_seconds() {
   return std::chrono::duration_cast<std::chrono::seconds>(std::chrono::steady_clock::now().time_since_epoch()).count();
@@ -36,6 +37,7 @@ TaskResult<Outcome> TableWriter::write(std::span<const Change> changes, const Be
     if (!has_changed) {
       HW_TRY(note_tables(changes.first(count)));
       HW_TRY(report_unlisted_deletes(changes.first(count)));
+      HW_TRY(report_cascades(changes.first(count)));
       const Listed listed = find_listed(changes.first(count));
       HW_ASSIGN(outcome, listed.indexes.empty() ? commit(changes.first(count), before_commit)
                                                 : write_listed(changes.first(count), listed, count, before_commit));
@@ -52,6 +54,29 @@ TaskResult<std::optional<Outcome>> TableWriter::commit(std::span<const Change> c
                                                        const BeforeCommit& before_commit) {
   if (!before_commit) return database_->attempt(changes, Database::Ending::commit);
   return database_->commit(changes, [&](const Outcome& outcome) { return before_commit(changes, outcome); });
+}
+
+// A foreign key can be added at any time. A repair deletes no row that is referenced.
+TaskResult<> TableWriter::report_cascades(std::span<const Change> changes) {
+  std::set<const Statement*> seen;
+  for (const Change& change : changes) {
+    const Statement& statement = *change.statement;
+    if (!statement.removes() || !statement.is_captured || origins::is_from_repair(*change.record)) continue;
+    Table* table = seen.insert(&statement).second ? table_of(statement) : nullptr;
+    if (table == nullptr) continue;
+    if (const auto begun = std::chrono::steady_clock::now(); begun >= table->cascades_expire) {
+      HW_ASSIGN(const Database::Answer keys, database_->count_cascades(statement.table));
+      if (keys.refusal)
+        context_.report_warning(
+            fmt::format("Cannot tell whether deletes in {} cascade: {}", statement.table, keys.refusal->reason));
+      table->has_cascades = keys.number > 0;
+      table->cascades_expire =
+          begun +
+          (keys.refusal ? std::chrono::hours(1) : cascades_pause_factor * (std::chrono::steady_clock::now() - begun));
+    }
+    if (table->has_cascades) HW_TRY(gaps_.report_rows(statement.table, "cascade", cascade_gap));
+  }
+  return {};
 }
 
 // -- The origins of a table --

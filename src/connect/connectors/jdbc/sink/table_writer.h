@@ -2,6 +2,7 @@
 // change. Where a table has several origins, it leaves out the changes of rows that have moved to another.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -53,6 +54,8 @@ class TableWriter {
     bool has_events = false;              // which name their origins exactly, so a tombstone only repeats a delete
     bool may_create_list = true;          // once, or two users who may not read each other's would take turns
     std::int64_t comment_at_s = 0;        // no attempt before it, after the server has refused one
+    bool has_cascades = false;
+    std::chrono::steady_clock::time_point cascades_expire;
   };
   // For the changes of one statement.
   struct ListStatements {
@@ -93,6 +96,7 @@ class TableWriter {
 
   TaskResult<> note_tables(std::span<const Change> changes);
   TaskResult<> report_unlisted_deletes(std::span<const Change> changes);
+  TaskResult<> report_cascades(std::span<const Change> changes);
   Listed find_listed(std::span<const Change> changes);
   bool apply(const Change& change, ListedRow& row, Plan& planned);
   Plan plan(std::span<const Change> changes, const Listed& listed, const Outcome& found);

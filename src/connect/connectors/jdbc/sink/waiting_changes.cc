@@ -118,7 +118,7 @@ std::int64_t WaitingChanges::oldest_deadline_ms() const {
   // Another task or sink may be loading the parent, which this one cannot see.
   if (oldest().queue != Queue::none && oldest().is_captured)
     return std::max({since_ms, backlog_ms_, loading_ms_}) +
-           ((oldest().is_snapshot_row ? max_timeouts : 1) * timeout_ms_);
+           ((oldest().is_snapshot_row || !full_partitions().empty() ? max_timeouts : 1) * timeout_ms_);
   return std::min(std::max(since_ms, backlog_ms_) + timeout_ms_, since_ms + (max_timeouts * timeout_ms_));
 }
 
