@@ -410,7 +410,7 @@ class SelectResolver {
     const std::vector<Join> written_joins = query_.joins;
     if (outer_ != nullptr && outer_->domain) add_domain();
     HW_ASSIGN(query_.where, resolve_scalar(query_.where, "WHERE"));
-    HW_TRY(order_joins());
+    if (!context_.properties.contains(written_join_order_property)) HW_TRY(order_joins());
     std::vector<Exprs> terms(inputs_.size() + 1);  // by input, then after all joins
     for (const ExprPtr& term : and_terms(query_.where))
       terms[moves_into_join(term) ? last_input_of(term) : inputs_.size()].push_back(term);

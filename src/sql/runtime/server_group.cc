@@ -9,6 +9,8 @@ namespace {
 using Protocol = kafka::GroupProtocol;
 
 constexpr kafka::Milliseconds retry_delay{5'000};
+// The coordinator chooses it only if every member offers it.
+constexpr const char* join_order_protocol = "urls-2";
 
 // Every member gets all URLs, one per line.
 kafka::Result<Protocol::Assignments> share_urls(const std::string&, const std::vector<Protocol::Member>& members) {
@@ -47,10 +49,15 @@ std::set<std::string> ServerGroup::peers() const {
   return peers_;
 }
 
+bool ServerGroup::all_order_joins() const {
+  const std::lock_guard lock(mutex_);
+  return all_order_joins_;
+}
+
 kafka::Result<kafka::GroupEvent> ServerGroup::poll() {
   if (!member_) {
     const Protocol protocol{.type = "highwater-sql",
-                            .names = {"urls"},
+                            .names = {join_order_protocol, "urls"},
                             .metadata = [url = settings_.url](const std::string&) { return url; },
                             .assign = share_urls};
     HW_ASSIGN(kafka::GroupMember opened,
@@ -77,6 +84,7 @@ kafka::Milliseconds ServerGroup::step() {
   last_error_.clear();
   const std::lock_guard lock(mutex_);
   peers_ = std::move(urls);
+  all_order_joins_ = event->protocol == join_order_protocol;
   return kafka::Task::at_once;
 }
 

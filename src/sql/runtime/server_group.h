@@ -21,6 +21,8 @@ class ServerGroup {
   void stop();
   // The URLs of the others, as of the last rebalance. One that has crashed stays until its session ends.
   std::set<std::string> peers() const;
+  // Whether no server is of a release that keeps the written order of joins. False until the first rebalance.
+  bool all_order_joins() const;
 
  private:
   kafka::Milliseconds step();
@@ -32,6 +34,7 @@ class ServerGroup {
   std::string last_error_;                    // the same
   mutable std::mutex mutex_;
   std::set<std::string> peers_;
+  bool all_order_joins_ = false;
   kafka::Task task_;
 };
 

@@ -9,6 +9,7 @@
 
 #include "common/foundation/base/whole_number.h"
 #include "common/foundation/crypto/secrets.h"
+#include "sql/plan/join_order.h"
 #include "sql/pull/merge_subqueries.h"
 #include "sql/runtime/pull_query.h"
 #include "sql/runtime/query_properties.h"
@@ -281,7 +282,11 @@ class QueryRequest {
   // Another server asks for the rows of one scan.
   SqlResult<void> pull_combined(const Query& query) {
     HW_TRY(check_pull(SourceKind::table));
-    HW_ASSIGN(const PullTree tree, plan_pull_tree(query, catalog(), properties_, scan_policy()));
+    // The order of joins decides the numbers, columns and filters of the scans, so all servers must use the same.
+    orders_joins_ = is_forwarded() ? body_.contains("ordersJoins") : backend_.servers.all_order_joins();
+    Properties planning = properties_;
+    if (!orders_joins_) planning[written_join_order_property] = "true";
+    HW_ASSIGN(const PullTree tree, plan_pull_tree(query, catalog(), planning, scan_policy()));
     std::vector<const PersistentQuery*> sources;
     http::Headers notice;
     for (const PullPlan& scan : tree.scans) {
@@ -330,7 +335,13 @@ class QueryRequest {
     if (is_forwarded()) return pull_locally(query, sink);
     Forwarding forwarding{backend_.peers, forwarded_body(query), session_.forwarded_headers()};
     if (scan) forwarding.body.add("scan", static_cast<std::int64_t>(*scan));
+    if (orders_joins_) forwarding.body.add("ordersJoins", true);
     return run_pull_query(query, backend_.queries, forwarding, backend_.settings.pull_timeout, sink);
+  }
+
+  // An earlier release that has only just joined would ignore "ordersJoins", but refuses this prefix.
+  std::string forwarded_schema(const PullQuery& query) const {
+    return (orders_joins_ ? "ordered " : "") + schema_text(query.plan.columns);
   }
 
   Json forwarded_body(const PullQuery& query) const {
@@ -342,12 +353,12 @@ class QueryRequest {
                          {"properties", properties},
                          {"commandSequenceNumber", session_.state->sequence},
                          {"application", application_id(backend_.settings, query.source)},
-                         {"schema", schema_text(query.plan.columns)}});
+                         {"schema", forwarded_schema(query)}});
   }
 
   SqlResult<void> pull_locally(const PullQuery& query, RowSink& sink) const {
     if (body_["application"].text() != application_id(backend_.settings, query.source) ||
-        body_["schema"].text() != schema_text(query.plan.columns))
+        body_["schema"].text() != forwarded_schema(query))
       return unavailable("This server has another definition of the table.");
     using enum Search;
     const Search search = body_.contains(partitions_member(other_partitions)) ? other_partitions : expected_partition;
@@ -366,6 +377,7 @@ class QueryRequest {
   Query query_;  // if it is a pull query: from merge_subqueries()
   std::optional<SortPlan> sort_;
   bool is_outdated_ = false;  // run_once() has sent nothing, and must be repeated
+  bool orders_joins_ = false;
   int repeats_ = 0;
   OpenQueryPtr open_ = std::make_shared<OpenQuery>();  // null once a task has it
 };
