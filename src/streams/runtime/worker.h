@@ -88,6 +88,7 @@ class Worker final : public Job {
   Result<void> look_up_lineages();
   Result<void> check_missing_sources() const;
   bool lacks_source() const;
+  bool may_have_moved_keys() const;
   void check_new_partitions();
   Result<void> check_topics();
   Result<void> on_slow_write(Milliseconds waited);
