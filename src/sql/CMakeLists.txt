@@ -14,8 +14,8 @@ highwater_module(sql/catalog COLD DEPS common/foundation/json sql/expression sql
 highwater_module(sql/formats DEPS common/foundation/json serde/cdc serde/plain serde/registry sql/catalog sql/types streams/operators)
 highwater_module(sql/plan COLD DEPS sql/catalog sql/expression sql/syntax)
 highwater_module(sql/execution
-  DEPS common/foundation/crypto common/foundation/json serde/cdc serde/datetime sql/catalog sql/expression sql/formats sql/plan sql/syntax
-    streams/operators
+  DEPS client/internal common/foundation/crypto common/foundation/json serde/cdc serde/datetime sql/catalog sql/expression sql/formats
+    sql/plan sql/syntax streams/operators
   LIBRARIES PkgConfig::XXHASH)
 highwater_module(sql/engine COLD DEPS common/foundation/crypto sql/catalog sql/execution sql/expression sql/formats sql/plan sql/syntax)
 highwater_module(sql/pull
@@ -29,7 +29,7 @@ highwater_module(sql/runtime
     common/protocol/api service/host service/topic_log sql/catalog sql/engine sql/execution sql/formats sql/plan sql/pull sql/syntax
     streams/driver streams/operators streams/runtime
   COLD_FILES catch_up cluster command_.* persistent_queries processing_guarantee query_properties query_supervisor replacements server_group
-    settings staged_rows)
+    settings source_routes staged_rows)
 highwater_module(sql/server COLD
   DEPS cli/usage/admin cli/usage/map
     common/foundation/crypto common/foundation/json common/foundation/metrics common/http common/http/server common/io/linux

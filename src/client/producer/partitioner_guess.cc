@@ -1,37 +1,18 @@
 #include "client/producer/partitioner_guess.h"
 
-#include <zlib.h>
-
-#include <cstdlib>
-
-#include "client/producer/partitioner.h"
+#include "client/producer/default_partitioners.h"
 
 namespace highwater::client {
-namespace {
-
-// librdkafka's `consistent`.
-std::int64_t crc_hash(std::string_view key) {
-  return static_cast<std::int64_t>(crc32_z(0, reinterpret_cast<const Bytef*>(key.data()), key.size()));
-}
-
-// Sarama's and kafka-go's: FNV-1a, as a signed number without its sign.
-std::int64_t fnv_hash(std::string_view key) {
-  std::uint32_t hash = 0x811c9dc5;
-  for (const char byte : key) hash = (hash ^ static_cast<std::uint8_t>(byte)) * 0x01000193;
-  return std::abs(std::int64_t{static_cast<std::int32_t>(hash)});
-}
-
-}  // namespace
 
 void PartitionerGuess::note(std::string_view key, std::int32_t partition, std::int32_t count) {
-  may_be_java_ = may_be_java_ && partition_of_key(as_bytes(key), count) == partition;
-  may_be_librdkafka_ = may_be_librdkafka_ && crc_hash(key) % count == partition;
-  may_be_sarama_ = may_be_sarama_ && fnv_hash(key) % count == partition;
+  may_be_java_ = may_be_java_ && java_partition(key, count) == partition;
+  may_be_librdkafka_ = may_be_librdkafka_ && librdkafka_partition(key, count) == partition;
+  may_be_sarama_ = may_be_sarama_ && sarama_partition(key, count) == partition;
 }
 
 std::optional<std::int32_t> PartitionerGuess::foreign_partition(std::string_view key, std::int32_t count) const {
   if (may_be_java_ || !may_be_one()) return std::nullopt;
-  return static_cast<std::int32_t>((may_be_librdkafka_ ? crc_hash(key) : fnv_hash(key)) % count);
+  return may_be_librdkafka_ ? librdkafka_partition(key, count) : sarama_partition(key, count);
 }
 
 }  // namespace highwater::client

@@ -124,6 +124,10 @@ Json Command::to_json() const {
     Json& ids = json.add("topicIds", Json::object());
     for (const auto& [topic, id] : topic_ids) ids.add(topic, id);
   }
+  if (!routes.empty()) {
+    Json& by_topic = json.add("routes", Json::object());
+    for (const auto& [topic, partitioner] : routes) by_topic.add(topic, partitioner);
+  }
   if (rebuilds) json.add("rebuilds", true);
   if (renews) json.add("renews", true);
   if (stage) json.add("stage", stage == QueryStage::live ? "live" : "publishing");
@@ -146,6 +150,7 @@ SqlResult<Command> Command::from_json(const Json& json) {
   if (json.contains("stage"))
     command.stage = json["stage"].text() == "live" ? QueryStage::live : QueryStage::publishing;
   for (const auto& [topic, id] : json["topicIds"].members()) command.topic_ids[topic] = id.text();
+  for (const auto& [topic, partitioner] : json["routes"].members()) command.routes[topic] = partitioner.text();
   for (const Json::Member& member : json["properties"].members()) command.properties[member.key] = member.value.text();
   for (const auto& [name, count] : json["partitions"].members())
     command.partitions[name] = static_cast<std::int32_t>(count.as_int().value_or(1));
@@ -369,6 +374,7 @@ std::vector<std::string> Engine::topics_named_by(const Statement& statement) con
 SqlResult<Applied> Engine::apply(const Command& command) {
   if (command.format == Command::Format::changes_owner) return change_owner(command);
   if (command.stage) return advance(command);
+  if (!command.routes.empty()) return add_routes(command);
   HW_ASSIGN(Statement statement, parse_statement({command.statement}));
   if (command.replaces) make_replacing(statement);
   std::vector<std::string> topics = topics_named_by(statement);

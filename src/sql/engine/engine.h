@@ -68,6 +68,7 @@ struct Command {
   bool rebuilds = false;            // the replacement starts with new state, as the running query's successor
   bool renews = false;              // a server repeats the query's statement, because a source has changed
   std::optional<QueryStage> stage;  // instead of a statement: the replacement of `query_id` enters this stage
+  Properties routes;                // instead of a statement: the latest plan of `query_id` gains these
 
   static Command advancing(std::string query_id, QueryStage stage) {
     return {.query_id = std::move(query_id), .format = Format::postgres_sql, .stage = stage};
@@ -171,7 +172,7 @@ class Engine {
   SqlResult<void> describe_new_state(const Plan& plan, Environment& environment, Effects effects,
                                      Command& command) const;
   SqlResult<void> check_readers(const Source& replacement) const;
-  // These six are in rebuild.cc.
+  // These seven are in rebuild.cc.
   SqlResult<Command> choose_replacement(Command command, const Statement& statement, Environment& environment,
                                         Effects effects) const;
   bool may_rebuild(const Statement& statement) const;
@@ -179,6 +180,7 @@ class Engine {
   SqlResult<void> check_rebuild(const Plan& plan, Environment& environment, Command& command) const;
   Catalog catalog_for(const Command& command) const;
   SqlResult<Applied> advance(const Command& command);
+  SqlResult<Applied> add_routes(const Command& command);
 
   SqlResult<void> check_new_name(const Statement& statement) const;
   SqlResult<std::string> choose_query_id(const Statement& statement) const;

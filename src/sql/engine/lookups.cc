@@ -271,10 +271,16 @@ SqlResult<PlanPtr> Engine::with_lookups(const Plan& planned, const Command& comm
     const Plan& before = *running->second.plan;
     plan->starts = before.starts;
     plan->java_partitioned = before.java_partitioned;
+    plan->routes = before.routes;
     for (const auto& [name, table] : before.recomputed) add_recomputed(*plan, name, table);
   } else {
     plan->starts = command.starts;
     plan->java_partitioned = command.java_partitioned;
+    // No step repartitions such a table, but its topic has grown, so a key has rows in several partitions.
+    for (const auto& [alias, source] : plan->analysis.sources)
+      if (command.format == Command::Format::postgres_sql && source->kind == SourceKind::table &&
+          (source->derived || source->window) && command.partitions.contains(source->name))
+        plan->routes[source->topic] = "java";
     HW_TRY(add_recomputed_tables(*plan, command.lookups, *this));
   }
   for (Step& step : plan->steps)

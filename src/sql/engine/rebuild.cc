@@ -93,7 +93,7 @@ SqlResult<void> check_added_partitions(const PersistentQuery& query, Environment
   for (const auto& [alias, source] : query.plan->analysis.sources) {
     HW_ASSIGN(const auto topic, environment.describe_topic(source->topic));
     if (!topic || topic->partitions <= source->partitions) continue;
-    // No plan repartitions these.
+    // These are routed instead.
     if (source->derived || source->window)
       return invalid(fmt::format("{} is a query's result, or has windows.", quote_identifier(source->name)));
     has_grown = true;
@@ -200,6 +200,23 @@ SqlResult<void> Engine::check_rebuild(const Plan& plan, Environment& environment
   return invalid(fmt::format(
       "{} would have to be computed again, and would lose what has expired or was removed from topic '{}'.{}", name,
       lost, remedy));
+}
+
+SqlResult<Applied> Engine::add_routes(const Command& command) {
+  const auto found = queries_.find(command.query_id);
+  if (found == queries_.end()) return invalid(fmt::format("Unknown query id {}.", command.query_id));
+  PersistentQuery& query = found->second;
+  const auto plan = std::make_shared<Plan>(*query.latest().plan);
+  plan->routes.insert(command.routes.begin(), command.routes.end());
+  if (query.successor) {
+    const auto successor = std::make_shared<PersistentQuery>(*query.successor);
+    successor->plan = plan;
+    query.successor = successor;
+  } else {
+    query.plan = plan;
+  }
+  ++applied_;
+  return Applied{.message = fmt::format("Query {} repartitions its input.", query.id), .topics = query.topics()};
 }
 
 SqlResult<Applied> Engine::advance(const Command& command) {

@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 
+#include "client/internal/default_partitioners.h"
 #include "sql/execution/captured_table.h"
 #include "sql/execution/combined_changes.h"
 #include "sql/execution/pass_through.h"
@@ -22,6 +23,7 @@
 #include "sql/plan/final_group.h"
 #include "sql/plan/row_order.h"
 #include "sql/plan/shared_topics.h"
+#include "streams/operators/topics.h"
 
 namespace highwater::sql {
 namespace {
@@ -337,8 +339,22 @@ class TopologyBuilder {
     streams::Mapper reader;
     if (schema_text(decoded) != schema_text(read.columns)) reader = row_reader(source, decoded, read.columns);
     if (reader) node = map_stream(node, reader);
+    if (shared_.query.routes.contains(source.topic)) return route(node, source, step);
     readers_.emplace(node, std::move(reader));
     return node;
+  }
+
+  SqlResult<NodeId> route(NodeId rows, const Source& source, const Step& step) {
+    const std::string_view name = shared_.query.routes.at(source.topic);
+    const auto* partitioner = std::ranges::find(client::default_partitioners, name, &client::DefaultPartitioner::name);
+    if (partitioner == client::default_partitioners.end()) return invalid(fmt::format("Unknown partitioner {}.", name));
+    // Neither a replacement in place nor another route changes this number.
+    const auto reads = std::count_if(plan_.steps.data(), &step, [](const Step& it) { return is_any<ReadStep>(it); });
+    const NodeId routed =
+        streams::route_by_input_key(graph_, rows, {fmt::format("routed-{}", reads + 1), stored_format(step)},
+                                    source.partitions, partitioner->partition);
+    if (source.kind == SourceKind::table) graph_.require_order(routed);
+    return routed;
   }
 
   NodeId add(const RekeyStep& rekey, const Step& step) {
@@ -352,7 +368,8 @@ class TopologyBuilder {
 
   NodeId add(const RepartitionStep& repartition, const Step& step) {
     if (plan_.omits(repartition)) {
-      if (shared_.query.recomputed.empty() && !reads_change_events(plan_, *repartition.of_source))
+      if (shared_.query.recomputed.empty() && !plan_.routes.contains(repartition.of_source->topic) &&
+          !reads_change_events(plan_, *repartition.of_source))
         graph_.check_partitioning(repartition.of_source->topic, repartition.accepts_other_partitioners);
       return input(step);
     }

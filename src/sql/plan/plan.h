@@ -153,6 +153,8 @@ struct Plan {
   std::map<std::string, RecomputedTable> recomputed;  // by name, also those that their plans read
   std::vector<ReadStart> starts;
   std::set<std::string> java_partitioned;  // topics for which a RepartitionStep is not needed
+  // By a topic that has grown: the partitioner that sends its records to the tasks that have their state.
+  Properties routes;
 
   bool reads(std::string_view source) const;
   bool omits(const RepartitionStep& step) const {

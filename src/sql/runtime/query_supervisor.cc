@@ -113,6 +113,7 @@ void QuerySupervisor::update(const PersistentQuery& query) {
   // A query reads schemas with its owner's rights.
   const bool has_changed = query.plan != query_.plan || query.creator != query_.creator;
   if (has_changed || (query.resumes != query_.resumes && !running_)) supervisor_.restart();
+  if (has_changed) has_moved_keys_ = false;
   query_ = query;
   apply_pause();
   task_.wake();
@@ -310,7 +311,7 @@ void QuerySupervisor::on_error(const kafka::Error& error) {
   std::string text = error.text;
   if (streams::has_moved_keys(error)) {
     text +=
-        ". The query has stopped. Unless EXPLAIN shows its replacement, drop it, and create it again with "
+        ". The query has stopped. If a warning says that it cannot go on, drop it, and create it again with "
         "auto.offset.reset set to earliest";
   } else if (!restarts) {
     text += ". The query has stopped: repair this and RESUME it, or create it again";

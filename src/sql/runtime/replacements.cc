@@ -8,6 +8,7 @@
 #include "common/io/linux/wait.h"
 #include "common/protocol/api/error_code.h"
 #include "sql/engine/rebuild.h"
+#include "sql/runtime/source_routes.h"
 #include "sql/runtime/staged_rows.h"
 
 namespace highwater::sql {
@@ -101,13 +102,28 @@ kafka::Milliseconds Replacements::step() {
 
 bool Replacements::follow_sources(const PersistentQuery& query, const LogState& state) {
   const bool has_moved_keys = queries_.has_moved_keys(query.latest());
-  SqlResult<void> renewed =
-      has_moved_keys ? renew(query, RenewalCause::added_partitions) : follow_columns(query, state.engine);
+  SqlResult<void> renewed = has_moved_keys ? follow_partitions(query) : follow_columns(query, state.engine);
   if (renewed || renewed.error().kind == ErrorKind::unavailable) return renewed.has_value();
   std::string& text = renewed.error().text;
-  if (has_moved_keys) text = "It is not rebuilt for the new partitions. " + text;
+  if (has_moved_keys) text = "It cannot go on with the new partitions. " + text;
   if (std::exchange(watches_[query.id].refusal, text) != text) queries_.warn(query, text);
   return true;
+}
+
+// A rebuild comes first, because it spreads the state over all partitions and assumes nothing about the producers.
+SqlResult<void> Replacements::follow_partitions(const PersistentQuery& query) {
+  SqlResult<void> rebuilt = renew(query, RenewalCause::added_partitions);
+  if (rebuilt || rebuilt.error().kind == ErrorKind::unavailable) return rebuilt;
+  HW_ASSIGN(const Properties routes, choose_routes(query.latest(), settings_, *clients_));
+  // The failure may be that of the plan before the last routes.
+  if (routes.empty()) return query.latest().plan->routes.empty() ? rebuilt : SqlResult<void>();
+  HW_TRY(commands_.submit([&](const Engine& engine) -> SqlResult<Submission> {
+    HW_TRY(check_unchanged(query, engine));
+    return Submission{fmt::format("query/{}/route", query.id),
+                      Command{.query_id = query.id, .format = Command::Format::postgres_sql, .routes = routes}};
+  }));
+  log_.info("Query {} keeps its state, and repartitions its source from now on", query.id);
+  return {};
 }
 
 SqlResult<void> Replacements::follow_columns(const PersistentQuery& query, const Engine& engine) {

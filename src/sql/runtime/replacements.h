@@ -31,6 +31,7 @@ class Replacements {
   kafka::Milliseconds step();
   // Returns false if it must be repeated.
   bool follow_sources(const PersistentQuery& query, const LogState& state);
+  SqlResult<void> follow_partitions(const PersistentQuery& query);
   SqlResult<void> renew(const PersistentQuery& query, RenewalCause cause);
   // These return what they wait for.
   SqlResult<std::string> build(const PersistentQuery& query, const LogState& state);

@@ -206,6 +206,17 @@ NodeId add_round_trip(GraphBody& graph, NodeId stream, TopicSpec topic, Format f
   return source;
 }
 
+NodeId route_by_input_key(Graph& graph, NodeId stream, const StoreSpec& rows, std::int32_t partitions,
+                          KeyPartitioner partitioner) {
+  const auto place = [partitions, partitioner, suffix = window_suffix_bytes(rows.format.window)](const Event& event) {
+    const NullableBytes key = event.origin->key;
+    return key ? partitioner(key->substr(0, key->size() - suffix), partitions) : event.origin->partition % partitions;
+  };
+  // The public interface has no custom partitioners, and only shows the body.
+  return add_round_trip(const_cast<GraphBody&>(graph.body()), stream,
+                        {.name = rows.name, .partitions = partitions, .may_be_ordered = true}, rows.format, place);
+}
+
 NodeId Graph::source(std::string topic, Format format, TimestampExtractor timestamp) {
   return add_source(*body_, body_->add_topic({std::move(topic)}), std::move(format), std::move(timestamp));
 }

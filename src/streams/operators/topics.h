@@ -13,4 +13,11 @@ using Partitioner = std::function<std::int32_t(const Event&)>;
 // Writes a stream to a topic and returns the source that reads it back. The default partitioner hashes the key.
 NodeId add_round_trip(GraphBody& graph, NodeId stream, TopicSpec topic, Format format, Partitioner partitioner = {});
 
+using KeyPartitioner = std::int32_t (*)(std::string_view key, std::int32_t count);
+
+// Repartitions the events of a source as if its topic had `partitions`. It hashes the key bytes of the input record,
+// without a window, because encoding the key again may give others.
+NodeId route_by_input_key(Graph& graph, NodeId stream, const StoreSpec& rows, std::int32_t partitions,
+                          KeyPartitioner partitioner);
+
 }  // namespace highwater::streams

@@ -144,7 +144,7 @@ Result<void> Writer::send(std::size_t topic, kafka::Record& record, NullableByte
   if (has_failed_) return {};
   if (std::optional<Error> refusal = foresee_refusal(topic, record)) return std::unexpected(std::move(*refusal));
   // All windows of a key go to one partition.
-  if (partition_key && partition_key->size() != record.key.value_or("").size()) {
+  if (!record.partition && partition_key && partition_key->size() != record.key.value_or("").size()) {
     std::int32_t& count = partition_counts_[topic];
     if (count == 0) {
       const Result<std::int32_t> found = consumer_.partition_count(name);

@@ -29,7 +29,7 @@ class WhileRunning(TopicsTest):
             self.await_warning(query, "'gone' was recreated")
             eventually("the recovery", lambda query=query: self.explain(query)["state"] == "RUNNING")
 
-    def test_new_partitions_are_read_unless_they_move_keys_whose_history_is_gone(self):
+    def test_new_partitions_are_read_also_if_they_move_keys_whose_history_is_gone(self):
         self.start({"ksql.query.retry.backoff.max.ms": 200})
         self.ksql(stream("grown", 1))
         count, *others = self.three_queries("grown")
@@ -44,16 +44,11 @@ class WhileRunning(TopicsTest):
         self.assertEqual(json.loads(pushed.readline()), ["a", 4])
         self.assert_rows("SELECT n FROM grown_r;", [[2]])
         self.assert_rows("SELECT v FROM grown_c;", [[1]] * 2)
-        self.await_error(count, "now has 5 partitions instead of 1", "FAILED")
-        self.await_warning(count, "would lose what has expired")
+        self.assert_rows("SELECT n FROM grown_n;", [[2]])
         self.stop()
         self.restart()
         self.insert("grown", [("a", 1)])
         self.assert_rows("SELECT n FROM grown_r;", [[3]])
-        self.await_error(count, "inputs now have 5", "FAILED")
-        self.recreate("grown")
-        self.ksql(f"RESUME {count};")
-        self.produce("grown", 2)
         self.assert_rows("SELECT n FROM grown_n;", [[3]])
 
     def test_a_deleted_sink_does_not_come_back_with_defaults(self):

@@ -1,0 +1,134 @@
+"""Queries that cannot be rebuilt keep their state when a source gets more partitions."""
+
+import json
+import time
+import unittest
+import zlib
+
+from tests.harness.waiting import PATIENCE
+from tests.harness.wire.keyed_records import Record
+from tests.sql.blackbox.sql_results import table
+from tests.sql.blackbox.sql_server_test import EARLIEST, stream
+from tests.sql.blackbox.sql_topics import TopicsTest
+from tests.sql.oracle.topics import Topics
+
+CREATE_PARTITIONS = 37
+KEYS = [f"k{n:02}" for n in range(40)]  # enough to show a partitioner
+SUMS = "CREATE OR REPLACE TABLE {0} AS SELECT k, SUM(v) AS v FROM {1} {2} GROUP BY k;"
+TOTAL = "CREATE OR REPLACE MATERIALIZED VIEW {0}_v AS SELECT COUNT(*) AS n, SUM(v) AS total FROM {0};"
+WINDOW = "WINDOW TUMBLING (SIZE 36500 DAYS)"
+
+
+def each(value):
+    return [[key, value] for key in KEYS]
+
+
+class AddedPartitions(TopicsTest):
+    def setUp(self):
+        super().setUp()
+        self.broker = Topics(self.platform.node.port)
+        self.addCleanup(self.broker.speaker.close)
+
+    def grow(self, topic, count=3):
+        request = {"Topics": [{"Name": topic, "Count": count, "Assignments": None}], "TimeoutMs": PATIENCE * 1000}
+        self.assertEqual(self.broker.speaker.call(CREATE_PARTITIONS, 2, request)["Results"][0]["ErrorCode"], 0)
+
+    def write(self, topic, count, keys=KEYS, hashed=zlib.crc32):
+        """By default, with librdkafka's partitioner."""
+        records = [Record(key.encode(), b'{"v": 1}', int(time.time() * 1000)) for key in keys]
+        for partition in range(count):
+            self.broker.append(topic, partition, [record for record in records if hashed(record.key) % count == partition])
+
+    def test_sums_by_key_follow_the_partitioner_of_their_producers(self):
+        self.start()
+        self.ksql(stream("plain") + stream("quoted").replace("VALUE_FORMAT", "FORMAT"))
+        sums = {"plain_s": ("plain", ""), "plain_w": ("plain", WINDOW), "quoted_s": ("quoted", "")}
+        for name, (source, window) in sums.items():
+            self.create(SUMS.format(name, source, window))
+
+        def add_one(count, expected):
+            self.write("plain", count)
+            self.write("quoted", count, map(json.dumps, KEYS))
+            for name in sums:
+                self.assert_rows(f"SELECT k, v FROM {name};", each(expected))
+
+        add_one(2, 1)
+        for topic in "plain", "quoted":
+            self.remove_records(topic, 1)
+            self.grow(topic)
+        add_one(3, 2)
+        self.create(SUMS.format("plain_s", "plain", "WHERE v > 0"))
+        self.stop()
+        for topic in "plain", "quoted":
+            self.grow(topic, 5)
+        self.restart()
+        add_one(5, 3)
+        self.assertEqual([self.rows(f"SELECT k, v FROM plain_s WHERE k = '{key}';")[0] for key in KEYS], each(3))
+
+    def test_a_producer_that_uses_new_partitions_at_once_splits_no_sum(self):
+        self.start()
+        self.ksql(stream("busy") + SUMS.format("busy_s", "busy", ""))
+        self.write("busy", 2)
+        self.assert_rows("SELECT k, v FROM busy_s;", each(1))
+        self.remove_records("busy", 1)
+        self.write("busy", 2)
+        self.grow("busy")
+        self.write("busy", 3)
+        self.assert_rows("SELECT k, v FROM busy_s;", each(3))
+
+    def test_views_of_a_table_with_expired_rows_go_on_with_two_servers(self):
+        self.start()
+        self.start()
+        self.topic("--create", "prices", "--partitions", "2")
+        self.ksql(table("prices") + stream("asks"))
+        self.insert("prices", each(1))
+        self.create(TOTAL.format("prices"))
+        self.create("CREATE MATERIALIZED VIEW answers AS SELECT a.k, p.v FROM asks a JOIN prices FOR SYSTEM_TIME AS OF a.ROWTIME p ON a.k = p.k;")
+        self.assertEqual(self.ksql("DESCRIBE answers;")[0]["sourceDescription"]["type"], "STREAM")
+        self.insert("asks", each(0))
+        self.assert_rows("SELECT n, total FROM prices_v;", [[40, 40]])
+        self.assert_rows("SELECT k, v FROM answers;", each(1))
+        self.remove_records("prices", 10)
+        self.grow("prices")
+        self.insert("prices", each(2)[20:])
+        self.insert("asks", each(0))
+        self.assert_rows("SELECT n, total FROM prices_v;", [[40, 60]])
+        self.assert_rows("SELECT k, v FROM answers;", sorted(each(1) + each(1)[:20] + each(2)[20:]))
+
+    def test_views_of_results_and_windows_go_on(self):
+        self.start()
+        self.ksql(stream("clicks") + SUMS.format("sums", "clicks", "") + SUMS.format("windows", "clicks", WINDOW) +
+                  "CREATE TABLE declared (k STRING PRIMARY KEY, v INT) "
+                  "WITH (KAFKA_TOPIC='WINDOWS', VALUE_FORMAT='JSON', WINDOW_TYPE='TUMBLING', WINDOW_SIZE='36500 DAYS');")
+        names = "sums", "windows", "declared"
+        self.ksql("".join(map(TOTAL.format, names)))
+
+        def add_one(total):
+            self.insert("clicks", each(1))
+            for name in names:
+                self.assert_rows(f"SELECT n, total FROM {name}_v;", [[40, total]])
+
+        add_one(40)
+        self.grow("SUMS")
+        self.grow("WINDOWS")
+        add_one(80)
+        self.stop()  # so that the writers know the new partitions
+        self.restart()
+        add_one(120)
+        self.create(TOTAL.format("sums").replace("sums_v", "later"))
+        self.assert_rows("SELECT n, total FROM later;", [[40, 120]])
+
+    def test_a_sum_stops_if_its_keys_follow_no_known_partitioner(self):
+        self.start()
+        self.ksql(stream("custom"))
+        query = self.create(SUMS.format("custom_s", "custom", ""), EARLIEST)
+        self.write("custom", 2, hashed=lambda key: key[1])
+        self.assert_rows("SELECT k, v FROM custom_s;", each(1))
+        self.remove_records("custom", 1)
+        self.grow("custom")
+        self.await_warning(query, "not placed by one client's default partitioner")
+        self.await_error(query, "Keys have moved", "FAILED")
+
+
+if __name__ == "__main__":
+    unittest.main()
