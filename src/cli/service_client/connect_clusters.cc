@@ -199,6 +199,8 @@ Result<const ConnectCluster*> ConnectClusters::find(const std::string& connector
   const auto other = std::ranges::find(holders, !first->is_apache, &ConnectCluster::is_apache);
   if (other == holders.end()) return first;
   if (first->runs(connector) != (*other)->runs(connector)) return first->runs(connector) ? first : *other;
+  for (const ConnectCluster* each : holders)
+    if (!each->runs(connector) && each->statuses.at(connector)["migration"] == "moved") return each;
   return failure(Failure::Cause::invalid_value,
                  fmt::format("Connector {} exists on the clusters {} and {}.", connector, first->name, (*other)->name));
 }

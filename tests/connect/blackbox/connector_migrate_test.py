@@ -87,6 +87,39 @@ class Migrate(unittest.TestCase):
             self.check_copy()
             self.assertEqual(self.new.worker.get("/connectors").json(), [])
 
+    def test_other_commands_know_of_a_move(self):
+        self.copy_file("known")
+        urls = f"{self.new.worker.url},{self.old.worker.url}"
+
+        def run(*words):
+            return subprocess.run([BINARY, *words], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=PATIENCE, check=False).stdout
+
+        self.migration.run("--execute", statuses=(KILLED,), kills_after=lambda step: step[2].endswith("/idle"))
+        self.assertIn("migration is unfinished", run("status", "-b", self.platform.bootstrap, "--connect", urls))
+        self.assertIn("is unfinished", run("connector", "resume", "known", "--url", urls))
+        self.migration.run("--execute")
+        self.assertNotIn("problem", status(self.new.worker, "known"))
+        for verb in ("resume", "pause"):
+            self.assertIn("must not run twice", run("connector", verb, "known", "--url", urls, "--cluster", "old"))
+        self.stop(self.new, "known")
+        self.assertIn("Resuming", run("connector", "resume", "known", "--url", urls))
+        self.check_copy()
+
+    def test_the_old_configuration_cannot_change_the_format_and_a_deleted_connector_returns(self):
+        self.copy_file("deleted")
+        self.migration.run("--execute")
+        self.check_copy()
+        route = "/connectors/deleted/config"
+        config = self.old.worker.get(route).json()
+        self.assertIn("lacks key.converter", self.new.worker.put(route, config).text)
+        self.stop(self.new, "deleted")
+        self.new.worker.delete("/connectors/deleted")
+        self.assertIn("lacks key.converter", self.new.worker.put(route, config).text)
+        self.migration.execute_with_kills("--back", "--connector", "deleted")
+        self.assertEqual(running_on(self.old.worker), set())
+        self.old.worker.put("/connectors/deleted/resume")
+        self.check_copy()
+
     def test_a_repetition_respects_what_the_user_did_after_the_move(self):
         self.copy_file("kept")
         self.old.worker.put("/connectors/kept-sink/pause")
@@ -164,11 +197,19 @@ class Migrate(unittest.TestCase):
     @unittest.skipUnless(PROGRAMS, "needs Debian's postgresql")
     def test_an_idle_source_continues_at_its_slot(self):
         database = self.capture("idle", {"snapshot.mode": "when_needed"})
+        passed = {"lsn": 1, "lsn_commit": 1, "ts_usec": 1}  # Debezium's offset
+        self.old.wait("the stream", lambda: database.rows("SELECT 1 FROM pg_replication_slots WHERE active"))
+        body = {"config": self.old.worker.get("/connectors/idle/config").json(), "offsets": [{"partition": {"server": "idle"}, "offset": passed}]}
+        checked = self.new.worker.request("POST", "/migrations/idle/check", body).json()
+        self.assertEqual(checked["obstacles"], [])
+        self.assertIn("beyond its offset", checked["notes"][0])
         self.migration.run("--execute", statuses=(KILLED,), kills_after=lambda step: step[2].endswith("/idle/idle"))
-        self.set_offset(self.old, "idle", {"lsn": 1, "lsn_commit": 1, "ts_usec": 1})  # Debezium's, which the slot has passed
+        self.set_offset(self.old, "idle", passed)
         database.run("INSERT INTO t VALUES (2)")
         self.migration.run("--execute")
         self.assertEqual([json.loads(record["payload"])["op"] for record in self.new.wait_for_records("idle.public.t", 2)], ["r", "c"])
+        database.stop()
+        self.assertIn("Nothing was changed", self.migration.run("--execute", "--back", "--connector", "idle", statuses=(1,)))
 
     @unittest.skipUnless(PROGRAMS, "needs Debian's postgresql")
     def test_a_source_stays_if_it_could_not_continue(self):
@@ -226,6 +267,7 @@ class Migrate(unittest.TestCase):
         self.new.create("slot", config | {"slot.name": "other"})
         self.new.worker.put("/connectors/slot/resume")
         self.assertIn("set slot.name=slot", self.new.wait_for_failure("slot"))
+        self.assertIn("no longer has the changes", str(self.migration.plan("--back")["slot"]["notes"]))
         self.new.create("slot", config)
         wait_for_states(self.new.worker, "slot", "RUNNING", "RUNNING")
         event = json.loads(self.new.wait_for_records("slot.public.t", 1)[0]["payload"])

@@ -75,7 +75,8 @@ void print_connector(const ConnectorPlan& plan, Direction direction) {
 
 void print_plan(const Plan& plan, Direction direction) {
   for (const ConnectorPlan& one : plan.connectors) print_connector(one, direction);
-  if (!plan.worker_settings.empty()) fmt::print("\nAdd to the file of the new workers, and restart them:\n");
+  if (!plan.worker_settings.empty())
+    fmt::print("\nAdd to the file of the new workers, keeping the items that its lists have, and restart them:\n");
   for (const auto& [key, value] : plan.worker_settings)
     fmt::print("  {}={}\n", printable(key), printable(shown_value(key, value)));
   for (const std::string& text : plan.notes) fmt::print("\n{}\n", text);

@@ -87,7 +87,18 @@ Result<Assessment> assess(const Endpoint& worker, const std::string& name, const
 
 void examine(const Workers& workers, const Cluster& old_cluster, Direction direction, Evidence& evidence) {
   if (direction == Direction::back) {
-    if (evidence.on_new) evidence.offsets = fetch_offsets(workers.new_worker, evidence.name);
+    if (!evidence.on_new) return;
+    evidence.offsets = fetch_offsets(workers.new_worker, evidence.name);
+    // Only this class needs its database after the stop.
+    const Properties& config = evidence.on_new->config;
+    if (evidence.progress.phase != Phase::moved ||
+        !names_class(trimmed_value(config, "connector.class"), "io.debezium.connector.postgresql.PostgresConnector",
+                     "Connector"))
+      return;
+    const auto checked =
+        call_worker(workers.new_worker, "POST", "/migrations/" + http::escape(evidence.name) + "/check",
+                    Json::object({{"config", config_json(config)}}));
+    if (!checked) evidence.assessment.obstacles.push_back(checked.error().text);
   } else if (evidence.is_unstarted()) {
     if (has_offsets_api(old_cluster)) evidence.offsets = fetch_offsets(workers.old_worker, evidence.name);
     const auto assessed = assess(workers.new_worker, evidence.name, translate(*evidence.on_old, old_cluster).config,

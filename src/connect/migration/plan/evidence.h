@@ -72,7 +72,7 @@ struct Evidence {
   std::optional<Instance> on_old, on_new;
   Progress progress;
   Result<Json> offsets;   // where it is to leave, as an array
-  Assessment assessment;  // only if is_unstarted()
+  Assessment assessment;  // only before the first step, in either direction
 
   // Whether a move would begin with its first step.
   bool is_unstarted() const;

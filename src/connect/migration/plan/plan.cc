@@ -120,7 +120,8 @@ void plan_rest_of_move(const Evidence& evidence, ConnectorPlan& plan) {
       plan.reasons.emplace_back("It was changed or deleted during an interrupted move. Undo that move with --back.");
     move_from(plan, forward_steps, stop_old);
   } else if (!evidence.on_new) {
-    plan.reasons.emplace_back("It has moved, and was then deleted on the new cluster.");
+    plan.reasons.emplace_back(
+        "It has moved, and was then deleted on the new cluster. To restore it, begin with --back.");
   } else if (phase == Phase::starting) {
     move_from(plan, forward_steps, start_new);
   } else {
@@ -128,7 +129,28 @@ void plan_rest_of_move(const Evidence& evidence, ConnectorPlan& plan) {
   }
 }
 
-void plan_move_back(const Evidence& evidence, ConnectorPlan& plan) {
+void note_lost_reports(const Instance& instance, ConnectorPlan& plan) {
+  const Json& problem = instance.status["problem"];
+  if (problem["kind"] == "failed" || problem["kind"] == "incomplete")
+    plan.notes.push_back("The old cluster may continue without reporting this problem: " + problem["cause"].text());
+}
+
+// The new cluster has kept its offsets, but shows only those of a connector that exists.
+void plan_return_of_deleted(const Instance& on_old, const Cluster& old_cluster, ConnectorPlan& plan) {
+  if (on_old.state() != "STOPPED") {
+    plan.outcome = Outcome::moved;
+    return;
+  }
+  Translation translation = translate(on_old, old_cluster);
+  plan.translation.config = std::move(translation.config);
+  plan.progress.edited_keys = std::move(translation.edited_keys);
+  plan.progress.state = "STOPPED";
+  plan.notes.emplace_back("It was deleted on the new cluster, so the old one gets its offsets but remains stopped.");
+  move_from(plan, back_steps, Phase::returning);
+  plan.steps.insert(plan.steps.begin() + 1, create_new);
+}
+
+void plan_move_back(const Evidence& evidence, const Cluster& old_cluster, ConnectorPlan& plan) {
   const Phase phase = evidence.progress.phase;
   if (phase == Phase::none) {
     plan.outcome = Outcome::moved;
@@ -138,8 +160,10 @@ void plan_move_back(const Evidence& evidence, ConnectorPlan& plan) {
   } else if (phase == Phase::stopping || phase == Phase::resuming) {
     move_from(plan, back_steps, phase == Phase::stopping ? release : delete_new);
   } else if (!evidence.on_new) {
-    plan.reasons.emplace_back("It was deleted on the new cluster, which has its offsets. Create it there again.");
+    plan_return_of_deleted(*evidence.on_old, old_cluster, plan);
   } else {
+    plan.reasons = evidence.assessment.obstacles;
+    note_lost_reports(*evidence.on_new, plan);
     if (phase == Phase::moved) check_can_leave(*evidence.on_new, evidence.offsets, plan);
     if (const std::string keys = differing_keys(evidence); !keys.empty())
       plan.reasons.push_back(fmt::format("Its two configurations differ in {}. Make them equal.", keys));
@@ -209,7 +233,7 @@ Plan make_plan(const Cluster& old_cluster, const Cluster& new_cluster, std::span
       one.outcome = Outcome::conflict;
       one.reasons.push_back(conflict);
     } else if (direction == Direction::back) {
-      plan_move_back(evidence, one);
+      plan_move_back(evidence, old_cluster, one);
     } else if (evidence.is_unstarted()) {
       for (const std::string& key : essential_settings(*evidence.on_old, of_file))
         one.reasons.push_back(

@@ -156,6 +156,19 @@ TEST_CASE("the progress of a migration applies only to the cluster that the conn
   CHECK(outcome({"two", {"c:1"}}) == Outcome::move);
 }
 
+TEST_CASE("a later configuration needs the settings of a migration while it has their plug-ins") {
+  const std::set<std::string> edited{"key.converter", "key.converter.a", "transforms.t.b"};
+  const Properties present{{"connector.class", "C"},
+                           {"key.converter", "Json"},
+                           {"key.converter.a", "1"},
+                           {"transforms.t.type", "T"},
+                           {"transforms.t.b", "2"}};
+  CHECK(omitted_keys(edited, &present, {{"connector.class", "C"}, {"transforms.t.type", "T"}}) ==
+        "key.converter, key.converter.a, transforms.t.b");
+  CHECK(omitted_keys(edited, &present, {{"connector.class", "C"}, {"key.converter", "Avro"}}).empty());
+  CHECK(omitted_keys(edited, nullptr, {}) == "key.converter");
+}
+
 TEST_CASE("a migration needs one Kafka cluster and the offsets API") {
   const auto obstacles = [](const char* key, const char* value) {
     Cluster apache = apache_with("2.7.0.Final");

@@ -122,6 +122,8 @@ class Translator {
   }
 
   void adapt_sink() {
+    if (is_class("FileStreamSinkConnector"))
+      out_.differences.emplace_back("The entries of a map, as of JSON without a schema, may have another order.");
     if (is_class("IcebergSinkConnector") && connector_.state() != "STOPPED")
       out_.obstacles.emplace_back(
           "Files that its control topic has announced would never be committed. Stop the producers, wait for its "
@@ -162,10 +164,31 @@ class Translator {
   Translation out_;
 };
 
+// The key that names the plug-in which reads this setting.
+std::string plugin_key_of(const std::string& key) {
+  constexpr std::string_view transforms = "transforms.";
+  if (key.starts_with(transforms)) return key.substr(0, key.find('.', transforms.size())) + ".type";
+  return key.contains(".converter.") ? key.substr(0, key.find('.')) + ".converter" : "connector.class";
+}
+
 }  // namespace
 
 Translation translate(const Instance& connector, const Cluster& old_cluster) {
   return Translator(connector, old_cluster).run();
+}
+
+std::string omitted_keys(const std::set<std::string>& edited_keys, const Properties* present, const Properties& later) {
+  const auto applies = [&](const std::string& key) {
+    if (present == nullptr) return key.ends_with(".converter");
+    const std::string plugin = plugin_key_of(key);
+    if (!present->contains(key)) return false;
+    return later.contains(plugin) ? trimmed_value(later, plugin) == trimmed_value(*present, plugin)
+                                  : edited_keys.contains(plugin);
+  };
+  std::string keys;
+  for (const std::string& key : edited_keys)
+    if (!later.contains(key) && applies(key)) keys.append(keys.empty() ? "" : ", ").append(key);
+  return keys;
 }
 
 }  // namespace highwater::connect::migration

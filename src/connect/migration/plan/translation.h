@@ -24,5 +24,8 @@ struct Translation {
 };
 
 Translation translate(const Instance& connector, const Cluster& old_cluster);
+// The edited keys that a later configuration lacks although they would apply, separated by commas. `present` is null
+// if the connector was deleted; its name may then get another class, so only the converters count.
+std::string omitted_keys(const std::set<std::string>& edited_keys, const Properties* present, const Properties& later);
 
 }  // namespace highwater::connect::migration

@@ -84,6 +84,10 @@ ApiResult<ConfigWriter::Change> parse_creation(const Json& body);
 std::string_view connector_type(const ConnectorState& state);
 // The status of a connector and its tasks, with this worker's own being current.
 Json connector_status(const Api& api, const std::string& name, const ConnectorState& state);
+// Empty unless `connector migrate` has brought the connector here.
+std::string migration_phase(const Api& api, const std::string& name);
+// Refuses a configuration from before that move, with which the connector's records would change their form.
+ApiResult<> check_migrated_settings(Api& api, const ConfigWriter::Change& change);
 
 void add_config_routes(Api& api);
 void add_status_routes(Api& api);

@@ -126,6 +126,7 @@ Reply apply(Api& api, const Request& request, ConfigWriter::Change change, const
     HW_TRY(api.authorize(request, Use::change, change.name));
     HW_TRY(api.owners().restrict_for_owner(user, owner, change));
     if (change.config.contains(restricted_key)) std::erase(change.removed_keys, restricted_key);
+    if (change.mode != Mode::patch) HW_TRY(check_migrated_settings(api, change));
     HW_ASSIGN(const ConfigWriter::Outcome outcome, api.worker().writer().put(change));
     api.owners().wake();
     // Apache's distributed workers create the tasks after they respond.

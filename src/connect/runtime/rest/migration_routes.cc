@@ -8,6 +8,7 @@
 #include "common/foundation/base/try.h"
 #include "common/protocol/api/error_code.h"
 #include "connect/connectors/postgres/source/handover.h"
+#include "connect/migration/plan/translation.h"
 #include "connect/migration/plan/worker_settings.h"
 #include "connect/runtime/cluster/check_context.h"
 #include "connect/runtime/rest/api.h"
@@ -24,6 +25,10 @@ constexpr Milliseconds handover_limit{45'000};
 // In the order of Handover::Step.
 constexpr std::array<std::string_view, 6> handover_steps{"check",     "prepare",   "idle",
                                                          "take-over", "hand-back", "release"};
+
+Json last_progress(const Api& api, const std::string& name) {
+  return api.environment().offsets.last_read(progress_owner, Json::object({{"connector", name}}));
+}
 
 Reply list_migrations(Api& api, const Request& /*request*/) {
   const auto stored = api.environment().offsets.read(progress_owner);
@@ -140,6 +145,31 @@ Reply take_handover_step(Api& api, const Request& request) {
 }
 
 }  // namespace
+
+std::string migration_phase(const Api& api, const std::string& name) {
+  const Json progress = last_progress(api, name);
+  return progress["phase"].text();
+}
+
+ApiResult<> check_migrated_settings(Api& api, const ConfigWriter::Change& change) {
+  if (last_progress(api, change.name).is_null()) return {};
+  // Another worker may just have stored a phase.
+  if (const auto read = api.environment().offsets.read(progress_owner); !read) return api_error(503, read.error().text);
+  const auto progress = migration::Progress::from_json(last_progress(api, change.name));
+  if (progress.phase != migration::Phase::moved) return {};
+  const Connectors connectors = api.environment().configs.snapshot().connectors;
+  const auto present = connectors.find(change.name);
+  const bool exists = present != connectors.end();
+  if (exists && change.mode == ConfigWriter::Mode::create) return {};  // the writer reports the conflict
+  const std::string keys =
+      migration::omitted_keys(progress.edited_keys, exists ? &present->second->config : nullptr, change.config);
+  if (keys.empty()) return {};
+  return api_error(400, fmt::format("The configuration lacks {}, which the migration of {} has set so that it behaves "
+                                    "as before. Add them from {}.",
+                                    keys, change.name,
+                                    exists ? "its present configuration, or remove them with a PATCH request"
+                                           : "the old worker's file, with their settings"));
+}
 
 // Without {connector} in their paths, they need the right on the cluster.
 void add_migration_routes(Api& api) {

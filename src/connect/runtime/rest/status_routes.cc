@@ -55,6 +55,10 @@ Json gap_problem(const std::string& word, const Json& status) {
 Json problem_of(const std::string& name, const ConnectorState& state, const Json& status) {
   if (!state.pause_cause.empty())
     return services::held_problem(state.pause_cause, state.owner.grants, "connector", name);
+  if (const std::string& phase = status["migration"].text();
+      !phase.empty() && phase != "preparing" && phase != "moved" && state.target == TargetState::stopped)
+    return services::work_problem("stalled", "Its migration is unfinished, so it may run on neither cluster",
+                                  "If the command `connector migrate` has ended, repeat it");
   std::vector<const Json*> jobs{&status["connector"]};
   for (const Json& task : status["tasks"].items()) jobs.push_back(&task);
   const std::string word = services::name_in_command(name);
@@ -200,6 +204,7 @@ Json connector_status(const Api& api, const std::string& name, const ConnectorSt
       {{"name", name}, {"connector", to_json({name}, own)}, {"tasks", tasks}, {"type", connector_type(state)}});
   if (!state.owner.principal.empty()) status.add("owner", state.owner.principal);
   if (owner_has_left(state)) status.add("orphaned", true);
+  if (const std::string phase = migration_phase(api, name); !phase.empty()) status.add("migration", phase);
   if (Json problem = problem_of(name, state, status); !problem.is_null()) status.add("problem", std::move(problem));
   return status;
 }

@@ -42,6 +42,14 @@ Result<SourceOffsets> OffsetStore::read(const std::string& connector, std::strin
   return offsets;
 }
 
+Json OffsetStore::last_read(const std::string& connector, const Json& partition) const {
+  const std::lock_guard lock(mutex_);
+  const auto known = connectors_.find(connector);
+  if (known == connectors_.end()) return {};
+  const auto entry = known->second.find(partition_id(partition));
+  return entry == known->second.end() ? Json() : entry->second.offset.offset;
+}
+
 std::vector<LogRecord> OffsetStore::records(const std::string& connector, std::span<const SourceOffset> offsets) const {
   const std::lock_guard lock(mutex_);
   const auto known = connectors_.find(connector);

@@ -31,6 +31,8 @@ class OffsetStore {
 
   // Reads to the end first. It returns only the partitions whose partition_id() has that end.
   Result<SourceOffsets> read(const std::string& connector, std::string_view id_end = "");
+  // As far as this store's log has been read, so it does not wait. Null if there is none.
+  Json last_read(const std::string& connector, const Json& partition) const;
   // A null offset becomes a tombstone.
   std::vector<LogRecord> records(const std::string& connector, std::span<const SourceOffset> offsets) const;
   Result<void> write(const std::string& connector, std::span<const SourceOffset> offsets);

@@ -74,7 +74,8 @@ class SlotHandover {
       return {};
     }
     if (offset_ == nullptr && options_.snapshot_mode != "no_data")
-      handover_.notes.emplace_back("It has no offset yet, so it takes a snapshot.");
+      handover_.notes.emplace_back(
+          "It has committed no offset yet. Unless it does when it stops, it takes a snapshot.");
     // The validation of the configuration reports the risks.
     Findings findings;
     Options resumed = options_;
@@ -97,9 +98,14 @@ class SlotHandover {
     // A reader advances its slot. Without one, a slot beyond the offset may have been dropped and created again.
     replication.server.slot = slot_->is_active ? Slot() : Slot{slot_->confirmed, slot_->restart};
     const std::string gap = find_gap(*stored, replication.server, options_.slot);
+    const bool is_passed = !stored->is_own && stored->lsn < slot_->restart;
+    if (gap.empty() && is_passed)
+      handover_.notes.emplace_back(
+          "It continues at its slot, which is beyond its offset. That is normal for idle tables; but if the slot was "
+          "created again while they changed, those changes are missing.");
     if (gap.empty()) return {};
     std::string& text = handover_.obstacles.emplace_back(fmt::format("It could not continue, because {}.", gap));
-    if (!stored->is_own && stored->lsn < slot_->restart)
+    if (is_passed)
       text += fmt::format(
           R"( If its tables were only idle in between, stop it and set its offset to {{"lsn": {}, "ts_usec": 0}}.)",
           slot_->confirmed);
