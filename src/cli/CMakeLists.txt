@@ -61,7 +61,7 @@ highwater_module(cli/service_client ADMIN
     common/http/client common/machines/sasl)
 highwater_module(cli/usage/map COLD PARSER DEPS common/foundation/json common/protocol/api)
 highwater_module(cli/usage ADMIN
-  DEPS cli/framework cli/service_client cli/usage/map client/admin common/foundation/json common/foundation/regex common/http
+  DEPS cli/framework cli/service_client cli/usage/map client/admin client/health common/foundation/json common/foundation/regex common/http
     common/http/client common/protocol/api common/protocol/messages)
 highwater_module(cli/usage/admin ADMIN DEPS cli/usage client/internal)
 highwater_module(cli/commands NO_EXCEPTIONS
@@ -84,7 +84,7 @@ highwater_module(cli/debug ADMIN NO_EXCEPTIONS
   LIBRARIES PkgConfig::RE2)
 highwater_module(cli/tiered ADMIN NO_EXCEPTIONS
   DEPS broker/engine/log/storage broker/recovery/bucket broker/engine/remote/storage broker/machines/controller broker/machines/log
-    broker/machines/restore broker/machines/tiering
+    broker/machines/restore broker/machines/tiering broker/recovery/integrity
     broker/node/config broker/node/process cli/commands cli/comparison cli/framework cli/queries client/admin common/foundation/crypto
     broker/machines/recovery common/link common/machines/configs common/protocol/api common/protocol/messages common/protocol/records
   COLD_FILES abort_checker apache_lookup found_segments recorded_segments verify)

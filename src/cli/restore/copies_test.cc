@@ -4,7 +4,7 @@
 
 #include "broker/engine/remote/storage/remote_storage.h"
 #include "broker/recovery/backup/test_commands.h"
-#include "cli/restore/bucket_content.h"
+#include "broker/recovery/integrity/damaged_ranges.h"
 #include "cli/restore/original_topic.h"
 #include "common/io/sim/object_store.h"
 
@@ -59,7 +59,9 @@ struct RestoredCopies {
       }
       copy.extents.push_back({base, end});
       segments.push_back({key, base, end, upload.log_bytes,
-                          std::make_unique<BucketContent<RestoredCopies>>(*this, storage, upload.segment)});
+                          std::make_unique<tiered::BucketContent<RestoredCopies>>(*this, storage, upload.segment)});
+      const auto ranges = engine::find_damaged_ranges(*segments.back().content, upload.log_bytes, base, end).value();
+      verified.insert(verified.end(), ranges.begin(), ranges.end());
     }
     history.add(std::move(copy), std::move(segments));
   }
@@ -83,6 +85,7 @@ struct RestoredCopies {
   }
 
   SimulatedNode& source;
+  std::vector<engine::DamagedRange> verified = {};  // by the scan of `tiered verify --content`
   const tiering::NamedPartition name{"orders", {Uuid::from_halves(7, 7), 0}};
   io::sim::Bucket bucket{source.world};
   std::shared_ptr<io::Host> host = std::make_shared<io::sim::SimHost>(source.machine);
@@ -103,12 +106,29 @@ TEST_CASE("topic restore names the offsets that accept-loss does, and takes them
       const std::vector<restore::Gap> gaps = copies.restore_all();
       REQUIRE(gaps.size() == 1);
       CHECK(gaps[0].begin == lost.first);
-      // The headers of its last segment say where a backup ends.
-      const bool ends_there = !is_bucket && lost.is_in_last_header && gaps[0].end == source.log_end;
-      if (!ends_there) CHECK(gaps[0].end == lost.past);
+      CHECK(gaps[0].end == lost.past);
+      REQUIRE(copies.verified.size() == (is_bucket ? 1 : 0));
+      if (is_bucket) CHECK((copies.verified[0].first == lost.first && copies.verified[0].past == lost.past));
       is_bucket ? copies.add_backup("/tuesday") : copies.add_bucket(node::backup::node_log);
       CHECK(copies.restore_all().empty());
     }
+  }
+}
+
+TEST_CASE("topic restore continues behind damage that the node had before the backup") {
+  for (std::uint64_t seed = 1; seed <= 100; ++seed) {
+    CAPTURE(seed);
+    SimulatedNode source(seed, node::backup::kind_of(seed));
+    auto [path, content] = *source.segments(node::backup::node_log).rbegin();
+    const Offset base = source.base_of(path);
+    if (base + 1 == source.log_end) continue;  // no batch follows
+    const std::size_t at = seed % 2 == 0 ? records::header::length + seed / 2 % 4 : records::header::magic + seed % 11;
+    content[at] = static_cast<char>(content[at] ^ (1 << source.random.below(8)));
+    source.disk.put(path, content);
+    source.take("/monday");
+    RestoredCopies copies{source};
+    copies.add_backup("/monday");
+    CHECK(copies.restore_all() == std::vector{restore::Gap{base, base + 1}});
   }
 }
 

@@ -17,7 +17,6 @@
 #include "broker/recovery/backup/node_directories.h"
 #include "broker/recovery/bucket/stored_log.h"
 #include "cli/commands/target.h"
-#include "cli/restore/bucket_content.h"
 #include "cli/tiered/found_segments.h"
 #include "common/foundation/base/try.h"
 #include "common/io/linux/linux_host.h"
@@ -52,7 +51,7 @@ Result<Backup> open_backup(Session& session, const std::shared_ptr<io::Host>& ho
                 std::move(metadata.image)};
 }
 
-// Only a lost end shows here. Damage before the last segment shows when it is read.
+// Only a lost end shows here. Other damage shows when it is read.
 Result<backup::FolderCopy> describe_partition(const Backup& one, std::size_t directory, const std::string& folder,
                                               Findings& findings) {
   HW_ASSIGN(backup::FolderCopy found, backup::describe_folder(*one.stored, directory, folder));
@@ -198,10 +197,10 @@ Result<bool> add_bucket_copy(const Sources& sources, const OriginalTopic& origin
   }
   std::vector<StoredSegment> segments;
   for (const tiering::RemoteSegment& segment : found.usable)
-    segments.push_back(
-        {bucket.storage().object_name(tiered::key_of(name, segment), engine::SegmentObject::log), segment.base_offset,
-         segment.last_offset + 1, static_cast<std::uint64_t>(segment.size_bytes),
-         std::make_unique<BucketContent<Session>>(sources.session, bucket.storage(), tiered::key_of(name, segment))});
+    segments.push_back({bucket.storage().object_name(tiered::key_of(name, segment), engine::SegmentObject::log),
+                        segment.base_offset, segment.last_offset + 1, static_cast<std::uint64_t>(segment.size_bytes),
+                        std::make_unique<tiered::BucketContent<Session>>(sources.session, bucket.storage(),
+                                                                         tiered::key_of(name, segment))});
   history.add(std::move(copy), std::move(segments));
   return found.is_listed || !saved.topic.empty();
 }

@@ -14,6 +14,7 @@
 #include "broker/engine/log/storage/segment_scanner.h"
 #include "broker/machines/log/batch_facts.h"
 #include "broker/recovery/bucket/stored_segments.h"
+#include "broker/recovery/integrity/damaged_ranges.h"
 #include "common/foundation/base/try.h"
 
 namespace highwater::tools::topic_restore {
@@ -115,10 +116,8 @@ class PartitionHistory::PieceReading {
     HW_ASSIGN(const auto batch, batches.read_next());
     if (batch.has_value() || (batches.position() == segment.bytes && !is_behind_damage_)) return batch;
     if (!source_->damage.has_value()) {
-      engine::BlockingSource bytes(*segment.content);
-      engine::ScanObserver observer;
-      HW_ASSIGN(engine::ScanReport report, bytes.run(scan_segment(bytes, {.end = segment.bytes}, rules_, observer)));
-      source_->damage = std::move(report.damage);
+      HW_ASSIGN(source_->damage,
+                engine::find_damaged_ranges(*segment.content, segment.bytes, segment.base, segment.end));
     }
     const std::uint64_t passed = std::max(resumed_at_, checker_.last().has_value() ? checker_.last()->position : 0);
     const auto range = std::ranges::upper_bound(*source_->damage, passed, {}, &engine::DamagedRange::end);

@@ -12,17 +12,12 @@
 #include "broker/machines/restore/history_plan.h"
 #include "broker/recovery/integrity/segment_scan.h"
 #include "cli/restore/batch_records.h"
+#include "cli/tiered/segment_content.h"
 #include "common/foundation/base/result.h"
 
 namespace highwater::tools::topic_restore {
 
-class SegmentContent : public io::ByteSource {
- public:
-  static constexpr std::size_t read_bytes = std::size_t{4} << 20;
-
-  // Whether a checksum of the whole segment shows damage that its batches do not. It may read all of it.
-  virtual Result<bool> may_have_wrong_offsets() const { return false; }
-};
+using tiered::SegmentContent;
 
 enum class Compaction : std::uint8_t { none, possible };
 

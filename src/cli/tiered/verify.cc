@@ -16,6 +16,7 @@
 #include "broker/engine/remote/storage/segment_checker.h"
 #include "broker/machines/recovery/readability.h"
 #include "broker/machines/tiering/metadata_records.h"
+#include "broker/recovery/integrity/damaged_ranges.h"
 #include "cli/commands/remedy.h"
 #include "cli/commands/target.h"
 #include "cli/comparison/report.h"
@@ -27,6 +28,7 @@
 #include "cli/tiered/recorded_segments.h"
 #include "cli/tiered/restore_steps.h"
 #include "cli/tiered/saved_topics.h"
+#include "cli/tiered/segment_content.h"
 #include "client/admin/nodes.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/crypto/crc32c.h"
@@ -44,6 +46,7 @@ constexpr std::size_t content_read_bytes = 1 << 20;
 constexpr std::size_t explained_sizes_max = 100;
 // For each partition, if the settings have no key pair. It may have had one.
 constexpr std::size_t sampled_manifests_max = 8;
+constexpr std::size_t named_ranges_max = 10;  // for each segment
 
 struct SegmentFinding {
   Uuid id;
@@ -95,6 +98,22 @@ Result<std::vector<tiering::NamedPartition>> find_absent_topics(const Command& c
   }
   return absent;
 }
+
+// Keeps the reads of a BucketContent within --rate.
+struct PacedReads {
+  using Read = io::ObjectResult<std::vector<Slice>>;
+  Read wait(io::Task<Read> task) { return session.wait(pace(std::move(task))); }
+  io::Task<Read> pace(io::Task<Read> task) {
+    const Instant asked = session.reactor().now();
+    Read slices = co_await std::move(task);
+    for (std::size_t i = 0; slices.has_value() && i < slices->size(); ++i)
+      co_await session.reactor().sleep_until(rate.after((*slices)[i].size(), asked));
+    co_return slices;
+  }
+
+  Session& session;
+  comparison::RateLimit& rate;
+};
 
 class Verification {
  public:
@@ -284,11 +303,28 @@ class Verification {
                             fmt::format("the size of {} does not fit the present settings; --content checks it",
                                         bucket_.storage().object_name(key, SegmentObject::log))};
     ++explained_;
-    const auto checked = session_.wait(check_segment(key, segment, manifest_at, sizes));
+    auto checked = session_.wait(check_segment(key, segment, manifest_at, sizes));
+    const bool has_damaged_log = std::exchange(is_reading_log_, false) && !checked && engine::is_lost(checked.error());
+    if (has_damaged_log) checked.error().text += name_damaged_offsets(key, segment);
     bucket_.storage().forget(key);
     if (checked.has_value()) return std::nullopt;
     if (checked.error().kind == io::ObjectError::Kind::unavailable) return failure(checked.error().text);
     return finding_of(segment.id, checked.error());
+  }
+
+  // Empty if the store stops answering: the finding stands without them.
+  std::string name_damaged_offsets(const engine::RemoteSegmentKey& key, const tiering::RemoteSegment& segment) {
+    PacedReads reads{session_, *rate_};
+    const auto ranges = engine::find_damaged_ranges(BucketContent(reads, bucket_.storage(), key),
+                                                    static_cast<std::uint64_t>(segment.size_bytes), segment.base_offset,
+                                                    segment.last_offset + 1);
+    std::string text;
+    for (std::size_t i = 0; ranges.has_value() && i < ranges->size(); ++i) {
+      if (i == named_ranges_max) return text + fmt::format("; and {} more ranges", ranges->size() - i);
+      const engine::DamagedRange& range = (*ranges)[i];
+      if (range.first < range.past) text += fmt::format("; offsets {} to {} are damaged", range.first, range.past - 1);
+    }
+    return text;
   }
 
   io::Task<io::ObjectResult<>> check_segment(engine::RemoteSegmentKey key, tiering::RemoteSegment segment,
@@ -334,12 +370,11 @@ class Verification {
       if (checks_aborts && agrees) agrees = aborts_.add(batch);
     };
     std::uint32_t checksum = 0;
+    PacedReads reads{session_, *rate_};
+    is_reading_log_ = true;
     for (std::uint64_t position = 0; position < manifest.file_bytes; position += content_read_bytes) {
-      const Instant asked = reactor.now();
-      const auto slices = co_await bucket_.storage().read(key, position, content_read_bytes);
+      const auto slices = co_await reads.pace(bucket_.storage().read(key, position, content_read_bytes));
       if (!slices) co_return std::unexpected(slices.error());
-      co_await reactor.sleep_until(
-          rate_->after(std::min<std::uint64_t>(content_read_bytes, manifest.file_bytes - position), asked));
       for (const Slice& slice : *slices) {
         if (const auto added = checker.add(slice.view(), compare); !added)
           co_return damaged(SegmentObject::log, added.error().text);
@@ -347,6 +382,7 @@ class Verification {
       }
     }
     if (const auto ended = checker.finish(); !ended) co_return damaged(SegmentObject::log, ended.error().text);
+    is_reading_log_ = false;
     if (manifest.log_checksum.value_or(checksum) != checksum)
       co_return damaged(SegmentObject::log, "it does not have the checksum in its manifest");
     if (!agrees) co_return damaged(SegmentObject::indexes, agrees.error().text);
@@ -427,6 +463,7 @@ class Verification {
   RecordedSegments recorded_;
   std::optional<comparison::RateLimit> rate_;  // with --content
   bool is_for_apache_;
+  bool is_reading_log_ = false;                    // stays set if check_content() fails there
   std::map<TopicPartition, std::string> lacking_;  // with their topics' names
   Progress progress_{session_.reactor()};
   // Of this partition.

@@ -134,9 +134,11 @@ class BackupRefill final : public LogRefill {
         patch.parts.push_back(*read);
         continue;
       }
-      fmt::print("{}: {}, so it is not used\n", log.name, read.error().text);
-      restore::Extent& extent = sources_[piece.copy - 1].found.copy.extents[piece.extent];
-      extent.end = extent.begin;
+      FolderCopy& found = sources_[piece.copy - 1].found;
+      restore::Extent& extent = found.copy.extents[piece.extent];
+      extent.end = found.damaged_from.value_or(extent.end) < extent.end ? *found.damaged_from : extent.begin;
+      fmt::print("{}: {}, so it is not used{}\n", log.name, read.error().text,
+                 extent.end > extent.begin ? fmt::format(" from offset {} on", extent.end) : "");
       return false;
     }
     return true;
@@ -199,7 +201,8 @@ class BackupRefill final : public LogRefill {
     StoredBackup& stored = backups_[source.backup];
     for (const StoredFile& file : source.found.segments) {
       // The checksum does not show damage from before the backup. The last segment may end in a torn write.
-      const bool checks_batches = file.crc.has_value() && &file != &source.found.segments.back();
+      const bool checks_batches =
+          file.crc.has_value() && (&file != &source.found.segments.back() || source.found.damaged_from.has_value());
       if (!stored.read(file, nullptr, progress_) || (checks_batches && !stored.check_batches(file)))
         paths.push_back(stored.path_of(file));
     }

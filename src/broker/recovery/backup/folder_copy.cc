@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <string_view>
@@ -14,12 +15,20 @@
 #include "broker/engine/log/storage/tiered_log.h"
 #include "broker/engine/quorum/metadata_log/meta_properties.h"
 #include "broker/machines/log/offset_jump.h"
+#include "broker/recovery/integrity/damaged_ranges.h"
 #include "broker/recovery/offline/log_files.h"
 #include "common/foundation/base/try.h"
 
 namespace highwater::node::backup {
 
 namespace {
+
+// Also of a batch that is damaged elsewhere. A wrong start of an epoch would make the other copies diverge.
+Result<Epoch> epoch_in_header(const io::ByteSource& source, const engine::DamagedRange& range) {
+  std::array<std::uint8_t, records::size_up_to_magic> header{};
+  HW_TRY(source.read(range.begin, header));
+  return std::min(range.epoch, records::load_be<Epoch>(header.data() + records::header::leader_epoch));
+}
 
 // The folders in one directory of a backup.
 class StoredFolders {
@@ -104,28 +113,45 @@ class StoredFolders {
     HW_ASSIGN(const auto source, stored_.host().open_to_read(stored_.path_of(file)));
     if (source == nullptr) return file.size == 0;
     log::EpochCache epochs = log::EpochCache::from_checkpoint_text(log.epochs).value_or(log::EpochCache());
+    const auto note_epoch = [&epochs](Epoch epoch, Offset start) {
+      if (epoch > epochs.latest().value_or(log::EpochEntry()).epoch) epochs.assign(epoch, start);
+    };
+    HW_ASSIGN(const auto damage, engine::find_damaged_ranges(*source, file.size, log.end, INT64_MAX / 2));
+    auto range = damage.begin();
+    Offset next = log.end;  // unless there is a gap
     bool is_whole = true;
     bool is_overlapped = false;  // the batches behind the gap
     bool is_misplaced = false;
     std::optional<Gap> gap;
     for (engine::SegmentScanner reader(*source, 0, file.size); reader.position() < file.size;) {
+      const bool is_damaged = range != damage.end() && range->begin == reader.position();
       HW_ASSIGN(const auto batch, reader.read_next());
       is_whole = batch.has_value() && batch->first_field() >= log.end && batch->first_field() <= INT64_MAX / 2;
       is_overlapped = gap.has_value() && batch.has_value() && batch->first_field() < log.end &&
                       (log.end == gap->batch_end || batch->first_field() == log.end - gap->width);
+      if (is_damaged && !is_overlapped && range->end < file.size) {
+        HW_ASSIGN(const Epoch epoch, epoch_in_header(*source, *range));
+        note_epoch(epoch, range->only_batch.value_or(log.end));
+        found.damaged_from = found.damaged_from.value_or(log.end);
+        next = range->past;
+        reader.seek((range++)->end);
+        continue;
+      }
+      // The headers of a damaged end count only if nothing else shows its offsets.
+      if (is_damaged && log.end < noted_end) is_whole = false;
       if (!is_whole) break;
       const Offset end = (batch->is_current() ? batch->view().last_offset() : batch->first_field()) + 1;
-      const bool follows_gap = batch->first_field() != log.end;
+      const bool follows_gap = batch->first_field() != next;
       if (follows_gap) gap = Gap{log.end, batch->first_field() - log.end, batch->position, end};
       if (follows_gap && reader.position() == file.size) {
         HW_ASSIGN(is_misplaced, correct_noted_end(found, *batch, log.end));
       }
       // The last sound batch ended at the noted end. Only those that were damaged then may follow it, without a gap.
-      is_whole = !is_misplaced && (noted_end == 0 || end <= noted_end || (log.end >= noted_end && !follows_gap));
+      is_whole = !is_misplaced && end > log.end &&
+                 (noted_end == 0 || end <= noted_end || (log.end >= noted_end && !follows_gap));
       if (!is_whole) break;
-      log.end = end;
-      if (batch->is_current() && batch->view().leader_epoch() > epochs.latest().value_or(log::EpochEntry()).epoch)
-        epochs.assign(batch->view().leader_epoch(), batch->first_field());
+      log.end = next = end;
+      if (batch->is_current()) note_epoch(batch->view().leader_epoch(), batch->first_field());
     }
     if (gap.has_value() && !is_misplaced && (noted_end == 0 || log.end != noted_end)) {
       HW_ASSIGN(is_misplaced, may_have_wrong_offsets(stored_.host(), found.segment_paths.back(), file));

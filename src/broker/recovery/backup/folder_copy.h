@@ -25,6 +25,8 @@ struct FolderCopy {
   bool has_gaps = false;                                     // it is compacted, or a copy of such a log
   // Where the last batches begin in their file, if their offsets may be wrong although they rise.
   std::optional<std::uint64_t> misplaced_at = std::nullopt;
+  // The first damaged offset of the last segment, if sound batches follow it.
+  std::optional<Offset> damaged_from = std::nullopt;
 };
 
 // `directory` is the number in the manifest. Without such a folder, the copy has no extents.

@@ -79,7 +79,6 @@ class CapturedStream {
 struct LostOffsets {
   Offset first = 0;
   Offset past = 0;
-  bool is_in_last_header = false;  // of a batch in the last segment
 
   bool holds(Offset offset) const { return first <= offset && offset < past; }
   std::string line(std::string_view fate) const {
@@ -286,7 +285,7 @@ struct SimulatedNode : engine::Box {
     if (at < records::header::magic) at = records::header::length + at % 4;
     content[begin + at] = static_cast<char>(content[begin + at] ^ (1 << random.below(8)));
     disk.put(path, content);
-    return {first, following, next == files.end() && at < records::header::base_timestamp};
+    return {first, following};
   }
   static Offset base_of(const std::string& path) { return std::stoll(path.substr(path.rfind('/') + 1)); }
 

@@ -342,6 +342,21 @@ class DamagedBackups(RestoreTest):
         self.restore("--backup", self.backup, "--accept-loss")
         self.assertEqual(self.log(3).offset(LATEST), 17)
 
+    def test_a_damaged_header_in_the_last_segment_costs_only_its_batch(self) -> None:
+        sound = self.segments[2].read_bytes()
+        fields = {"offset": BASE_OFFSET_END - 2, "length": BASE_OFFSET_END, "delta": LAST_OFFSET_DELTA_END - 4}
+        for has_end in (True, False):
+            if not has_end:
+                forget_log_ends(self.backup)
+            for offset, field in itertools.product((13, 16), fields):
+                self.segments[2].write_bytes(sound)
+                damage.flip([(str(self.segments[2]), offset % 6 * self.batch + fields[field], 7)])
+                with self.subTest(has_end=has_end, offset=offset, field=field):
+                    self.not_restored(f"no copy has offsets {offset} to {offset}.", "--backup", self.backup, "--to", "rest", "--dry-run")
+                    name = f"{field}-{offset}-{has_end}"
+                    self.restore("--backup", self.backup, "--accept-loss", "--to", name)
+                    self.assertEqual(list(shown(self.log(3, name))), records(range(offset), range(offset + 1, 17)))
+
     def test_the_commands_for_a_stopped_node_name_the_whole_lost_end(self) -> None:
         self.assertEqual(self.node.stop(), 0)
         shutil.rmtree(self.data)

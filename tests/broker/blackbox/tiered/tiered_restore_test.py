@@ -189,6 +189,9 @@ class Verify(StoreTest):
         log.write_bytes(sound[:900] + b"?" + sound[901:])
         self.assertEqual(rows_of(self.tool("verify")), equal)
         self.assertIn(f"offsets 6 to 11: {log}: the object is damaged", self.finding("--content"))
+        length = len(sound) // 6 * 4 + 8
+        log.write_bytes(sound[:900] + b"?" + sound[901:length] + b"?" + sound[length + 1:])
+        self.assertRegex(self.finding("--content"), "checksum; offsets 7 to 7 are damaged; offsets 10 to 10 are damaged$")
         log.write_bytes(sound[:-1])
         self.assertIn(f"{log} has {len(sound) - 1} bytes instead of {len(sound)}", self.finding())
         log.unlink()

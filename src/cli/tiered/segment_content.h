@@ -1,14 +1,23 @@
-// A segment in the bucket. `Waiter` runs a task to its end, as Session does. Both references must outlive it.
+// The bytes of a stored segment, for commands.
 #pragma once
 
 #include <algorithm>
 #include <utility>
 
 #include "broker/engine/remote/storage/remote_storage.h"
-#include "cli/restore/partition_history.h"
+#include "common/io/host.h"
 
-namespace highwater::tools::topic_restore {
+namespace highwater::tools::tiered {
 
+class SegmentContent : public io::ByteSource {
+ public:
+  static constexpr std::size_t read_bytes = std::size_t{4} << 20;
+
+  // Whether a checksum of the whole segment shows damage that its batches do not. It may read all of it.
+  virtual Result<bool> may_have_wrong_offsets() const { return false; }
+};
+
+// `Waiter` runs a task to its end, as Session does. Both references must outlive it.
 template <class Waiter>
 class BucketContent final : public SegmentContent {
  public:
@@ -38,4 +47,4 @@ class BucketContent final : public SegmentContent {
   engine::RemoteSegmentKey key_;
 };
 
-}  // namespace highwater::tools::topic_restore
+}  // namespace highwater::tools::tiered
