@@ -83,6 +83,7 @@ Result<bool> LogComparison::add(const records::RawBatch& batch) {
       HW_TRY(fetch());
     }
     const bool is_there = !fetched_.empty() && fetched_.front().offset == record.offset;
+    if (!is_there) ++absent_records_;
     if (!is_there && is_compacted_) continue;
     if (!is_there || fetched_.front() != record) {
       difference_ = record.offset;

@@ -43,6 +43,7 @@ class LogComparison {
 
   std::optional<Offset> difference() const { return difference_; }
   std::int64_t equal_records() const { return equal_records_; }
+  std::int64_t absent_records() const { return absent_records_; }
   bool lacks_beginning() const { return lacks_beginning_; }  // the copy has records below `start`
 
  private:
@@ -65,6 +66,7 @@ class LogComparison {
   std::set<ProducerId> open_;
   std::optional<Offset> difference_;
   std::int64_t equal_records_ = 0;
+  std::int64_t absent_records_ = 0;
   bool lacks_beginning_ = false;
 };
 

@@ -143,6 +143,12 @@ class TopicCopy {
       HW_ASSIGN(is_whole,
                 partition.history.read(0, add, [&selection](Interruption kind) { selection.interrupt(kind); }));
     }
+    const auto& pieces = partition.history.plan().pieces;
+    const auto change = std::ranges::adjacent_find(pieces, std::ranges::not_equal_to(), &restore::Piece::copy);
+    if (original_.compaction() == Compaction::possible && change != pieces.end())
+      partition.findings.notes.emplace_back(
+          "deleted keys may come back, because an older copy may have records whose tombstones a newer one has "
+          "compacted away. To avoid that, give only one copy");
     return partition.history.compare_copies();
   }
 
@@ -256,6 +262,11 @@ class TopicCopy {
       if (!existing_->mirror.empty() && !options_.is_dry_run) HW_TRY(set_lock(session_, options_.target, std::nullopt));
     }
     if (mode_ != Mode::extend || refusal_.has_value()) return {};
+    if (comparison.absent_records() > 0)
+      partition.findings.notes.push_back(
+          fmt::format("the log lacks {} of these records, which were compacted away or lost, and are not put back; "
+                      "--to copies them",
+                      comparison.absent_records()));
     if (comparison.lacks_beginning()) {
       lacks_beginning_ = true;
       partition.findings.notes.push_back(

@@ -244,7 +244,9 @@ class BackupCheck {
   Result<engine::ScanReport> scan(const StoredFile& file, const engine::BatchRules& rules) {
     HW_ASSIGN(const auto bytes, stored_.open_file(file));
     HW_ASSIGN(const StoredPrefix valid, read_valid_prefix(*bytes, file, rules, &progress_));
-    if (valid.fault.has_value() || valid.crc != file.crc.value_or(0)) HW_TRY(stored_.read(file, nullptr, progress_));
+    const bool is_nodes_file = depth_ == CheckDepth::known && !file.crc.has_value();  // it was just linked
+    if (!is_nodes_file && (valid.fault.has_value() || valid.crc != file.crc.value_or(0)))
+      HW_TRY(stored_.read(file, nullptr, progress_));
     if (!valid.fault.has_value()) return engine::ScanReport{{}, valid.end};
     engine::BlockingSource source(*bytes);
     engine::ScanObserver observer;

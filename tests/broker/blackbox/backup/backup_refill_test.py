@@ -11,7 +11,7 @@ from tests.harness.faults import damage
 from tests.harness.node import Node
 from tests.harness.paths import BINARY
 from tests.harness.storage.tiered_restore import shown
-from tests.harness.storage.tiering import LATEST, Partition
+from tests.harness.storage.tiering import LATEST, FetchError, Partition
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.kafka_wire import Connection
 
@@ -89,6 +89,15 @@ class BackupRefill(NodeTest):
         self.assertRegex(self.refill("table", self.backup)[1], r"(?s)^[^\n]* is damaged.*offsets 0 to 0 are lost")
         self.assert_healthy_with("table", KEPT[1:])
 
+    def test_topic_restore_says_what_compaction_may_hide(self):
+        command = ("topic", "restore", "table", "--backup", self.back_up("sound"), "-b", self.node.bootstrap, "--dry-run")
+        self.assertNotRegex(run(*command).stdout, "lacks|deleted keys")
+        self.backup = self.back_up("newer")
+        damage.flip([(str(self.segments("table")[0]), 100, 0)])
+        self.assertIn("deleted keys may come back", run(*command, "--backup", self.backup, "--to", "mixed").stdout)
+        self.refill("table", self.backup)
+        self.assertIn("the log lacks 1 of these records", run(*command).stdout)
+
     def test_a_batch_that_has_moved_within_a_gap_of_a_linked_segment_is_noticed(self):
         sound = self.back_up("sunday")
         first = self.segments("table")[0]
@@ -148,6 +157,18 @@ class BackupRefill(NodeTest):
         later = self.back_up("tuesday")
         self.assertNotIn("are lost", self.refill("table", later, self.backup)[1])
         self.assert_healthy_with("table", KEPT)
+
+    def test_a_backup_names_the_known_damage_of_a_linked_segment(self):
+        self.assertEqual(self.node.stop(), 0)
+        damage.flip([(damage.segments(self.node, "events-0")[0], 100, 0)])
+        process = self.node.start()
+        until(PATIENCE, "the leader", lambda: self.log("events").offset(LATEST) == RECORDS)
+        self.assertRaises(FetchError, self.log("events").fetch, 0)
+        process.wait_for("cannot be repaired for now")
+        self.assertEqual(self.node.stop(), 0)
+        done = run("backup", "-c", self.node.config, os.path.join(self.folder, "linked"))
+        self.assertEqual(done.returncode, 2, done)
+        self.assertIn("events-0: offsets 0 to 0 are damaged", done.stdout)
 
     def test_a_backup_without_the_file_of_its_topic_id_is_used(self):
         Path(self.backup, "dir-0", "events-0", "partition.metadata").unlink()
