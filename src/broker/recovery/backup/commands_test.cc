@@ -1,4 +1,5 @@
 // The commands on the simulator's disk, with seeded damage and power cuts.
+#include "broker/engine/log/storage/segment_writer.h"
 #include "broker/recovery/backup/test_commands.h"
 
 namespace highwater::node::backup {
@@ -108,6 +109,29 @@ TEST_CASE("accept-loss leaves an unfinished compaction to the start") {
   REQUIRE(node.disk.rename(path, path + ".swap").has_value());
   CHECK(node.accept({}).errors.contains("Start the broker once"));
   node.check_starts_without({});
+}
+
+io::Task<Result<void>> rename_swaps(io::Reactor& reactor, std::vector<std::string> paths) {
+  engine::OpenFiles files(reactor, 1);
+  co_return io::with_path(node_log, co_await complete_swap(files, std::move(paths)));
+}
+
+TEST_CASE("a power cut leaves no segment between two .swap files, where Apache Kafka would delete it") {
+  bool was_cut = true;
+  for (std::uint64_t steps = 1; was_cut; ++steps) {
+    CAPTURE(steps);
+    SimulatedNode node(steps);
+    node.empty_log();
+    const auto path = [](Offset base) { return node_log + "/" + engine::offset_file_name(base, ".log"); };
+    for (const Offset base : {1, 2, 3}) node.disk.put(path(base) + ".swap", "");
+    node.steps = steps;
+    const auto swap = [&](io::Host& host) {
+      return exit_status_of(host.wait(rename_swaps(host.reactor(), {path(2), path(3), path(1)})));
+    };
+    was_cut = node.run(swap).was_cut;
+    if (node.disk.content(path(2))) CHECK(node.disk.content(path(1)).has_value());
+    if (!was_cut) CHECK(node.segments(node_log).size() == 4);
+  }
 }
 
 TEST_CASE("a full disk is not taken for damage of the backup") {

@@ -79,9 +79,11 @@ io::Task<io::IoStatus> complete_swap(OpenFiles& files, std::vector<std::string> 
   // segment.
   const auto is_log = [](const std::string& path) { return path.ends_with(suffix::log); };
   const auto first_index = std::ranges::partition(paths, is_log).begin();
+  // In order, and one at a time: Apache Kafka's start deletes every segment between two .swap files.
+  std::sort(paths.begin(), first_index);
   for (auto path = paths.begin(); path != paths.end(); ++path) {
     // The first sync is for the old files: two segments with the same offsets would be damage.
-    if (path == paths.begin() || path == first_index) HW_CO_TRY(co_await files.sync_directory(directory));
+    if (path <= first_index) HW_CO_TRY(co_await files.sync_directory(directory));
     HW_CO_TRY(co_await files.file_system().rename(*path + std::string(ending), *path));
   }
   co_return co_await files.sync_directory(directory);
