@@ -507,7 +507,9 @@ class TopologyBuilder {
     const Step& from = plan_.steps[step.inputs[side]];
     return {nodes_[step.inputs[side]], from.key_width, from.width, from.changes};
   }
-  OperatorContext operators() { return {graph_, context_.log, may_combine()}; }
+  OperatorContext operators() {
+    return {graph_, context_.log, may_combine(), shared_.query.rules.version >= PlanVersion::postgres};
+  }
   bool may_combine() const { return nodes_.size() < may_combine_.size() && may_combine_[nodes_.size()]; }
 
   NodeId add(const RowtimeStep&, const Step& step) { return add_rowtime(rows(step), operators()); }
