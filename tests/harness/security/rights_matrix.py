@@ -155,6 +155,8 @@ CONNECT = [
     *calls("", "GET /", "GET /health", "GET /connector-plugins", "GET /connector-plugins/{plugin}/config"),
     Call("PUT /connector-plugins/{plugin}/config/validate", CHANGE_CONNECTOR, sink("b.new")),
     *calls(SEE_CLUSTER, "GET /admin/loggers", "GET /admin/loggers/{logger}"), Call("PUT /admin/loggers/{logger}", ALTER_CLUSTER, {"level": "INFO"}),
+    Call("GET /migrations", ALTER_CLUSTER), Call("PUT /migrations/{name}", ALTER_CLUSTER, {}, "/migrations/b.new"),
+    Call("POST /migrations/{name}/{step}", ALTER_CLUSTER, {"config": sink("b.new")}, "/migrations/b.new/prepare", status=(400,)),  # its file is refused
     listing("GET /connectors", SEE_CONNECTOR, path="/connectors?expand=status&expand=info"),
     listing("GET /highwater/uses", SEE, "b.data", path="/highwater/uses?topic=b.data"),
     listing("GET /highwater/uses", SEE_CONNECTOR, "b.sink", path="/highwater/uses?topic=b.data"),
