@@ -480,6 +480,7 @@ bool is_reserved_function(std::string_view name) {
 }
 
 void BoundAggregate::retract_exactly(std::string_view name) {
+  if (is_decimal_mean(*function)) return;
   if (is_standard) name = standard_aggregate_name(name);
   if (AggregatePtr exact = exact_aggregate(name, function->type()))
     rounding = std::exchange(function, null_below(is_standard ? values_needed(name) : 0, std::move(exact)));
@@ -490,6 +491,9 @@ SqlResult<BoundAggregate> bind_aggregate(const Expr& call, const Scope& scope) {
   if (scope.is_standard) full.text = standard_aggregate_name(call.text);
   if (full.args.empty() && full.text != "COUNT") full.args.push_back(make_column("", "ROWTIME", call.position));
   HW_ASSIGN(Nodes operands, Binder(scope).bind_all(full.args));
+  if (scope.follows_postgres && full.text == "AVG" && operands.size() == 1 && operands[0]->type().is(TypeKind::decimal))
+    return BoundAggregate{
+        .function = decimal_mean(operands[0]->type()), .arguments = {BoundExpr(operands[0])}, .is_standard = true};
   HW_ASSIGN(const ResolvedFunction resolved, resolve_and_coerce(full, operands));
   BoundAggregate bound{.is_standard = scope.is_standard};
   AggregateSetup setup{

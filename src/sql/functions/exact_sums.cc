@@ -171,6 +171,53 @@ class ExactAggregate final : public Aggregate {
   Measure measure_;
 };
 
+constexpr char decimal_sum_field[] = "DECIMAL_SUM";
+
+class DecimalMean final : public Aggregate {
+ public:
+  explicit DecimalMean(int scale)
+      : Aggregate({TypeKind::float64,
+                   Type::structure(
+                       {{"COUNT", TypeKind::bigint}, {decimal_sum_field, Type::decimal(max_decimal_precision, scale)}}),
+                   true}),
+        scale_(scale) {}
+
+  Value initial() const override {
+    return Value::structure({Value::int64(0), Value::decimal(serde::Decimal(0, scale_))});
+  }
+  Result<void> add(Value& state, std::span<const Value> row) const override {
+    return row[0].is_null() ? Result<void>() : update(state, 1, row[0].as_decimal());
+  }
+  Result<void> undo(Value& state, std::span<const Value> row) const override {
+    return row[0].is_null() ? Result<void>() : update(state, -1, -row[0].as_decimal());
+  }
+  Result<void> merge(Value& state, const Value& later) const override {
+    return update(state, later[0].as_int(), later[1].as_decimal());
+  }
+
+  Value result(const Value& state) const override {
+    constexpr int exact_digits = std::numeric_limits<double>::digits10;
+    if (state[0].as_int() <= 0) return {};
+    // A quotient of whole numbers is rounded only once.
+    const serde::Decimal sum = state[1].as_decimal().without_trailing_zeros();
+    const serde::Decimal shift(1, -std::clamp(sum.scale(), 0, exact_digits));
+    return Value::float64((sum * shift).to_double() / (serde::Decimal(state[0].as_int()) * shift).to_double());
+  }
+
+ private:
+  static Result<void> update(Value& state, std::int64_t rows, const serde::Decimal& term) {
+    const std::span<Value> parts = state.mutable_items();
+    const serde::Decimal sum = parts[1].as_decimal() + term;
+    if (sum.precision() > max_decimal_precision)
+      return failure("The sum of AVG has too many digits. CAST its argument to DOUBLE");
+    parts[0] = Value::int64(parts[0].as_int() + rows);
+    parts[1] = Value::decimal(sum);
+    return {};
+  }
+
+  int scale_;
+};
+
 template <Measure measure>
 AggregatePtr create_exact(const AggregateSetup& /*setup*/) {
   return std::make_shared<ExactAggregate>(measure);
@@ -186,6 +233,13 @@ constexpr auto variance_table = std::to_array<AggregateDefinition>({
 }  // namespace
 
 std::span<const AggregateDefinition> variance_aggregates() { return variance_table; }
+
+AggregatePtr decimal_mean(const Type& input) { return std::make_shared<DecimalMean>(input.scale()); }
+
+bool is_decimal_mean(const Aggregate& function) {
+  return function.state_type().is(TypeKind::structure) &&
+         function.state_type().field_index(decimal_sum_field).has_value();
+}
 
 AggregatePtr exact_aggregate(std::string_view name, const Type& result) {
   constexpr std::array<std::pair<std::string_view, Measure>, 6> measures{{{"SUM", Measure::sum},
