@@ -65,6 +65,13 @@ const std::map<std::string_view, FunctionEntry>& all_functions() {
 
 SqlResult<const FunctionEntry*> find_function(std::string_view name, Position position) {
   if (const auto found = all_functions().find(name); found != all_functions().end()) return &found->second;
+  constexpr std::pair<std::string_view, const char*> alternatives[] = {
+      {"ANY", " To search an array, write ARRAY_CONTAINS(array, value)."},
+      {"AGE", " Subtract the times: that gives days for dates, and milliseconds for timestamps."},
+      {"NTILE", " Compute it from ROW_NUMBER() and COUNT(*) with OVER."}};
+  for (const auto& [missing, advice] : alternatives)
+    if (name == missing)
+      return invalid(ErrorCause::unknown_function, "Unknown function " + std::string(name) + "." + advice, position);
   NearestWord nearest(name);
   for (const auto& [known, entry] : all_functions()) nearest.offer(known);
   return invalid(ErrorCause::unknown_function,

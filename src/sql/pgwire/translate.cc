@@ -74,6 +74,23 @@ std::string constant_text(const Value& value, Oid oid) {
   return fmt::format("CAST({} AS {})", text, type.text());
 }
 
+// The engine has intervals only as literals.
+constexpr Oid interval_oid = 1186;
+
+PgResult<std::string> interval_text(const Parameter& value) {
+  if (!value.bytes) return pg_error(sqlstate::not_supported, "An interval cannot be NULL.");
+  if (value.format == Format::text) {
+    HW_TRY(decode_value(*value.bytes, oids::text, Format::text));
+    return *value.bytes;
+  }
+  FieldReader in(*value.bytes);
+  const std::int64_t microseconds = in.integer(8);
+  const std::int64_t days = in.integer(4);
+  const std::int64_t months = in.integer(4);
+  if (!in.is_complete()) return pg_error(sqlstate::invalid_binary, "An interval has 16 bytes.");
+  return fmt::format("{} months {} days {} ms", months, days, microseconds / 1000);
+}
+
 class Translator {
  public:
   // With `inferred`, which is `types`, it writes placeholders.
@@ -152,6 +169,7 @@ class Translator {
   // Drivers that write values into the statement use casts that the engine lacks or reads differently.
   PgResult<std::string> string_literal() {
     const PgToken& token = in_.take();
+    if (in_.accept_all({"::", "interval"})) return " INTERVAL " + quote_string(token.value) + ' ';
     const std::size_t after = in_.position();
     if (const std::optional<Oid> type = take_cast(); type && type != oids::text) {
       const PgResult<Value> value = decode_value(token.value, *type, Format::text);
@@ -197,7 +215,23 @@ class Translator {
     return kind_of(from) == kind_of(to) || (kind_of(from) == TypeKind::integer && to == oids::int8);
   }
 
+  PgResult<std::string> interval_parameter() {
+    const std::size_t index = in_.take().parameter_index();
+    in_.accept_all({"::", "interval"});
+    if (!inferred_.empty()) inferred_[index] = interval_oid;
+    HW_ASSIGN(const std::string text, interval_text(index < values_.size() ? values_[index] : Parameter{"1 ms"}));
+    return fmt::format(" (INTERVAL {})", quote_string(text));
+  }
+
+  bool at_interval_parameter() const {
+    const std::size_t index = in_.peek().parameter_index();
+    return index < types_.size() &&
+           (types_[index] == interval_oid ||
+            (types_[index] == oids::unspecified && in_.peek(1).is("::") && in_.peek(2).is("interval")));
+  }
+
   PgResult<std::string> operand() {
+    if (at_interval_parameter()) return interval_parameter();
     const std::size_t number = in_.peek().parameter_index() + 1;
     HW_ASSIGN(const Constant constant, take_parameter());
     if (constant.type == oids::unspecified) return fmt::format(" `${}` ", number);
@@ -232,7 +266,8 @@ class Translator {
 
   // `= ANY(array)` becomes IN, so that it looks up keys. The closing parenthesis is left.
   PgResult<std::string> array_comparison() {
-    const std::string start = in_.peek().is("=") ? " IN (" : " NOT IN (";
+    const bool is_any = in_.peek().is("=");
+    const std::string start = is_any ? " IN (" : " NOT IN (";
     in_.seek(in_.position() + 3);
     if (in_.accept_all({"array", "["})) {
       brackets_.push_back(true);
@@ -245,8 +280,8 @@ class Translator {
     if (element == nullptr || !in_.peek().is(")"))
       return pg_error(sqlstate::type_mismatch, "ANY and ALL need one array.");
     if (array.value.size() > 0) return start + list_text(array.value, element->oid);
-    const std::string null = constant_text({}, element->oid);
-    return start + (array.value.is_null() ? null : fmt::format("SELECT {} WHERE FALSE", null));
+    if (array.value.is_null()) return start + constant_text({}, element->oid);
+    return is_any ? " = ANY(ARRAY[]" : " <> ALL(ARRAY[]";
   }
 
   PgTokens in_;

@@ -104,8 +104,16 @@ class ExpressionParser {
   // `x < ALL (...)` is `NOT x >= ANY (...)`.
   ExprPtr comparison(const ExprPtr& left, std::string_view op, Position at) {
     const bool is_all = in_.peek().is("ALL");
-    if (!(is_all || in_.peek().is("ANY") || in_.peek().is("SOME")) || !in_.peek(1).is("(") || !at_select(2))
-      return node(ExprKind::comparison, at, op, {left, concatenation()});
+    const bool is_quantified = (is_all || in_.peek().is("ANY") || in_.peek().is("SOME")) && in_.peek(1).is("(");
+    // Drivers send an empty list without a type. The operand stays, so that it is checked.
+    if (is_quantified && in_.peek(2).is("ARRAY") && in_.peek(3).is("[") && in_.peek(4).is("]")) {
+      in_.take();
+      for (const char* token : {"(", "ARRAY", "[", "]", ")"}) in_.expect(token);
+      return node(
+          is_all ? ExprKind::logical_or : ExprKind::logical_and, at, {},
+          {node(ExprKind::boolean_literal, at, is_all ? "true" : "false"), node(ExprKind::is_null, at, {}, {left})});
+    }
+    if (!is_quantified || !at_select(2)) return node(ExprKind::comparison, at, op, {left, concatenation()});
     in_.take();
     in_.take();
     constexpr std::array<std::string_view, 6> opposites{"=", "<>", "<", ">=", ">", "<="};

@@ -3,6 +3,7 @@
 #include <charconv>
 #include <cmath>
 
+#include "common/foundation/base/whole_number.h"
 #include "sql/syntax/grammar.h"
 
 namespace highwater::sql {
@@ -35,7 +36,16 @@ struct IntervalSum {
   double months = 0;
 };
 
-// "1 day -2.5 hours"
+// ":MM:SS.fff", after the hours.
+std::optional<double> clock_milliseconds(std::string_view text) {
+  if (text.size() < 6 || text[3] != ':') return std::nullopt;
+  const auto minutes = whole_number<unsigned>(text.substr(1, 2));
+  const double seconds = whole_number<double>(text.substr(4)).value_or(-1);
+  return minutes && *minutes < 60 && seconds >= 0 && seconds < 60 ? std::optional((*minutes * 60 + seconds) * 1000)
+                                                                  : std::nullopt;
+}
+
+// "1 day -2.5 hours" or "1 day 2:30:00"
 std::optional<IntervalSum> parse_interval(std::string_view text) {
   const auto skip = [&](std::string_view set) {
     const std::string_view skipped = text.substr(0, text.find_first_not_of(set));
@@ -48,6 +58,12 @@ std::optional<IntervalSum> parse_interval(std::string_view text) {
     const std::string_view digits = skip("-0123456789.");
     double count = 0;
     const auto [end, error] = std::from_chars(digits.begin(), digits.end(), count);
+    if (text.starts_with(':') && error == std::errc() && end == digits.end()) {
+      const std::optional<double> rest = clock_milliseconds(text);
+      if (!rest) return std::nullopt;
+      sum.milliseconds += count * 3'600'000 + std::copysign(*rest, count);
+      break;
+    }
     skip(" ");
     const IntervalUnit* unit = find_interval_unit(skip("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"));
     if (error != std::errc() || end != digits.end() || unit == nullptr) return std::nullopt;

@@ -96,6 +96,7 @@ class Statements(PostgresTest):
                 self.assertRegex(self.psql(text, "SELECT 7"), rf"(?s)ERROR:  {code}.*\n7$")
         line, caret = self.psql("SELECT 'é'; SELECT E'\\n', /* */ vv FROM public.coded").splitlines()[-2:]
         self.assertEqual(line.index("vv"), caret.index("^"))
+        self.assertRegex(self.psql("CREATE VIEW v AS SELECT 1", "REFRESH MATERIALIZED VIEW v"), "(?s)CREATE MATERIALIZED.*needs no REFRESH")
         self.assertIn("CODED", self.psql("SHOW STREAMS"))
 
     def test_the_catalog_answers_as_postgresql_does(self):
@@ -136,6 +137,7 @@ class Statements(PostgresTest):
         wire = Wire(self, self.port)
         for text, expected in (("t::text FROM shown", "2024-02-29 13:25:00"), ("CAST(t::time AS text) FROM shown", "13:25:00"),
                                ("n::text FROM shown", "10000000"), ("array_to_string(ARRAY[n > 0, n < 0], ',') FROM shown", "t,f"),
+                               ("(t + '1 day'::interval)::text FROM shown WHERE NOT id = ANY('{}')", "2024-03-01 13:25:00"),
                                ("id FROM shown WHERE n = NULL OR id IN ('1', NULL)", "1"),
                                (f"'{{{uuid.upper()}}}'::uuid", uuid), (f"'{{{uuid.replace('-', '')}}}'::uuid[]", f"{{{uuid}}}"), ("'a0'::uuid", "22P02")):
             with self.subTest(text):

@@ -54,6 +54,10 @@ def read_cursor(cursor):
     yield [(column.name, column.type_code, column.precision, column.scale) for column in cursor.description]
     yield from (bytes(it) if isinstance(it, memoryview) else it for row in cursor.fetchall() for cell in row
                 for it in ([len(cell), *cell] if isinstance(cell, list) else [cell]))
+    for condition, value in (("id = ANY(%s)", []), ("NOT c1 = ANY(%s)", []), ("c1 <> ALL(%s)", []),
+                             ("c9 + %s = '2000-01-02 00:00:01.5'", datetime.timedelta(1, 1.5))):
+        cursor.execute(f"SELECT id FROM typed WHERE {condition} ORDER BY id", [value])
+        yield cursor.fetchall()
     for number, (_, *values) in enumerate(SCALARS.values()):
         for value in values:
             cursor.execute(f"SELECT id FROM typed WHERE c{number} = %s ORDER BY id LIMIT %s", [value, 9])
