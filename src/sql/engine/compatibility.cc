@@ -97,8 +97,9 @@ SqlResult<void> check_compatible_columns(const Source& existing, const Source& r
         (static_cast<std::size_t>(after - replacement.columns.data()) != i && !(may_move && existing.is_view)))
       return invalid("only value columns may be added, after " + schema_text(existing.columns));
     if (before.role != ColumnRole::key && !is_readable_as(before.type, after->type, format))
-      return invalid(fmt::format("its topic has {} as {}, which cannot be read as {}", quote_identifier(before.name),
-                                 before.type.text(), after->type.text()));
+      return invalid(fmt::format("its topic has {} as {}, which cannot be read as {}{}", quote_identifier(before.name),
+                                 before.type.text(), after->type.text(),
+                                 existing.derived ? ". CAST it to the earlier type, or choose another name" : ""));
   }
   return {};
 }

@@ -82,6 +82,18 @@ SqlResult<void> check_topic_name(const std::string& name, Position position) {
       position);
 }
 
+// A column that the database has dropped or renamed stays, because queries and older events may have it.
+Columns with_earlier_columns(const Source& existing, const Source& inferred) {
+  Columns all;
+  for (const Column& column : existing.columns) {
+    const Column* now = inferred.find(column.name);
+    if (now != nullptr || column.role == ColumnRole::value) all.push_back(now != nullptr ? *now : column);
+  }
+  for (const Column& column : inferred.columns)
+    if (existing.find(column.name) == nullptr) all.push_back(column);
+  return all;
+}
+
 class SourceBuilder {
  public:
   SourceBuilder(const Statement& statement, const WithClause& with, const DefinitionContext& context)
@@ -109,6 +121,8 @@ class SourceBuilder {
     for (const RecordPart part : {RecordPart::key, RecordPart::value}) HW_TRY(infer(part));
     if (source_.columns.empty())
       return invalid("The statement declares no columns, and its format has no schema to infer them from.");
+    if (existing && statement_.or_replace && source_.has_envelope && statement_.columns.empty())
+      source_.columns = with_earlier_columns(*existing, source_);
     return finish();
   }
 

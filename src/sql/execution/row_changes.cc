@@ -64,8 +64,9 @@ streams::Transform row_exchanger(const ExchangeStep& step, bool changes, const P
   return [of_old = RowRouter(step, log), of_new = RowRouter(step, log), changes, log,
           logs = step.nulls == ExchangeStep::Nulls::log_and_skip](const Event& event, Output& out) mutable {
     Event added = of_new.route(event, event.value);
-    if (event.value != nullptr && added.value == nullptr) {
-      if (logs) log({.text = "A GROUP BY expression is NULL, so the row is not aggregated."});
+    // Before a join, such a row only has no partner, which is no loss.
+    if (event.value != nullptr && added.value == nullptr && logs) {
+      log({.text = "A GROUP BY expression is NULL, so the row is not aggregated."});
       out.drop(streams::DropCause::null_key);
     } else if (event.value == nullptr && !changes) {
       out.drop(streams::DropCause::null_value);

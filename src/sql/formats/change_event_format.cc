@@ -129,7 +129,8 @@ std::optional<std::size_t> captured_member(const serde::TypedValue& row, std::st
 class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
  public:
   ChangeEventCodec(const Source& source, RecordPart part, const Columns& columns, const RegistryPtr& registry)
-      : reader_(source, part, registry), part_(part), unwraps_(source.has_envelope) {
+      : reader_(source, part, registry), part_(part), unwraps_(source.has_envelope), was_present_(columns.size()) {
+    for (const Column& column : source.columns) declared_.push_back(column.name);
     for (const Column& column : columns) fields_.push_back({column.name, to_schema(column.type)});
   }
 
@@ -205,6 +206,7 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
     }
     for (std::size_t i = 0; i < fields.size(); ++i) {
       const std::optional<std::size_t> index = captured_member(written, fields[i].name);
+      if (unwraps_) note_presence(i, index.has_value(), written);
       if (!index) continue;
       serde::Result<Value> value =
           std::ranges::count(omitted, *index) > 0
@@ -214,6 +216,26 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
       row[i] = std::move(value).value_or(Value());
     }
     return row;
+  }
+
+  // Events from before a column was added lack it too. But they come first, and have no field in its place.
+  void note_presence(std::size_t column, bool is_present, const serde::TypedValue& written) {
+    if (is_present) {
+      was_present_[column] = true;
+    } else if (was_present_[column] || has_undeclared_field(written)) {
+      problem_ =
+          fmt::format("column {}: the event lacks it. If it was renamed or dropped, replace the table and its views",
+                      fields_[column].name);
+    }
+  }
+
+  bool has_undeclared_field(const serde::TypedValue& written) const {
+    for (std::size_t i = 0; i < written.value.size(); ++i) {
+      const std::string_view name = cdc::member_of(written.value, written.schema, i).name;
+      if (std::ranges::none_of(declared_, [&](const std::string& it) { return serde::equal_ignoring_case(it, name); }))
+        return true;
+    }
+    return false;
   }
 
   serde::Result<Value> convert_member(const cdc::Member& member, const serde::Schema& target) const {
@@ -229,6 +251,8 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
   RecordPart part_;
   bool unwraps_;
   std::vector<serde::Field> fields_;
+  std::vector<bool> was_present_;      // for each of them
+  std::vector<std::string> declared_;  // also the columns that are not read
   cdc::Placeholders placeholders_;
   const streams::HeaderSpan* headers_ = nullptr;  // of the record that is being decoded
   std::string problem_;                           // of that record

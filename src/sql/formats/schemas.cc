@@ -165,7 +165,9 @@ SqlResult<void> check_registry(const Source& source, RecordPart part, const Regi
   HW_ASSIGN(const auto problems, about_schema(source, part, registry->incompatibilities(source.subject(part), schema)));
   if (problems.empty()) return {};
   return invalid(
-      fmt::format("The result's schema is incompatible with subject '{}': {}", source.subject(part), problems[0]));
+      fmt::format("The result's schema is incompatible with subject '{}': {}. Keep the earlier types with CAST, or "
+                  "write to a new topic: choose another name, or set KAFKA_TOPIC after a DROP.",
+                  source.subject(part), problems[0]));
 }
 
 SqlResult<void> register_schema(Source& source, RecordPart part, const RegistryPtr& registry) {

@@ -57,6 +57,22 @@ class Capture(ResultsTest):
             self.assert_equal_to(database)
         for query in self.ksql("SHOW QUERIES;")[0]["queries"]:
             self.assertFalse(any(query["droppedRecords"].values()), query)
+        self.check_means_and_a_renamed_column(database)
+
+    def check_means_and_a_renamed_column(self, database):
+        view = ("CREATE OR REPLACE MATERIALIZED VIEW means {} AS SELECT {} AS mean FROM orders o "
+                "WHERE EXISTS (SELECT 1 FROM orders p WHERE p.customer = o.customer);")
+        query = self.create(view.format("", "ROUND(AVG(amount), 2)"))
+        database.run("INSERT INTO orders VALUES (0, NULL, 1), (1, 'a', 93.48), (2, 'a', 5), (3, 'a', NULL); UPDATE orders SET amount = 126.85 WHERE id = 2")
+        self.assert_rows("SELECT mean FROM means;", [[110.17]])
+        self.assertFalse(any(self.explain(query)["droppedRecords"].values()))
+        database.run("ALTER TABLE orders RENAME amount TO price; UPDATE orders SET price = 2")
+        eventually("the report", lambda: "column AMOUNT: the event lacks it" in str(self.explain(query).get("lastRecordError")))
+        self.ksql(INFERRED.splitlines()[0].replace("CREATE", "CREATE OR REPLACE") + view.format("", "AVG(price)"))
+        self.assert_rows("SELECT mean FROM means;", [[2]])
+        self.ksql("DROP MATERIALIZED VIEW means;")
+        self.assertIn("set KAFKA_TOPIC", self.refusal(view.format("", "MAX(customer)")))
+        self.ksql(view.format("WITH (kafka_topic='means2')", "MAX(customer)"))
 
 
 class Events(ResultsTest):
