@@ -111,6 +111,7 @@ class TwoTeams(unittest.TestCase):
         start("connect", cluster_settings("connect") | {"highwater.file.restricted.path": cls.files})
         start("sql-server", link("ksql.schema.registry.", "registry") | link("ksql.connect.", "connect") | {
             "ksql.schema.registry.basic.auth.credentials.source": "SASL_INHERIT", "ksql.streams.state.dir": f"{platform.folder}/state",
+            "highwater.sql.postgres.listener": "127.0.0.1:0",
             "ksql.streams.commit.interval.ms": 200, "ksql.logging.processing.stream.auto.create": "true", "ksql.logging.processing.rows.include": "true"})
         start("console", registry | link("connect.", "connect") | link("ksql.", "sql-server"))
         cls.add_users(cls.services["console"], users)
@@ -139,8 +140,10 @@ class TwoTeams(unittest.TestCase):
             print("NOT RUN: the whole package index, which this machine lacks; the installed packages replace it")
             script = script.replace("apt-cache dumpavail", "cat /var/lib/dpkg/status")
         script = re.sub(r"(register |create |events/|consume |TOPIC='|topics=|name=)(packages|sections)", rf"\1{team}.\2", script)
-        script = re.sub(r"(STREAM|TABLE|FROM) (packages|sections)", rf"\1 {team}_\2", script)
+        script = re.sub(r"(STREAM|TABLE|FROM|\\d) (packages|sections)", rf"\1 {team}_\2", script)
         script = script.replace("http://localhost:8082", self.services["rest"].url)
+        address = until(PATIENCE, "psql's port", lambda: re.search(r"clients can connect to (\S+)", self.services["sql-server"].output))[1]
+        script = script.replace("localhost:5488", f"{user}:secret@{address}")
         script = script.replace("$PWD/highwater-data-services/connect", f"{self.files}/{team}.sections-file")
         prelude = f"""curl() {{ command curl --cacert {self.platform.ca} -u {user}:secret "$@"; }}
             highwater() {{ case $1 in topic|consume) set -- "$@" -b {self.platform.bootstrap};; esac; {BINARY} "$@" --command-config {config}; }}\n"""
