@@ -12,6 +12,7 @@
 #include "cli/service_client/endpoint.h"
 #include "cli/service_client/served_cluster.h"
 #include "cli/usage/apache_report.h"
+#include "client/health/health.h"
 #include "common/foundation/base/try.h"
 #include "common/http/url.h"
 
@@ -112,6 +113,28 @@ void drop_refuted_guesses(const std::string& cluster_id, std::vector<Answer>& an
     std::erase_if(guess->topics, [&](const TopicRole& use) { return claimed.contains(use.topic); });
 }
 
+// As when somebody has resumed the connector that a migration left on Apache's workers.
+void mark_duplicates(const std::string& cluster_id, std::vector<Answer>& answers) {
+  std::set<std::string> ours;
+  std::vector<Dependent*> theirs;
+  for (Answer& answer : answers) {
+    if (!answer.report || answer.report->cluster_id != cluster_id) continue;
+    for (Dependent& dependent : answer.report->dependents) {
+      if (dependent.kind != Kind::connector || dependent.state != "running") continue;
+      if (answer.report->is_apache) {
+        theirs.push_back(&dependent);
+      } else {
+        ours.insert(dependent.name);
+      }
+    }
+  }
+  for (Dependent* connector : theirs)
+    if (ours.contains(connector->name))
+      connector->trouble = {
+          "duplicated", "It runs on both Highwater's and Apache's workers",
+          "Stop one. After a migration, run: highwater connector stop " + client::health::shell_word(connector->name)};
+}
+
 }  // namespace
 
 void Services::name_cluster(const ServiceAddress& address, std::optional<Trouble>& trouble) const {
@@ -150,6 +173,7 @@ UseMap survey(ClusterEvidence cluster, const Services& services, const std::stri
   }
   ask_apache_workers(services, evidence.cluster, evidence.answers);
   drop_refuted_guesses(evidence.cluster.id, evidence.answers);
+  mark_duplicates(evidence.cluster.id, evidence.answers);
   for (std::size_t index = 0; const ServiceAddress& address : services.addresses)
     if (Result<Report>& report = evidence.answers[index++].report; report && address.service == Service::connect)
       for (Dependent& dependent : report->dependents) services.name_cluster(address, dependent.trouble);

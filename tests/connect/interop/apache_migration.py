@@ -1,7 +1,7 @@
 """`highwater connector migrate` moves Debezium 2.7 from Apache's worker 3.7 and back, and is killed after each of its steps.
 
 Debian's package index is in PostgreSQL, which Debezium reads with decoderbufs, and in MySQL. A sink copies both while rows are inserted, updated and
-deleted. A third source is idle, and a connector with a Java transform must stay.
+deleted. Two more sources are idle, one of them with pgoutput, and a connector with a Java transform must stay.
 """
 
 import argparse
@@ -19,7 +19,7 @@ from unittest import mock
 from tests.connect.support.migrations import Migration, running_on
 from tests.harness import corpus, downloads
 from tests.harness.apache.apache_connect import ApacheWorker
-from tests.harness.connect.connect_api import SOURCE, append, offsets
+from tests.harness.connect.connect_api import SOURCE, append, offsets, wait_for_states
 from tests.harness.connect.connector_fixture import Lab, worker_settings
 from tests.harness.databases import mysql, postgres
 from tests.harness.paths import APACHE, BINARY
@@ -30,7 +30,7 @@ LONG = 900
 FIELDS = ("package", "version", "section", "description")
 TABLE = "CREATE TABLE packages (id int PRIMARY KEY, revision int NOT NULL, package text, version text, section text, description text)"
 TOPICS = {"pg": "pg.public.packages", "my": "my.shop.packages"}
-MOVING = {"pg", "my", "idle", "copy"}
+MOVING = {"pg", "my", "idle", "quiet", "copy"}
 
 
 def form_of(event):
@@ -83,7 +83,9 @@ class Installation:
             return {key: value for key, value in self.pg.source(name, tables).items() if not key.startswith(("plugin.", "publication."))}
 
         self.old.create("pg", decoderbufs("pg", "public.packages"))
-        self.old.create("idle", decoderbufs("idle", "public.idle") | {"transforms": "row", "transforms.row.type": "io.debezium.transforms.ExtractNewRecordState"})
+        unwrap = {"transforms": "row", "transforms.row.type": "io.debezium.transforms.ExtractNewRecordState"}
+        self.old.create("idle", decoderbufs("idle", "public.idle") | unwrap)
+        self.old.create("quiet", self.pg.source("quiet", "public.idle") | unwrap | {"snapshot.mode": "when_needed"})
         self.old.create("my", self.my.source("my", "shop.packages") | {"schema.history.internal.kafka.topic": "my-history",
                                                                        "schema.history.internal.kafka.bootstrap.servers": self.old.bootstrap})
         sink = self.pg.change_event_sink("") | {"topics": ",".join(TOPICS.values()), "connection.url": f"jdbc:postgresql://127.0.0.1:{self.pg.port}/copies"}
@@ -92,7 +94,7 @@ class Installation:
         append(f"{self.platform.folder}/lines", "one\n")
         self.old.create("java", {"connector.class": SOURCE, "file": f"{self.platform.folder}/lines", "topic": "lines", "transforms": "own",
                                  "transforms.own.type": "RefuseBad"})
-        self.old.wait("the snapshots", lambda: all(offsets(self.old.worker, name) for name in ("pg", "my", "idle")), LONG, 1)
+        self.old.wait("the snapshots", lambda: all(offsets(self.old.worker, name) for name in MOVING - {"copy"}), LONG, 1)
 
     def write(self):
         """Each round changes rows of its own, so a later one cannot hide a lost change."""
@@ -147,13 +149,18 @@ class Installation:
     def change_idle(self, lab, last):
         """Debezium 2.7's ExtractNewRecordState drops the delete."""
         self.pg.run(f"DELETE FROM idle WHERE id = {last - 1}; INSERT INTO idle VALUES ({last})")
-        rows = [record["payload"] and json.loads(record["payload"])["payload"] for record in lab.wait_for_records("idle.public.idle", last)]
-        assert rows == [{"id": number} for number in range(1, last + 1)], rows
+        for name in ("idle", "quiet"):
+            rows = []
+            while {"id": last} not in rows:
+                rows = [record["payload"] and json.loads(record["payload"])["payload"] for record in lab.wait_for_records(f"{name}.public.idle", len(rows) + 1)]
+            if name == "quiet":  # Debezium's offset precedes its last transaction, and no conversion skips that
+                rows = [row for row, _ in itertools.groupby(rows)]
+            assert rows == [{"id": number} for number in range(1, last + 1)], rows
 
     def check_place(self, lab, plugin):
         assert running_on(lab.worker) >= MOVING
         slots = self.pg.run("SELECT slot_name, plugin FROM pg_replication_slots ORDER BY 1").split()
-        assert slots == [f"idle|{plugin}", f"pg|{plugin}"], slots
+        assert slots == [f"idle|{plugin}", f"pg|{plugin}", "quiet|pgoutput"], slots
 
     def check_java_failure(self):
         append(f"{self.platform.folder}/lines", "bad\n")
@@ -167,6 +174,17 @@ class Installation:
         states = {name: about["status"]["tasks"][0]["state"] for name, about in listed.items()}
         assert states == dict.fromkeys(MOVING, "RUNNING") | {"java": "FAILED"}, listed
         self.say("status and the console show the failure of the connector that stayed")
+
+    def check_commands(self):
+        """With the sink on both clusters."""
+        urls = f"{self.new.worker.url},{self.old.worker.url}"
+        for verb, states in (("stop", ["STOPPED"]), ("resume", ["RUNNING", "RUNNING"])):
+            subprocess.run([BINARY, "connector", verb, "copy", "--url", urls], timeout=LONG, check=True)
+            wait_for_states(self.new.worker, "copy", *states)
+        self.old.worker.put("/connectors/copy/resume")
+        wait_for_states(self.old.worker, "copy", "RUNNING", "RUNNING")
+        status = subprocess.run([BINARY, "status", "-b", self.old.bootstrap, "--connect", urls], capture_output=True, text=True, timeout=LONG, check=False)
+        assert "copy is duplicated" in status.stdout, status
 
 
 def main():
@@ -202,6 +220,7 @@ def main():
         statuses = site.new.worker.get("/connectors?expand=status").json()
         assert not any(task.get("gaps") for about in statuses.values() for task in about["status"]["tasks"]), statuses
         site.check_events()
+        site.check_commands()
 
 
 if __name__ == "__main__":
