@@ -160,12 +160,19 @@ class Scan {
   }
 
   io::Task<void> skip_damage(Fault fault) {
+    const auto last = checker_.last();
     DamagedRange range = begin_range(fault);
     first_unreadable_ = UINT64_MAX;
     const Slice header = co_await read(position_, records::size_up_to_magic);
     const auto end = declared_end(header.view(), position_);
     std::optional<Anchor> by_length;
-    if (end.has_value()) by_length = co_await anchor_at(*end);
+    // Without gaps, this batch is sound if it begins where the retracted one should end.
+    if (last.has_value() && range.begin < position_ && rules_.misses_offsets(range.first, last->facts)) {
+      by_length = co_await anchor_at(position_);
+      const Offset delta = last->facts.last_offset - last->facts.base_offset;
+      if (by_length.has_value() && by_length->offset - range.first != delta + 1) by_length.reset();
+    }
+    if (end.has_value() && !by_length.has_value()) by_length = co_await anchor_at(*end);
     const Anchor file_end{extent_.end, rules_.limit};
     const auto found = co_await search(position_ + 1, by_length.value_or(file_end).position);
     const bool is_last = damage_.size() + 1 == damaged_ranges_max;

@@ -52,6 +52,29 @@ TEST_CASE("every flipped bit of a segment is found, with the bytes and offsets t
   run(box.machine, flip_every_bit);
 }
 
+io::Task<void> raise_base_offset(StoreProgram& p) {
+  co_await open_empty(p);
+  p.append(4, 0, 1);
+  (void)co_await p.store.flush();
+  p.disk.flip_bit(first_segment, small_batch + 7, 1);  // from 1 to 3
+  PooledFile file(p.shared.files, std::string(first_segment));
+  const ScanExtent extent{.end = 4 * small_batch};
+  for (const bool has_gaps : {false, true}) {
+    BatchRules rules{.limit = 4};
+    if (!has_gaps) rules.gaps = Gaps::none;
+    ScanObserver observer;
+    const auto report = co_await scan_segment(p.reactor, file, extent, rules, observer);
+    REQUIRE(report.value().damage.size() == 1);
+    CHECK(report->damage.front().first == 1);
+    CHECK(report->damage.front().past == (has_gaps ? 3 : 2));
+  }
+}
+
+TEST_CASE("a raised base offset puts the next batch in doubt only if the log may have gaps") {
+  Box box;
+  run(box.machine, raise_base_offset);
+}
+
 io::Task<void> lose_batches(StoreProgram& p) {
   co_await open_empty(p);
   p.append(4, 0, 1);
