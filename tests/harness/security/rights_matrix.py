@@ -184,6 +184,12 @@ def sql(kind, needs, text, route="POST /ksql", **more):
     return Call(route, needs, {"ksql": text}, statement=kind, **more)
 
 
+def postgres_call(statement):
+    """What the PostgreSQL listener sends to execute a short statement, without parameters or settings (sql/pgwire)."""
+    fields = statement + "\0" * 19
+    return "\2\0\0\0" + chr(4 + len(fields)) + fields
+
+
 def sql_listing(kind, needs, text):
     return sql(kind, needs, text, refusal=(200,), shows="hush")
 
@@ -209,6 +215,7 @@ SQL = [
     sql("select", READ, "SELECT * FROM b_table;", "POST /query-stream", shows="hush"),
     sql("select", READ, "SELECT * FROM b_data EMIT CHANGES;", "POST /query-stream", is_stream=True),
     sql("select", READ, "SELECT * FROM b_table;", "POST /highwater/pull", status=(503,)),  # it lacks what a server adds
+    listing("POST /highwater/postgres", READ, body=postgres_call("SELECT * FROM b_data LIMIT 1")),
     listing("POST /highwater/queries", SEE, "b_query", body={}),
     sql("print", READ, "PRINT 'b.data' FROM BEGINNING LIMIT 1;", "POST /query", shows="hush"),
     Call("POST /renew-query", OWNER, {"queryId": "{push}"}, status=(400,), refusal=(400,), shows="began with a token"),
