@@ -83,7 +83,7 @@ highwater_module(cli/debug ADMIN NO_EXCEPTIONS
     common/machines/configs common/program/daemon
   LIBRARIES PkgConfig::RE2)
 highwater_module(cli/tiered ADMIN NO_EXCEPTIONS
-  DEPS broker/engine/log/storage broker/recovery/bucket broker/engine/remote/storage broker/machines/controller broker/machines/log
+  DEPS common/io broker/engine/log/storage broker/recovery/bucket broker/engine/remote/storage broker/machines/controller broker/machines/log
     broker/machines/restore broker/machines/tiering broker/recovery/integrity
     broker/node/config broker/node/process cli/commands cli/comparison cli/framework cli/queries client/admin common/foundation/crypto
     broker/machines/recovery common/link common/machines/configs common/protocol/api common/protocol/messages common/protocol/records
