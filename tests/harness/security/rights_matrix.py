@@ -186,7 +186,7 @@ def sql(kind, needs, text, route="POST /ksql", **more):
 
 def postgres_call(statement):
     """What the PostgreSQL listener sends to execute a short statement, without parameters or settings (sql/pgwire)."""
-    fields = statement + "\0" * 19
+    fields = statement + "\0" * 17
     return "\2\0\0\0" + chr(4 + len(fields)) + fields
 
 
