@@ -31,6 +31,13 @@ bool is_readable_as(const Type& before, const Type& after, FormatKind format) {
   return true;
 }
 
+// A sum has 38 digits whatever its scale, and does not use the first ones. A rebuild replaces the stored rows.
+bool is_sum_with_larger_scale(const Type& before, const Type& after) {
+  constexpr int sum_digits = 38;
+  return before.is(TypeKind::decimal) && after.is(TypeKind::decimal) && before.precision() == sum_digits &&
+         after.precision() >= sum_digits && after.scale() > before.scale();
+}
+
 // A query must write each key with the same bytes as before, or its table would have the row twice.
 bool is_same_key(const Column& before, const Column& after, const Source& source) {
   const FormatKind format = source.key_format.kind;
@@ -96,10 +103,13 @@ SqlResult<void> check_compatible_columns(const Source& existing, const Source& r
     if (after == nullptr || after->role != before.role || after->header_key != before.header_key ||
         (static_cast<std::size_t>(after - replacement.columns.data()) != i && !(may_move && existing.is_view)))
       return invalid("only value columns may be added, after " + schema_text(existing.columns));
+    if (existing.is_view && existing.kind == SourceKind::table && is_sum_with_larger_scale(before.type, after->type))
+      continue;
     if (before.role != ColumnRole::key && !is_readable_as(before.type, after->type, format))
       return invalid(fmt::format("its topic has {} as {}, which cannot be read as {}{}", quote_identifier(before.name),
                                  before.type.text(), after->type.text(),
-                                 existing.derived ? ". CAST it to the earlier type, or choose another name" : ""));
+                                 existing.derived ? ". CAST it to the earlier type, or choose another name"
+                                                  : ". Declare the columns with a type that fits both"));
   }
   return {};
 }

@@ -223,6 +223,11 @@ QueryReport PersistentQueries::report(const PersistentQuery& query) const {
   return supervisor ? supervisor->report() : QueryReport();
 }
 
+bool PersistentQueries::has_record_errors(const PersistentQuery& query) const {
+  const auto supervisor = find(query);
+  return supervisor && !supervisor->record_errors().last_text.empty();
+}
+
 void PersistentQueries::write_metrics(metrics::TextWriter& out) const {
   if (!commands_.replayed()) return;
   const LogStatePtr state = commands_.state();

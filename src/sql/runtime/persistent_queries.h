@@ -44,6 +44,8 @@ class PersistentQueries {
   // Null unless this version of the query runs here.
   RunningQueryPtr running(const PersistentQuery& query) const;
   QueryReport report(const PersistentQuery& query) const;
+  // On this server. Cheap enough for each pull query, unlike report().
+  bool has_record_errors(const PersistentQuery& query) const;
   // The queries that a deleted topic has stopped. The pointer is the same until they change.
   ApplicationIds stopped() const;
   void write_metrics(metrics::TextWriter& out) const;

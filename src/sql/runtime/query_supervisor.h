@@ -112,6 +112,7 @@ class QuerySupervisor {
   // Null while the query starts or waits for a restart.
   RunningQueryPtr running() const;
   QueryReport report() const;
+  RecordErrors record_errors() const { return record_errors_.get(); }
 
  private:
   using Lock = std::unique_lock<std::mutex>;

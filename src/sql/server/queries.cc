@@ -265,18 +265,26 @@ class QueryRequest {
             backend_.processing_log.for_query(open_->query.id)};
   }
 
+  http::Headers notice_of(const Source& table, const PersistentQuery& query) const {
+    if (!table.is_view || !backend_.queries.has_record_errors(query)) return expiry_header(query);
+    return {{"Highwater-Notice",
+             "A view in this query has skipped records or values, so the answer may be wrong. SHOW QUERIES names the "
+             "last cause."}};
+  }
+
   SqlResult<void> pull() {
     HW_ASSIGN(const PullPlan plan, plan_pull_query(planned_query(), catalog(), scan_policy()));
     HW_ASSIGN(const PersistentQuery* source, maintainer_of(*plan.table));
     if (only_describes()) return describe(result_columns(plan.columns));
     const Page forwarded{sort_ ? std::nullopt : query_.limit};
-    return respond(
-        "PULL", is_forwarded() ? forwarded : written_page(), [&](ResultWriter& writer) -> SqlResult<StreamedQueryPtr> {
-          const PullQuery query = pull_query(plan, *source);
-          HW_TRY(writer.start(result_columns(plan.columns), ResultWriter::Delivery::buffered, expiry_header(*source)));
-          HW_TRY(sort_ ? read_sorted(query, *sort_, writer) : read_table(query, writer));
-          return nullptr;
-        });
+    return respond("PULL", is_forwarded() ? forwarded : written_page(),
+                   [&](ResultWriter& writer) -> SqlResult<StreamedQueryPtr> {
+                     const PullQuery query = pull_query(plan, *source);
+                     HW_TRY(writer.start(result_columns(plan.columns), ResultWriter::Delivery::buffered,
+                                         notice_of(*plan.table, *source)));
+                     HW_TRY(sort_ ? read_sorted(query, *sort_, writer) : read_table(query, writer));
+                     return nullptr;
+                   });
   }
 
   // Another server asks for the rows of one scan.
@@ -296,7 +304,7 @@ class QueryRequest {
         continue;
       }
       HW_ASSIGN(sources.emplace_back(), maintainer_of(*scan.table));
-      if (notice.empty()) notice = expiry_header(*sources.back());
+      if (notice.empty()) notice = notice_of(*scan.table, *sources.back());
     }
     if (only_describes()) return describe(tree.columns);
     const auto asked = static_cast<std::size_t>(body_["scan"].as_int().value_or(-1));

@@ -58,6 +58,19 @@ class Capture(ResultsTest):
         for query in self.ksql("SHOW QUERIES;")[0]["queries"]:
             self.assertFalse(any(query["droppedRecords"].values()), query)
         self.check_means_and_a_renamed_column(database)
+        self.check_a_larger_scale(database)
+
+    def check_a_larger_scale(self, database):
+        declare = INFERRED.splitlines()[0].replace("CREATE", "CREATE OR REPLACE")
+        database.run("ALTER TABLE orders ADD fee numeric(10, 2); UPDATE orders SET fee = 1.25, price = 3")
+        self.ksql("CREATE MATERIALIZED VIEW seen AS SELECT MIN(price) AS price FROM orders;")
+        self.assert_rows("SELECT price FROM seen;", [[3]])
+        self.ksql(declare + "CREATE MATERIALIZED VIEW fees AS SELECT SUM(fee) AS total FROM orders;")
+        self.assert_rows("SELECT total FROM fees;", [[5]])
+        database.run("ALTER TABLE orders ALTER fee TYPE numeric(12, 4); UPDATE orders SET fee = 1.2501, price = 4")
+        self.assert_rows("SELECT price FROM seen;", [[4]])
+        self.ksql(declare)
+        self.assert_rows("SELECT total FROM fees;", [[5.0004]])
 
     def check_means_and_a_renamed_column(self, database):
         view = ("CREATE OR REPLACE MATERIALIZED VIEW means {} AS SELECT {} AS mean FROM orders o "
@@ -68,6 +81,7 @@ class Capture(ResultsTest):
         self.assertFalse(any(self.explain(query)["droppedRecords"].values()))
         database.run("ALTER TABLE orders RENAME amount TO price; UPDATE orders SET price = 2")
         eventually("the report", lambda: "column AMOUNT: the event lacks it" in str(self.explain(query).get("lastRecordError")))
+        self.assertIn("may be wrong", self.sql.post("/query", {"ksql": "SELECT mean FROM means;"}).headers["Highwater-Notice"])
         self.ksql(INFERRED.splitlines()[0].replace("CREATE", "CREATE OR REPLACE") + view.format("", "AVG(price)"))
         self.assert_rows("SELECT mean FROM means;", [[2]])
         self.ksql("DROP MATERIALIZED VIEW means;")
