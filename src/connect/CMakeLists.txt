@@ -57,7 +57,7 @@ highwater_module(connect/connectors/mysql/catalog COLD DEPS connect/api connect/
 highwater_module(connect/connectors/jdbc/database PARSER
   DEPS common/foundation/regex common/http connect/api connect/connectors/mysql/client connect/connectors/postgres/client)
 highwater_module(connect/connectors/jdbc/sink PARSER CONNECTORS jdbc_sink
-  DEPS common/foundation/crypto common/http connect/api connect/connectors/jdbc/database connect/connectors/mysql/catalog
+  DEPS common/foundation/crypto common/http common/io/linux connect/api connect/connectors/jdbc/database connect/connectors/mysql/catalog
     connect/connectors/mysql/client connect/connectors/origins connect/connectors/postgres/catalog connect/connectors/postgres/client serde/cdc
     serde/datetime
   TEST_DEPS common/foundation/regex

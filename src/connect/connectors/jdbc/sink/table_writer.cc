@@ -10,6 +10,7 @@
 
 #include "common/foundation/base/try.h"
 #include "common/foundation/crypto/secrets.h"
+#include "common/io/linux/clock.h"
 #include "connect/connectors/origins/removals.h"
 
 namespace highwater::connect::jdbc_sink {
@@ -64,15 +65,14 @@ TaskResult<> TableWriter::report_cascades(std::span<const Change> changes) {
     if (!statement.removes() || !statement.is_captured || origins::is_from_repair(*change.record)) continue;
     Table* table = seen.insert(&statement).second ? table_of(statement) : nullptr;
     if (table == nullptr) continue;
-    if (const auto begun = std::chrono::steady_clock::now(); begun >= table->cascades_expire) {
+    if (const Instant begun = io::read_monotonic(); begun >= table->cascades_expire) {
       HW_ASSIGN(const Database::Answer keys, database_->count_cascades(statement.table));
       if (keys.refusal)
         context_.report_warning(
             fmt::format("Cannot tell whether deletes in {} cascade: {}", statement.table, keys.refusal->reason));
       table->has_cascades = keys.number > 0;
-      table->cascades_expire =
-          begun +
-          (keys.refusal ? std::chrono::hours(1) : cascades_pause_factor * (std::chrono::steady_clock::now() - begun));
+      table->cascades_expire = begun + (keys.refusal ? Duration::from_seconds(3600)
+                                                     : (io::read_monotonic() - begun) * cascades_pause_factor);
     }
     if (table->has_cascades) HW_TRY(gaps_.report_rows(statement.table, "cascade", cascade_gap));
   }

@@ -2,7 +2,6 @@
 // change. Where a table has several origins, it leaves out the changes of rows that have moved to another.
 #pragma once
 
-#include <chrono>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -14,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "common/foundation/base/time.h"
 #include "connect/api/table_sink.h"
 #include "connect/connectors/jdbc/sink/side_tables.h"
 #include "connect/connectors/origins/table_gaps.h"
@@ -55,7 +55,7 @@ class TableWriter {
     bool may_create_list = true;          // once, or two users who may not read each other's would take turns
     std::int64_t comment_at_s = 0;        // no attempt before it, after the server has refused one
     bool has_cascades = false;
-    std::chrono::steady_clock::time_point cascades_expire;
+    Instant cascades_expire;
   };
   // For the changes of one statement.
   struct ListStatements {
