@@ -79,7 +79,6 @@ class NodeProcess final : public program::SignalListener {
         writer_(log),
         supervisor_(supervisor),
         log_(log, "kafka.server.KafkaRaftServer", fmt::format("[KafkaRaftServer nodeId={}] ", config.settings.node_id)),
-        peer_names_(config.settings, cores, log_),
         reporter_(log, config.settings, security),
         node_(config.settings,
               NodeDeps{reactors_of(cores), log, program::log_files_per_core(descriptors, cores.size()),
@@ -91,6 +90,8 @@ class NodeProcess final : public program::SignalListener {
 
   ExitStatus run(const Manner& manner, monitoring::Endpoint* endpoint) {
     monitoring_ = endpoint;
+    // Its lookups take threads, so it comes after those that a node cannot do without.
+    peer_names_ = std::make_unique<PeerNames>(config_.settings, cores_, log_);
     node_.set_process_source(reporter_);
     for (const std::string& warning : config_.warnings) log_.named("kafka.server.KafkaConfig").warn("{}", warning);
     tasks_.spawn(start(manner));
@@ -105,7 +106,7 @@ class NodeProcess final : public program::SignalListener {
       stop();
       return ExitStatus::error;
     }
-    peer_names_.follow(*node_.components().publisher);
+    peer_names_->follow(*node_.components().publisher);
     if (monitoring_ != nullptr) monitoring_->on_started(node_.components());
     reporter_.on_started(node_.components(), monitoring_);
     announce(manner);
@@ -205,7 +206,7 @@ class NodeProcess final : public program::SignalListener {
   void begin_stop() {
     if (std::exchange(is_stopping_, true)) return;
     supervisor_.tell_stopping();
-    peer_names_.stop_following();
+    peer_names_->stop_following();
     if (monitoring_ != nullptr) monitoring_->on_stopping();
     reporter_.on_stopping();
     tasks_.spawn(shut_down());
@@ -264,7 +265,7 @@ class NodeProcess final : public program::SignalListener {
   const program::Supervisor& supervisor_;
   monitoring::Endpoint* monitoring_ = nullptr;
   Logger log_;
-  PeerNames peer_names_;
+  std::unique_ptr<PeerNames> peer_names_;
   ProcessReporter reporter_;
   Node node_;
   const Instant begun_;
