@@ -65,9 +65,11 @@ TEST_CASE("a partition that joins a leader interrupts a fetch that waits behind 
   cluster.producing = false;
   const NodeId leader = cluster.led(0).leader;
   TestBroker& follower = *cluster.find(leader % TestCluster::nodes + 1);
-  const Offset end = cluster.find(leader)->node.host().find(test_partition())->store().end();
-  cluster.world.run_for(Duration::from_ms(25));
-  REQUIRE(follower.node.host().find(test_partition())->store().end() >= end);
+  // A fetch waits long only once it has reported the follower's last sync.
+  const Partition& led = *cluster.find(leader)->node.host().find(test_partition());
+  const auto is_reported = [&] { return led.high_watermark() == led.store().end(); };
+  for (int ms = 0; ms < 400 && !is_reported(); ++ms) cluster.world.run_for(Duration::from_ms(1));
+  REQUIRE(is_reported());
   const std::uint64_t before = follower.fetcher.counters().interruptions;
   follower.node.reactor().post([&] {
     Assignment assignment;
