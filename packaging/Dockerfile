@@ -1,4 +1,4 @@
-# The container image: see docs/containers.md. `make image` builds it from build/dist/highwater, and
+# The container image: see docs/install/containers.md. `make image` builds it from build/dist/highwater, and
 #   docker build -t highwater -f packaging/Dockerfile .
 # compiles the source in a container first.
 ARG BASE=debian:13-slim

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Entry point of the container. Without arguments it starts the node or the service that the variables and mounts describe
-# (docs/containers.md). Tests set HIGHWATER_CONTAINER_ROOT to relocate the paths.
+# (docs/install/containers.md). Tests set HIGHWATER_CONTAINER_ROOT to relocate the paths.
 # shellcheck source-path=SCRIPTDIR/container
 set -euo pipefail
 shopt -s extglob nullglob

@@ -1,4 +1,4 @@
-// Stream processing on Kafka topics, with the semantics of Kafka Streams. The manual is docs/streams.md.
+// Stream processing on Kafka topics, with the semantics of Kafka Streams. The manual is docs/clients/streams.md.
 //
 //   streams::Topology topology;
 //   topology.stream<std::string, std::string>("lines")

@@ -1,4 +1,4 @@
-// The highwater.console.oidc.* keys, which docs/console.md describes.
+// The highwater.console.oidc.* keys, which docs/tools/console.md describes.
 #pragma once
 
 #include <optional>

@@ -171,7 +171,7 @@ class Node:
         return done.stdout
 
     def launch(self) -> NodeProcess:
-        """Starts the process without waiting for it. Apache Kafka follows a crashed Highwater as in docs/takeover.md."""
+        """Starts the process without waiting for it. Apache Kafka follows a crashed Highwater as in docs/guide/takeover.md."""
         if self.kind == "apache" and self.has_journal():
             self.replay_journal()
         self.process = NodeProcess(self.command, self.log, self.port, self.environment)

@@ -1,4 +1,4 @@
-# docs/kubernetes.md has examples. A key that is not listed here is refused.
+# docs/install/kubernetes.md has examples. A key that is not listed here is refused.
 
 # Replaces the name of the release in the names of all objects. It cannot change later.
 fullnameOverride: ""

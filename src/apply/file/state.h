@@ -1,4 +1,4 @@
-// The objects of a cluster as a file declares them (docs/apply.md). Values may contain references to secrets.
+// The objects of a cluster as a file declares them (docs/tools/apply.md). Values may contain references to secrets.
 #pragma once
 
 #include <highwater/admin.h>

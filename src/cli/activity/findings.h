@@ -1,5 +1,5 @@
-// Tells what stands out in the brokers' report of client activity. Pure. docs/top.md lists the thresholds, which leave
-// room for an ordinary day: many clients that start at once, one busy application, a single slow request.
+// Tells what stands out in the brokers' report of client activity. Pure. docs/cluster/top.md lists the thresholds,
+// which leave room for an ordinary day: many clients that start at once, one busy application, a single slow request.
 #pragma once
 
 #include <cstddef>

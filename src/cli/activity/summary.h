@@ -1,4 +1,4 @@
-// The document that `highwater top`, the console's page of clients and a debug bundle show (docs/top.md#json).
+// The document that `highwater top`, the console's page of clients and a debug bundle show (docs/cluster/top.md#json).
 #pragma once
 
 #include <string>

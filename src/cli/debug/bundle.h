@@ -1,5 +1,5 @@
-// Collects the files of a debug bundle (docs/debug-bundle.md). It reads no records, and asks no service: the errors of
-// connectors and queries can quote records.
+// Collects the files of a debug bundle (docs/cluster/debug-bundle.md). It reads no records, and asks no service: the
+// errors of connectors and queries can quote records.
 #pragma once
 
 #include <map>

@@ -1,5 +1,5 @@
 // Which cluster a command works on: its brokers, its services and the login. This is the only place that weighs the
-// options, the profile, --command-config and the variables against each other; docs/profiles.md states the rules.
+// options, the profile, --command-config and the variables against each other; docs/tools/profiles.md states the rules.
 #pragma once
 
 #include <array>

@@ -1,4 +1,4 @@
-// `highwater topic restore` (docs/recovery.md).
+// `highwater topic restore` (docs/storage/recovery.md).
 #pragma once
 
 #include <span>

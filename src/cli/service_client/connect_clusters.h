@@ -1,5 +1,6 @@
 // The Connect clusters behind a list of URLs, Highwater's and Apache's: which URLs belong together, which cluster has a
-// connector, and which gets a new one. docs/connect-clusters.md states the rules. Calls that ask a worker block.
+// connector, and which gets a new one. docs/connect/connect-clusters.md states the rules. Calls that ask a worker
+// block.
 #pragma once
 
 #include <cstddef>

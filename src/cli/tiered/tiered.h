@@ -1,4 +1,4 @@
-// `highwater tiered verify` and `highwater tiered restore` (docs/recovery.md).
+// `highwater tiered verify` and `highwater tiered restore` (docs/storage/recovery.md).
 #pragma once
 
 #include <span>

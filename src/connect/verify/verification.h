@@ -1,4 +1,4 @@
-// Compares what one sink has written with its source tables, on a thread of its own; see docs/connector-verify.md.
+// Compares what one sink has written with its source tables, on its own thread; see docs/connect/connector-verify.md.
 #pragma once
 
 #include <atomic>

@@ -1,5 +1,5 @@
 // Inline tags: the labels, such as PII, that a schema's text gives to records and fields. Clients select the fields to
-// encrypt or transform by them. Paths are those of Confluent's API: see docs/registry.md.
+// encrypt or transform by them. Paths are those of Confluent's API: see docs/services/registry.md.
 #pragma once
 
 #include <cstddef>

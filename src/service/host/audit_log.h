@@ -1,4 +1,4 @@
-// The logger highwater.audit: one line for each change, denial and failed login. The format is in docs/services.md.
+// The logger highwater.audit: one line for each change, denial and failed login. Format: docs/services/services.md.
 // Thread-safe.
 #pragma once
 

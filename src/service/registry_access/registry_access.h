@@ -1,5 +1,5 @@
-// The Schema Registry with one user's rights (docs/registry.md). Calls may use the service's credentials, because the
-// registry may have other users than the cluster; the cluster's ACLs are checked here first. Thread-safe.
+// The Schema Registry with one user's rights (docs/services/registry.md). Calls may use the service's credentials,
+// because the registry may have other users than the cluster; the cluster's ACLs are checked here first. Thread-safe.
 #pragma once
 
 #include <highwater/serde/registry.h>

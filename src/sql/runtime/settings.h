@@ -1,4 +1,4 @@
-// The SQL server's properties file (docs/sql-server.md). Constant after the start.
+// The SQL server's properties file (docs/sql/sql-server.md). Constant after the start.
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,5 @@
-// Finds out for a push query how complete its sources are, as a persistent query does (docs/streams.md), and keeps what
-// it waits for. Not thread-safe.
+// Finds out for a push query how complete its sources are, as a persistent query does (docs/clients/streams.md), and
+// keeps what it waits for. Not thread-safe.
 #pragma once
 
 #include <functional>

@@ -1,6 +1,6 @@
-// The file of a headless server (docs/sql-server.md). It describes a state rather than steps, so it is compared with
-// the catalog, and only the differences become commands. A query thereby keeps its id and state wherever it stands in
-// the file.
+// The file of a headless server (docs/sql/sql-server.md). It describes a state rather than steps, so it is compared
+// with the catalog, and only the differences become commands. A query thereby keeps its id and state wherever it stands
+// in the file.
 #pragma once
 
 #include <string>

@@ -1,4 +1,4 @@
-// What a user may see and change in one state of the catalog (docs/sql-server.md). Calls may block.
+// What a user may see and change in one state of the catalog (docs/sql/sql-server.md). Calls may block.
 //
 // The engine knows no users, and its errors name other sources, their columns and queries. So check_names() comes
 // before the engine gets a statement.

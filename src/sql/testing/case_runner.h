@@ -1,4 +1,5 @@
-// Runs one test case (docs/sql-testing.md) with the server's engine, operators and serializers, on topics in memory.
+// Runs one test case (docs/sql/sql-testing.md) with the server's engine, operators and serializers, on topics in
+// memory.
 #pragma once
 
 #include <string>

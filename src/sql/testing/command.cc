@@ -26,7 +26,7 @@ Prints PASS or FAIL, the file and the name of each case. Exits with 1 unless all
   --verbose   also print the error that satisfied an expectedException
 
 A FILE is {"tests": [{"name": ..., "statements": [...], "inputs": [...], "outputs": [...]}]}.
-See docs/sql-testing.md for the format.
+See docs/sql/sql-testing.md for the format.
 )";
 
 Result<std::vector<Json>> load_cases(const std::string& path) {

@@ -1,4 +1,4 @@
-// Compares a deserialized key or value with the JSON that a test case expects. docs/sql-testing.md has the rules.
+// Compares a deserialized key or value with the JSON that a test case expects. docs/sql/sql-testing.md has the rules.
 #pragma once
 
 #include <highwater/serde/schema.h>

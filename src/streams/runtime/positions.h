@@ -1,4 +1,5 @@
-// Where a task starts to read, given what the group, its changelogs and this instance know (docs/streams.md). Pure.
+// Where a task starts to read, given what the group, its changelogs and this instance know (docs/clients/streams.md).
+// Pure.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// How a worker states the progress of its tasks, and waits for that of the tasks before them (docs/streams.md).
+// How a worker states the progress of its tasks, and waits for that of the tasks before them (docs/clients/streams.md).
 #include <fmt/format.h>
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-// How a worker aligns its tasks in event time, and closes the windows of idle ones (docs/streams.md).
+// How a worker aligns its tasks in event time, and closes the windows of idle ones (docs/clients/streams.md).
 #include <fmt/format.h>
 
 #include <algorithm>

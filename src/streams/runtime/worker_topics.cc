@@ -1,5 +1,5 @@
-// Where a worker starts to read, and what it does when a topic changes (docs/streams.md). A replaced source or sink
-// ends the worker, so the next one meets the change as it would after a stop of the application.
+// Where a worker starts to read, and what it does when a topic changes (docs/clients/streams.md). A replaced source or
+// sink ends the worker, so the next one meets the change as it would after a stop of the application.
 #include <fmt/format.h>
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-"""`highwater apply` and `highwater export` (docs/apply.md)."""
+"""`highwater apply` and `highwater export` (docs/tools/apply.md)."""
 
 import json
 import os
@@ -14,7 +14,7 @@ from tests.harness.paths import BINARY, DOCS
 from tests.harness.schema_registry import ok, record, register
 from tests.harness.services import Platform, write_properties
 
-(EXAMPLE,) = re.findall(r"(?s)```yaml\n(.*?)```", (DOCS / "apply.md").read_text(encoding="utf-8"))
+(EXAMPLE,) = re.findall(r"(?s)```yaml\n(.*?)```", (DOCS / "tools/apply.md").read_text(encoding="utf-8"))
 SECRETS = {"shop/password": 'pa"ss w\\ord', "hook/url": "http://127.0.0.1:9/hooks/t0ken", "hook/http.api.url": "http://127.0.0.1:9/hooks/t0ken"}
 STRIMZI = """
 apiVersion: kafka.strimzi.io/v1beta2
@@ -198,7 +198,7 @@ connectors:
 
 class Page(PageTest):
     def test_the_commands_run(self):
-        output = self.run_with_services(commands_of("apply.md"))
+        output = self.run_with_services(commands_of("tools/apply.md"))
         self.assertRegex(output, r"(?s)Made 4 changes.*Made 3 changes.\nscope: \['pay.\*'\].*CREATE TABLE pay_totals")
         self.assertIn("retention.ms: 2592000000", Path(self.folder, "exported.yaml").read_text())
 

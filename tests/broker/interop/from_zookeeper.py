@@ -1,4 +1,4 @@
-"""The steps of docs/zookeeper.md: Apache Kafka 3.9 migrates two brokers from ZooKeeper to a KRaft controller, and Highwater takes over
+"""The steps of docs/migration/zookeeper.md: Apache Kafka 3.9 migrates two brokers from ZooKeeper to a KRaft controller, and Highwater takes over
 node by node, while clients write with acks=all and a group reads and commits. The checks are those of rolling_takeover.py.
 
 from_zookeeper.py --binary PATH --jars DIR --classes DIR"""

@@ -165,8 +165,8 @@ def console_consumer(report, apache, server, topics, corpus):
 
 
 def java_example(report, apache, server, folder):
-    """The Java program of docs/compatibility.md, as written except for the port."""
-    with open(DOCS / "compatibility.md", encoding="utf-8") as page:
+    """The Java program of docs/migration/compatibility.md, as written except for the port."""
+    with open(DOCS / "migration/compatibility.md", encoding="utf-8") as page:
         program = re.search(r"```java\n(.*?)```", page.read(), re.S).group(1)
     source = os.path.join(folder, "First.java")
     with open(source, "w", encoding="utf-8") as file:

@@ -2,7 +2,7 @@
 while clients write with acks=all and groups read and commit: `rolling_takeover.py --binary PATH --jars DIR --classes DIR [--rounds N]
 [--dynamic] [--secure]`.
 
-These are the steps of docs/takeover.md. Clients see errors only that may be tried again (java/Load.java, java/GroupReader.java),
+These are the steps of docs/guide/takeover.md. Clients see errors only that may be tried again (java/Load.java, java/GroupReader.java),
 every acknowledged record is there, and topics, configurations, quotas, users and offsets of groups are what they were. The
 rounds have their voters in the configuration and in the metadata log in turn."""
 

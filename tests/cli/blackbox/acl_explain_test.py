@@ -1,4 +1,4 @@
-"""`highwater acl` (docs/authorization.md) agrees with what the broker does."""
+"""`highwater acl` (docs/security/authorization.md) agrees with what the broker does."""
 
 import json
 import re
@@ -13,7 +13,7 @@ from tests.harness.services import Platform
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.sasl_client import SCRAM, password_settings
 
-PAGE = (DOCS / "authorization.md").read_text(encoding="utf-8").split("## Who may do what")[1]
+PAGE = (DOCS / "security/authorization.md").read_text(encoding="utf-8").split("## Who may do what")[1]
 
 
 @unittest.skipUnless(SLAPD, "needs Debian's slapd and ldap-utils")

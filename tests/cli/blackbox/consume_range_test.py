@@ -141,7 +141,7 @@ class ShortCommands(unittest.TestCase):
 
 class Page(DocTest):
     def test_the_commands_of_the_manual(self) -> None:
-        page = (DOCS / "tools.md").read_text(encoding="utf-8")
+        page = (DOCS / "tools/tools.md").read_text(encoding="utf-8")
         script = page.split("## Short commands")[1].split("```sh\n")[1].split("```")[0]
         alias = f'highwater() {{ command highwater "$@" -b localhost:{self.dev().port}; }}\n'
         self.assertIn("hello:water\nwater\nwater\n", self.shell(alias + script))

@@ -151,7 +151,7 @@ class Troubles(unittest.TestCase):
 class Manual(DocTest):
     def test_the_commands_run(self):
         wrapper = f'highwater() {{ command highwater "$@" -b {self.dev().bootstrap}; }}\n'
-        output = self.shell(wrapper + "".join(map(commands_of, ("guide/troubleshooting.md", "top.md", "debug-bundle.md"))))
+        output = self.shell(wrapper + "".join(map(commands_of, ("guide/troubleshooting.md", "cluster/top.md", "cluster/debug-bundle.md"))))
         for expected in "Nothing stands out", "orders-0", "brokers/1/metrics.txt":
             self.assertIn(expected, output)
 

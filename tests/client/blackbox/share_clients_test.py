@@ -125,7 +125,7 @@ class ShareClients(DocTest):
 
 class Page(DocTest):
     def test_the_commands_of_the_manual(self):
-        page = (DOCS / "tools.md").read_text(encoding="utf-8")
+        page = (DOCS / "tools/tools.md").read_text(encoding="utf-8")
         script = re.search(r"(?s)## Share groups.*?```sh\n(.*?)```", page)[1]
         self.assertIn("Delivery:1\t1\nDelivery:1\t2\nDelivery:1\t3\n", self.shell(script.replace(":9092", f":{self.dev().port}")))
 

@@ -1,4 +1,4 @@
-"""docs/connect.md runs as written, and the sample files of the package have no key without effect."""
+"""docs/connect/connect.md runs as written, and the sample files of the package have no key without effect."""
 
 import os
 import re
@@ -12,7 +12,7 @@ from tests.harness.services import Platform
 
 class Page(PageTest):
     def test_the_commands_run(self):
-        script = commands_of("connect.md")
+        script = commands_of("connect/connect.md")
         output = self.run_with_services(script + "\nhighwater connector plugins; highwater connector show read-lines || echo refused")
         self.assertRegex(output, r"(?m)^write-lines +sink +RUNNING +1/1")
         self.assertRegex(output, r"(?m)^source +org.apache.kafka.connect.file.FileStreamSourceConnector")

@@ -169,7 +169,7 @@ class Migrate(unittest.TestCase):
 
     def test_the_commands_of_the_manual_run(self):
         self.copy_file("orders")
-        script = commands_of("connect-migration.md").replace("http://apache:8083", self.old.worker.url)
+        script = commands_of("connect/connect-migration.md").replace("http://apache:8083", self.old.worker.url)
         environment = os.environ | {"PATH": f"{os.path.dirname(BINARY)}:{os.environ['PATH']}", "HIGHWATER_CONNECT_URL": self.new.worker.url}
         subprocess.run(["bash", "-ec", script], cwd=self.platform.folder, env=environment, check=True, stdout=subprocess.DEVNULL, timeout=PATIENCE)
         self.check_copy()

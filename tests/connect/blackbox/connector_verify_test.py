@@ -43,8 +43,8 @@ class Verify(VerifyTest):
         self.assertEqual(self.result("orders-copy"), ("equal",))  # all rows are late at first
         self.postgres.run("UPDATE orders_copy SET amount = 0, note = upper(note) WHERE id = 7; UPDATE orders_copy SET id = 2000 WHERE id = 8")
         find, plan, repair = (subprocess.run(["bash", "-c", line], capture_output=True, text=True, env=self.environment, timeout=PATIENCE)
-                        for line in commands_of("connector-verify.md").split("\n") if line.startswith("highwater"))
-        with open(DOCS / "connector-verify.md", encoding="utf-8") as page:
+                        for line in commands_of("connect/connector-verify.md").split("\n") if line.startswith("highwater"))
+        with open(DOCS / "connect/connector-verify.md", encoding="utf-8") as page:
             text = page.read()
         self.assertIn(f"```text\n{find.stdout}```", text)
         self.assertIn("```text\n" + plan.stdout.removesuffix("\n" + find.stdout) + "```", text)

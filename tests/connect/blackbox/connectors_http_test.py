@@ -54,7 +54,7 @@ class Sinks(unittest.TestCase):
             self.assertEqual(list(self.lab.errors(config | {"topics": "t", key: value})), [key])
 
     def test_the_documented_connectors_are_valid(self):
-        pages = "".join(page.read_text(encoding="utf-8") for page in ROOT.glob("docs/connectors*.md"))
+        pages = "".join(page.read_text(encoding="utf-8") for page in ROOT.glob("docs/connect/connectors*.md"))
         examples = re.findall(r"```json\n(.*?)```", pages, re.DOTALL)
         self.assertGreaterEqual(len(examples), 6)
         for example in examples:

@@ -75,7 +75,7 @@ class Iceberg(unittest.TestCase):
         self.assertEqual(table.rows, count)
 
     def test_unsupported_keys_and_bad_values_are_refused_by_name(self):
-        page = (DOCS / "iceberg.md").read_text(encoding="utf-8")
+        page = (DOCS / "connect/iceberg.md").read_text(encoding="utf-8")
         self.assertEqual(self.lab.errors(json.loads(re.search(r'(?s)(\{"name".*?)\nEOF', page)[1])["config"]), {})
         config = sink(self.mock((200, "")).url) | {"topics": "t"}
         for key, value in {"iceberg.catalog.type": "hive", "iceberg.catalog.catalog-impl": "org.apache.iceberg.aws.glue.GlueCatalog",

@@ -11,7 +11,7 @@ from tests.harness.paths import BINARY, DOCS
 from tests.harness.services import Platform
 
 DATAGEN = {"connector.class": "io.confluent.kafka.connect.datagen.DatagenConnector", "max.interval": 0} | PLAIN
-PAGE = (DOCS / "connectors.md").read_text(encoding="utf-8")
+PAGE = (DOCS / "connect/connectors.md").read_text(encoding="utf-8")
 SECTION = PAGE.split("\n## Datagen\n")[1].split("\n## ")[0]
 EXAMPLE, SCHEMA = re.findall(r"(?s)```(?:json|avro)\n(.*?)```", SECTION)
 COUNTER = {"type": "long", "arg.properties": {"iteration": {"start": 0}}}

@@ -10,7 +10,7 @@ from tests.harness.databases.mysql import MySql
 from tests.harness.databases.postgres import PASSWORD
 from tests.harness.paths import BINARY, DOCS
 
-PAGE = (DOCS / "connectors-mysql.md").read_text(encoding="utf-8")
+PAGE = (DOCS / "connect/connectors-mysql.md").read_text(encoding="utf-8")
 
 
 class Capture(CaptureTest):

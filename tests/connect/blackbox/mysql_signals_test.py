@@ -75,7 +75,7 @@ class Signals(CaptureTest):
         return self.lab.wait("the last insert", read)[0]
 
     def test_the_documented_signal_reads_a_table(self):
-        page = (DOCS / "connectors.md").read_text(encoding="utf-8")
+        page = (DOCS / "connect/connectors.md").read_text(encoding="utf-8")
         self.database.sql("CREATE TABLE refunds (id int PRIMARY KEY); INSERT INTO refunds VALUES (1)")
         self.stream("refunds", config={"signal.data.collection": "shop.signals", "snapshot.mode": "no_data"})
         self.database.sql(re.search(r"```sql\n(CREATE TABLE signals.*?)```", page, re.S)[1].strip())

@@ -1,4 +1,4 @@
-"""Our Connect cluster and Apache's as one installation, with the commands of docs/connect-clusters.md."""
+"""Our Connect cluster and Apache's as one installation, with the commands of docs/connect/connect-clusters.md."""
 
 import json
 import re
@@ -45,7 +45,7 @@ class BesideApache(InstallationTest):
         create(self.ours, "lines", source)
         wait_for_records(self.platform.bootstrap, "lines", 1)
         self.save("lines.json", {"name": "lines", "initial_state": "STOPPED", "config": source})
-        script = commands_of("connect-clusters.md").replace("localhost:9092", self.platform.bootstrap)
+        script = commands_of("connect/connect-clusters.md").replace("localhost:9092", self.platform.bootstrap)
         self.shell(script.replace("http://localhost:8083", self.ours.url).replace("http://localhost:8084", self.apache.url))
         append(source["file"], "two\n")
         self.assertEqual([record["payload"] for record in wait_for_records(self.platform.bootstrap, "lines", 2)], ["one", "two"])

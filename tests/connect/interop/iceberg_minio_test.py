@@ -1,4 +1,4 @@
-"""The Iceberg sink on MinIO: docs/iceberg.md as written, vended credentials, an outage, and `connector verify`. HIGHWATER names the broker's binary."""
+"""The Iceberg sink on MinIO: docs/connect/iceberg.md as written, vended credentials, an outage, and `connector verify`. HIGHWATER names the broker's binary."""
 
 import json
 import os
@@ -24,7 +24,7 @@ def setUpModule():  # noqa: N802
 
 class Page(PageTest):
     def test_the_commands_run(self):
-        script = commands_of("iceberg.md").replace("http://localhost:8181", IcebergTest.catalog.url).replace("http://localhost:9000", IcebergTest.minio.url)
+        script = commands_of("connect/iceberg.md").replace("http://localhost:8181", IcebergTest.catalog.url).replace("http://localhost:9000", IcebergTest.minio.url)
         output = self.run_with_services(f"export PYTHONPATH={use_readers()} KEY={Minio.KEY} SECRET={Minio.SECRET}\n{script}")
         self.assertIn("[{'id': 2, 'time': datetime.datetime(2024, 3, 5, 9, 0", output)
         self.assertEqual(len(IcebergTest.catalog.duckdb_rows("shop.orders")), 2)

@@ -273,7 +273,7 @@ class Records(unittest.TestCase):
     def test_the_commands_of_the_manual_run(self) -> None:
         self.create("sales")
         self.create("large-sales")
-        script, = re.findall(r"```sh\n([^`]*)", (DOCS / "console-records.md").read_text())
+        script, = re.findall(r"```sh\n([^`]*)", (DOCS / "tools/console-records.md").read_text())
         subprocess.run(["bash", "-ec", script.replace("http://localhost:9021", self.console.url)], check=True, timeout=PATIENCE, stdout=subprocess.DEVNULL)
         self.assertEqual(self.values("large-sales"), ['{"total":250}'])
 

@@ -107,7 +107,7 @@ class OpenCluster(ConsoleTest):
         self.assertEqual(self.get("/session"), {"user": None, "read_only": False, "services": {"registry": False, "connect": False, "sql": True}})
 
     def test_the_commands_of_the_manual_run(self):
-        script = re.search(r"```sh\n([^`]*)", (DOCS / "console.md").read_text())[1]
+        script = re.search(r"```sh\n([^`]*)", (DOCS / "tools/console.md").read_text())[1]
         subprocess.run(["bash", "-ec", script.replace("http://localhost:9021", self.console.url)], check=True, timeout=PATIENCE)
 
     def test_a_topic_is_created_configured_extended_purged_and_deleted(self):

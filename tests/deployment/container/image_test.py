@@ -169,7 +169,7 @@ class ImageTest(unittest.TestCase):
         self.assertIn("FULL", node.check("curl", "-fsS", "-u", "ann:first", "http://registry:8081/config"))
 
     def test_the_docker_run_lines_of_the_manual_start_a_node(self) -> None:
-        lines = re.findall(r"(?m)^docker run (.*) highwater$", (DOCS / "containers.md").read_text())
+        lines = re.findall(r"(?m)^docker run (.*) highwater$", (DOCS / "install/containers.md").read_text())
         self.assertTrue(lines)
         for number, line in enumerate(lines):
             words = shlex.split(line)
@@ -184,7 +184,7 @@ class ImageTest(unittest.TestCase):
 
 class ManualTest(unittest.TestCase):
     def test_the_compose_file_of_the_manual_starts_and_keeps_its_data(self) -> None:
-        text = re.findall(r"(?s)```yaml\n(.*?)```", (DOCS / "containers.md").read_text())[0]
+        text = re.findall(r"(?s)```yaml\n(.*?)```", (DOCS / "install/containers.md").read_text())[0]
         with tempfile.TemporaryDirectory() as folder:
             Path(folder, "compose.yml").write_text(text)
             self.assertEqual(check(Path(folder), Path("compose.yml")), "1 nodes (1 in new containers), 5 services")

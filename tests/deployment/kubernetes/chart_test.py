@@ -1,4 +1,4 @@
-"""The Helm chart and the commands of docs/kubernetes.md. Start it with run.sh."""
+"""The Helm chart and the commands of docs/install/kubernetes.md. Start it with run.sh."""
 
 import base64
 import json
@@ -22,7 +22,7 @@ from tests.harness.security.certificates import RSA, Authority
 from tests.harness.waiting import PATIENCE, until
 
 CHART = ROOT / "packaging/helm/highwater"
-PAGE = (DOCS / "kubernetes.md").read_text()
+PAGE = (DOCS / "install/kubernetes.md").read_text()
 PROGRAMS = Path(BINARY).parent
 BROKERS = [f"kafka-broker-{number}" for number in range(3)]
 QUICK = "--set=brokers.minReadySeconds=0,controllers.minReadySeconds=0"

@@ -32,7 +32,7 @@ def inside(script):
 
 
 def documented_commands():
-    section = (DOCS / "installation.md").read_text().split("## From the archive")[1].split("\n## ")[0]
+    section = (DOCS / "install/installation.md").read_text().split("## From the archive")[1].split("\n## ")[0]
     return re.findall(r"(?ms)^```sh\n(.*?)^```$", section)
 
 

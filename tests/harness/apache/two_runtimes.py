@@ -10,7 +10,7 @@ from tests.harness.connect.connect_api import STRING, cluster_settings
 from tests.harness.paths import DOCS
 
 HERE = Path(__file__).parent
-PAGE = (DOCS / "connect-clusters.md").read_text()
+PAGE = (DOCS / "connect/connect-clusters.md").read_text()
 JAVA_TRANSFORM = {"transforms": "check", "transforms.check.type": "RefuseBad", "value.converter": STRING}
 
 

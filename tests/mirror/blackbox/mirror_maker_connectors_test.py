@@ -1,4 +1,4 @@
-"""MirrorMaker's connectors on an ordinary worker with TLS, login and ACLs, and the commands of docs/mirror-maker.md."""
+"""MirrorMaker's connectors on an ordinary worker with TLS, login and ACLs, and the commands of docs/migration/mirror-maker.md."""
 
 import contextlib
 import os
@@ -129,7 +129,7 @@ class OnAWorker(unittest.TestCase):
 class Page(PageTest):
     def test_the_commands_run(self):
         # `kill` would not reach the child of the runner's shell function.
-        script = commands_of("mirror-maker.md").replace("9192", str(free_ports(2))).replace("highwater dev", "env highwater dev")
+        script = commands_of("migration/mirror-maker.md").replace("9192", str(free_ports(2))).replace("highwater dev", "env highwater dev")
         self.assertRegex(self.run_with_services(f"trap 'kill $(jobs -p) 2> /dev/null || true; wait' EXIT\n{script}"), r"(?m)^two apples$")
 
 

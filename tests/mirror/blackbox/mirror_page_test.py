@@ -1,4 +1,4 @@
-"""docs/mirroring.md runs as written, into `highwater dev` from a cluster with TLS, a login and a registry."""
+"""docs/migration/mirroring.md runs as written, into `highwater dev` from a cluster with TLS, a login and a registry."""
 
 import json
 import os
@@ -11,7 +11,7 @@ from tests.harness.connect.connect_api import cluster_settings, produce, wait_fo
 from tests.harness.paths import BINARY, DOCS
 from tests.harness.services import Http, Platform, write_properties
 
-PAGE = (DOCS / "mirroring.md").read_text(encoding="utf-8")
+PAGE = (DOCS / "migration/mirroring.md").read_text(encoding="utf-8")
 
 
 class Page(PageTest):
@@ -36,7 +36,7 @@ class Page(PageTest):
         worker_a = site_a.start("connect", cluster_settings("connect"))
         produce(site_a.bootstrap, "payments", ["paid"])
         write_properties(os.path.join(self.folder, "site-a.properties"), {"bootstrap.servers": site_a.bootstrap})
-        script = "echo bootstrap.servers=localhost:9092 > site-b.properties\n" + commands_of("mirroring.md")
+        script = "echo bootstrap.servers=localhost:9092 > site-b.properties\n" + commands_of("migration/mirroring.md")
         output = self.run_with_services(script.replace("http://site-a:8083", worker_a.url).replace("site-b:8083", "localhost:8083"))
 
         self.assertIn(re.findall(r"(?s)```text\n.*?\n\n(.*?)```", PAGE)[0], output)

@@ -1,4 +1,4 @@
-"""Moves a whole application from Apache Kafka to Highwater by docs/mirroring.md, and back.
+"""Moves a whole application from Apache Kafka to Highwater by docs/migration/mirroring.md, and back.
 
 Debian's package index flows from a file through a Connect source, Kafka Streams with a schema, a share group and a sink into another file. After
 `promote`, that file has each line once, and the ranks that Kafka Streams counts have no gap. After a kill and `failover`, it has each line at least

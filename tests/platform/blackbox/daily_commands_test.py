@@ -104,7 +104,7 @@ class DailyCommands(DocTest):
         def rules(words=""):
             return {(row["principal"], row["permission"], row["operation"]) for row in self.json(f"acl list {words}")}
 
-        self.shell((DOCS / "tools.md").read_text(encoding="utf-8").split("### ACLs")[1].split("```sh\n")[1].split("```")[0])
+        self.shell((DOCS / "tools/tools.md").read_text(encoding="utf-8").split("### ACLs")[1].split("```sh\n")[1].split("```")[0])
         denied = {("User:alice", "DENY", operation) for operation in ("WRITE", "DELETE")}
         shop = {("User:shop", "ALLOW", operation) for operation in ("WRITE", "DESCRIBE", "CREATE")}
         self.eventually(denied | shop, rules)

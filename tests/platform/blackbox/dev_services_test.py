@@ -53,7 +53,7 @@ class DevServices(DocTest):
     def test_every_service_gets_ready_without_creating_a_topic(self):
         node, urls = self.start()
         self.assertLess(node.output.index("Highwater is ready"), node.output.index("is listening on"))
-        page = (DOCS / "services.md").read_text(encoding="utf-8")
+        page = (DOCS / "services/services.md").read_text(encoding="utf-8")
         for url in urls:
             until(PATIENCE, url, lambda url=url: Http(url).get("/readyz").status == 200)
             self.shell(re.search(r"```sh\n([^`]*)", page)[1].replace("http://localhost:8081", url))

@@ -32,7 +32,7 @@ class Readme(DocTest):
         self.assertEqual([page.name for page in DOCS.glob("*.md") if f"(docs/{page.name}" not in README], [])
 
     def test_the_guides_name_only_subcommands_that_exist(self):
-        text = README + "".join((DOCS / page).read_text(encoding="utf-8") for page in ("operations.md", "takeover.md"))
+        text = README + "".join((DOCS / page).read_text(encoding="utf-8") for page in ("guide/operations.md", "guide/takeover.md"))
         named = set(re.findall(r"highwater ([a-z][a-z-]*)", text))
         self.assertLessEqual({"dev", "format", "server", "init"}, named)
         self.assertLessEqual(named, set(re.findall(r"(?m)^  ([a-z0-9-]+) ", run("--help").stdout)))

@@ -135,7 +135,7 @@ class TwoTeams(unittest.TestCase):
         folder.mkdir()
         login = f'org.apache.kafka.common.security.{self.LOGIN_MODULE} required username="{user}" password="secret";'
         config = write_properties(folder / "client.properties", self.platform.client | {"sasl.mechanism": self.MECHANISM, "sasl.jaas.config": login})
-        script = commands_of("tour.md", without="Archive the topic as Parquet")  # it needs DuckDB
+        script = commands_of("guide/tour.md", without="Archive the topic as Parquet")  # it needs DuckDB
         if not subprocess.getoutput("apt-cache dumpavail | head -1"):  # container images often have no index
             print("NOT RUN: the whole package index, which this machine lacks; the installed packages replace it")
             script = script.replace("apt-cache dumpavail", "cat /var/lib/dpkg/status")

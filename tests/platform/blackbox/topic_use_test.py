@@ -1,4 +1,4 @@
-"""The map of use, as the commands show it: across teams, with services that are unnamed or down, and for docs/topic-use.md."""
+"""The map of use, as the commands show it: across teams, with services that are unnamed or down, and for docs/tools/topic-use.md."""
 
 import json
 import os
@@ -168,7 +168,7 @@ class WithoutLogin(unittest.TestCase):
 
 class Page(PageTest):
     def test_the_commands_of_the_manual(self):
-        output = self.run_with_services(commands_of("topic-use.md"))
+        output = self.run_with_services(commands_of("tools/topic-use.md"))
         self.assertRegex(output, r"producer \S+ +writes .*\nconsumer group billing +reads +empty +-\nkept\n")
         self.assertIn("Deleted topic 'orders'.\n", output)
 

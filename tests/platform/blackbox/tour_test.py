@@ -1,4 +1,4 @@
-"""docs/tour.md runs as written."""
+"""docs/guide/tour.md runs as written."""
 
 import collections
 import json
@@ -27,7 +27,7 @@ def duckdb_folder():
 class Tour(PageTest):
     def test_the_tour_runs_on_the_package_index(self):
         duckdb = duckdb_folder()
-        script = f"PATH=$PATH:{duckdb}\n{commands_of('tour.md')}" if duckdb else commands_of("tour.md", without="Archive the topic as Parquet")
+        script = f"PATH=$PATH:{duckdb}\n{commands_of('guide/tour.md')}" if duckdb else commands_of("guide/tour.md", without="Archive the topic as Parquet")
         if not subprocess.getoutput("apt-cache dumpavail | head -1"):  # container images often have no index
             print("NOT RUN: the whole package index, which this machine lacks; the installed packages replace it")
             script = script.replace("apt-cache dumpavail", "cat /var/lib/dpkg/status")
@@ -59,7 +59,7 @@ class Tour(PageTest):
 
     def rows_of_the_last_step(self):
         """It reads the table from the beginning. A second package is newer than all other changes, so its row ends the result."""
-        (query,) = re.findall(r"`(SELECT .* EMIT CHANGES);`", (DOCS / "tour.md").read_text(encoding="utf-8"))
+        (query,) = re.findall(r"`(SELECT .* EMIT CHANGES);`", (DOCS / "guide/tour.md").read_text(encoding="utf-8"))
         with Http(self.urls[8088]).open("POST", "/query", {"ksql": f"{query} LIMIT 2;"}) as response:
             package = {"name": "rice", "version": "1", "section": "food", "installed_kib": 1}
             self.assertEqual(Http(self.urls[8082]).post("/events/packages?key_field=name", package).status, 200)

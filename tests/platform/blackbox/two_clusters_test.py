@@ -185,7 +185,7 @@ class TwoClusters(DocTest):
     def test_a_login_stays_with_its_profile(self):
         secure = self.enterContext(Platform(BINARY, SMALL, secure=True))
         urls = self.start_services(secure, {})
-        script = commands_of("profiles.md").replace("staging:9092", secure.bootstrap).replace("client.properties", secure.client_file)
+        script = commands_of("tools/profiles.md").replace("staging:9092", secure.bootstrap).replace("client.properties", secure.client_file)
         for verb, port in PORTS.items():
             script = script.replace(f"https://staging:{port}", urls[KEYS[verb]])
         self.assertNotIn(secure.auth[1], self.shell(script))

@@ -56,7 +56,7 @@ class WorkAlerts(PageTest):
     def test_alerts_fire_for_work_that_does_not_run_and_not_for_the_tour(self):
         duckdb = duckdb_folder()
         self.data = str(Path(self.folder, "highwater-data"))
-        self.run_with_services(f"PATH=$PATH:{duckdb}\n{commands_of('tour.md')}" if duckdb else commands_of("tour.md", without="Archive the topic as Parquet"))
+        self.run_with_services(f"PATH=$PATH:{duckdb}\n{commands_of('guide/tour.md')}" if duckdb else commands_of("guide/tour.md", without="Archive the topic as Parquet"))
         connect, missing = Http(self.urls[8083]), Path(f"{self.data}-services/connect/missing/out")
         self.source = self.enterContext(Platform(BINARY))
         self.source.tool("produce", "copied", input="one\n")

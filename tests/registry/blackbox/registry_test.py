@@ -408,7 +408,7 @@ class Command(RegistryTest):
         self.assertIn("right service", self.platform.command("schema", "list", "--url", self.registry.url + "/other").stderr)
 
     def test_the_manual_runs_as_written(self):
-        page = (DOCS / "registry.md").read_text(encoding="utf-8")
+        page = (DOCS / "services/registry.md").read_text(encoding="utf-8")
         script = "".join(re.findall(r"```sh\n([^`]*)```", page)).replace("http://localhost:8081", self.registry.url)
         script = f'highwater() {{ "{services_program(BINARY, "schema")}" "$@"; }}\n{script}'
         done = subprocess.run(["bash", "-ec", script], cwd=self.platform.folder, capture_output=True, text=True, timeout=PATIENCE,

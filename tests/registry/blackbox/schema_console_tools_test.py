@@ -62,7 +62,7 @@ class SchemaConsoleTools(unittest.TestCase):
         self.assertTrue(self.stored().startswith(prefix + b"\2\2\2a" + b"\0" * 6 + b"\xf0\x3f\4\xff\0\n"))
 
     def test_the_commands_of_the_manual(self):
-        page = (DOCS / "tools.md").read_text(encoding="utf-8")
+        page = (DOCS / "tools/tools.md").read_text(encoding="utf-8")
         script = page.split("### Records with schemas")[1].split("```sh\n")[1].split("```")[0].replace("localhost:9092", self.platform.bootstrap)
         environment = os.environ | {"PATH": f"{Path(BINARY).parent}:{os.environ['PATH']}",
                                     "HIGHWATER_REGISTRY_URL": self.registry.url.replace("://", "://ana:secret@")}

@@ -1,4 +1,4 @@
-"""Schema validation in the broker (docs/schema-validation.md): with the real registry, and with one that hangs."""
+"""Schema validation in the broker (docs/services/schema-validation.md): with the real registry, and with one that hangs."""
 
 import json
 import re
@@ -26,7 +26,7 @@ from tests.harness.wire.group_client import Speaker
 from tests.harness.wire.keyed_records import Record, batch_of, records_in
 
 NOT_ENOUGH_REPLICAS, INVALID_RECORD = 19, 87
-PAGE = DOCS / "schema-validation.md"
+PAGE = DOCS / "services/schema-validation.md"
 VALUES = {"confluent.value.schema.validation": "true"}
 
 

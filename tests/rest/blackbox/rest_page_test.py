@@ -1,4 +1,4 @@
-"""docs/rest.md runs as written, and `highwater produce` and `consume` use schemas."""
+"""docs/services/rest.md runs as written, and `highwater produce` and `consume` use schemas."""
 
 import json
 import subprocess
@@ -16,7 +16,7 @@ class RestPage(PageTest):
                               capture_output=True, text=True, timeout=PATIENCE)
 
     def test_the_page_and_the_short_commands_work(self):
-        output = self.run_with_services(commands_of("rest.md"))
+        output = self.run_with_services(commands_of("services/rest.md"))
         for expected in ('{"id":9007199254740993,"note":"two apples"}\n', '"total_lag":0', '"topic_name":"audit","partition_id"'):
             self.assertIn(expected, output)
 

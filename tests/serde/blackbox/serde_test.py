@@ -1,4 +1,4 @@
-"""The commands of docs/serde.md on the installed library."""
+"""The commands of docs/clients/serde.md on the installed library."""
 
 import re
 import unittest
@@ -9,7 +9,7 @@ from tests.harness.paths import BUILD, DOCS, ROOT
 
 class Serde(DocTest):
     def test_the_documented_example(self):
-        page = (DOCS / "serde.md").read_text()
+        page = (DOCS / "clients/serde.md").read_text()
         (commands,) = re.findall(r"(?s)```sh\n(.*?)```", page)
         (printed,) = re.findall(r"It prints `(.*?)`", page)
         for component in ("client", "serde"):

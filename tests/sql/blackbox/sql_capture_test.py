@@ -12,7 +12,7 @@ from tests.sql.blackbox.sql_results import ResultsTest
 from tests.sql.blackbox.sql_server_test import eventually
 from tests.harness.connect.connect_api import cluster_settings
 
-INFERRED, DECLARED = re.findall(r"(?s)```sql\n(.*?)```", (DOCS / "sql-capture.md").read_text())
+INFERRED, DECLARED = re.findall(r"(?s)```sql\n(.*?)```", (DOCS / "sql/sql-capture.md").read_text())
 LARGE = "(SELECT string_agg(md5(n::text), '') FROM generate_series(1, 200) n)"
 ROWS = "INSERT INTO orders SELECT n, 'c' || n % 3, n * 0.25, '2024-02-29 13:25:00.123', {} FROM generate_series({}, {}) n"
 

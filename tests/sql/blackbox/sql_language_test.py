@@ -10,7 +10,7 @@ from tests.harness.cases.doc_runner import DocTest
 from tests.harness.cases.node_case import run
 from tests.harness.paths import DOCS, FIXTURES
 
-PAGE = (DOCS / "sql-testing.md").read_text()
+PAGE = (DOCS / "sql/sql-testing.md").read_text()
 EXAMPLE = re.search(r"(?s)```json\n(.*?)```", PAGE)[1]
 CASE = json.loads(EXAMPLE)["tests"][0]
 
@@ -36,7 +36,7 @@ class SqlLanguage(DocTest):
             self.assertEqual(self.shell(command), "PASS\trevenue.json\trevenue per customer\n")
 
     def test_the_statements_of_the_manual_are_valid(self):
-        for page in ("sql.md", "sql-replacing.md", "sql-standard.md"):
+        for page in ("sql/sql.md", "sql/sql-replacing.md", "sql/sql-standard.md"):
             statements = re.findall(r"(?s)```sql\n(.*?)```", (DOCS / page).read_text())
             self.assertRegex(self.verdict({"name": page, "statements": statements}), "^PASS")
 

@@ -235,7 +235,7 @@ class Tokens(PostgresTest):
 @needs_psql
 class Manual(PageTest):
     def test_the_page_runs_as_written(self):
-        self.assertRegex(self.run_with_services(commands_of("sql-postgres.md")), r"(?s)materialized view.*ann +\| 19.99.*total +\| numeric")
+        self.assertRegex(self.run_with_services(commands_of("sql/sql-postgres.md")), r"(?s)materialized view.*ann +\| 19.99.*total +\| numeric")
 
 
 if __name__ == "__main__":

@@ -268,7 +268,7 @@ class Queries(SqlTest):
 
 class Page(PageTest):
     def test_the_commands_run(self):
-        output = self.run_with_services(commands_of("sql-server.md"))
+        output = self.run_with_services(commands_of("sql/sql-server.md"))
         self.assertIn(" TOTAL\n-------\n 5\n(1 row)\n", output)
         self.assertRegex(output, r'(?s)\n\{"CUSTOMER":"b","AMOUNT":7\}\n.*RUNNING.*STRING \(key\).*Committed.*key: a, value: \{"AMOUNT":5\}')
         self.assertRegex(output, r'(?s)"TOTALS".*"status":"ok".*\["c",9\]')

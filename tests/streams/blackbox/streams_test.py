@@ -1,4 +1,4 @@
-"""The streams library against a node: its runtime (streams_api.cc), and the commands of docs/streams.md on the installed library."""
+"""The streams library against a node: its runtime (streams_api.cc), and the commands of docs/clients/streams.md on the installed library."""
 
 import re
 import unittest
@@ -17,7 +17,7 @@ class Streams(DocTest):
         self.assertEqual(program.wait(900), 0, program.output)
 
     def test_the_documented_word_count(self):
-        page = (DOCS / "streams.md").read_text().replace("localhost:9092", f"localhost:{self.dev().port}")
+        page = (DOCS / "clients/streams.md").read_text().replace("localhost:9092", f"localhost:{self.dev().port}")
         build, prepare, start, read = re.findall(r"(?s)```sh\n(.*?)```", page)
         for component in ("client", "streams"):
             self.shell(f"cmake --install {BUILD} --component {component} --prefix {self.folder}/installed")

@@ -220,7 +220,7 @@ Result<void> join_if_cluster_runs(io::LinuxReactor& reactor, const configs::Brok
           fmt::format("The controller at {} has the metadata of this cluster, so this node must not create it again. "
                       "If other voters can "
                       "elect a leader, format with --no-initial-controllers. If this was the only voter, see "
-                      "recovery.md in the manual.",
+                      "storage/recovery.md in the manual.",
                       other.address));
     fmt::print(stderr, "Warning: this node creates a new cluster, but the controller at {} {}\n", other.address,
                printable(other.problem));

@@ -1,4 +1,4 @@
-// `highwater backup` and `highwater restore` (docs/recovery.md).
+// `highwater backup` and `highwater restore` (docs/storage/recovery.md).
 #pragma once
 
 #include <memory>

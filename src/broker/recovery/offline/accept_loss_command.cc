@@ -447,9 +447,10 @@ ExitStatus run_accept_loss(io::Host& host, const AcceptLossArguments& given, Sto
     return refuse_with(fmt::format("For {}, name its folder in the backup with --from", metadata_partition_name));
   const bool is_dev = is_dev_directory(arguments.config);
   if (is_dev && is_metadata)
-    return refuse_with(fmt::format(
-        "Accepting the loss of {} needs the node's server.properties; docs/recovery.md has one for highwater dev",
-        metadata_partition_name));
+    return refuse_with(
+        fmt::format("Accepting the loss of {} needs the node's server.properties; docs/storage/recovery.md has one for "
+                    "highwater dev",
+                    metadata_partition_name));
   const auto loaded = load_config(is_dev ? ConfigSources{dev_preset(arguments.config, 0), "", {}}
                                          : ConfigSources{{}, arguments.config, {}});
   if (!loaded) return refuse_with(loaded.error().text);

@@ -1,5 +1,5 @@
-// The request log of a node (docs/request-log.md), shared by its cores. Kafka: RequestChannel's requestLogger, and the
-// field names of RequestConvertToJson.
+// The request log of a node (docs/cluster/request-log.md), shared by its cores. Kafka: RequestChannel's requestLogger,
+// and the field names of RequestConvertToJson.
 #pragma once
 
 #include <atomic>

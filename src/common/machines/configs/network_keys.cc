@@ -18,7 +18,7 @@ constexpr ConfigKey network_rows[] = {
     {"background.threads", int32, "10", "1..", high, cluster_wide, without_effect,
      "Threads for background work of Kafka's broker."},
     {"config.providers", list, "", "", low, cluster_wide, built,
-     "Names of the [providers](security.md#passwords-outside-the-file) that resolve references such as "
+     "Names of the [providers](security/security.md#passwords-outside-the-file) that resolve references such as "
      "${NAME:PATH:KEY}."},
     {"connections.max.idle.ms", int64, "600000", "", medium, read_only, built,
      "A connection without traffic for this long is closed."},

@@ -1,5 +1,5 @@
-// Writes the version and a stack trace to standard error when the process crashes. docs/operations.md shows how to turn
-// the addresses into line numbers.
+// Writes the version and a stack trace to standard error when the process crashes. docs/guide/operations.md shows how
+// to turn the addresses into line numbers.
 #pragma once
 
 namespace highwater::program {

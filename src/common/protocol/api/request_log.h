@@ -1,4 +1,4 @@
-// The loggers that switch a node's request log on (docs/request-log.md).
+// The loggers that switch a node's request log on (docs/cluster/request-log.md).
 #pragma once
 
 #include <string_view>

@@ -1,5 +1,5 @@
-// What a user may do with a connector (docs/connect.md). An operator has ALTER on the cluster and may do everything.
-// Other users manage restricted connectors, by the ACLs on the group connect-NAME. Calls may block.
+// What a user may do with a connector (docs/connect/connect.md). An operator has ALTER on the cluster and may do
+// everything. Other users manage restricted connectors, by the ACLs on the group connect-NAME. Calls may block.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
-// Compares one copy with its source tables while both are written; see docs/connector-verify.md. It does no I/O of its
-// own.
+// Compares one copy with its source tables while both are written; see docs/connect/connector-verify.md. It does no I/O
+// of its own.
 //
 // A first pass over both ends fills a DifferenceFilter, and a second one collects the rows that differ. Those may only
 // be late. A row is reported if it still differs after the pipeline has delivered everything that the source had when

@@ -1,4 +1,4 @@
-// Repairs the copies of one sink; see docs/connector-verify.md. It does no I/O of its own.
+// Repairs the copies of one sink; see docs/connect/connector-verify.md. It does no I/O of its own.
 //
 // It compares all chosen tables, makes one plan for them, carries it out, and compares the changed tables again as a
 // whole. While that leaves another plan, it goes on: a delete may have had to wait for the update of a child row.

@@ -162,7 +162,7 @@ class DeadLetters(NodeTest):
 
 class Page(DocTest):
     def test_the_commands_of_the_manual_work_on_a_development_node(self):
-        script = re.search(r"## Dead letters\n.*?```sh\n(.*?)```", (DOCS / "share-groups.md").read_text(), re.S)[1]
+        script = re.search(r"## Dead letters\n.*?```sh\n(.*?)```", (DOCS / "clients/share-groups.md").read_text(), re.S)[1]
         output = self.shell(script.replace(":9092", f":{self.dev().port}"))
         self.assertRegex(output, r"__dlq.errors.offset:0,.*Offset rejected by client.\tbroken")
 

@@ -234,7 +234,7 @@ class ShareFetch(NodeTest):
 
 class Page(DocTest):
     def test_the_commands_of_the_manual_work_on_a_development_node(self):
-        script = re.search(r"```sh\n(.*?)```", (DOCS / "share-groups.md").read_text(), re.S)[1]
+        script = re.search(r"```sh\n(.*?)```", (DOCS / "clients/share-groups.md").read_text(), re.S)[1]
         output = self.shell(script.replace(":9092", f":{self.dev().port}"))
         self.assertIn("resize\nencode\n", output)
         self.assertRegex(output, r"workers +jobs +0 ")

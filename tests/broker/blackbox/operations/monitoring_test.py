@@ -196,14 +196,14 @@ class MonitoringTest(DocTest):
 
     def test_the_commands_of_the_manual_work_on_a_development_node(self):
         node = self.dev()
-        script = re.search(r"```sh\n(.*?)```", (PACKAGING.parent / "docs/monitoring.md").read_text(), re.S)[1]
+        script = re.search(r"```sh\n(.*?)```", (PACKAGING.parent / "docs/cluster/monitoring.md").read_text(), re.S)[1]
         output = self.shell(script.replace(":9404", f":{http_port(node)}").replace(":9092", f":{node.port}"))
         for words in ("ok\n", "kafka_brokers 1", "is healthy"):
             self.assertIn(words, output)
 
     def test_the_commands_for_tiered_storage_work_and_are_counted(self):
         node = self.dev("--tiered")
-        script = re.search(r"```sh\n(.*?)```", (PACKAGING.parent / "docs/tiered-storage.md").read_text(), re.S)[1]
+        script = re.search(r"```sh\n(.*?)```", (PACKAGING.parent / "docs/storage/tiered-storage.md").read_text(), re.S)[1]
         self.assertIn("1000", self.shell(script.replace(":9092", f":{node.port}")).splitlines())
         [shown] = json.loads(run("topic", "show", "history", "-b", node.bootstrap, "-o", "json").stdout)["partitions"]
         self.assertEqual((shown["first_offset"], shown["first_local_offset"]), (0, 1000))

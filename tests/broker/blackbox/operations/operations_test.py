@@ -1,4 +1,4 @@
-"""Every command block of docs/operations.md, as written except for the ports. grow_test.py runs those for growing."""
+"""Every command block of docs/guide/operations.md, as written except for the ports. grow_test.py runs those for growing."""
 
 import re
 import unittest
@@ -8,7 +8,7 @@ from tests.harness.paths import DOCS
 from tests.harness.servers import free_ports
 from tests.harness.waiting import PATIENCE, until
 
-PAGE = DOCS / "operations.md"
+PAGE = DOCS / "guide/operations.md"
 
 
 class Operations(DocTest):

@@ -1,4 +1,4 @@
-"""The request log (docs/request-log.md). SaslTest also fails a test if a log contains "-secret"."""
+"""The request log (docs/cluster/request-log.md). SaslTest also fails a test if a log contains "-secret"."""
 
 import base64
 import json
@@ -39,7 +39,7 @@ class Filters(DocTest):
         return self.enterContext(closing(Speaker(self.node.port, client)))
 
     def test_the_manuals_commands_log_one_client_on_its_open_connection(self):
-        add, delete = commands_of("request-log.md").replace("localhost:9092", self.node.bootstrap).splitlines()
+        add, delete = commands_of("cluster/request-log.md").replace("localhost:9092", self.node.bootstrap).splitlines()
         succeed(self.admin, ALTER_CONFIGS, 1, change({"root": "TRACE"}))
         clients = [self.speaker(name) for name in ("billing", "billing.other")]
         for version, command in enumerate(("true", add, delete)):

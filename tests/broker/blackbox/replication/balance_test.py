@@ -1,4 +1,4 @@
-"""`highwater balance` and highwater.auto.balance, with the commands of docs/balancing.md."""
+"""`highwater balance` and highwater.auto.balance, with the commands of docs/cluster/balancing.md."""
 
 import re
 import unittest
@@ -10,7 +10,7 @@ from tests.harness.clusters import CONTROLLER
 from tests.harness.paths import BINARY, DOCS
 from tests.harness.waiting import PATIENCE
 
-PAGE = DOCS / "balancing.md"
+PAGE = DOCS / "cluster/balancing.md"
 
 
 class Balance(DocTest):

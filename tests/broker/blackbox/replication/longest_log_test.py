@@ -167,7 +167,7 @@ class LongestLogTest(DocTest):
         self.nodes[2].start()
         self.controller_logs("No leader for orders-0: waiting for one of the eligible brokers 1")
         until(PATIENCE, "broker 2 serving", lambda: "Kafka Server started" in self.nodes[2].process.output)
-        self.shell(commands_of("operations.md", "`(kafka-leader-election .* unclean .*)`").replace("localhost:9092", self.nodes[2].bootstrap))
+        self.shell(commands_of("guide/operations.md", "`(kafka-leader-election .* unclean .*)`").replace("localhost:9092", self.nodes[2].bootstrap))
 
         port = free_port()
         with open(self.nodes[1].config, "a", encoding="utf-8") as file:
@@ -179,7 +179,7 @@ class LongestLogTest(DocTest):
         self.assertNotEqual(self.shell(read), before)
 
         self.assertIn("has no partition 1", self.shell(f"highwater produce orders --partition 1 -b {self.nodes[1].bootstrap} </dev/null", 1))
-        script = commands_of("set-aside.md", r"(?s)```sh\n(.*?)```").replace("localhost:9092", self.nodes[1].bootstrap)
+        script = commands_of("storage/set-aside.md", r"(?s)```sh\n(.*?)```").replace("localhost:9092", self.nodes[1].bootstrap)
         self.assertIn("key: b payload: 2", self.shell(f"cd {self.nodes[1].folder}\n{script}"))
         self.assertEqual(self.shell(read), before)
 

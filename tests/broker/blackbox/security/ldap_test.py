@@ -82,7 +82,7 @@ class Ldap(LdapTest):
         self.assertIn(f"{CREDENTIALS}=null sensitive=true", self.tool("configs", password_settings("PLAIN", "ann"), "--describe", "--all", "--broker", "1"))
 
     def test_the_example_of_the_manual_works_and_maps_names(self):
-        page = (DOCS / "security.md").read_text(encoding="utf-8")
+        page = (DOCS / "security/security.md").read_text(encoding="utf-8")
         example = re.search(r"(?s)## LDAP.*?```properties\n(.*?)```", page)[1]
         settings = dict(line.split("=", 1) for line in example.replace("dc=com", "dc=test").splitlines())
         self.start(MECHANISMS, settings | {URL: f"ldaps://127.0.0.1:{free_port()} {self.directory.tls_url}", CREDENTIALS: PASSWORD,

@@ -1,4 +1,4 @@
-"""`highwater dev --secure`, and the commands of docs/security.md."""
+"""`highwater dev --secure`, and the commands of docs/security/security.md."""
 
 import re
 import unittest
@@ -10,7 +10,7 @@ from tests.harness.paths import DOCS
 from tests.harness.servers import free_ports
 from tests.harness.waiting import PATIENCE, until
 
-PAGE = DOCS / "security.md"
+PAGE = DOCS / "security/security.md"
 
 
 class SecureSetup(DocTest):

@@ -35,7 +35,7 @@ class ActiveDirectory(SaslTest):
         cls.domain.change(ENTRIES)
 
     def start_with(self, changes=None):
-        page = (DOCS / "identity-providers.md").read_text(encoding="utf-8")
+        page = (DOCS / "security/identity-providers.md").read_text(encoding="utf-8")
         recipe = dict(line.split("=", 1) for line in re.search(r"(?s)## Active Directory.*?```properties\n(.*?)```", page)[1].replace("example.com", "test").splitlines())
         node = self.start(MECHANISMS, recipe | {
             "ldap.java.naming.provider.url": URL, "ldap.ssl.truststore.location": self.domain.authority.certificate, CREDENTIALS: "kafka-secret",

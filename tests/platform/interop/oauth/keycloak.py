@@ -1,4 +1,4 @@
-"""Runs the commands and the settings of docs/identity-providers.md against a real Keycloak, with the login in Chromium."""
+"""Runs the commands and the settings of docs/security/identity-providers.md against a real Keycloak, with the login in Chromium."""
 
 import os
 import re
@@ -16,7 +16,7 @@ from tests.harness.servers import Server, free_port
 from tests.harness.services import Http
 from tests.harness.waiting import PATIENCE, until
 
-PAGE = (DOCS / "identity-providers.md").read_text(encoding="utf-8")
+PAGE = (DOCS / "security/identity-providers.md").read_text(encoding="utf-8")
 TOKEN_SECONDS = 10
 
 

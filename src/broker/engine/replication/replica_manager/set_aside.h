@@ -1,5 +1,5 @@
 // Copies records to a file in the root of the log directory before a follower drops them, and removes such files when
-// they expire. One per core; it writes one file at a time. Format and limits: docs/set-aside.md.
+// they expire. One per core; it writes one file at a time. Format and limits: docs/storage/set-aside.md.
 #pragma once
 
 #include <deque>
