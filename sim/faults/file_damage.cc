@@ -30,7 +30,7 @@ std::vector<std::string> filled_files(io::sim::Disk& disk, const std::string& fo
 }
 
 // Often one of the newest batches, which no recovery point covers, or a marker. Base offset and leader epoch only get
-// flips that are out of range: docs/storage/recovery.md lists the others as limits.
+// flips that are out of range: docs/storage/damage.md lists the others as limits.
 std::uint64_t byte_of_segment(std::string_view bytes, Random& random) {
   std::vector<records::RawBatch> batches;
   records::for_each_batch(as_bytes(bytes), [&](const records::RawBatch& batch) {

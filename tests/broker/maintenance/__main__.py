@@ -1,4 +1,4 @@
-"""Keeps applications connected through routine operations, and compares what they notice with Apache Kafka. See docs/guide/maintenance.md."""
+"""Keeps applications connected through routine operations, and compares what they notice with Apache Kafka. See docs/cluster/maintenance-effects.md."""
 
 import argparse
 import signal

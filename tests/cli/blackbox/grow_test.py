@@ -25,7 +25,7 @@ class Grow(DocTest):
             return re.sub(r"\b909\d\b", lambda found: str(port + int(found[0]) - 9092), path.read_text(encoding="utf-8"))
 
         def blocks(heading):
-            return re.findall(r"(?s)```sh\n(.*?)```", with_ports(DOCS / "guide/operations.md").split(f"## {heading}\n")[1].split("\n## ")[0])
+            return re.findall(r"(?s)```sh\n(.*?)```", (with_ports(DOCS / "guide/operations.md") + with_ports(DOCS / "cluster/membership.md")).split(f"## {heading}\n")[1].split("\n## ")[0])
 
         def pass_on(word, through):
             self.shell(f"echo {word} | highwater produce orders -b localhost:{through} --command-config transactional")

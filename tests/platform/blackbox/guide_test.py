@@ -80,7 +80,7 @@ class Guide(DocTest):
         pages = {page.name: page.read_text(encoding="utf-8") for page in GUIDE.glob("*.md")}
         self.assertEqual([name for name in pages if f"]({name})" not in pages["README.md"]], ["README.md"])
         tested = {"lab.md", "applications.md", "sizing.md", "production.md"}
-        tested |= {"troubleshooting.md", "tour.md", "operations.md", "takeover.md"}  # by other tests
+        tested |= {"troubleshooting.md", "tour.md", "operations.md", "secure-cluster.md", "maintenance.md", "takeover.md"}  # by other tests
         self.assertEqual({name for name, text in pages.items() if "```" in text}, tested)
 
 

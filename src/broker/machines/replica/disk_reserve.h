@@ -1,5 +1,5 @@
 // Decides, for one directory, how much free space each kind of writer must leave and how large the reserve file is.
-// Pure. All sizes are bytes. See docs/guide/operations.md#full-disks.
+// Pure. All sizes are bytes. See docs/cluster/disks.md#full-disks.
 //
 // The reserve has two parts. Free space that producers may not use covers a disk that they fill. A file, which is
 // released in steps, covers a disk that another program fills.

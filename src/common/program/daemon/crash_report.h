@@ -1,4 +1,4 @@
-// Writes the version and a stack trace to standard error when the process crashes. docs/guide/operations.md shows how
+// Writes the version and a stack trace to standard error when the process crashes. docs/cluster/failures.md shows how
 // to turn the addresses into line numbers.
 #pragma once
 

@@ -1,4 +1,4 @@
-"""Backups of running nodes, their restores, and their command blocks of docs/storage/recovery.md."""
+"""Backups of running nodes, their restores, and their command blocks of docs/storage."""
 
 import contextlib
 import fcntl

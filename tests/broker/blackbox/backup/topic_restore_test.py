@@ -1,4 +1,4 @@
-"""`highwater topic restore` on a node that runs alone, and the other commands of docs/storage/recovery.md that bring a partition back."""
+"""`highwater topic restore` on a node that runs alone, and the other commands of docs/storage that bring a partition back."""
 
 import itertools
 import json

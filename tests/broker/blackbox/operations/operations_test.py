@@ -1,4 +1,4 @@
-"""Every command block of docs/guide/operations.md, as written except for the ports. grow_test.py runs those for growing."""
+"""Every command block of the PAGES, as written except for the ports. grow_test.py runs those for growing."""
 
 import re
 import unittest
@@ -8,14 +8,14 @@ from tests.harness.paths import DOCS
 from tests.harness.servers import free_ports
 from tests.harness.waiting import PATIENCE, until
 
-PAGE = DOCS / "guide/operations.md"
+PAGES = ("guide/operations.md", "guide/maintenance.md", "cluster/membership.md", "cluster/disks.md")
 
 
 class Operations(DocTest):
     def test_the_commands_of_the_page_work(self):
         port = free_ports(7)
-        page = re.sub(r"\b909\d\b", lambda found: str(port + int(found[0]) - 9092), PAGE.read_text(encoding="utf-8"))
-        (dev, set_up, servers, add_voters, round_trip, health, _, _, set_up_broker, broker, reconfigure, remove_voter,
+        page = re.sub(r"\b909\d\b", lambda found: str(port + int(found[0]) - 9092), "".join((DOCS / name).read_text(encoding="utf-8") for name in PAGES))
+        (dev, set_up, servers, add_voters, round_trip, health, before_restart, after_restart, set_up_broker, broker, reconfigure, _, _, remove_voter,
          sizes, lower_retention, delete_records, delete_topic) = re.findall(r"(?s)```sh\n(.*?)```", page)
 
         status, quorum, _ = health.splitlines()
@@ -42,6 +42,11 @@ class Operations(DocTest):
         self.shell(add_voters)
         self.assertIn("\nhello\n", self.shell(round_trip))
         wait_for_healthy("Leader", "Follower", "Follower")
+
+        self.assertRegex(self.shell(before_restart), r"(?s)healthy.*LeaderId")
+        self.assertEqual(nodes[1].stop(), 0)
+        self.serve(servers.splitlines()[1]).wait_ready()
+        self.assertIn("healthy", self.shell(after_restart))
 
         self.shell(set_up_broker)
         added = self.serve(broker).wait_ready()

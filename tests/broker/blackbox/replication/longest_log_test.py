@@ -167,7 +167,7 @@ class LongestLogTest(DocTest):
         self.nodes[2].start()
         self.controller_logs("No leader for orders-0: waiting for one of the eligible brokers 1")
         until(PATIENCE, "broker 2 serving", lambda: "Kafka Server started" in self.nodes[2].process.output)
-        self.shell(commands_of("guide/operations.md", "`(kafka-leader-election .* unclean .*)`").replace("localhost:9092", self.nodes[2].bootstrap))
+        self.shell(commands_of("cluster/failures.md", "`(kafka-leader-election .* unclean .*)`").replace("localhost:9092", self.nodes[2].bootstrap))
 
         port = free_port()
         with open(self.nodes[1].config, "a", encoding="utf-8") as file:

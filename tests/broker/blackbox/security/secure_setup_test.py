@@ -1,4 +1,4 @@
-"""`highwater dev --secure`, and the commands of docs/security/security.md."""
+"""`highwater dev --secure`, and the commands of docs/security/security.md and docs/guide/secure-cluster.md."""
 
 import re
 import unittest
@@ -21,7 +21,7 @@ class SecureSetup(DocTest):
     def test_the_commands_of_the_page_work(self):
         port = free_ports(2)
         page = re.sub(r":(909[23])\b", lambda found: f":{port + int(found[1]) - 9092}", PAGE.read_text(encoding="utf-8"))
-        dev, add_user, set_up, server, create_topic, renew, reconfigure, *_ = re.findall(r"(?s)```sh\n(.*?)```", page)
+        dev, add_user, set_up, server, create_topic, renew, reconfigure = re.findall(r"(?s)```sh\n(.*?)```", page)
         node = self.serve(f"{dev} --port {port}")
         node.port_of("SASL_SSL")
         self.assertIn("\nhello\n", self.shell(add_user))
@@ -46,8 +46,8 @@ class SecureSetup(DocTest):
 
     def test_the_recipe_for_three_nodes_works_and_status_notices_a_missing_step(self):
         port = free_ports(6)
-        page = re.sub(r"\b909\d\b", lambda found: str(port + int(found[0]) - 9092), PAGE.read_text(encoding="utf-8"))
-        set_up, servers, add_voters, use = re.findall(r"(?s)```sh\n(.*?)```", page)[7:]
+        page = re.sub(r"\b909\d\b", lambda found: str(port + int(found[0]) - 9092), (DOCS / "guide/secure-cluster.md").read_text(encoding="utf-8"))
+        set_up, servers, add_voters, use = re.findall(r"(?s)```sh\n(.*?)```", page)
 
         def status():
             return self.shell(f"highwater status -b localhost:{port} --command-config admin.properties || true")

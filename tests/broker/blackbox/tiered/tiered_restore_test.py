@@ -1,4 +1,4 @@
-"""`highwater tiered verify` and `restore` on single nodes and a directory, and their command blocks of docs/storage/recovery.md."""
+"""`highwater tiered verify` and `restore` on single nodes and a directory, and their command blocks of docs/storage."""
 
 import base64
 import json

@@ -1,7 +1,7 @@
 """The package index, with transactions and a consumer group, in a tiered and a local topic on three nodes and MinIO. All nodes are backed up,
 as much is written again, and every disk is erased: `restore_backups.py --binary PATH --jars DIR --classes DIR`.
 
-The procedure of docs/storage/recovery.md for the whole cluster must return all that a backup or the bucket has, at its offsets. Then the local topic
+The procedure of docs/storage/restore-node.md for the whole cluster must return all that a backup or the bucket has, at its offsets. Then the local topic
 is deleted, and restored while the tiered one is written."""
 
 import argparse
