@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Wall-clock limits for start-up, and for what other clients notice of idle connections, huge requests and floods.
-# `make test` applies these limits to CPU time; this needs a quiet machine.
+# `make test` applies these limits to CPU time, and counts the wake-ups of an idle node; this needs a quiet machine.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 build_support/build.sh release highwater flood

@@ -9,8 +9,8 @@ import struct
 import time
 import unittest
 
-from tests.broker.blackbox.limits.resource_usage_test import idle_percent, rss_mib
-from tests.harness.cases.node_case import NodeTest
+from tests.broker.blackbox.limits.resource_usage_test import check_idle, rss_mib
+from tests.harness.cases.node_case import NodeTest, run
 from tests.harness.cpu_time import loop_seconds_until_readable
 
 CONNECTIONS = 20_000
@@ -88,13 +88,14 @@ class ManyConnections(NodeTest):
         begun = time.monotonic()
         self.open_all()
         opened = time.monotonic() - begun
-        percent = idle_percent(pid)
+        # Requests are accounted up to 5 s later, or when `top` asks. That is no cost of being idle.
+        self.assertEqual(run("top", "--once", "-b", f"127.0.0.1:{self.node.port}").returncode, 0)
+        percent = check_idle(self, pid, CPU_PERCENT)
         each = (rss_mib(pid) - before) * 1024 / self.count
         answers = sorted(self.first_answer_ms() for _ in range(9))
         print(f"\n{self.count} idle connections, opened in {opened:.1f} s: {each:.2f} KiB each, {percent:.2f} % of a core; "
               f"first answer to a new client {answers[len(answers) // 2]:.2f} ms, slowest of {len(answers)} {answers[-1]:.2f} ms")
         self.assertLess(each, KIB_EACH)
-        self.assertLess(percent, CPU_PERCENT)
         self.assertLess(answers[len(answers) // 2], FIRST_ANSWER_MS)
         self.assertTrue(all(ask(client) for client in self.clients[:: self.count // 100]))
 

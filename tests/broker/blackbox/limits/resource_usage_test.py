@@ -3,6 +3,7 @@
 import resource
 import time
 import unittest
+from pathlib import Path
 
 from tests.harness.cases.node_case import NodeTest, run
 from tests.harness.cpu_time import WALL_CLOCK, cpu_seconds
@@ -12,14 +13,24 @@ FIRST_RECORD_MS = 150
 COMMAND_MS = 50
 IDLE_RSS_MIB = 64
 IDLE_CPU_PERCENT = 0.5
+IDLE_WAKE_UPS = 60  # per second; heartbeats and the metadata log cause about 20
 WINDOW_SECONDS = 2
 
 
-def idle_percent(pid):
-    """The share of a core that the process uses during one window."""
-    before, begun = cpu_seconds(pid), time.monotonic()
+def loop_wake_ups(pid):
+    return int(Path(f"/proc/{pid}/status").read_text().split("\nvoluntary_ctxt_switches:")[1].split()[0])
+
+
+def check_idle(test, pid, percent_max):
+    """Returns the share of a core during one window. Cache misses dominate so small a share, so its limit needs a quiet machine."""
+    before, wake_ups, begun = cpu_seconds(pid), loop_wake_ups(pid), time.monotonic()
     time.sleep(WINDOW_SECONDS)
-    return (cpu_seconds(pid) - before) / (time.monotonic() - begun) * 100
+    used, woken, seconds = cpu_seconds(pid) - before, loop_wake_ups(pid) - wake_ups, time.monotonic() - begun
+    test.assertGreater(woken, 0, "the loop never sleeps")
+    test.assertLess(woken / seconds, IDLE_WAKE_UPS)
+    if WALL_CLOCK:
+        test.assertLess(used / seconds * 100, percent_max)
+    return used / seconds * 100
 
 
 def children_seconds():
@@ -50,10 +61,9 @@ class ResourceUsage(NodeTest):
         with node.connect() as client:
             client.metadata([])  # the start is complete
         pid = node.process.pid
-        percent = idle_percent(pid)
+        percent = check_idle(self, pid, IDLE_CPU_PERCENT)
         print(f"\nidle: {rss_mib(pid):.1f} MiB resident, {percent:.2f} % of a core")
         self.assertLess(rss_mib(pid), IDLE_RSS_MIB)
-        self.assertLess(percent, IDLE_CPU_PERCENT)
 
     def test_a_command_without_a_node_is_instant(self):
         begun = children_seconds()
