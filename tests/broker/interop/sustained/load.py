@@ -1,0 +1,186 @@
+"""librdkafka writes the package index again and again with zstd to three nodes, into a compacted topic and one with retention, while
+one new group after another reads both from the start. Disk use and memory must be level in the second half. Then all nodes lose their
+power under load; they, and after a second cut Apache Kafka, must serve what was acknowledged. Needs root and confluent_kafka."""
+
+import argparse
+import collections
+import itertools
+import shutil
+import statistics
+import subprocess
+import sys
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, closing
+
+from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
+
+from tests.broker.blackbox.limits.resource_usage_test import rss_mib
+from tests.broker.interop.power_cuts import check_no_alarm, cut_power, read_index, require
+from tests.harness.apache.interop_node import run_alone
+from tests.harness.clusters import Cluster
+from tests.harness.faults import damage
+from tests.harness.faults.power_cut import Disk, is_available
+from tests.harness.node import BOTH
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import Connection
+
+TABLE, STREAM = "table", "stream"
+SEGMENT_BYTES, RETENTION_BYTES = 8 << 20, 32 << 20
+TOPICS = {TABLE: {"cleanup.policy": "compact"}, STREAM: {"retention.bytes": str(RETENTION_BYTES)}}
+SETTINGS = {"min.insync.replicas": "2", "offsets.topic.replication.factor": "3", "offsets.topic.num.partitions": "3",
+            "log.retention.check.interval.ms": "5000", "log.segment.delete.delay.ms": "5000"}
+ASSIGNMENT = [[1, 2, 3], [2, 3, 1], [3, 1, 2]]
+GROWTH_MAX = 1.1  # from the third quarter to the fourth
+DRAIN_SECONDS = 30
+
+
+class Load:
+    """Record n is entry n of the endless index, with n before its value."""
+
+    def __init__(self, servers, index):
+        self.servers, self.index, self.numbers = servers, index, itertools.count()
+        self.acknowledged = collections.defaultdict(dict)  # (topic, partition): {offset: n}
+
+    def key(self, number):
+        return self.index[number % len(self.index)].key
+
+    def value(self, number):
+        return b"%12d" % number + self.index[number % len(self.index)].value
+
+    def count(self):
+        return sum(map(len, list(self.acknowledged.values())))
+
+    def delivered(self, error, message):
+        require(error is None, f"a write failed: {error}")
+        offsets = self.acknowledged[message.topic(), message.partition()]
+        require(message.offset() not in offsets, f"offset {message.offset()} was acknowledged twice")
+        offsets[message.offset()] = int(message.value()[:12])
+
+    def write(self, rate, stop):
+        producer = Producer({"bootstrap.servers": self.servers, "compression.type": "zstd", "enable.idempotence": True,
+                             "queue.buffering.max.messages": 1_000_000, "on_delivery": self.delivered, "log_level": 0})
+        due = time.monotonic()
+        while not stop.wait(due - time.monotonic()):
+            for number in itertools.islice(self.numbers, rate // 20):
+                for topic in TOPICS:
+                    producer.produce(topic, self.value(number), self.key(number))
+            producer.poll(0)
+            due += 0.05
+        producer.poll(0)
+
+    def drain(self, stop):
+        """Returns how many groups have read both topics to their ends."""
+        groups = 0
+        while not stop.wait(DRAIN_SECONDS):
+            groups += 1
+            command = ["kcat", "-b", self.servers, "-G", f"drain-{groups}", "-X", "auto.offset.reset=earliest", "-eqf", r"%t %p %o %k\n"]
+            lines = subprocess.run([*command, *TOPICS], check=True, capture_output=True, timeout=PATIENCE).stdout.splitlines()
+            keys = set()
+            for topic, partition, offset, key in map(bytes.split, lines):
+                number = self.acknowledged[topic.decode(), int(partition)].get(int(offset))
+                require(number is None or key == self.key(number), f"group {groups} read {key} at {topic} {partition} {offset}")
+                if topic.decode() == TABLE:
+                    keys.add(key)
+            require(keys == {each.key for each in self.index}, f"group {groups} read only {len(keys)} keys")
+        return groups
+
+    def read(self, topic, partition):
+        found = {}
+        settings = {"bootstrap.servers": self.servers, "group.id": "check", "enable.auto.commit": False, "enable.partition.eof": True,
+                    "auto.offset.reset": "earliest", "check.crcs": True}
+        with closing(Consumer(settings)) as consumer:
+            consumer.assign([TopicPartition(topic, partition)])
+            while True:
+                message = consumer.poll(PATIENCE)
+                require(message is not None, f"{topic}-{partition} is not served")
+                if message.error():
+                    require(message.error().code() == KafkaError._PARTITION_EOF, str(message.error()))
+                    return found, consumer.get_watermark_offsets(TopicPartition(topic, partition))[0]
+                number = found[message.offset()] = int(message.value()[:12])
+                require((message.key(), message.value()) == (self.key(number), self.value(number)), f"record {number} has changed")
+
+    def check_served(self, cluster):
+        for (topic, partition), offsets in self.acknowledged.items():
+            wait_for_watermark(cluster, topic, partition, max(offsets))
+            found, start = self.read(topic, partition)
+            newest = {self.key(number): offset for offset, number in found.items()}
+            for offset, number in offsets.items():
+                may_be_removed = newest.get(self.key(number), -1) > offset if topic == TABLE else offset < start
+                require(found.get(offset, number if may_be_removed else None) == number, f"{topic}-{partition} lacks offset {offset}")
+            if topic == STREAM and start > 0:
+                kept = max(len(damage.log_bytes(node, f"{topic}-{partition}") or b"") for node in cluster.nodes.values())
+                require(kept >= RETENTION_BYTES, f"retention has left {kept} bytes of {topic}-{partition}")
+
+
+def wait_for_watermark(cluster, topic, partition, offset):
+    def is_served_by(node):
+        with Connection(node.port) as connection:
+            error, watermark, _ = connection.fetch(topic, partition, 1 + offset, max_wait_ms=0)
+        return error == 0 and watermark > offset
+
+    until(PATIENCE, f"offset {offset} of {topic}-{partition}", lambda: any(map(is_served_by, cluster.nodes.values())))
+
+
+def observe(nodes, seconds):
+    """MiB of each node's disk and memory, once a second."""
+    samples = collections.defaultdict(list)
+    for _ in range(seconds):
+        time.sleep(1)
+        for node in nodes:
+            samples[f"disk {node.number}"].append(shutil.disk_usage(node.data).used / (1 << 20))
+            samples[f"memory {node.number}"].append(rss_mib(node.process.process.pid))
+    return samples
+
+
+def run(given, apache, folder):
+    require(is_available(), "power cuts need root and loop devices")
+    with ExitStack() as stack:
+        cluster = Cluster(folder, given.binary, apache, dict.fromkeys((1, 2, 3), "highwater"), SETTINGS, roles=BOTH)
+        nodes = list(cluster.nodes.values())
+        disks = [stack.enter_context(closing(Disk(node.data, 3 << 29))) for node in nodes]
+        stack.enter_context(cluster)
+        for topic, settings in TOPICS.items():
+            damage.create(cluster, topic, ASSIGNMENT, {"internal.segment.bytes": str(SEGMENT_BYTES), **settings})
+        load = Load(",".join(f"127.0.0.1:{node.port}" for node in nodes), read_index(folder, None))
+        threads = stack.enter_context(ThreadPoolExecutor())
+
+        def begin(work, *arguments):
+            stop = threading.Event()
+            stack.callback(stop.set)
+            result = threads.submit(work, *arguments, stop)
+            return lambda: stop.set() or result.result()
+
+        end_writes, end_drains = begin(load.write, given.rate), begin(load.drain)
+        samples = observe(nodes, given.seconds)
+        groups = end_drains()
+        cut_power(nodes, disks)
+        end_writes()
+        quarter = given.seconds // 4
+        levels = {name: (statistics.mean(each[-2 * quarter:-quarter]), statistics.mean(each[-quarter:])) for name, each in samples.items()}
+        print("MiB in the last two quarters: " + "; ".join(f"{name}: {a:.0f}, {b:.0f}" for name, (a, b) in levels.items()), flush=True)
+        cluster.start()
+        load.check_served(cluster)
+        check_no_alarm(nodes)
+
+        enough = load.count() + 2 * len(load.index)
+        end_writes = begin(load.write, given.rate)
+        until(PATIENCE, "the index once more", lambda: load.count() >= enough)
+        cut_power(nodes, disks)
+        end_writes()
+        for node in nodes:
+            node.replay_journal()
+            node.kind = "apache"
+        cluster.start()
+        load.check_served(cluster)
+    for name, (before, after) in levels.items():
+        require(after <= before * GROWTH_MAX, f"{name} grew from {before:.0f} to {after:.0f} MiB")
+    return f"{load.count()} records in {given.seconds} s beside {groups} new groups; two power cuts lost none, and Apache Kafka serves them"
+
+
+if __name__ == "__main__":
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--seconds", type=int, default=600)
+    parser.add_argument("--rate", type=int, default=8000, help="records per second for each topic")
+    sys.exit(run_alone("sustained-load", parser, run))
