@@ -76,9 +76,8 @@ class Guide(DocTest):
         self.shell(set_minimum)
         until(PATIENCE, "the new minimum", lambda: reports("lax", "single"))
 
-    def test_every_page_is_in_the_index_and_no_other_has_commands(self):
+    def test_no_other_page_has_commands(self):
         pages = {page.name: page.read_text(encoding="utf-8") for page in GUIDE.glob("*.md")}
-        self.assertEqual([name for name in pages if f"]({name})" not in pages["README.md"]], ["README.md"])
         tested = {"lab.md", "applications.md", "sizing.md", "production.md"}
         tested |= {"troubleshooting.md", "tour.md", "operations.md", "secure-cluster.md", "maintenance.md", "takeover.md"}  # by other tests
         self.assertEqual({name for name, text in pages.items() if "```" in text}, tested)

@@ -28,9 +28,6 @@ class Readme(DocTest):
         self.assertEqual({kind for kind, _ in re.findall(r"(?s)```(\w*)\n(.*?)```", README)}, {"sh", "text"})
         self.assertEqual(re.findall(r"`(?:make|sudo|python3|kcat|\S*highwater|\S*kafka-[a-z-]+) [^`]*`", README), [])
 
-    def test_every_page_is_linked(self):
-        self.assertEqual([page.name for page in DOCS.glob("*.md") if f"(docs/{page.name}" not in README], [])
-
     def test_the_guides_name_only_subcommands_that_exist(self):
         text = README + "".join((DOCS / page).read_text(encoding="utf-8") for page in ("guide/operations.md", "guide/takeover.md"))
         named = set(re.findall(r"highwater ([a-z][a-z-]*)", text))

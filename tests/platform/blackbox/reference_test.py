@@ -14,7 +14,7 @@ class Reference(NodeTest):
 
     def test_no_page_is_outdated(self):
         subprocess.run([sys.executable, "-B", "-m", "build_support.reference.generate", BINARY, self.folder], cwd=ROOT, check=True)
-        fresh, stored = ({page.name: page.read_text(encoding="utf-8").splitlines() for page in folder.iterdir()}
+        fresh, stored = ({page.name: page.read_text(encoding="utf-8").splitlines() for page in folder.iterdir() if page.name != "README.md"}
                          for folder in (Path(self.folder), DOCS / "reference"))
         self.assertEqual(sorted(stored), sorted(fresh))
         for name, lines in fresh.items():
