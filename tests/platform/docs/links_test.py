@@ -2,6 +2,7 @@
 
 import os
 import re
+import subprocess
 import tempfile
 import unittest
 from pathlib import Path
@@ -40,12 +41,27 @@ class Links(unittest.TestCase):
         components = [path.parent.name for path in ROOT.glob("src/*/CMakeLists.txt")]
         self.assertEqual([name for name in components if f"](src/{name}/README.md)" not in architecture], [])
 
+    def test_pages_that_messages_comments_alerts_and_sample_files_name(self):
+        found = subprocess.run(["grep", "-rIoP", "--exclude=*.md", "--exclude=manual.py", r"[\w/-]+\.md\b(#[\w-]+)?",
+                                "src", "include", "console/src", "packaging"], cwd=ROOT, capture_output=True, text=True, check=True)
+        with tempfile.TemporaryDirectory() as installed:
+            manual.main(Path(installed), [])
+            dead = []
+            for line in found.stdout.splitlines():
+                path, mark, anchor = line.partition(":")[2].partition("#")
+                if not path.islower():  # a README, or a page of another project
+                    continue
+                target = ROOT / path if path.startswith("docs/") else Path(installed, path)
+                if not target.exists() or (anchor and mark + anchor not in anchors_of(target)):
+                    dead.append(line)
+        self.assertEqual(dead, [])
+
     def test_in_the_package_and_the_archive(self):
-        for is_archive in (False, True):
+        for options in ([], ["--archive"]):
             with tempfile.TemporaryDirectory() as folder:
-                manual.copy_manual(Path(folder), is_archive)
+                manual.main(Path(folder), options)
                 pages = list(Path(folder).rglob("*.md"))
-                self.assertEqual(len(pages), len(list(ROOT.glob("docs/**/*.md"))) + 3)
+                self.assertEqual(len(pages), len(list(ROOT.glob("docs/**/*.md"))) + len(manual.TOP_PAGES) + len(manual.FORWARDED_PAGES))
                 self.assertLessEqual({"README.md", "CHANGELOG.md", "SECURITY.md"}, {page.name for page in Path(folder).iterdir()})
                 self.assertEqual(dead_links(pages), [])
 
