@@ -13,7 +13,7 @@ export CCACHE_NOHASHDIR := 1
 export CTEST_OUTPUT_ON_FAILURE := 1
 export HIGHWATER_PROFILE := none
 
-.PHONY: help setup-build setup setup-lint setup-sanitizers build run demo test test-full test-delays test-hosts test-parsers test-links lint lint-workflows dev asan tsan tidy python sim fuzz differential golden reference bench bench-table hostile damage-matrix maintenance soak interop interop-smoke install uninstall deb dist image image-test package-build kubernetes-test portability-test package-test clean
+.PHONY: help setup-build setup setup-lint setup-sanitizers build run demo test test-full test-delays test-hosts test-parsers test-links lint lint-workflows dev asan tsan tidy python sim fuzz differential golden reference docs bench bench-table hostile damage-matrix maintenance soak interop interop-smoke install uninstall deb dist image image-test package-build kubernetes-test portability-test package-test clean
 
 help:
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' Makefile
@@ -112,6 +112,11 @@ golden: setup ## make golden/ anew from Apache's published jars (Java, Maven)
 reference: build ## make docs/reference and docs/configuration.md anew from the programs
 	@python3 -B -m build_support.reference.generate build/release/bin/highwater docs/reference
 	@build/release/bin/highwater keys > docs/configuration.md
+
+docs: ## the manual as a web site with search, in build/site
+	@build_support/setup.sh build_support/site_packages.txt
+	@python3 -B -m build_support.site.generate build/site
+	@echo "Its search needs a web server: python3 -m http.server --bind 127.0.0.1 --directory build/site"
 
 bench: setup ## benchmark beside Apache Kafka in one run
 	@build_support/build.sh release highwater highwater-services bench
