@@ -68,7 +68,7 @@ class Relay:
 
         def run() -> None:
             with contextlib.suppress(OSError):
-                while data := source.recv(65536):
+                while data := source.recv(1 << 20):
                     if record:
                         copy.extend(data)
                     chunks.put((time.monotonic() + self.round_trip / 2, data))
@@ -80,9 +80,11 @@ class Relay:
     @staticmethod
     def write(chunks: queue.Queue[tuple[float, bytes]], sink: socket.socket) -> None:
         with contextlib.suppress(OSError):
+            sink.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)  # Nagle's algorithm would add delays of its own
             while True:
                 due, data = chunks.get()
-                time.sleep(max(0.0, due - time.monotonic()))
+                if (early := due - time.monotonic()) > 0:
+                    time.sleep(early)
                 if not data:
                     break
                 sink.sendall(data)
