@@ -4,18 +4,18 @@ highwater_test_program(rawgen TOOL SOURCES broker/rawgen.cc broker/steady.cc bro
   DEPS common/foundation/crypto PkgConfig::SSL)
 highwater_test_program(flood TOOL SOURCES broker/flood.cc broker/connection.cc ${wire} DEPS common/foundation/crypto PkgConfig::SSL)
 highwater_test_program(bare_loop TOOL SOURCES broker/bare_loop.cc DEPS common/foundation/crypto)
+highwater_test_program(bare_replicas TOOL SOURCES broker/bare_replicas.cc)
 highwater_test_program(calibrate TOOL SOURCES broker/calibrate.cc DEPS common/foundation/crypto)
-highwater_test_program(txn_load TOOL SOURCES broker/txn_load.cc DEPS client/library)
-add_custom_target(bench DEPENDS rawgen bare_loop calibrate txn_load)
+add_custom_target(bench DEPENDS rawgen bare_loop bare_replicas calibrate)
 
 highwater_test_program(client_load TOOL SOURCES client/client_load.cc DEPS client/library)
-add_custom_target(clients_bench DEPENDS client_load txn_load)
-# The same load through librdkafka, where Debian's librdkafka-dev is installed.
+add_custom_target(clients_bench DEPENDS client_load)
+# Loads through librdkafka, where Debian's librdkafka-dev is installed.
 pkg_check_modules(RDKAFKA QUIET IMPORTED_TARGET rdkafka)
 if(RDKAFKA_FOUND)
   highwater_test_program(rdkafka_load TOOL SOURCES client/rdkafka_load.cc DEPS PkgConfig::RDKAFKA)
-  highwater_test_program(rdkafka_producer TOOL SOURCES broker/rdkafka_producer.cc DEPS PkgConfig::RDKAFKA)
-  add_dependencies(clients_bench rdkafka_load rdkafka_producer)
+  highwater_test_program(rdkafka_clients TOOL SOURCES broker/rdkafka_clients.cc DEPS common/foundation/base PkgConfig::RDKAFKA)
+  add_dependencies(clients_bench rdkafka_load rdkafka_clients)
 endif()
 
 highwater_test_program(streams_jobs TOOL SOURCES streams/streams_jobs.cc DEPS streams/runtime)

@@ -40,7 +40,9 @@ def process_cpu_ns(pid):
     return time.clock_gettime_ns(~pid << 3 | 2)
 
 
-def compiler_cpu_ns(pid):
+def compiler_threads(pid):
+    """The CPU time of each, by thread id."""
+
     def is_compiler(thread):
         try:
             with open(f"/proc/{pid}/task/{thread}/comm", encoding="ascii") as name:
@@ -48,7 +50,11 @@ def compiler_cpu_ns(pid):
         except OSError:
             return False  # that thread has just ended
 
-    return sum(spent for thread, spent in thread_cpu_ns(pid).items() if is_compiler(thread))
+    return {thread: spent for thread, spent in thread_cpu_ns(pid).items() if is_compiler(thread)}
+
+
+def compiler_cpu_ns(pid):
+    return sum(compiler_threads(pid).values())
 
 
 class Broker:

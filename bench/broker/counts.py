@@ -19,8 +19,9 @@ import sys
 import tempfile
 from contextlib import ExitStack
 
+from bench.broker.clients import CLIENT_NAMES, VALUE_BYTES
 from bench.broker.loaded_cluster import BROKERS, LoadedCluster, end_on_sigterm
-from bench.broker.producers import CLIENT_NAMES, VALUE_BYTES, Client, check_growth, create_topic, high_watermarks, open_clients
+from bench.broker.producers import Client, check_growth, create_topic, high_watermarks, open_clients
 from tests.harness.faults.limited_disk import CLOUD_DISK, UNLIMITED, LimitedDisk, is_available, unlimited, write_back
 from tests.harness.servers import Apache, apache_jars
 
@@ -56,7 +57,7 @@ def measure(cluster: LoadedCluster, disks: list[LimitedDisk], client: Client, pa
 
 def parse() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--bin", required=True, help="the folder of highwater and rdkafka_producer")
+    parser.add_argument("--bin", required=True, help="the folder of highwater and rdkafka_clients")
     parser.add_argument("--broker-bin", help="the folder of another highwater, such as an earlier one")
     parser.add_argument("--folder", help="where the disks' content lies; the system's folder for temporary files without it")
     parser.add_argument("--clients", nargs="+", choices=CLIENT_NAMES, default=["librdkafka"])

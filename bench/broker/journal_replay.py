@@ -16,12 +16,12 @@ import tempfile
 import time
 from contextlib import closing
 
+from bench.broker.clients import LIBRDKAFKA, Clients
 from bench.broker.loaded_cluster import end_on_sigterm
-from tests.harness.apache.interop_node import Conversation
 from tests.harness.node import Node
 from tests.harness.wire.kafka_wire import Connection
 
-JOURNAL_BYTES, VALUE_BYTES, RECORDS_PER_SECOND = 256 << 20, 1024, 20_000
+JOURNAL_BYTES, RECORDS_PER_SECOND = 256 << 20, 20_000
 SETTINGS = {"highwater.journal.bytes": str(4 * JOURNAL_BYTES), "log.flush.offset.checkpoint.interval.ms": "3600000"}
 
 
@@ -37,12 +37,13 @@ def fill(node: Node, binaries: str, partitions: int) -> dict[str, int]:
         with Connection(node.port) as connection:
             if connection.create_topic("t", partitions):
                 raise RuntimeError("the topic was not created")
-        with closing(Conversation(None, os.path.join(node.folder, "client"), os.path.join(binaries, "rdkafka_producer"))) as client:
-            client("open", node.bootstrap, "t", VALUE_BYTES, 1 << 62)
-            client("steady", 1000, 1)
+        with closing(Clients(LIBRDKAFKA, binaries, None)) as client:
+            client.open_producers("t", {"bootstrap.servers": node.bootstrap})
+            client.open_consumers("t", {"bootstrap.servers": node.bootstrap})
+            client.steady(1000, 1)
             before = sizes(node.data, "t-*/*.log")
             while sum(sizes(node.data, "*/*.journal").values()) < JOURNAL_BYTES:
-                client("steady", RECORDS_PER_SECOND, 0.25)
+                client.steady(RECORDS_PER_SECOND, 0.25)
     finally:
         node.kill()
     return before

@@ -5,16 +5,16 @@ writes gain, and that a consumer at the end of the log does not pay for them. Al
 large_writes.py --bin DIR [--jars DIR] [--rounds N] [--warm SECONDS]"""
 
 import argparse
-import mmap
 import os
 import statistics
 import sys
 import tempfile
 import time
 from collections import defaultdict
-from contextlib import ExitStack, suppress
+from contextlib import ExitStack
 
 from bench.broker.brokers import WINDOW_SECONDS, Apache, Broker, Highwater
+from bench.broker.disk_floors import direct_rate
 from bench.broker.loaded_cluster import end_on_sigterm
 from tests.harness.wire.kafka_wire import Connection
 
@@ -22,29 +22,11 @@ REQUESTS_IN_FLIGHT = (32, 128)
 TAILED_VALUE_BYTES, TAILED_PER_SECOND = 250_000, 200
 # After a stall, all records that are due go into one batch.
 SETTINGS = {"message.max.bytes": str(64 << 20)}
-HUGE_PAGE_BYTES = 2 << 20
 WARM_UP_WINDOW_SECONDS = 5
 RATE_GOAL, CPU_GOAL = 2, 0.25  # of Apache's, with the fewest requests in flight
 
 # Of each name and figure, one value per round.
 Samples = dict[tuple[str, str], list[float]]
-
-
-def direct_rate(folder: str) -> float:
-    """MB/s of direct writes that append a huge page to a file, each followed by a sync."""
-    path = os.path.join(folder, "direct-rate")
-    with (mmap.mmap(-1, HUGE_PAGE_BYTES, flags=mmap.MAP_PRIVATE) as block,
-          open(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_DIRECT), "wb", buffering=0) as file):
-        with suppress(OSError):  # a kernel without huge pages
-            block.madvise(mmap.MADV_HUGEPAGE)
-        block.write(os.urandom(HUGE_PAGE_BYTES))
-        began = time.monotonic()
-        while time.monotonic() - began < WINDOW_SECONDS:
-            file.write(block)
-            os.fdatasync(file.fileno())
-        rate = file.tell() / 1e6 / (time.monotonic() - began)
-    os.unlink(path)
-    return rate
 
 
 def produce(broker: Broker, in_flight: int, samples: Samples) -> None:

@@ -16,7 +16,7 @@ inline std::int64_t now_ns() {
   return at.tv_sec * 1'000'000'000 + at.tv_nsec;
 }
 
-// How often each latency came, to within 3 %. It never grows: a list of all of them would stop the client for as long
+// How often each latency came, to within 1 %. It never grows: a list of all of them would stop the client for as long
 // as the kernel takes to find it new memory, and the server would wait with it.
 class Latencies {
  public:
@@ -36,7 +36,7 @@ class Latencies {
   }
 
  private:
-  static constexpr int fine_bits = 5;
+  static constexpr int fine_bits = 7;
   static constexpr std::size_t fine = std::size_t{1} << fine_bits;
 
   static std::uint64_t lowest(std::size_t index) {

@@ -4,64 +4,63 @@ to a topic with a replica on every broker."""
 import glob
 import os
 import struct
-import tempfile
-import time
 from collections.abc import Iterable, Iterator
 from contextlib import ExitStack, closing, contextmanager
 
+from bench.broker.clients import VALUE_BYTES, Clients
 from bench.broker.loaded_cluster import LoadedCluster
-from tests.harness.apache.interop_node import Conversation
 from tests.harness.clusters import placements_on
 from tests.harness.servers import Apache
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.kafka_wire import Connection, string
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-CLIENT_NAMES = {"java": "Java", "librdkafka": "librdkafka"}
-VALUE_BYTES, KEYS = 1024, 1 << 62
-LIST_OFFSETS = 2
+LIST_OFFSETS, LATEST = 2, -1
 
 
 class Client:
-    """A load program, JavaProducer.java or rdkafka_producer.cc. A load ends when all its records are acknowledged."""
+    """One producer, and a consumer while the rate is fixed. A load ends when all its records are acknowledged."""
 
-    def __init__(self, program: Conversation) -> None:
-        self.program = program
+    def __init__(self, clients: Clients) -> None:
+        self.clients, self.topic, self.has_consumer = clients, "", False
+        self.address: dict[str, str] = {}
 
     def open(self, cluster: LoadedCluster, topic: str) -> None:
-        self.program("open", ",".join(node.bootstrap for node in cluster.brokers()), topic, VALUE_BYTES, KEYS)
+        self.topic, self.has_consumer = topic, False
+        self.address = {"bootstrap.servers": ",".join(node.bootstrap for node in cluster.brokers())}
+        self.clients.open_producers(topic, self.address)
+
+    def close_consumer(self) -> None:
+        self.clients.open_consumers(self.topic, self.address, count=0)
+        self.has_consumer = False
 
     def close(self) -> None:
-        self.program("close")
+        self.clients.reset()
 
     def steady(self, records_per_second: float, seconds: float) -> dict[str, float]:
-        """A consumer checks that each record arrives. Latency runs from when a record was due until it is consumed."""
-        began = time.monotonic()
-        records, p99_ms, p50_ms = map(float, self.program("steady", int(records_per_second), seconds).split())
-        return {"records": records, "p50_ms": p50_ms, "p99_ms": p99_ms, "late_seconds": time.monotonic() - began - seconds}
+        if not self.has_consumer:
+            self.clients.open_consumers(self.topic, self.address)
+            self.has_consumer = True
+        found = self.clients.steady(records_per_second, seconds)
+        return {"records": found["count"], "p50_ms": found["p50_ms"], "p99_ms": found["p99_ms"], "late_seconds": found["elapsed"] - seconds}
 
     def flood(self, seconds: float) -> dict[str, float]:
-        """Closes the consumer, and sends flat out for so long."""
-        records, took = map(float, self.program("flood", seconds).split())
-        return {"records": records, "mb_per_s": records * VALUE_BYTES / took / 1e6}
+        self.close_consumer()
+        found = self.clients.flood(seconds)
+        return {"records": found["count"], "mb_per_s": found["count"] and found["count"] * VALUE_BYTES / found["elapsed"] / 1e6}
 
 
 @contextmanager
 def open_clients(binaries: str, apache: Apache | None, names: Iterable[str]) -> Iterator[dict[str, Client]]:
     """By name: "java", which needs `apache`, and "librdkafka"."""
-    programs = {"java": (apache, os.path.join(HERE, "JavaProducer.java")),
-                "librdkafka": (None, os.path.join(binaries, "rdkafka_producer"))}
     with ExitStack() as stack:
-        logs = stack.enter_context(tempfile.TemporaryDirectory(prefix="highwater-clients-"))
-        yield {name: Client(stack.enter_context(closing(Conversation(programs[name][0], os.path.join(logs, name), programs[name][1]))))
-               for name in names}
+        yield {name: Client(stack.enter_context(closing(Clients(name, binaries, apache)))) for name in names}
 
 
-def high_watermarks(cluster: LoadedCluster, topic: str) -> list[int]:
+def list_offsets(cluster: LoadedCluster, topic: str, timestamp: int) -> list[int]:
     """Of the partitions that are served, and whose replicas are all in sync."""
     placements, found = placements_on(cluster.brokers()[0], topic), []
     for node in cluster.brokers():
-        led = [struct.pack(">iq", index, -1) for index, one in enumerate(placements)
+        led = [struct.pack(">iq", index, timestamp) for index, one in enumerate(placements)
                if one.leader == node.number and len(one.in_sync) == len(one.replicas)]
         if not led:
             continue
@@ -70,6 +69,10 @@ def high_watermarks(cluster: LoadedCluster, topic: str) -> list[int]:
         answer.take("i"), answer.string()
         found += [offset for _, error, _, offset in (answer.take("ihqq") for _ in range(answer.take("i"))) if error == 0]
     return found
+
+
+def high_watermarks(cluster: LoadedCluster, topic: str) -> list[int]:
+    return list_offsets(cluster, topic, LATEST)
 
 
 def create_topic(cluster: LoadedCluster, partitions: int) -> str:

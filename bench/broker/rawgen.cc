@@ -5,22 +5,27 @@
 //   rawgen fetch   port=9092 topic=t bytes=1048576 window=2 connections=1 seconds=10   (a topic of one `produce` run)
 //   rawgen history port=9092 topic=t partitions=1 bytes=1048576 connections=1 seconds=10   (a consumer per connection)
 //   rawgen steady  port=9092 topic=t rate=5000 value=1000 seconds=5   (an empty topic of one partition)
-// tls=1 is for one connection. once=1 ends `history` at the end of the topic. user=NAME logs in.
+// tls=1 is for one connection. With once=1, each consumer of `history` reads its partition once. user=NAME logs in.
+// `produce` sends the batch in file=PATH if given, and ends early after requests=N or on SIGUSR1.
 #include <poll.h>
 #include <sys/resource.h>
 
 #include <algorithm>
+#include <chrono>
 #include <cstdio>
 #include <deque>
+#include <fstream>
+#include <iterator>
 #include <map>
 #include <memory>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "arguments.h"
 #include "connection.h"
-#include "latencies.h"
 #include "steady.h"
+#include "timeline.h"
 #include "wire.h"
 
 namespace bench {
@@ -40,7 +45,10 @@ struct Options {
   int acks = -1;
   int tls = 0;
   int once = 0;
+  int gap_us = 0;  // the least time between two requests of a connection
   std::string user;
+  std::string file;
+  std::size_t requests = SIZE_MAX;
 
   Connection::Transport transport() const {
     return tls != 0 ? Connection::Transport::tls : Connection::Transport::plain;
@@ -57,23 +65,24 @@ double own_cpu_seconds() {
 struct Totals {
   std::int64_t requests = 0;
   std::int64_t bytes = 0;
-  Latencies latencies;
+  Timeline timeline;
   double seconds = 0;
 
   void add(std::int64_t latency, std::size_t answered_bytes) {
     ++requests;
     bytes += static_cast<std::int64_t>(answered_bytes);
-    latencies.add(latency);
+    timeline.add(latency);
   }
 };
 
 void print(const char* mode, const Totals& totals) {
   std::printf(
       "{\"mode\":\"%s\",\"seconds\":%.3f,\"requests\":%lld,\"bytes\":%lld,\"mb_per_s\":%.1f,\"requests_per_s\":%.0f,"
-      "\"p50_us\":%.1f,\"p99_us\":%.1f,\"client_cpu_s\":%.2f}\n",
+      "\"p50_us\":%.1f,\"p99_us\":%.1f,\"client_cpu_s\":%.2f,%s}\n",
       mode, totals.seconds, static_cast<long long>(totals.requests), static_cast<long long>(totals.bytes),
       static_cast<double>(totals.bytes) / 1e6 / totals.seconds, static_cast<double>(totals.requests) / totals.seconds,
-      totals.latencies.percentile_us(0.5), totals.latencies.percentile_us(0.99), own_cpu_seconds());
+      totals.timeline.latencies().percentile_us(0.5), totals.timeline.latencies().percentile_us(0.99),
+      own_cpu_seconds(), totals.timeline.json().c_str());
 }
 
 // Connections with requests under way; each turn takes what has come and fills the windows again.
@@ -82,7 +91,7 @@ class Load {
   // `next` makes the request of a lane; `check` looks at its answer and returns how many bytes count.
   virtual std::string_view next(std::size_t lane) = 0;
   virtual std::size_t check(std::size_t lane, std::string_view answer) = 0;
-  virtual bool is_finished() const { return false; }
+  virtual bool is_finished(std::size_t /*lane*/) const { return false; }
 
   Totals run(const Options& options);
 
@@ -104,11 +113,16 @@ class Load {
 void Load::fill(const Options& options, std::size_t lane) {
   Lane& one = lanes_[lane];
   outgoing_.clear();
-  const std::int64_t now = now_ns();
-  while (one.sent_at.size() < static_cast<std::size_t>(options.window)) {
+  std::int64_t now = now_ns();
+  while (one.sent_at.size() < static_cast<std::size_t>(options.window) && !is_finished(lane)) {
+    if (options.gap_us > 0 && !one.sent_at.empty()) {
+      std::this_thread::sleep_for(std::chrono::microseconds(options.gap_us) -
+                                  std::chrono::nanoseconds(now_ns() - one.sent_at.back()));
+      now = now_ns();
+    }
     outgoing_ += next(lane);
     one.sent_at.push_back(now);
-    if (outgoing_.size() < 262'144) continue;
+    if (options.gap_us == 0 && outgoing_.size() < 262'144) continue;
     one.connection->send(outgoing_);
     outgoing_.clear();
   }
@@ -138,14 +152,15 @@ Totals Load::run(const Options& options) {
   bool sending = true;
   for (std::size_t open = lanes_.size(); open > 0;) {
     if (lanes_.size() > 1 && ::poll(polls.data(), polls.size(), 60'000) == 0) fail("no answer for a minute");
-    sending = sending && now_ns() < end;
+    sending = sending && now_ns() < end && !is_interrupted;
     open = 0;
     for (std::size_t lane = 0; lane < lanes_.size(); ++lane) {
       Lane& one = lanes_[lane];
       const auto wait = lanes_.size() == 1 ? Connection::Wait::yes : Connection::Wait::no;
-      if (!one.sent_at.empty() && one.connection->receive(wait)) {
+      const bool is_readable = lanes_.size() == 1 || polls[lane].revents != 0;
+      if (is_readable && !one.sent_at.empty() && one.connection->receive(wait)) {
         take(lane, totals);
-        if (sending && !is_finished()) fill(options, lane);
+        if (sending) fill(options, lane);
       }
       if (!one.sent_at.empty()) ++open;
     }
@@ -154,9 +169,18 @@ Totals Load::run(const Options& options) {
   return totals;
 }
 
+Batch batch_for(const Options& options) {
+  if (options.file.empty()) return build_batch(options.bytes);
+  std::ifstream file(options.file, std::ios::binary);
+  const std::string bytes(std::istreambuf_iterator<char>(file), {});
+  const auto records = static_cast<int>(count_records(bytes));
+  if (records == 0) fail("no batch in " + options.file);
+  return {bytes, records};
+}
+
 class ProduceLoad final : public Load {
  public:
-  explicit ProduceLoad(const Options& options) : batch_(build_batch(options.bytes)) {
+  explicit ProduceLoad(const Options& options) : batch_(batch_for(options)), most_(options.requests) {
     for (int i = 0; i < options.partitions; ++i) {
       requests_.push_back(produce_request({options.topic, i}, options.acks, batch_.bytes));
     }
@@ -168,10 +192,12 @@ class ProduceLoad final : public Load {
     }
     return batch_.bytes.size();
   }
+  bool is_finished(std::size_t) const override { return turn_ >= most_; }
   const Batch& batch() const { return batch_; }
 
  private:
   Batch batch_;
+  std::size_t most_;
   std::vector<std::string> requests_;
   std::size_t turn_ = 0;
 };
@@ -205,8 +231,11 @@ int produce(const Options& options) {
   const std::int64_t before = count();
   ProduceLoad load(options);
   const Totals totals = options.acks == 0 ? run_unanswered(load, options) : load.run(options);
-  const std::int64_t stored = count() - before;
   const std::int64_t sent = totals.requests * load.batch().records;
+  // With acks=1, followers may still be copying.
+  const std::int64_t deadline = now_ns() + (options.acks == 1 ? 10'000'000'000 : 0);
+  std::int64_t stored = count() - before;
+  while (stored < sent && now_ns() < deadline) stored = count() - before;
   if (stored != sent) fail("the topic holds " + std::to_string(stored) + " records of " + std::to_string(sent));
   print("produce", totals);
   return 0;
@@ -267,7 +296,8 @@ class HistoryLoad final : public Load {
     for (int lane = 0; lane < options.connections; ++lane) {
       const Target target{options.topic, lane % options.partitions};
       const std::int64_t end = wait_for_end_offset(control, target);
-      consumers_.push_back({.target = target, .offset = end * lane / options.connections, .end = end});
+      const std::int64_t offset = reads_once_ ? 0 : end * lane / options.connections;
+      consumers_.push_back({.target = target, .offset = offset, .end = end});
     }
   }
   std::string_view next(std::size_t lane) override {
@@ -287,7 +317,9 @@ class HistoryLoad final : public Load {
     offset = after;
     return got.records.size();
   }
-  bool is_finished() const override { return reads_once_ && consumers_.front().offset >= consumers_.front().end; }
+  bool is_finished(std::size_t lane) const override {
+    return reads_once_ && consumers_[lane].offset >= consumers_[lane].end;
+  }
 
  private:
   struct Consumer {
@@ -330,6 +362,9 @@ Options parse(int count, char** words) {
                {"acks", &options.acks},
                {"tls", &options.tls},
                {"once", &options.once},
+               {"gap_us", &options.gap_us},
+               {"file", &options.file},
+               {"requests", &options.requests},
                {"user", &options.user}});
   return options;
 }
@@ -340,6 +375,7 @@ Options parse(int count, char** words) {
 int main(int count, char** words) {
   const std::string mode = count > 1 ? words[1] : "";
   if (mode == "steady") return bench::steady(count, words);
+  bench::end_runs_on_signal();
   const bench::Options options = bench::parse(count, words);
   if (mode == "produce") return bench::produce(options);
   if (mode == "fetch") return bench::fetch(options);

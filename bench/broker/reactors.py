@@ -12,33 +12,14 @@ system calls    of all threads; needs `perf` and the right to trace"""
 
 import argparse
 import os
-import shutil
-import signal
-import subprocess
 import tempfile
 import time
 from collections.abc import Callable
 from functools import partial
 
 from bench.broker.loaded_cluster import end_on_sigterm
+from bench.broker.process_counts import system_calls
 from tests.broker.support.reactor_counts import CountedLeader, counted_leader
-
-
-def system_calls(pid: int, work: Callable[[], None]) -> float | None:
-    """Does the work in any case."""
-    if shutil.which("perf") is None:
-        work()
-        return None
-    # perf starts its command when it counts.
-    command = ["perf", "stat", "-x,", "-e", "raw_syscalls:sys_enter", "-p", str(pid), "--", "sh", "-c", "echo; exec cat"]
-    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as perf:
-        assert perf.stdout is not None
-        perf.stdout.readline()
-        work()
-        perf.send_signal(signal.SIGINT)
-        report = perf.communicate()[1]
-    counts = [line.split(",")[0] for line in report.splitlines() if ",raw_syscalls:sys_enter," in line]
-    return float(counts[0]) if counts and counts[0].isdigit() else None
 
 
 def measure(name: str, leader: CountedLeader, reactors: int, load: Callable[[int], None], requests: int) -> None:
@@ -46,7 +27,7 @@ def measure(name: str, leader: CountedLeader, reactors: int, load: Callable[[int
     load(requests // 2)
     before = [leader.messages(), leader.syncs()]
     began = time.monotonic()
-    calls = system_calls(leader.node.process.process.pid, partial(load, requests))
+    calls = system_calls([leader.node.process.process.pid], partial(load, requests))
     after = [leader.messages(), leader.syncs()]
     time.sleep(time.monotonic() - began)
     idle = leader.messages()

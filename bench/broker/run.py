@@ -20,8 +20,6 @@ from bench.broker.failover import measure_failover
 from bench.broker.follower_catch_up import measure_comeback
 from bench.broker.groups import measure_groups
 from bench.broker.new_leaders import measure_new_leaders
-from bench.broker.replication import measure_replication
-from bench.broker.transactions import measure_transactions
 from bench.broker.two_cores import measure_two_cores
 from bench.broker.unresponsive_leaders import measure_silent_leaders
 from bench.cli.tool_start import measure_tool_start
@@ -29,6 +27,7 @@ from bench.cli.tool_start import measure_tool_start
 PRODUCE_64K = {"name": "produce 64 KiB, window 16", "mode": "produce", "bytes": 65536, "window": 16}
 PRODUCE_900 = {"name": "produce 900 B, window 64", "mode": "produce", "bytes": 900, "window": 64}
 FETCH_1M = {"name": "fetch 1 MiB, window 2", "mode": "fetch", "bytes": 1 << 20, "window": 2}
+MOVED_TO_TABLE = {"replication": ("light", "highest-1"), "transactions": ("transactions-1", "transactions-16")}
 CLASSES = {"page-cache": [PRODUCE_64K, PRODUCE_900, FETCH_1M], "fsync": [PRODUCE_64K, PRODUCE_900]}
 
 # What must hold in page-cache mode: figure of Highwater over that of the other. A floor, or else a ceiling.
@@ -148,6 +147,9 @@ def parse():
 
 def main():
     arguments = parse()
+    if arguments.only in MOVED_TO_TABLE:
+        command = [sys.executable, "-m", "bench.broker.table", "--bin", arguments.bin, "--jars", arguments.jars, "--rounds", str(arguments.rounds)]
+        return subprocess.call([*command, "--loads", *MOVED_TO_TABLE[arguments.only]])
     if len(os.sched_getaffinity(0)) < 2:
         print("NOT RUN: broker and client need a CPU each")
         return 0
@@ -175,16 +177,11 @@ def main():
     if arguments.only in "groups":
         with tempfile.TemporaryDirectory(prefix="highwater-bench-") as folder:
             missed += measure_groups(arguments.bin, arguments.jars, folder)
-    if arguments.only in "transactions":
-        with tempfile.TemporaryDirectory(prefix="highwater-bench-") as folder:
-            missed += measure_transactions(arguments.bin, arguments.jars, folder)
     if arguments.only in "tools" and arguments.jars:
         missed += measure_tool_start(os.path.join(arguments.bin, "highwater"), arguments.jars)
     if arguments.only in "failover" and arguments.jars:
         missed += measure_failover(os.path.join(arguments.bin, "highwater"), arguments.jars)
         missed += measure_silent_leaders(os.path.join(arguments.bin, "highwater"), arguments.jars)
-    if arguments.only in "replication":
-        missed += measure_replication(arguments.bin, arguments.jars)
     if arguments.only in "comeback":
         missed += measure_comeback(arguments.bin, arguments.jars)
     if arguments.only in "new leaders":

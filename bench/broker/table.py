@@ -1,6 +1,10 @@
 """Prints the broker's tables of docs/performance.md as Markdown, from a comparison with Apache Kafka. Progress goes to standard error.
-One system is under load at a time. With the defaults, this takes about five hours and up to 60 GB; --rounds 3 --variant-rounds 1 --seconds 3
-takes half an hour. A section that fails says so, the others still run, and the exit status is 1. For counts alone, see counts.py."""
+One system is under load at a time. With the defaults, this takes several hours and up to 60 GB. One load alone:
+
+  --loads zstd=5 --systems highwater --rounds 1
+
+A section that fails says so, the others still run, and the exit status is 1. For counts alone, see counts.py.
+latency_plot.py draws a file of --results."""
 
 import argparse
 import contextlib
@@ -17,13 +21,15 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from types import ModuleType
 
-from bench.broker.large_writes import direct_rate
+from bench.broker.clients import CLIENT_NAMES, RAW
+from bench.broker.disk_floors import direct_rate
 from bench.broker.loaded_cluster import end_on_sigterm
-from bench.broker.table_run import Run, progress
+from bench.broker.loads.catalog import LOADS
+from bench.broker.table_run import APACHE, SYSTEM_NAMES, Run, progress
 from bench.broker.windows import LEGEND
 
 # Sections that share a server are neighbours, so that no other section runs beside its idle JVM.
-SECTIONS = ("replicas", "disk", "broker", "reads", "scale")
+SECTIONS = ("replicas", "node", "links", "disk", "broker", "reads", "scale")
 REMOVERS = 16
 
 
@@ -34,9 +40,9 @@ def introduction(run: Run) -> str:
     lines = [f"Measured on {len(os.sched_getaffinity(0))} CPUs ({model}) with {memory:.0f} GiB and Linux {platform.release().partition('-')[0]}."]
     if run.smoke:
         lines.append("**A smoke run: the figures mean nothing.**")
-    else:
+    elif not run.loads:
         lines.append(f"The disk takes {run.stored([], ['direct writes'], partial(direct_rate, run.root)):,.0f} MB/s of direct, synced writes.")
-    if run.jars:
+    if run.available(APACHE):
         lines += [f"Apache is warmed up on the same loads, for up to about {run.options.warm_seconds:g} s. \"Fewer threads\" are one network and two I/O threads;",
                   "\"flushing\" is `log.flush.interval.messages=1`, which matches Highwater's default."]
     return "\n".join([*lines, "", LEGEND])
@@ -89,24 +95,48 @@ def print_sections(run: Run, names: list[str]) -> bool:
     return succeeded
 
 
-def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__)
+def selected_load(word: str) -> tuple[str, float | None]:
+    name, _, seconds = word.partition("=")
+    if not any(load.name == name for loads in LOADS.values() for load in loads):
+        raise argparse.ArgumentTypeError(f"there is no load {name}; --help lists them")
+    return name, float(seconds) if seconds else None
+
+
+def list_of_loads() -> str:
+    return "\n\n".join(f"loads of the section {section}:" + "".join(f"\n  {one.name:17}{one.description} ({one.clients[0]}, {one.seconds:g} s)" for one in loads)
+                       for section, loads in LOADS.items())
+
+
+def parse() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(description=__doc__, epilog=list_of_loads(), formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--bin", required=True, help="the folder of highwater and the benchmark programs")
     parser.add_argument("--jars", default="", help="Apache Kafka's jars; without them only Highwater is measured")
-    parser.add_argument("--sections", nargs="+", choices=SECTIONS, default=SECTIONS)
+    parser.add_argument("--sections", nargs="+", choices=SECTIONS, default=[])
+    parser.add_argument("--loads", nargs="+", type=selected_load, default=[], metavar="LOAD[=SECONDS]", help="only these of the loads below")
+    parser.add_argument("--systems", nargs="+", choices=SYSTEM_NAMES, metavar="SYSTEM", help=f"only these of: {', '.join(SYSTEM_NAMES)}")
+    parser.add_argument("--clients", nargs="+", choices=(*CLIENT_NAMES, RAW), help="instead of each load's usual client. The raw one repeats a prepared batch")
+    parser.add_argument("--set", nargs="+", default=[], metavar="KEY=VALUE", help="further settings of the brokers under the loads below")
+    parser.add_argument("--broker-bin", help="the folder of highwater, if it is not --bin")
     parser.add_argument("--folder", help="where the logs lie; the system's folder for temporary files without it")
-    parser.add_argument("--earlier", help="the folder of an earlier highwater, whose rates on the machine's own disk are a further column")
-    parser.add_argument("--rounds", type=int, default=5, help="the runs of each system on each load")
+    parser.add_argument("--earlier", help="the folder of an earlier highwater, which is measured too")
+    parser.add_argument("--rounds", type=int, default=3, help="the runs of each system on each load")
     parser.add_argument("--variant-rounds", type=int, help="fewer runs for the variants: other settings, disks without a cache, Apache on cloud disks")
     parser.add_argument("--skip", nargs="+", default=[], metavar="TITLE", help="variants that are not measured")
-    parser.add_argument("--seconds", type=float, default=30, help="of a run")
-    parser.add_argument("--records-per-second", type=int, default=1000, help="the fixed rate of the section replicas, which Apache must carry")
+    parser.add_argument("--seconds", type=float, help="of a run; by default the load's own, or 30")
+    parser.add_argument("--records-per-second", type=int, default=1000, help="the rate of the load `light`")
     parser.add_argument("--warm-seconds", type=float, default=600, help="no further load of a JVM's warm-up begins after this time")
     parser.add_argument("--results", help="a file that gets every run's figures as JSON. What it holds for the same programs and options is not measured again")
     parser.add_argument("--smoke", action="store_true", help="only checks that everything runs: small loads, short windows, no warm-up")
     arguments = parser.parse_args()
+    arguments.sections += [section for section, loads in LOADS.items() if any(load.name in dict(arguments.loads) for load in loads)]
+    arguments.sections = arguments.sections or SECTIONS
     if len(os.sched_getaffinity(0)) < 2 and list(arguments.sections) != ["scale"]:
         parser.error("broker and client need a CPU each")
+    return arguments
+
+
+def main() -> int:
+    arguments = parse()
     end_on_sigterm()
     with tempfile.TemporaryDirectory(prefix="highwater-table-", dir=arguments.folder) as root:
         run = Run(arguments, root)

@@ -53,8 +53,7 @@ def turn(run: Run, system: System) -> list[Window]:
 
 
 def measure(run: Run) -> Iterator[str]:
-    unsynced = System("Highwater, `page-cache`", run.binaries, {"log.durability": "page-cache"}, is_variant=True)
-    systems = run.available(run.highwater, *run.earlier, APACHE, APACHE_FEWER_THREADS, APACHE_FLUSHING, unsynced)
+    systems = run.available(run.highwater, *run.earlier, APACHE, APACHE_FEWER_THREADS, APACHE_FLUSHING, run.page_cache)
     small, large = defaultdict(list), defaultdict(list)
     for number, system in run.turns(systems):
         of_small, of_large = run.stored([system], ("one broker", run.window_seconds, number), partial(turn, run, system))

@@ -1,11 +1,10 @@
-"""The clusters of the sections `replicas` and `disk`, and the turn that one system takes on them.
+"""The clusters of the section `disk`, and the turn that one system takes on them.
 
-One Apache cluster serves all variants and both kinds of disk, because its warm-up takes minutes. Between its turns it has no topic, and its
+One Apache cluster serves all variants, because its warm-up takes minutes. Between its turns it has no topic, and its
 CPU time counts as that of other processes. It is not stopped, since it would wake up to expired sessions."""
 
 import math
 import os
-import time
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -13,19 +12,19 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from functools import cached_property, partial
 
-from bench.broker.apache_settings import apply_settings, set_value
+from bench.broker.apache_settings import apply_settings
 from bench.broker.brokers import JIT_SHARE_MAX
-from bench.broker.large_writes import direct_rate
+from bench.broker.clients import CLIENT_NAMES, JAVA, VALUE_BYTES
+from bench.broker.disk_floors import direct_rate
 from bench.broker.loaded_cluster import BROKERS, LoadedCluster
-from bench.broker.producers import CLIENT_NAMES, VALUE_BYTES, Client, check_growth, create_topic, high_watermarks, open_clients
+from bench.broker.producers import Client, check_growth, create_topic, high_watermarks, open_clients
 from bench.broker.table_run import APACHE, APACHE_FLUSHING, Run, System
-from bench.broker.windows import Window, cpu_seconds, observe
-from tests.harness.faults.limited_disk import Counts, LimitedDisk, is_available, unlimited, write_back
+from bench.broker.windows import Window, observe, wait_until_idle
+from tests.harness.faults.limited_disk import Counts, LimitedDisk, unlimited, write_back
 
 CLUSTERS = "clusters"
 MEMORY_SHARE_MAX = 0.6  # for the content of the limited disks
 LEAD_IN_SECONDS, LEAD_INS_MAX = 1.0, 2
-SETTLE_SECONDS, SETTLE_SECONDS_MAX, SETTLED_CPUS = 0.1, 3, 0.1
 WARM_RECORDS_PER_SECOND, WARM_SECONDS = 3000, 2.0
 
 
@@ -33,11 +32,10 @@ WARM_RECORDS_PER_SECOND, WARM_SECONDS = 3000, 2.0
 class Case:
     partitions: int
     rates: Mapping[str, float]  # by client, the records per second of its steady load
-    is_limited: bool = False
 
 
 def client_names(run: Run) -> list[str]:
-    return list(CLIENT_NAMES) if run.jars else ["librdkafka"]
+    return [name for name in CLIENT_NAMES if name in (run.options.clients or CLIENT_NAMES) and (run.jars or name != JAVA)]
 
 
 class Clusters:
@@ -46,11 +44,10 @@ class Clusters:
     def __init__(self, run: Run, folder: str, stack: ExitStack) -> None:
         self.run, self.folder, self.stack = run, folder, stack
         self.clients = stack.enter_context(open_clients(run.binaries, run.apache, client_names(run)))
-        numbers = BROKERS if "disk" in run.options.sections and is_available() else ()
         size = (3 + math.ceil(run.window_seconds / 3)) << 30
-        is_in_memory = len(numbers) * size <= MEMORY_SHARE_MAX * os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
-        self.disks = [stack.enter_context(LimitedDisk(os.path.join(folder, f"disk-{number}"), size, is_in_memory=is_in_memory)) for number in numbers]
-        self.started: dict[object, LoadedCluster] = {}
+        is_in_memory = len(BROKERS) * size <= MEMORY_SHARE_MAX * os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
+        self.disks = [stack.enter_context(LimitedDisk(os.path.join(folder, f"disk-{number}"), size, is_in_memory=is_in_memory)) for number in BROKERS]
+        self.started: dict[str, LoadedCluster] = {}
 
     @cached_property
     def disks_mb_per_s(self) -> float:
@@ -60,56 +57,52 @@ class Clusters:
         with ThreadPoolExecutor() as pool:
             return min(pool.map(direct_rate, [disk.path for disk in self.disks]))
 
-    def start(self, system: System, is_limited: bool) -> LoadedCluster:
+    def start(self, system: System) -> LoadedCluster:
         name = f"cluster-{len(self.started)}"
         cluster = LoadedCluster("apache" if system.is_apache else "highwater", os.path.join(self.folder, name), system.binaries, self.run.apache)
-        for node, disk in zip(cluster.brokers(), self.disks if system.is_apache or is_limited else [], strict=False):
+        for node, disk in zip(cluster.brokers(), self.disks, strict=True):
             own, node.data = node.data, os.path.join(disk.path, name)
-            node.add_settings({"metadata.log.dir": own, "log.dirs": f"{own},{node.data}" if system.is_apache else node.data})
+            node.add_settings({"metadata.log.dir": own, "log.dirs": node.data})
         return self.stack.enter_context(cluster)
 
-    def warm(self, system: System, is_limited: bool) -> None:
+    def warm(self, system: System) -> None:
         many, rates = 10 if self.run.smoke else 100, dict.fromkeys(self.clients, WARM_RECORDS_PER_SECOND)
 
         def load(variant: System, case: Case) -> list[Window]:
             return list(self.windows(variant, case, self.run.seconds(WARM_SECONDS)).values())
 
         if system.is_apache:
-            self.run.warm([partial(load, variant, Case(count, rates, is_limited)) for variant, count in ((APACHE, many), (APACHE, 1), (APACHE_FLUSHING, many))])
+            self.run.warm([partial(load, variant, Case(count, rates)) for variant, count in ((APACHE, many), (APACHE, 1), (APACHE_FLUSHING, many))])
         else:
-            load(system, Case(many, {}, is_limited))  # the journal grows to its size
+            load(system, Case(many, {}))  # the journal grows to its size
 
-    def prepare(self, system: System, is_limited: bool) -> LoadedCluster:
-        key = "apache" if system.is_apache else (system.title, is_limited)
+    def prepare(self, system: System) -> LoadedCluster:
+        key = "apache" if system.is_apache else system.name
         if key not in self.started:
-            self.started[key] = self.start(system, is_limited)
-            self.warm(system, is_limited)
+            self.started[key] = self.start(system)
+            self.warm(system)
         cluster = self.started[key]
         for node in cluster.brokers() if system.is_apache else []:
             apply_settings(node, system.settings)
-            if self.disks:
-                own, limited = str(node.settings["log.dirs"]).split(",")
-                node.data, other = (limited, own) if is_limited else (own, limited)
-                set_value(node, "cordoned.log.dirs", other)
         return cluster
 
     def turn(self, system: System, case: Case) -> dict[str, Window]:
         """By "CLIENT steady" and "CLIENT flood"."""
-        of_disks = {"disks_mb_per_s": self.disks_mb_per_s} if case.is_limited else {}
+        of_disks = {"disks_mb_per_s": self.disks_mb_per_s}
         with ExitStack() as stack:
             for disk in [] if system.has_cache else self.disks:
                 stack.enter_context(disk.writing_through())
             return {name: window | of_disks for name, window in self.windows(system, case, self.run.window_seconds).items()}
 
     def windows(self, system: System, case: Case, seconds: float) -> dict[str, Window]:
-        cluster, disks = self.prepare(system, case.is_limited), self.disks if case.is_limited else []
+        cluster, disks = self.prepare(system), self.disks
         idle = [node.process.process.pid for other in self.started.values() if other is not cluster for node in other.nodes.values() if node.process]
         with unlimited(disks):
             topic = Topic(cluster, create_topic(cluster, case.partitions), disks, idle)
             for client in self.clients.values():
                 client.open(cluster, topic.name)
                 client.steady(20 * case.partitions + 1000, 0.2)  # the first write to a log creates files
-                client.flood(0)  # closes its consumer
+                client.close_consumer()
         os.sync()
         wait_until_idle(idle)
         # The floods come last, since they leave Apache's writes in the page cache.
@@ -140,7 +133,7 @@ class Topic:
                 break
         if found["late_seconds"] <= LEAD_IN_SECONDS:  # otherwise it carries less than half of the load, and a window would only take long
             found = window(seconds)
-        client.flood(0)  # closes its consumer
+        client.close_consumer()
         write_back(self.disks)
         return found | {"cpu_us": found["cpu_seconds"] / found["records"] * 1e6}
 
@@ -149,8 +142,7 @@ class Topic:
         found = observe(partial(client.flood, seconds), self.cluster.broker_pids(), self.idle_pids)
         check_growth(self.cluster, self.name, offsets, found["records"])
         write_back(self.disks)
-        if self.disks:
-            found |= disk_figures([disk.counts() - earlier for disk, earlier in zip(self.disks, before, strict=True)], self.disks[0], found)
+        found |= disk_figures([disk.counts() - earlier for disk, earlier in zip(self.disks, before, strict=True)], self.disks[0], found)
         return found | {"cpu_us": found["cpu_seconds"] / found["records"] * 1e6}
 
 
@@ -162,18 +154,8 @@ def disk_figures(counts: list[Counts], disk: LimitedDisk, flood: Window) -> Wind
             "disk_mb_per_s": limit, "mb_per_s": min(flood["mb_per_s"], limit)}
 
 
-def wait_until_idle(pids: list[int]) -> None:
-    """A JVM goes on compiling after its turn."""
-    end = time.monotonic() + SETTLE_SECONDS_MAX
-    while time.monotonic() < end:
-        before = cpu_seconds(pids)
-        time.sleep(SETTLE_SECONDS)
-        if cpu_seconds(pids) - before < SETTLED_CPUS * SETTLE_SECONDS:
-            return
-
-
 def measure_turns(run: Run, systems: Sequence[System], cases: Sequence[Case]) -> dict[tuple[str, int, str], list[Window]]:
-    """By the system's title, the partitions and the name of the window. The earlier Highwater gets only the floods."""
+    """By the system's title, the partitions and the name of the window."""
 
     @contextmanager
     def make(folder: str) -> Iterator[Clusters]:
@@ -181,12 +163,12 @@ def measure_turns(run: Run, systems: Sequence[System], cases: Sequence[Case]) ->
             yield Clusters(run, folder, stack)
 
     def turn(system: System, case: Case) -> dict[str, Window]:
-        return run.shared(CLUSTERS, "all", make).turn(system, Case(case.partitions, {}, case.is_limited) if system in run.earlier else case)
+        return run.shared(CLUSTERS, "all", make).turn(system, case)
 
     found = defaultdict(list)
     for case in cases:
         for number, system in run.turns(systems):
-            key = ("limited disks" if case.is_limited else "own disk", case.partitions, *case.rates.values(), run.window_seconds, number)
+            key = ("limited disks", case.partitions, *case.rates, *case.rates.values(), run.window_seconds, number)
             for name, window in run.stored([system], key, partial(turn, system, case)).items():
                 found[system.title, case.partitions, name].append(window)
     return found

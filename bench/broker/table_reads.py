@@ -8,6 +8,7 @@ from contextlib import ExitStack
 from functools import partial
 
 from bench.broker.brokers import BareLoop, Broker, Highwater
+from bench.broker.process_counts import bytes_from_disk
 from bench.broker.table_run import APACHE, Run, head, row
 from bench.broker.table_single import SINGLE, WithTls, observe_single, single, warm_single
 from bench.broker.windows import Window, cell, disturbed_sentence, fixed_rate_cell
@@ -33,20 +34,15 @@ def fill(broker: Broker, size: float) -> None:
         size -= broker.load("produce", TOPIC, 0.1, bytes=65536, window=1)["bytes"]
 
 
-def bytes_from_disk(broker: Broker) -> int:
-    with open(f"/proc/{broker.pid}/io", encoding="ascii") as file:
-        return next(int(line.split()[1]) for line in file if line.startswith("read_bytes"))
-
-
 def read(run: Run, broker: Broker, seconds: float, tls: bool = False, once: bool = False) -> Window:
     port = broker.tls_port if tls and isinstance(broker, WithTls) else broker.port
 
     def load() -> Window:
         return {"bytes": broker.load("history", TOPIC, seconds, port=port, bytes=FETCH_BYTES, tls=int(tls), once=int(once))["bytes"]}
 
-    before = bytes_from_disk(broker)
+    before = bytes_from_disk([broker.pid])
     found = observe_single(run, broker, load)
-    return found | {"cpu_s_per_gb": found["cpu_seconds"] / found["bytes"] * 1e9, "misses": (bytes_from_disk(broker) - before) / found["bytes"]}
+    return found | {"cpu_s_per_gb": found["cpu_seconds"] / found["bytes"] * 1e9, "misses": (bytes_from_disk([broker.pid]) - before) / found["bytes"]}
 
 
 def cache(broker: Broker) -> None:
@@ -111,6 +107,8 @@ def cached_reads(run: Run) -> dict[str, list[list[Window]]]:
         os.sync()
 
         def repeated(tls: bool) -> list[list[Window]]:
+            cache(ours)
+            read(run, ours, PASS_SECONDS_MAX, tls, once=True)  # the second reader of an old segment checks it too
             return in_turns(run, *(None if tls and one is bare else partial(cached_read, run, one, tls) for one in (ours, bare, *peers)))
 
         rows = {"new segment": repeated(False)}
@@ -153,7 +151,7 @@ def disk_reads(run: Run) -> list[list[Window]]:
     with ExitStack() as stack:
         disk = stack.enter_context(LimitedDisk(os.path.join(folder, "data")))
         with disk.unlimited():
-            broker = Highwater(run.binaries, folder, "fsync", os.path.join(run.binaries, "rawgen"))
+            broker = Highwater(run.highwater.binaries, folder, "fsync", os.path.join(run.binaries, "rawgen"))
             stack.callback(broker.node.kill)
             fill(broker, run.window_seconds * CLOUD_DISK.bytes_per_second)
         return in_turns(run, *(partial(steady, run, broker, disk, has_reader) for has_reader in (False, True)))

@@ -22,7 +22,8 @@ from bench.broker.brokers import JIT_SHARE_MAX
 from bench.broker.windows import Window
 from tests.harness import servers
 
-SMOKE_SECONDS = 0.3
+SMOKE_SECONDS, WINDOW_SECONDS = 0.3, 30
+SYSTEM_NAMES = ("highwater", "earlier", "apache", "bare-loop", "page-cache", "fewer-threads", "flushing", "highwater-no-cache", "flushing-no-cache")
 
 Value = TypeVar("Value")
 
@@ -31,6 +32,7 @@ Value = TypeVar("Value")
 class System:
     """A column of a table."""
 
+    name: str  # for --systems
     title: str
     binaries: str = ""  # the folder of highwater; empty for Apache
     settings: Mapping[str, Any] = field(default_factory=dict)
@@ -42,9 +44,9 @@ class System:
         return not self.binaries
 
 
-APACHE = System("Apache, not synced")
-APACHE_FEWER_THREADS = System("Apache, fewer threads", settings=FEWER_THREADS, is_variant=True)
-APACHE_FLUSHING = System("Apache, flushing", settings=FLUSHES, is_variant=True)
+APACHE = System("apache", "Apache, not synced")
+APACHE_FEWER_THREADS = System("fewer-threads", "Apache, fewer threads", settings=FEWER_THREADS, is_variant=True)
+APACHE_FLUSHING = System("flushing", "Apache, flushing", settings=FLUSHES, is_variant=True)
 
 
 @cache
@@ -59,10 +61,12 @@ class Run:
         self.binaries, self.jars, self.smoke = os.path.abspath(options.bin), options.jars, options.smoke
         self.rounds = 1 if self.smoke else options.rounds
         self.variant_rounds = min(self.rounds, options.variant_rounds or self.rounds)
-        self.window_seconds = self.seconds(options.seconds)
+        self.window_seconds = self.seconds(options.seconds or WINDOW_SECONDS)
+        self.loads: dict[str, float | None] = dict(options.loads)  # the selected ones, with their own seconds
         self.apache = servers.Apache(self.jars, ".") if self.jars else None  # for Java clients
-        self.highwater = System("Highwater", self.binaries)
-        self.earlier = [System("earlier Highwater", os.path.abspath(options.earlier))] if options.earlier else []
+        self.highwater = System("highwater", "Highwater", os.path.abspath(options.broker_bin or options.bin))
+        self.page_cache = System("page-cache", "Highwater, `page-cache`", self.highwater.binaries, {"log.durability": "page-cache"}, is_variant=True)
+        self.earlier = [System("earlier", "earlier Highwater", os.path.abspath(options.earlier))] if options.earlier else []
         self.folder = root  # table.py gives each section an empty one
         self.stacks: dict[str, ExitStack] = {}
         self.open: dict[str, dict[str, Any]] = {}
@@ -76,7 +80,8 @@ class Run:
         return min(full, SMOKE_SECONDS) if self.smoke else full
 
     def available(self, *systems: System) -> list[System]:
-        return [one for one in systems if (self.jars or not one.is_apache) and not (one.is_variant and one.title in self.options.skip)]
+        selected = (one for one in systems if one.name in (self.options.systems or SYSTEM_NAMES))
+        return [one for one in selected if (self.jars or not one.is_apache) and not (one.is_variant and one.title in self.options.skip)]
 
     def turns(self, systems: Sequence[System]) -> Iterator[tuple[int, System]]:
         """Each round reverses the order. Variants take part in the last rounds, when a JVM is warmest."""
@@ -90,10 +95,13 @@ class Run:
         others = f" ({self.variant_rounds} for the last {f'{variants} systems' if variants > 1 else 'system'})" if variants else ""
         return f"Runs of {self.window_seconds:g} s, in alternating order: {self.rounds} per figure{others}."
 
+    def name_of(self, systems: Iterable[System], key: Iterable[object]) -> str:
+        programs = (f"{one.title} {os.path.basename(self.jars) if one.is_apache else digest(one.binaries)}" for one in systems)
+        return ", ".join(map(str, (*key, *programs, *["smoke"] * self.smoke)))
+
     def stored(self, systems: Iterable[System], key: Iterable[object], measure: Callable[[], Value]) -> Value:
         """Measures only what --results does not hold for the same programs. The value must survive JSON."""
-        programs = (f"{one.title} {os.path.basename(self.jars) if one.is_apache else digest(one.binaries)}" for one in systems)
-        name = ", ".join(map(str, (*key, *programs, *["smoke"] * self.smoke)))
+        name = self.name_of(systems, key)
         if name not in self.results:
             began = time.monotonic()
             self.results[name] = measure()

@@ -30,7 +30,7 @@ class WideBroker:
     def __init__(self, run: Run) -> None:
         topics, self.partitions = (3, 100) if run.smoke else (TOPICS, PARTITIONS)
         self.ends = {f"wide-{number}": 0 for number in range(topics)}
-        self.node = Node(run.folder, os.path.join(run.binaries, "highwater"))
+        self.node = Node(run.folder, os.path.join(run.highwater.binaries, "highwater"))
         self.batch = record_batch([b"x" * 100], producer=(-1, -1, -1))
         self.pid = 0
 

@@ -21,11 +21,12 @@ Window = dict[str, float]
 DISTURBANCES = {"steal": ("steal", 0.02), "JIT": ("jit", JIT_SHARE_MAX), "other processes": ("others", 0.05),
                 "cache misses": ("misses", 0.01)}
 BUSY_MAX, LATE_SECONDS_MAX = 0.7, 0.5
+SETTLE_SECONDS, SETTLE_SECONDS_MAX, SETTLED_CPUS = 0.1, 3, 0.1
 TICKS_PER_SECOND = os.sysconf("SC_CLK_TCK")
 KERNEL_THREADS = 2  # their parent
 
 LEGEND = (f"A figure is the median of several runs, and ± is their largest deviation from it. A run is disturbed above {DISTURBANCES['steal'][1] * 100:.0f} % steal time,\n"
-          f"{DISTURBANCES['other processes'][1] * 100:.0f} % for other processes, or {JIT_SHARE_MAX * 100:.0f} % of a JVM's CPU time for its JIT compiler. Disturbed runs are left out. If none remains, the\n"
+          f"{DISTURBANCES['other processes'][1] * 100:.0f} % for other processes, or {JIT_SHARE_MAX * 100:.0f} % of a JVM's CPU time for its JIT compiler. Unless a table counts them, they are left out. If none remains, the\n"
           "figure has the cause in parentheses, and is not to be compared. CPU times exclude the JIT compiler and the kernel's own threads.\n"
           f"\"Overloaded\" means that the CPUs were more than {BUSY_MAX * 100:.0f} % busy, or that the system fell behind a fixed rate.")
 
@@ -53,6 +54,16 @@ def foreign_cpu_seconds() -> float:
 
 def cpu_seconds(pids: Iterable[int]) -> float:
     return float(sum(map(process_cpu_ns, pids))) / 1e9
+
+
+def wait_until_idle(pids: list[int]) -> None:
+    """A JVM goes on compiling after its turn."""
+    end = time.monotonic() + SETTLE_SECONDS_MAX
+    while time.monotonic() < end:
+        before = cpu_seconds(pids)
+        time.sleep(SETTLE_SECONDS)
+        if cpu_seconds(pids) - before < SETTLED_CPUS * SETTLE_SECONDS:
+            return
 
 
 def observe(load: Callable[[], Window], pids: Sequence[int], idle_pids: Sequence[int] = ()) -> Window:

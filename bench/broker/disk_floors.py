@@ -1,0 +1,59 @@
+"""What the disk below a folder does without a broker. All I/O is direct, with one operation in flight."""
+
+import mmap
+import os
+import statistics
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+
+HUGE_PAGE_BYTES, SMALL_BYTES, FILE_BYTES_MAX = 2 << 20, 8 << 10, 2 << 30
+
+
+@contextmanager
+def direct_file(folder: str) -> Iterator[tuple[int, mmap.mmap]]:
+    """The descriptor of an empty file, and an aligned buffer."""
+    path = os.path.join(folder, "direct-rate")
+    with (mmap.mmap(-1, HUGE_PAGE_BYTES, flags=mmap.MAP_PRIVATE) as block,
+          open(os.open(path, os.O_RDWR | os.O_CREAT | os.O_DIRECT), "r+b", buffering=0) as file):
+        with suppress(OSError):  # a kernel without huge pages
+            block.madvise(mmap.MADV_HUGEPAGE)
+        block.write(os.urandom(HUGE_PAGE_BYTES))
+        yield file.fileno(), block
+    os.unlink(path)
+
+
+def append_rate(file: int, block: mmap.mmap, seconds: float) -> float:
+    began, size = time.monotonic(), 0
+    while time.monotonic() - began < seconds and size < FILE_BYTES_MAX:
+        size += os.write(file, block)
+        os.fdatasync(file)
+    return size / 1e6 / (time.monotonic() - began)
+
+
+def read_rate(file: int, block: mmap.mmap) -> float:
+    began = time.monotonic()
+    size = sum(os.preadv(file, [block], at) for at in range(0, os.fstat(file).st_size, len(block)))
+    return size / 1e6 / (time.monotonic() - began)
+
+
+def overwrite_ms(file: int, block: mmap.mmap) -> float:
+    times = []
+    for at in range(0, HUGE_PAGE_BYTES, SMALL_BYTES):
+        began = time.monotonic()
+        os.pwritev(file, [memoryview(block)[:SMALL_BYTES]], at, os.RWF_DSYNC)
+        times.append(time.monotonic() - began)
+    return statistics.median(times) * 1e3
+
+
+def direct_rate(folder: str) -> float:
+    """MB/s of writes that append a huge page to a file, each followed by a sync."""
+    with direct_file(folder) as (file, block):
+        return append_rate(file, block, 1)
+
+
+def measure_floors(folder: str, seconds: float) -> dict[str, float]:
+    with direct_file(folder) as (file, block):
+        rate = append_rate(file, block, seconds)
+        return {"append_mb_per_s": rate, "six_mib_ms": (6 << 20) / rate / 1e3, "read_mb_per_s": read_rate(file, block),
+                "overwrite_ms": overwrite_ms(file, block)}

@@ -1,0 +1,87 @@
+"""Loads that work through records written before: draining and compacting them. A trial's seconds set the size of the backlog."""
+
+import glob
+import math
+import os
+import time
+from contextlib import nullcontext, suppress
+
+from bench.broker.clients import RAW, VALUE_BYTES, Figures
+from bench.broker.loads.trial import BESIDE_SECONDS_MAX, MIB, Retention, Trial
+from bench.broker.process_counts import bytes_from_disk
+from tests.harness.waiting import until
+
+SECONDS_MAX = 20  # bounds the disk space
+DRAIN_BYTES_PER_SECOND, DRAIN_PARTITIONS, BATCH_RECORDS = 250e6, 6, 256
+COMPACTED_RECORDS_PER_SECOND, COMPACTED_VALUE_BYTES, COMPACTED_SEGMENTS = 400_000, 200, 8
+
+
+def segments(trial: Trial, topic: str) -> list[str]:
+    return sorted(glob.glob(os.path.join(glob.escape(trial.leader.data), f"{topic}-*", "*.log")))
+
+
+def evict(paths: list[str]) -> None:
+    for path in paths:
+        with open(path, "rb") as segment:
+            os.fdatasync(segment.fileno())
+            os.posix_fadvise(segment.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+
+
+def drain(trial: Trial, is_cold: bool) -> Figures:
+    topic, pids = trial.topic(DRAIN_PARTITIONS), trial.cluster.broker_pids()
+    batches = math.ceil(min(trial.seconds, SECONDS_MAX) * DRAIN_BYTES_PER_SECOND / BATCH_RECORDS / VALUE_BYTES)
+    records = batches * BATCH_RECORDS
+    trial.raw("produce", topic, file=trial.batch_file(BATCH_RECORDS), partitions=DRAIN_PARTITIONS, connections=4, window=5, requests=batches,
+              seconds=BESIDE_SECONDS_MAX)
+    trial.check_stored(topic, records)
+    if is_cold:
+        evict(segments(trial, topic))
+
+    def read() -> Figures:
+        if trial.client != RAW:
+            return trial.clients.drain(topic, trial.address)
+        # It checks that each response continues the one before, up to the end.
+        got = trial.raw("history", topic, partitions=DRAIN_PARTITIONS, connections=DRAIN_PARTITIONS, bytes=MIB, once=1, seconds=BESIDE_SECONDS_MAX)
+        return got | {"records": min(records, got["bytes"] // VALUE_BYTES)}
+
+    before = bytes_from_disk(pids)
+    with trial.beside_steady(20e6 / VALUE_BYTES, {}) as beside:
+        found = trial.measure(read)
+    if found["records"] != records:
+        raise RuntimeError(f"{found['records']} of {records} records were read")
+    return found | beside | {"from_disk": (bytes_from_disk(pids) - before) / (records * VALUE_BYTES)}
+
+
+def cleaned_to(data: str, topic: str) -> int:
+    with suppress(FileNotFoundError), open(os.path.join(data, "cleaner-offset-checkpoint"), encoding="ascii") as file:
+        return next((int(line.split()[2]) for line in file if line.startswith(f"{topic} ")), 0)
+    return 0
+
+
+def survivors(records: int, keys: int, cleaned: int) -> list[range]:
+    """The numbers that remain when the first `cleaned` records are compacted. `keys` is a multiple of 4; see Clients.open_producers."""
+    return [range(0, cleaned - keys, 4), range(cleaned - keys, records)]
+
+
+def compaction(trial: Trial, is_busy: bool) -> Figures:
+    records = int(min(trial.seconds, SECONDS_MAX) * COMPACTED_RECORDS_PER_SECOND)
+    keys = records // 32 * 4
+    topic = trial.topic(1, Retention(max(records * COMPACTED_VALUE_BYTES // COMPACTED_SEGMENTS, MIB), -1))
+    trial.clients.open_producers(topic, {**trial.address, "batch.size": 256 << 10}, value_bytes=COMPACTED_VALUE_BYTES, keys=keys)
+    trial.clients.flood(BESIDE_SECONDS_MAX, records=records)
+    trial.check_stored(topic, records)
+    os.sync()
+    active_base = int(os.path.basename(segments(trial, topic)[-1]).removesuffix(".log"))
+
+    def compact() -> Figures:
+        trial.alter(topic, {"cleanup.policy": "compact", "min.cleanable.dirty.ratio": 0.01})
+        began = time.monotonic()
+        until(BESIDE_SECONDS_MAX, f"the compaction of {topic}", lambda: cleaned_to(trial.leader.data, topic) >= active_base)
+        return {"count": active_base, "elapsed": time.monotonic() - began}
+
+    with trial.beside_flood(6, 4) if is_busy else nullcontext(Figures()) as beside:
+        found = trial.measure(compact)
+    left, expected = trial.clients.drain(topic, trial.address), survivors(records, keys, active_base)
+    if (left["count"], left["sum"]) != (sum(map(len, expected)), sum(map(sum, expected))):
+        raise RuntimeError(f"the {left['count']} records after compaction are not the latest of each key, of which there are {sum(map(len, expected))}")
+    return found | beside
