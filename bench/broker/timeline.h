@@ -5,7 +5,6 @@
 #include <atomic>
 #include <csignal>
 #include <cstdint>
-#include <sstream>
 #include <string>
 #include <vector>
 
@@ -38,15 +37,20 @@ class Timeline {
 
   // Members of a JSON object, without the braces.
   std::string json() const {
-    std::ostringstream out;
-    out << "\"count\":" << count_ << ",\"elapsed\":" << ms(last_ - began_) / 1e3 << ",\"pause_ms\":" << ms(pause_ns_)
-        << ",\"p50_ms\":" << latencies_.percentile_us(0.5) / 1e3
-        << ",\"p99_ms\":" << latencies_.percentile_us(0.99) / 1e3
-        << ",\"p999_ms\":" << latencies_.percentile_us(0.999) / 1e3 << ",\"counts\":[";
-    for (std::size_t i = 0; i < seconds_.size(); ++i) out << (i > 0 ? "," : "") << seconds_[i].count;
-    out << "],\"worst_ms\":[";
-    for (std::size_t i = 0; i < seconds_.size(); ++i) out << (i > 0 ? "," : "") << ms(seconds_[i].worst_ns);
-    return out.str() + "]";
+    std::string counts;
+    std::string worst;
+    for (const Second& second : seconds_) {
+      counts += (counts.empty() ? "" : ",") + std::to_string(second.count);
+      worst += (worst.empty() ? "" : ",") + std::to_string(ms(second.worst_ns));
+    }
+    const auto member = [](const std::string& name, auto value) {
+      return '"' + name + "\":" + std::to_string(value) + ',';
+    };
+    return member("count", count_) + member("elapsed", ms(last_ - began_) / 1e3) + member("pause_ms", ms(pause_ns_)) +
+           member("p50_ms", latencies_.percentile_us(0.5) / 1e3) +
+           member("p99_ms", latencies_.percentile_us(0.99) / 1e3) +
+           member("p999_ms", latencies_.percentile_us(0.999) / 1e3) + "\"counts\":[" + counts + "],\"worst_ms\":[" +
+           worst + "]";
   }
 
  private:
