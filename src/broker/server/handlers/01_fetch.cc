@@ -54,6 +54,8 @@ FetchWish wish_of(const FetchRequest::FetchPartition& asked, bool may_be_ahead) 
     wish.committed_end = std::exchange(wish.offset, asked.ahead_offset);
     wish.last_fetched_epoch = asked.ahead_epoch;
   }
+  const auto mode = static_cast<replica::ReadMode>(asked.read_mode);
+  if (mode == replica::ReadMode::single || mode == replica::ReadMode::stream) wish.mode = mode;
   return wish;
 }
 
@@ -83,6 +85,7 @@ FetchSessions::Request session_request(const FetchRequest& request, std::int16_t
   for (const auto& topic : request.topics) count += topic.partitions.size();
   result.wishes.reserve(count);
   const bool may_be_ahead = reads_ahead(request, version);
+  result.is_pipelined = may_be_ahead && request.received_bytes >= 0 && result.epoch > 0;
   for (const auto& topic : request.topics) {
     for (const auto& partition : topic.partitions) {
       result.wishes.push_back(
@@ -251,6 +254,19 @@ engine::ReadOptions read_options(const FetchRequest& request, NodeId replica, co
           .prefers_copy = context.peer.listener != nullptr && context.peer.listener->is_encrypted};
 }
 
+// docs/formats/wire.md, "Pipelined fetches".
+void prepare_pipelined(const FetchRequest& request, const FetchSession& session, engine::ReadOptions& options,
+                       RequestContext& context) {
+  const std::uint64_t in_flight = session.bytes_in_flight(static_cast<std::uint64_t>(request.received_bytes));
+  const std::optional<std::size_t> left = replica::window_left(size_of(request.max_bytes), in_flight);
+  options.is_window_full = !left.has_value();
+  options.max_bytes = std::min(options.max_bytes, left.value_or(SIZE_MAX));
+  context.peer.recall_fetch = [&doors = context.doors, id = session.id(), epoch = request.session_epoch] {
+    FetchSession* const waiting = doors.fetch_sessions->find(id, FetchSessions::epoch_after(epoch));
+    if (waiting != nullptr) doors.partitions->recall(waiting->reads());
+  };
+}
+
 // Which parts name a negative number of bytes; empty when none does. That of the request counts for its first part
 // alone: Kafka measures the others against what is left, which is never negative.
 std::vector<bool> negative_sizes(const FetchRequest& request, const std::vector<Asked>& asked) {
@@ -297,6 +313,7 @@ class Answering {
       hint_leader(context_, asked.partition, data.current_leader, to_replica ? untold : response_.node_endpoints);
     }
     data.preferred_read_replica = outcome.preferred_replica;
+    if (wanted_.is_pipelined && outcome.size() != 0) data.next_offset = outcome.next_offset;
     data.records = wire::Records(std::move(outcome.records));
     if (outcome.file.file != nullptr) data.records->append(std::move(outcome.file));
     keep(asked, std::move(data), outcome.is_idle ? std::optional(asked.partition) : std::nullopt);
@@ -321,6 +338,10 @@ class Answering {
           context_.doors.fetch_sessions->create(wanted_, owner, entries_, context_.doors.reactor->now());
     }
     response_.reads_ahead = reads_ahead(request_, context_.version());
+    if (response_.reads_ahead) {
+      const Duration held = context_.doors.reactor->now() - context_.received;
+      response_.held_micros = static_cast<std::int32_t>(std::clamp<std::int64_t>(held.us(), 0, INT32_MAX));
+    }
     context_.peer.fetch_session = response_.session_id;
     return std::move(response_);
   }
@@ -345,6 +366,11 @@ class Answering {
     news.has_records = data.records && !data.records->empty();
     news.tell_again = data.error_code != 0 || data.diverging_epoch.epoch != no_epoch;
     news.must_tell = news.has_records || data.preferred_read_replica != no_node;
+    if (wanted_.is_pipelined) {
+      data.read_offset = asked.wish->wanted.offset;
+      news.sent_end = data.next_offset = std::max(data.next_offset, data.read_offset);
+      news.sent_bytes = data.records->size();
+    }
     const FetchKey& key = asked.wish->key;
     if (session_ == nullptr) {
       entries_.push_back({asked.wish, news});
@@ -467,10 +493,12 @@ io::Task<FetchResponse> fetch(const FetchRequest& request, RequestContext& conte
     const bool has_idle_partitions = session != nullptr && wishes.size() < session->size();
     if (!has_idle_partitions) options.remote_deadline = context.received + router.remote_fetch_wait();
     if (session != nullptr && negative.empty()) {
+      if (wanted.is_pipelined) prepare_pipelined(request, *session, options, context);
       auto reading = router.read_in_session(session->reads(), std::move(work.parts), options);
       const std::vector<engine::CoreIndex>& cores = session->reads().cores;
       context.peer.affinity.note(cores.size() == 1 ? std::optional(cores.front()) : std::nullopt);
       outcomes = co_await std::move(reading);
+      context.peer.recall_fetch = nullptr;
     } else if (negative.empty()) {
       context.peer.affinity.note(router.owner_of_all(work.parts));
       outcomes = co_await router.read(std::move(work.parts), options);

@@ -4,6 +4,7 @@
 #include <limits>
 
 #include "broker/server/network/request_context.h"
+#include "common/foundation/base/planted.h"
 
 namespace highwater::server {
 namespace {
@@ -18,6 +19,15 @@ constexpr Duration abandoned_after = Duration::from_seconds(600);
 
 bool is_full(const FetchSessions::Request& request) {
   return request.epoch == initial_epoch || request.epoch == final_epoch;
+}
+
+// The follower's log was compared before those records were sent, in this leader epoch. What it acknowledges stays.
+void skip_sent(FetchWish& wish, Offset sent_end) {
+  if (sent_end <= wish.offset || wish.offset < 0) return;
+  if (wish.committed_end == no_offset && !HW_PLANTED("sent_offset_counts")) wish.committed_end = wish.offset;
+  wish.offset = sent_end;
+  wish.last_fetched_epoch = no_epoch;
+  if (wish.mode != replica::ReadMode::stream) wish.max_bytes = 0;
 }
 
 }  // namespace
@@ -42,6 +52,11 @@ bool FetchSession::take_news(const FetchKey& key, const FetchNews& news) {
                     cached.log_start_offset != news.log_start_offset;
   cached.high_watermark = news.tell_again ? no_offset : news.high_watermark;
   cached.log_start_offset = news.log_start_offset;
+  if (news.sent_bytes != 0) {
+    sent_bytes_ += news.sent_bytes;
+    cached.sent_end = news.sent_end;
+    skip_sent(cached.wish.wanted, cached.sent_end);
+  }
   move(cached, news.has_records ? next_rank_++ : cached.wish.rank, news.idle_as);
   return tell;
 }
@@ -80,11 +95,20 @@ FetchSession::Cached& FetchSession::put(const FetchPartitionWish& wish) {
     const std::uint64_t rank = next_rank_++;
     cached = &active_.emplace_hint(active_.end(), rank, Cached{{wish.key, wish.wanted, rank}})->second;
   } else {
+    const bool is_same_epoch = wish.wanted.current_leader_epoch == cached->wish.wanted.current_leader_epoch;
+    if (wish.wanted.mode == replica::ReadMode::restart || !is_same_epoch) cached->sent_end = no_offset;
     cached->wish.wanted = wish.wanted;
     if (cached->idle_as.has_value()) forgotten_.push_back(*cached->idle_as);
     move(*cached, cached->wish.rank, std::nullopt);
   }
   return *cached;
+}
+
+void FetchSession::put_pipelined(const FetchPartitionWish& wish) {
+  Cached& cached = put(wish);
+  skip_sent(cached.wish.wanted, cached.sent_end);
+  // The follower ignores what the responses in flight say of it.
+  if (wish.wanted.mode == replica::ReadMode::restart) cached.high_watermark = no_offset;
 }
 
 void FetchSession::forget(const FetchKey& key) {
@@ -108,7 +132,13 @@ std::expected<FetchSession*, api::ErrorCode> FetchSessions::resume(const Request
   FetchSession& session = *found->second;
   if (session.epoch_ != request.epoch) return std::unexpected(api::ErrorCode::invalid_fetch_session_epoch);
   if (session.naming_ != request.naming) return std::unexpected(api::ErrorCode::fetch_session_topic_id_error);
-  for (const FetchPartitionWish& wish : request.wishes) session.put(wish);
+  for (const FetchPartitionWish& wish : request.wishes) {
+    if (request.is_pipelined) {
+      session.put_pipelined(wish);
+    } else {
+      session.put(wish);
+    }
+  }
   for (const FetchKey& key : request.forgotten) session.forget(key);
   if (session.size() == 0) {
     remove(session.id_);

@@ -22,6 +22,7 @@
 #include <vector>
 
 #include "broker/engine/replication/partition/outcomes.h"
+#include "broker/machines/replica/fetch_pipeline.h"
 #include "broker/server/network/belongings.h"
 #include "common/foundation/base/ids.h"
 #include "common/foundation/base/random.h"
@@ -52,6 +53,7 @@ struct FetchWish {
   Epoch current_leader_epoch = no_epoch;
   Epoch last_fetched_epoch = no_epoch;
   Offset committed_end = no_offset;  // as in engine::ReadPart
+  replica::ReadMode mode = replica::ReadMode::restart;
 };
 
 struct FetchPartitionWish {
@@ -68,6 +70,9 @@ struct FetchNews {
   bool has_records = false;
   bool tell_again = false;  // the peer has no use for the offsets beside an error or a diverging epoch
   std::optional<TopicPartition> idle_as = {};  // set if the partition's core keeps it as idle
+  // Only for a pipelined fetch: the size of the records, and the offset behind them.
+  std::size_t sent_bytes = 0;
+  Offset sent_end = no_offset;
 };
 
 // Besides the partition and the wish, what the result of a read depends on.
@@ -95,6 +100,8 @@ class FetchSession final : public Belongings {
   const FetchPartitionWish* find_idle(std::uint64_t rank) const;
   // Remembers the news; true when the answer has to carry this partition.
   bool take_news(const FetchKey& key, const FetchNews& news);
+  // Of the records in pipelined responses, if the follower has taken `received` bytes of them.
+  std::uint64_t bytes_in_flight(std::uint64_t received) const { return sent_bytes_ - std::min(received, sent_bytes_); }
 
   // Call at the start of each request. False if idle partitions can no longer be assumed to have no news.
   bool begin_request(FetchReader reader, const metadata::AclIndex& acls);
@@ -114,10 +121,12 @@ class FetchSession final : public Belongings {
     Offset high_watermark = no_offset;
     Offset log_start_offset = no_offset;
     std::optional<TopicPartition> idle_as = {};  // set in idle_, and only there
+    Offset sent_end = no_offset;                 // of the records in pipelined responses, since the last restart
   };
   using ByRank = std::map<std::uint64_t, Cached>;
 
   Cached& put(const FetchPartitionWish& wish);
+  void put_pipelined(const FetchPartitionWish& wish);
   void forget(const FetchKey& key);
   void move(Cached& cached, std::uint64_t rank, std::optional<TopicPartition> idle_as);
 
@@ -129,6 +138,7 @@ class FetchSession final : public Belongings {
   Instant last_used_;
   std::size_t counted_size_ = 0;
   std::uint64_t next_rank_ = 0;
+  std::uint64_t sent_bytes_ = 0;
   ByRank active_;
   ByRank idle_;
   absl::flat_hash_map<FetchKey, Cached*> by_key_;  // all of both
@@ -158,6 +168,7 @@ class FetchSessions final : public BelongingsKeeper {
     FetchSession::Naming naming = FetchSession::Naming::by_name;
     std::vector<FetchPartitionWish> wishes;
     std::vector<FetchKey> forgotten;
+    bool is_pipelined = false;
   };
   // The session that an incremental request goes on with, its wishes brought up to date; null when the request stands
   // for itself (it is full, or it emptied its session); else the error of the whole request.

@@ -61,6 +61,46 @@ TEST_CASE("a session goes on with the next epoch only, and each epoch once") {
   CHECK(table.sessions.find(id, 2) == nullptr);
 }
 
+TEST_CASE("a pipelined session reads behind what it has sent, which acknowledges nothing") {
+  using enum replica::ReadMode;
+  Table table(10);
+  FetchSessions::Request request{
+      .session_id = table.create(1, Owner::replica, at(0)), .epoch = 0, .is_pipelined = true};
+  FetchSession* session = nullptr;
+  // The offset to read, the committed end and the size.
+  using Read = std::tuple<Offset, Offset, std::int32_t>;
+  const auto next_read = [&] {
+    const FetchWish wanted = session->wishes().at(0).wanted;
+    return Read{wanted.offset, wanted.committed_end, wanted.max_bytes};
+  };
+  const auto name = [&](Offset offset, replica::ReadMode mode, Epoch epoch = 1) {
+    ++request.epoch;
+    request.wishes = {{wish(0).key, {.offset = offset, .max_bytes = 9, .current_leader_epoch = epoch, .mode = mode}}};
+    session = *table.sessions.resume(request, at(1));
+    return next_read();
+  };
+  const auto send = [&](Offset end) {
+    session->take_news(wish(0).key, {.high_watermark = 0, .sent_bytes = 100, .sent_end = end});
+    return next_read();
+  };
+  CHECK(name(5, restart) == Read{5, no_offset, 9});
+  CHECK(send(10) == Read{10, 5, 0});
+  CHECK(name(7, single) == Read{10, 7, 0});
+  CHECK(name(10, stream) == Read{10, no_offset, 9});
+  CHECK(send(20) == Read{20, 10, 9});
+  CHECK(send(30) == Read{30, 10, 9});
+  CHECK(name(20, stream) == Read{30, 20, 9});
+  CHECK(name(no_offset, stream) == Read{no_offset, no_offset, 9});
+  CHECK(session->bytes_in_flight(200) == 100);
+  CHECK(session->bytes_in_flight(INT64_MAX) == 0);
+
+  CHECK_FALSE(session->take_news(wish(0).key, {.high_watermark = 0}));
+  CHECK(name(20, restart) == Read{20, no_offset, 9});
+  CHECK(session->take_news(wish(0).key, {.high_watermark = 0}));
+  send(30);
+  CHECK(name(20, stream, 2) == Read{20, no_offset, 9});
+}
+
 TEST_CASE("a session of names is not a session of ids") {
   Table table(10);
   const std::int32_t id = table.create(1, Owner::consumer, at(0));

@@ -21,6 +21,7 @@ constexpr std::size_t read_bytes_before_login = 1 << 10;
 // However little response memory is free. A follower needs whole spans of a compacted log (offset_gaps.h).
 constexpr std::size_t consumer_fetch_bytes_min = 64 << 10;
 constexpr std::size_t follower_fetch_bytes_min = 1 << 20;
+constexpr std::size_t pipelined_fetches_max = 32;  // docs/formats/wire.md
 
 // The default request.timeout.ms of Kafka's clients.
 constexpr Duration response_time_max = Duration::from_seconds(30);
@@ -220,7 +221,9 @@ bool Connection::lacks_request_memory() const {
 }
 
 bool Connection::memory_allows() const {
-  if (room_.memory.requests_full() && (in_flight_ > 0 || next_waiting_ < waiting_.size())) return false;
+  // Writes wait for the report that follows a pipelined fetch.
+  const bool is_occupied = (in_flight_ > 0 && !peer_.recall_fetch) || next_waiting_ < waiting_.size();
+  if (room_.memory.requests_full() && is_occupied) return false;
   if (!lacks_request_memory() || room_.finishing == this) return true;
   return room_.finishing == nullptr && frames_.frame_begun();
 }
@@ -233,6 +236,9 @@ void Connection::account() {
     if (last_started_ == nullptr || !is_produce(*last_started_)) now.other_bytes = now.bytes;
     if (last_started_ == nullptr || !is_fetch(*last_started_) || peer_.is_follower)
       now.other_answer_bytes = now.answer_bytes;
+    // The fetches of a pipeline count as one.
+    if (peer_.is_follower && now.waiting_requests <= pipelined_fetches_max)
+      now.waiting_requests = std::min<std::size_t>(now.waiting_requests, 1);
     if (muted_) now.waiting_requests = 0;  // a throttled client must not use up the queue of the others
   }
   bool others_may_read = room_.memory.change(std::exchange(held_, now), now) == RequestMemory::Change::room_made;
@@ -365,6 +371,7 @@ void Connection::start_what_may_start() {
     }
     if (peer_.quotas) peer_.quotas->stop_timer(room_.reactor.now());  // the request has finished or waits
   }
+  if (peer_.recall_fetch && next_waiting_ < waiting_.size()) std::exchange(peer_.recall_fetch, nullptr)();
   next_waiting_ -= drop_front(waiting_, next_waiting_);
   starting_ = false;
   close_when_sent();

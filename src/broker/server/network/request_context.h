@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -60,6 +61,8 @@ struct Peer {
   std::shared_ptr<const void> badge;
   std::shared_ptr<PeerQuotas> quotas;  // null while the cluster has none
   Instant muted_until;                 // no request starts earlier
+  // Set while a pipelined fetch waits. The connection calls it once, when another request is queued behind that fetch.
+  std::function<void()> recall_fetch;
 };
 
 enum class AnswerKind : std::uint8_t {

@@ -27,13 +27,13 @@ bool is_near_limit(std::uint64_t bytes, std::int32_t limit) { return bytes > sta
 
 }  // namespace
 
-io::Task<void> LeaderLoop::take(const messages::FetchResponse& response) {
+io::Task<void> LeaderLoop::take(const messages::FetchResponse& response, std::uint64_t request) {
   const std::uint64_t before = shared_.counters.copied_bytes;
   std::uint64_t turn_began = before;
   for (const auto& topic : response.responses) {
     for (const PartitionData& data : topic.partitions) {
       const TopicPartition partition{topic.topic_id, data.partition_index};
-      co_await take_partition(partition, data);
+      co_await take_partition(partition, data, request);
       if (shared_.counters.copied_bytes - turn_began < turn_bytes_max) continue;
       co_await reactor_.sleep_until(reactor_.now());
       turn_began = shared_.counters.copied_bytes;
@@ -47,12 +47,13 @@ io::Task<void> LeaderLoop::take(const messages::FetchResponse& response) {
   if (!to_rebuild_.empty()) co_await begin_rebuilds();
 }
 
-io::Task<void> LeaderLoop::take_partition(TopicPartition id, const PartitionData& data) {
+io::Task<void> LeaderLoop::take_partition(TopicPartition id, const PartitionData& data, std::uint64_t request) {
   const FetchWish* const wish = session_.find(id);
   const auto followed = followed_.find(id);
   // It may have left, or follow in another epoch by now: then it is due already.
   if (wish == nullptr || followed == followed_.end() || wish->leader_epoch != followed->second.epoch) co_return;
   make_due(id, followed->second);
+  if (!session_.accept(id, request, data.read_offset, data.next_offset)) co_return;
   if (data.error_code != 0) co_return take_error(id, data.error_code);
   const log::EpochEnd leaders{data.diverging_epoch.epoch, data.diverging_epoch.end_offset};
   if (leaders.epoch != no_epoch && leaders.end_offset != no_offset) {
@@ -71,7 +72,9 @@ io::Task<void> LeaderLoop::copy(TopicPartition id, FetchWish asked, const Partit
   ByteView records = data.records.has_value() ? data.records->view() : ByteView{};
   LeaderResponse answer{leader_, asked.leader_epoch, asked.offset, data.high_watermark, data.log_start_offset};
   Evidence evidence = Evidence::none;
-  if (needs_evidence(*partition, records, answer)) {
+  const bool lacks_evidence = needs_evidence(*partition, records, answer);
+  if (!records.empty()) followed_.at(id).needed_evidence = lacks_evidence;
+  if (lacks_evidence) {
     evidence = co_await find_evidence(id);
     partition = find(id);
     if (partition == nullptr) co_return;
@@ -169,8 +172,9 @@ io::Task<void> LeaderLoop::cut_differing() {
     settle_cut(id, error);
   }
   // The leader's watermark came with the end to cut to, when it said nothing about this log yet. A leader with a
-  // session tells it only when it moves: a new session hears it again (Apache Kafka's leaders, too).
-  if (!cuts.empty()) session_.restart();
+  // session tells it only when it moves: a new session hears it again (Apache Kafka's leaders, too). So does a
+  // partition that a pipelined fetch restarts.
+  if (!cuts.empty() && !session_.is_pipelined()) session_.restart();
 }
 
 io::Future<ErrorCode> LeaderLoop::truncate(const TopicPartition& id, Offset end) {

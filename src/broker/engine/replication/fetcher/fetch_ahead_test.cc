@@ -22,6 +22,11 @@ io::Task<void> move_to_other_directory(TestNode& node, std::int32_t index) {
   CHECK(errors.front() == ErrorCode::none);
 }
 
+io::Task<void> raise_log_start(TestNode& node, std::int32_t index) {
+  std::vector<DeleteQuery> queries{{test_partition(index), 1, node.reactor().now() + Duration::from_seconds(5)}};
+  (void)co_await node.router().delete_records(std::move(queries));
+}
+
 // Both partitions have one leader. One follower keeps partition 0 on a disk of its own.
 struct TwoDisks {
   TwoDisks() {
@@ -99,6 +104,23 @@ TEST_CASE("a partition whose sync hangs takes a bounded number of bytes, and the
   const Offset end = rig.led().store().end();
   rig.run_ms(1'000);
   CHECK(rig.led().high_watermark() >= end);
+}
+
+TEST_CASE("the checkpoint of a new log start holds up no fetch") {
+  TwoDisks rig;
+  rig.hang_syncs(other_directory);
+  TestNode& node = rig.leader().node;
+  node.reactor().post([&node] { node.tasks.spawn(raise_log_start(node, 0)); });
+  rig.run_ms(100);
+  REQUIRE(rig.copy().is_start_moving());
+  const std::size_t before = rig.cluster.acknowledged[1].size();
+  rig.run_ms(300);  // not long enough to count as silent
+  CHECK(rig.cluster.acknowledged[1].size() > before + 10);
+  CHECK(rig.led().lowest_start() == 0);
+
+  rig.hang_syncs("");
+  rig.run_ms(200);
+  CHECK(rig.led().lowest_start() == 1);
 }
 
 TEST_CASE("a leader that stops reading ahead counts nothing unsynced, and is then asked for more at once") {

@@ -85,5 +85,37 @@ TEST_CASE("without a session every request names everything") {
   CHECK(request.topics.size() == 1);
 }
 
+TEST_CASE("a pipelined partition streams while its log takes every response, and restarts when it does not") {
+  using replica::ReadMode;
+  FetchSession session;
+  const auto mode_at = [&session](Offset offset, Offset committed_end = no_offset, bool may_stream = true) {
+    session.put(first, {.offset = offset, .committed_end = committed_end, .may_stream = may_stream});
+    return static_cast<ReadMode>(next_request(session).topics.at(0).partitions.at(0).read_mode);
+  };
+  mode_at(0);
+  session.on_answer(5);
+  session.begin_pipelining();
+  CHECK(mode_at(10, 0) == ReadMode::restart);  // request 2
+  CHECK(mode_at(10) == ReadMode::single);
+  CHECK(session.accept(first, 2, 10, 20));
+  CHECK(mode_at(20, 10) == ReadMode::stream);
+  CHECK(mode_at(20, no_offset, false) == ReadMode::single);
+
+  CHECK(session.accept(first, 4, 20, 30));
+  CHECK(mode_at(20, no_offset, false) == ReadMode::restart);  // request 6
+  CHECK_FALSE(session.accept(first, 5, 20, 20));
+  CHECK(session.accept(first, 6, 20, 20));
+  CHECK_FALSE(session.accept(first, 6, 25, 30));
+  CHECK(mode_at(20) == ReadMode::restart);
+
+  session.on_answer(5, 700);
+  CHECK(session.news() == FetchSession::News::change);
+  const messages::FetchRequest request = next_request(session);
+  CHECK(request.session_epoch == 7);
+  CHECK(request.received_bytes == 700);
+  session.restart();
+  CHECK(next_request(session).received_bytes == -1);
+}
+
 }  // namespace
 }  // namespace highwater::engine

@@ -15,6 +15,7 @@ link::ChannelOptions channel_options(const FetcherOptions& options) {
   channel.client_id = fmt::format("broker-{}-fetcher-0", options.node_id);
   channel.connect_timeout = connect_timeout;
   channel.request_timeout = options.answer_timeout;
+  channel.in_flight_max = replica::FetchPipeline::in_flight_max + 1;  // a lookup, or the first fetch of a new session
   channel.security = options.security;
   return channel;
 }

@@ -29,6 +29,15 @@ constexpr Duration throttled_pause_max = Duration::from_ms(1000);  // then the r
 constexpr Duration patience = Duration::from_ms(5);
 // A consumer is not waiting at every moment.
 constexpr Duration consumer_memory = Duration::from_seconds(10);
+// DeleteRecords waits for the next fetch after the checkpoint of a new log start.
+constexpr Duration checkpoint_wait_min = Duration::from_ms(5);
+
+std::size_t record_bytes_of(const FetchResponse& response) {
+  std::size_t bytes = 0;
+  for (const auto& topic : response.responses)
+    for (const auto& data : topic.partitions) bytes += data.records.has_value() ? data.records->size() : 0;
+  return bytes;
+}
 
 }  // namespace
 
@@ -68,7 +77,7 @@ void LeaderLoop::follow(const Partition& partition) {
     is_interrupted_ = is_asking_;
     shared_.peers.hang_up(leader_, shared_.options.listener);
   } else if (is_asking_ && is_idle_ && !is_interrupted_) {
-    tasks_.spawn(interrupt(request_));
+    tasks_.spawn(interrupt(session_.last_request()));
   }
 }
 
@@ -103,8 +112,7 @@ io::Task<void> LeaderLoop::run() {
   for (;;) {
     end_rests();
     if (due_.empty() && session_.empty()) {
-      const Instant next = resting_.empty() ? Instant::never() : resting_.begin()->first;
-      co_await sleep_until(next);
+      co_await sleep_until(first_rest_end());
       continue;
     }
     const bool connected = co_await connect();
@@ -113,6 +121,11 @@ io::Task<void> LeaderLoop::run() {
       co_await fail("cannot be reached");
       continue;
     }
+    if (may_pipeline()) {
+      co_await fetch_pipelined();
+      continue;
+    }
+    if (pacer_.has_unsynced()) co_await pace();
     co_await settle();
     if (!session_.empty()) co_await fetch();
   }
@@ -127,9 +140,12 @@ io::Task<bool> LeaderLoop::connect() {
   if (place == nullptr) co_return false;  // the metadata will tell
   shared_.peers.place(leader_, shared_.options.listener, {place->host, place->port});
   leaders_life_ = broker->epoch;
+  const Instant began = reactor_.now();
   auto dialled = co_await shared_.peers.channel(leader_, shared_.options.listener);
-  if (dialled.has_value()) channel_ = std::move(*dialled);
-  co_return dialled.has_value();
+  if (!dialled.has_value()) co_return false;
+  channel_ = std::move(*dialled);
+  pipeline_.on_round_trip(reactor_.now() - began, 0);
+  co_return true;
 }
 
 bool LeaderLoop::has_leader_a_new_life() {
@@ -159,6 +175,17 @@ void LeaderLoop::take_commits() {
   commits_->changed.clear();
 }
 
+void LeaderLoop::take_moved_starts() {
+  std::erase_if(moving_starts_, [this](const TopicPartition& id) {
+    const Partition* const partition = find(id);
+    const FetchWish* const wish = session_.find(id);
+    if (partition == nullptr || wish == nullptr) return true;
+    if (partition->store().start() == wish->log_start) return !partition->is_start_moving();
+    make_due(id);
+    return true;
+  });
+}
+
 // Afterwards the pacer has writes of the partition exactly if a commit is expected, which `commits_` will tell.
 void LeaderLoop::track_unsynced(Followed& followed, Partition* partition) {
   if (partition == nullptr || partition->store().disk().is_stalled) return pacer_.forget(followed.unsynced);
@@ -173,7 +200,7 @@ void LeaderLoop::track_unsynced(Followed& followed, Partition* partition) {
 
 // Until everything that the next request acknowledges may be acknowledged.
 io::Task<void> LeaderLoop::settle() {
-  if (pacer_.has_unsynced()) co_await pace();
+  take_moved_starts();
   while (!due_.empty()) {
     const TopicPartition id = due_.front();
     const auto followed = followed_.find(id);
@@ -189,37 +216,45 @@ io::Task<void> LeaderLoop::settle() {
     } else if (HW_PLANTED("cut_to_watermark") && !partition->has_caught_up() &&
                partition->high_watermark() < partition->store().end()) {
       co_await truncate(id, partition->high_watermark());
-    } else if (leader_reads_ahead_ ? partition->may_fetch_ahead() : partition->may_fetch()) {
+    } else if (leader_reads_ahead_ || partition->may_fetch()) {
       followed->second.is_due = false;
       due_.pop_front();
       ask_for(id, *partition);
     } else {
-      // Either also waits for the checkpoint of a new log start.
-      const Offset needed = leader_reads_ahead_ ? 0 : partition->store().end();
-      co_await partition->committed(needed);
+      co_await partition->committed(partition->store().end());
     }
   }
 }
 
 // A replica that is in sync is never throttled: it would leave the in-sync set.
+bool LeaderLoop::is_throttled(const Partition& partition) const {
+  const TopicPartition& id = partition.identity().id;
+  if (!shared_.host.follower_throttle().covers(id) || partition.has_caught_up()) return false;
+  // In a new leader epoch, as after a move, no replica has caught up before its first response.
+  const metadata::PartitionImage* const state = shared_.image->find_partition(id);
+  return state == nullptr || std::ranges::count(state->isr, shared_.options.node_id) == 0;
+}
+
 void LeaderLoop::ask_for(const TopicPartition& id, Partition& partition) {
   Followed& followed = followed_.at(id);
   track_unsynced(followed, &partition);
   const std::optional<Offset> survey = followed.catch_up.survey_offset(partition.store().end());
-  quota::ReplicationThrottle& throttle = shared_.host.follower_throttle();
-  if (throttle.covers(id) && !partition.has_caught_up()) {
-    const Duration pause = throttle.pause(reactor_.now());
-    // In a new leader epoch, as after a move, no replica has caught up before its first response.
-    const metadata::PartitionImage* const state = shared_.image->find_partition(id);
-    const bool is_in_sync = state != nullptr && std::ranges::count(state->isr, shared_.options.node_id) > 0;
-    if (pause > Duration{} && !is_in_sync) return rest_for(id, std::min(pause, throttled_pause_max));
-  }
   const FetchPosition place = partition.fetch_position();
   FetchWish wish{.leader_epoch = partition.leader_epoch(),
                  .offset = survey.value_or(place.offset),
                  .last_epoch = survey.has_value() ? no_epoch : place.last_epoch,
                  .log_start = place.log_start,
                  .max_bytes = bytes_to_ask(id)};
+  if (is_throttled(partition)) {
+    // Records that were asked for may be on their way, and a rest would drop them.
+    const FetchWish* const asked = session_.find(id);
+    const bool is_asked_for = session_.is_pipelined() && asked != nullptr && asked->offset == wish.offset;
+    const Duration pause = shared_.host.follower_throttle().pause(reactor_.now());
+    if (pause > Duration{} && !is_asked_for) return rest_for(id, std::min(pause, throttled_pause_max));
+  } else {
+    wish.may_stream = !survey.has_value() && !followed.needed_evidence;
+  }
+  if (partition.is_start_moving() && moving_starts_.insert(id).second) start_moved_at_ = reactor_.now();
   const Offset committed = partition.store().committed_end();
   if (leader_reads_ahead_ && committed < std::min(wish.offset, place.offset)) {
     wish.committed_end = committed;
@@ -230,9 +265,10 @@ void LeaderLoop::ask_for(const TopicPartition& id, Partition& partition) {
 }
 
 std::int32_t LeaderLoop::bytes_to_ask(const TopicPartition& id) const {
-  const bool prefers_small = leader_reads_ahead_ || shared_.host.follower_throttle().covers(id);
-  return shared_.options.partition_bytes_max.value_or(prefers_small ? default_partition_bytes
-                                                                    : partition_bytes_per_sync);
+  if (shared_.options.partition_bytes_max.has_value()) return *shared_.options.partition_bytes_max;
+  if (shared_.host.follower_throttle().covers(id)) return default_partition_bytes;
+  if (session_.is_pipelined()) return pipeline_.partition_bytes();
+  return leader_reads_ahead_ ? default_partition_bytes : partition_bytes_per_sync;
 }
 
 void LeaderLoop::ask_all_again() {
@@ -245,24 +281,44 @@ void LeaderLoop::ask_all_again() {
 }
 
 io::Task<void> LeaderLoop::fetch() {
+  Exchange exchange;
+  is_asking_ = true;
+  co_await call(exchange);
+  is_asking_ = false;
+  if (!std::exchange(is_interrupted_, false)) co_await receive(exchange);
+}
+
+// How long the leader may hold the next fetch.
+Duration LeaderLoop::next_wait() {
+  const Instant now = reactor_.now();
+  // About who is new the leader answers at once: an error or a log that differs should not wait for news.
+  Duration wait = std::exchange(has_newcomers_, false) ? Duration{} : shared_.options.wait_max;
+  if (!moving_starts_.empty())
+    wait = std::min(wait, std::max(checkpoint_wait_min, Duration{(now - start_moved_at_).nanoseconds / 4}));
+  if (session_.is_pipelined()) return wait;
+  if (!resting_.empty()) wait = std::clamp(first_rest_end() - now, Duration{}, wait);
+  return leader_reads_ahead_ ? pacer_.wait_max(now, wait) : wait;
+}
+
+io::Task<void> LeaderLoop::call(Exchange& exchange) {
   const FetcherOptions& options = shared_.options;
   const auto version = channel_->version_of(api::ApiKey::fetch, lowest_fetch_version, FetchRequest::highest_version);
-  if (!version.has_value()) co_return co_await fail("speaks no Fetch that names topics by id");
+  if (!version.has_value()) {
+    exchange.answer.emplace(std::unexpected(link::LinkError::unsupported));
+    co_return;
+  }
   FetchRequest request;
   if (api::fetch_has_replica_state(*version)) {
     request.replica_state = {.replica_id = options.node_id, .replica_epoch = shared_.broker_epoch};
   } else {
     request.replica_id = options.node_id;
   }
-  // About who is new the leader answers at once: an error or a log that differs should not wait for news.
-  Duration wait = std::exchange(has_newcomers_, false) ? Duration{} : options.wait_max;
-  if (!resting_.empty()) wait = std::clamp(resting_.begin()->first - reactor_.now(), Duration{}, wait);
-  if (leader_reads_ahead_) wait = pacer_.wait_max(reactor_.now(), wait);
+  const Duration wait = next_wait();
   request.can_fetch_ahead = true;
   request.max_wait_ms = static_cast<std::int32_t>(wait.ms());
   request.min_bytes = options.min_bytes;
   request.max_bytes = options.response_bytes_max;
-  session_.fill(request);
+  exchange.number = session_.fill(request);
   // Without consumers here, a new high watermark may wait for the next records (docs/decisions/0008).
   const bool has_consumers = consumer_seen_.has_value() && reactor_.now() - *consumer_seen_ < consumer_memory;
   if (!has_consumers && !request.topics.empty())
@@ -271,16 +327,23 @@ io::Task<void> LeaderLoop::fetch() {
   ++shared_.counters.fetches;
   if (leader_reads_ahead_ && pacer_.has_unsynced()) ++shared_.counters.fetches_ahead;
   pacer_.on_request();
-  ++request_;
-  asked_at_ = reactor_.wall_now();
-  asked_metadata_ = shared_.image->offset();
-  is_asking_ = true;
-  const link::CallOptions call{.extra_time = wait};
-  auto answer = co_await link::call<FetchResponse>(channel_, std::move(request), call);
-  is_asking_ = false;
+  exchange.asked_at = reactor_.wall_now();
+  exchange.asked_metadata = shared_.image->offset();
+  const Instant sent_at = reactor_.now();
+  const link::CallOptions patient{.extra_time = wait};
+  auto answer = co_await link::call<FetchResponse>(channel_, std::move(request), patient);
+  exchange.took = reactor_.now() - sent_at;
+  exchange.answer.emplace(std::move(answer));
+}
+
+io::Task<void> LeaderLoop::receive(const Exchange& exchange) {
   pacer_.on_response(reactor_.now());
-  if (std::exchange(is_interrupted_, false)) co_return;
-  if (!answer.has_value()) co_return co_await fail("does not answer");
+  const auto& answer = *exchange.answer;
+  if (!answer.has_value()) {
+    session_.restart();
+    const bool is_too_old = answer.error() == link::LinkError::unsupported;
+    co_return co_await fail(is_too_old ? "speaks no Fetch that names topics by id" : "does not answer");
+  }
   const FetchResponse& response = answer->value;
   const ErrorCode error = api::error_from_wire(response.error_code);
   if (error != ErrorCode::none) {
@@ -291,10 +354,16 @@ io::Task<void> LeaderLoop::fetch() {
   }
   if (failures_ > 1) logger_.info("Node {} answers again", leader_);
   failures_ = 0;
-  session_.on_answer(response.session_id);
+  const std::size_t bytes = record_bytes_of(response);
+  session_.on_answer(response.session_id, bytes);
+  leader_pipelines_ = response.reads_ahead && response.held_micros >= 0;
+  if (leader_pipelines_) pipeline_.on_round_trip(exchange.took - Duration::from_us(response.held_micros), bytes);
+  if (leader_pipelines_ && bytes != 0) pipeline_.on_records(reactor_.now(), bytes);
   // Another program answers at that address now. Its records may begin at the committed ends.
   if (std::exchange(leader_reads_ahead_, response.reads_ahead) && !response.reads_ahead) co_return ask_all_again();
-  co_await take(response);
+  asked_at_ = exchange.asked_at;
+  asked_metadata_ = exchange.asked_metadata;
+  co_await take(response, exchange.number);
 }
 
 // One line for as long as it lasts: a connection may end once without any harm.
@@ -306,7 +375,7 @@ io::Task<void> LeaderLoop::fail(std::string_view what) {
 // A leader answers one request of a connection after the other: what came meanwhile would wait for the end of the poll.
 io::Task<void> LeaderLoop::interrupt(std::uint64_t request) {
   co_await reactor_.sleep_until(reactor_.now() + patience);
-  if (!is_asking_ || request != request_ || is_interrupted_) co_return;
+  if (!is_asking_ || request != session_.last_request() || is_interrupted_) co_return;
   is_interrupted_ = true;
   ++shared_.counters.interruptions;
   channel_->close();

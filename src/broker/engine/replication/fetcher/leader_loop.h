@@ -5,7 +5,7 @@
 // A partition that fails rests alone, outside of the session; pauses begin short, for after an election the metadata of
 // leader and follower are only moments apart. If the leader reads ahead, a fetch names both the log end and the
 // committed end (docs/decisions/0026). Otherwise the offset that is asked for is committed here, except far behind the
-// leader's watermark (log::may_ask_behind).
+// leader's watermark (log::may_ask_behind). On a long link, several fetches are in flight (pipelined.cc).
 // Owned by the Fetcher. Kafka: AbstractFetcherThread, ReplicaFetcherThread, RemoteLeaderEndPoint.
 #pragma once
 
@@ -30,6 +30,7 @@
 #include "broker/machines/replica/fetch_pacer.h"
 #include "common/foundation/base/log.h"
 #include "common/io/task.h"
+#include "common/link/call.h"
 #include "common/link/peers.h"
 #include "common/machines/metadata/image.h"
 #include "common/protocol/messages/fetch_response.h"
@@ -88,9 +89,19 @@ class LeaderLoop {
     bool is_rebuilding = false;               // from remote storage; it is not fetched meanwhile
     Instant rebuild_logged = {};              // when a failure of that was last logged
     bool copies_local_log = false;            // the store lacks records that the leader has locally, so none is skipped
+    bool needed_evidence = false;             // for its last records, which took a round trip
     bool is_due = false;                      // then due_ names it
     std::optional<Instant> rests_until = {};  // its entry in resting_
     replica::FetchPacer::Writes unsynced = {};
+  };
+
+  // A fetch and its response.
+  struct Exchange {
+    std::uint64_t number = 0;
+    WallTime asked_at;
+    Offset asked_metadata = no_offset;  // the offset of the image then
+    Duration took;
+    std::optional<link::LinkResult<link::Answered<messages::FetchResponse>>> answer;
   };
 
   io::Task<void> run();
@@ -100,17 +111,27 @@ class LeaderLoop {
   io::Task<void> settle();
   io::Task<void> pace();
   void take_commits();
+  void take_moved_starts();
+  bool is_throttled(const Partition& partition) const;
   void track_unsynced(Followed& followed, Partition* partition);
   void ask_for(const TopicPartition& id, Partition& partition);
   std::int32_t bytes_to_ask(const TopicPartition& id) const;
   void ask_all_again();
   io::Task<void> fetch();
+  Duration next_wait();
+  io::Task<void> call(Exchange& exchange);
+  io::Task<void> receive(const Exchange& exchange);
   io::Task<void> interrupt(std::uint64_t request);
   io::Task<void> fail(std::string_view what);
 
+  // pipelined.cc
+  bool may_pipeline() const;
+  io::Task<void> fetch_pipelined();
+  io::Task<void> call_and_wake(Exchange& exchange);
+
   // answers.cc
-  io::Task<void> take(const messages::FetchResponse& response);
-  io::Task<void> take_partition(TopicPartition id, const PartitionData& data);
+  io::Task<void> take(const messages::FetchResponse& response, std::uint64_t request);
+  io::Task<void> take_partition(TopicPartition id, const PartitionData& data, std::uint64_t request);
   io::Task<void> copy(TopicPartition id, FetchWish asked, const PartitionData& data);
   void count_copied(const TopicPartition& id, std::size_t bytes);
   void take_error(const TopicPartition& id, std::int16_t code);
@@ -164,6 +185,7 @@ class LeaderLoop {
   void make_due(const TopicPartition& id, Followed& followed);
   void leave_others();
   void end_rests();
+  Instant first_rest_end() const { return resting_.empty() ? Instant::never() : resting_.begin()->first; }
   Duration pause_after(std::uint32_t failures) const;
   io::Task<void> sleep_until(Instant time);
   io::Task<void> ring(Instant time);
@@ -181,20 +203,23 @@ class LeaderLoop {
   std::vector<std::pair<TopicPartition, log::EpochEnd>> differing_;
   std::set<TopicPartition> out_of_range_;
   std::map<TopicPartition, Rebuild> to_rebuild_;
-  std::size_t rebuilds_ = 0;  // under way
+  std::size_t rebuilds_ = 0;                // under way
+  std::set<TopicPartition> moving_starts_;  // their new log start is being checkpointed
+  Instant start_moved_at_;                  // when the last was added
   replica::FetchPacer pacer_;
+  replica::FetchPipeline pipeline_;
   std::shared_ptr<CommitWatch> commits_ = std::make_shared<CommitWatch>();  // its waker is also that of wake()
 
   std::shared_ptr<link::Channel> channel_;
   std::optional<BrokerEpoch> leaders_life_;  // when it was dialled
   FetchSession session_;
   std::uint32_t failures_ = 0;            // of the connection, in a row
-  std::uint64_t request_ = 0;             // that is or was under way
-  WallTime asked_at_;                     // its time
+  WallTime asked_at_;                     // of the request whose response is being taken
   Offset asked_metadata_ = no_offset;     // and the offset of the image then
   std::optional<Instant> consumer_seen_;  // when records last arrived that a consumer of this replica waited for
   bool leader_reads_ahead_ = false;       // as its last response said
-  bool is_asking_ = false;
+  bool leader_pipelines_ = false;         // likewise
+  bool is_asking_ = false;                // with a fetch that is not pipelined
   bool has_newcomers_ = false;
   bool is_idle_ = false;  // the answer before brought little: this request probably waits for news
   bool is_interrupted_ = false;

@@ -55,8 +55,7 @@ FetchPosition Partition::fetch_position(Offset end) const {
 }
 
 bool Partition::may_fetch() const {
-  return may_fetch_ahead() &&
-         log::may_ask_behind(store_.end(), store_.committed_end(), following_.leaders_high_watermark);
+  return log::may_ask_behind(store_.end(), store_.committed_end(), following_.leaders_high_watermark);
 }
 
 bool Partition::has_committed_leaders_watermark() const {
@@ -110,7 +109,8 @@ void Partition::note_copied() {
 
 std::optional<Offset> Partition::start_to_follow() const {
   const Offset start = following_.leaders_log_start;
-  if (leader_.has_value() || start <= store_.start() || start > high_watermark_) return std::nullopt;
+  if (leader_.has_value() || truncating_to_.has_value() || start <= store_.start() || start > high_watermark_)
+    return std::nullopt;
   return start;
 }
 
@@ -123,6 +123,8 @@ std::optional<Offset> Partition::begin_following_start() {
 void Partition::end_following_start(Offset start) {
   following_.start_moves = false;
   if (online_ && start <= high_watermark_) advance_start(start, "leader offset increment");
+  // The leader's may have moved again.
+  if (online_ && start != no_offset && start_to_follow() > start) events_.on_leader_log_start(*this);
   notify_waiters();
 }
 
@@ -145,7 +147,7 @@ void Partition::watch_commit(const std::shared_ptr<CommitWatch>& watch) {
 }
 
 bool Partition::may_acknowledge(Offset end) const {
-  return !following_.start_moves && store_.committed_end() >= std::min(end, store_.end());
+  return end == no_offset ? !following_.start_moves : store_.committed_end() >= std::min(end, store_.end());
 }
 
 // Also releases waiters when the log was truncated or the replica stopped following.

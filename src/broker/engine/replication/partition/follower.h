@@ -49,7 +49,7 @@ struct CommitWatch {
 
 struct Following {
   struct Waiter {
-    Offset end;
+    Offset end;  // no_offset: it waits for the checkpoint of the log start
     io::Promise<io::Done> promise;
   };
 
@@ -59,7 +59,7 @@ struct Following {
   // The latest values received in this epoch.
   Offset leaders_high_watermark = 0;
   Offset leaders_log_start = 0;
-  bool start_moves = false;       // a new start offset is being checkpointed; fetching waits for it
+  bool start_moves = false;       // a new start offset is being checkpointed; a truncation waits for it
   Offset refused_at = no_offset;  // the log end when the disk last refused a write
   bool must_back_off = false;
   std::vector<Waiter> waiters;

@@ -92,6 +92,7 @@ struct ReadSession {
   ReadSessionId id = 0;
   std::vector<std::uint32_t> cores;     // that know it
   std::shared_ptr<SessionWatch> watch;  // null on a node with one core
+  std::uint64_t reads = 0;              // so far
 };
 
 enum class Isolation : std::uint8_t { read_uncommitted, read_committed };
@@ -113,6 +114,8 @@ struct ReadOptions {
   bool prefers_copy = false;     // see ReadLimits
   bool lacks_lease = false;      // set by the ReadProcessor: leaders that may have been replaced refuse the read
   ReadSessionId session = 0;     // set by the PartitionRouter
+  std::uint64_t number = 0;      // likewise: of the read in its session, from 1
+  bool is_window_full = false;   // of a pipelined fetch, which then gets no records
   Instant remote_deadline = {};  // a read that has only remote parts waits until then, even past `deadline`
 };
 
@@ -137,6 +140,7 @@ struct ReadOutcome {
   std::vector<AbortedTransaction> aborted;  // read_committed only
   std::vector<Slice> records;               // starts at a batch boundary, may end inside a batch
   FilePart file;                            // a file range, instead of `records`
+  Offset next_offset = no_offset;           // behind the last batch of a local read
   // Bytes that count towards min_bytes, including those that did not fit the limits (DelayedFetch.tryComplete).
   std::size_t readable = 0;
   NodeId preferred_replica = no_node;  // where the consumer should read instead

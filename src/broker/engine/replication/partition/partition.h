@@ -33,6 +33,8 @@ namespace highwater::engine {
 class LeaderLease;
 class Partition;
 class SchemaValidator;
+class ValidationThread;
+struct OffloadedValidation;
 struct AcksOneTopic;
 struct ValidatedTopic;
 
@@ -80,6 +82,7 @@ struct PartitionCounters {
   std::uint64_t duplicates = 0;
   std::uint64_t batches_rewritten = 0;
   std::uint64_t validations_sliced = 0;
+  std::uint64_t validations_offloaded = 0;
 };
 
 // One append to one partition.
@@ -88,6 +91,7 @@ struct AppendJob {
   AppendOptions options;
   replica::TicketId ticket = 0;
   WriteRight right = {};
+  std::shared_ptr<OffloadedValidation> offloaded = nullptr;  // set by the partition
 };
 
 class Partition final : private StoreListener {
@@ -104,6 +108,7 @@ class Partition final : private StoreListener {
     Duration lag_max;  // replica.lag.time.max.ms
     LeaderLease& lease;
     SchemaValidator& schemas;
+    ValidationThread& validation_thread;
   };
   struct Identity {
     TopicPartition id;
@@ -144,8 +149,8 @@ class Partition final : private StoreListener {
   FetchPosition fetch_position(Offset end) const;
   // Whether a fetch from the log end is allowed; a fetch offset acknowledges all records before it.
   bool may_fetch() const;
-  // The same for a fetch that acknowledges only the committed end.
-  bool may_fetch_ahead() const { return !following_.start_moves; }
+  // Whether the leader's log start is still to be checkpointed here. Fetches name the old one meanwhile.
+  bool is_start_moving() const { return following_.start_moves || start_to_follow().has_value(); }
   // Whether the log has reached the last high watermark received in this epoch.
   bool has_caught_up() const { return following_.has_response && store_.end() >= following_.leaders_high_watermark; }
   bool has_committed_leaders_watermark() const;
@@ -161,6 +166,8 @@ class Partition final : private StoreListener {
   void on_disk_stalled() { notify_waiters(); }
   // Ready when all records below `end` may be acknowledged, when the replica stops following, or its disk stalls.
   io::Future<io::Done> committed(Offset end);
+  // The same for the checkpoint of a new log start.
+  io::Future<io::Done> start_checkpointed() { return committed(no_offset); }
   // Tells `watch` once: when the committed end moves, a write is refused, the disk stalls or the replica stops
   // following. Replaces an earlier watch.
   void watch_commit(const std::shared_ptr<CommitWatch>& watch);
@@ -322,6 +329,12 @@ class Partition final : private StoreListener {
   void append_mirrored(AppendJob& job);
   bool skips_marker(const log::BatchFacts& batch) const;
   // slow_append.cc
+  records::ProduceTerms terms_of(const AppendJob& job) const;
+  void offload(AppendJob& job);
+  // False if the loop must validate the batch after all.
+  bool continue_offloaded(AppendJob& job);
+  io::Task<void> await_offloaded(AppendJob job);
+  bool finish_offloaded(AppendJob& job);
   enum class Where : std::uint8_t { loop, worker };
   void start_slowly(AppendJob job, const records::TopicRules& topic_rules, records::ProduceTerms terms);
   io::Task<void> append_slowly(std::shared_ptr<Slow> slow, Where where);
@@ -348,6 +361,7 @@ class Partition final : private StoreListener {
   SchemaValidator& schemas_;
   std::shared_ptr<const ValidatedTopic> validated_topic_;  // null without schema validation
   compress::ContextShelf& shelf_;
+  ValidationThread& validation_thread_;
   LogStore store_;
   const replica::Brokers& brokers_;
   Duration lag_max_;

@@ -61,7 +61,8 @@ class IdleReads {
   // The next changed entry that this has not returned yet, or null. Its partition may have been destroyed.
   const SeenPartition* next_changed();
 
-  std::uint64_t parked_call = 0;  // maintained by ReadProcessor
+  std::uint64_t parked_call = 0;    // maintained by ReadProcessor
+  std::uint64_t recalled_read = 0;  // likewise; see PartitionRouter::recall()
 
  private:
   struct Entry {

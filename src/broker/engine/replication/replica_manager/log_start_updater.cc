@@ -35,7 +35,7 @@ io::Task<void> LogStartUpdater::run(Directory& directory) {
     }
     Result<void> checkpointed;
     {
-      // The fetches for other disks wait too, until this one counts as stalled.
+      // A truncation waits for it, until the disk counts as stalled.
       const DiskActivity::Operation operation(moves.front().hosted->partition->store().disk(),
                                               DiskActivity::Operation::Kind::sync);
       checkpointed = co_await log_dirs_.raise_log_starts(std::move(starts));

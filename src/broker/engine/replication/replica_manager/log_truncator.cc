@@ -189,6 +189,7 @@ io::Task<void> LogTruncator::run(TopicPartition id, Cut wanted, Reply<ErrorCode>
   HostedPartition& hosted = partitions_.at(id);
   hosted.users.begin();
   Partition& partition = *hosted.partition;
+  co_await partition.start_checkpointed();
   if (!wanted.restart.has_value()) {
     const Offset whole = co_await end_of_whole_batches(partition.store(), wanted.end);
     if (whole < wanted.end) {

@@ -143,6 +143,7 @@ io::Future<std::vector<ReadOutcome>> PartitionRouter::read_in_session(ReadSessio
                                                                       ReadOptions options) {
   if (session.id == 0) session.id = ++last_session_ * cores_.count() + self_;
   options.session = session.id;
+  options.number = ++session.reads;
   if (cores_.count() == 1 && !session.cores.empty()) return read_on(self_, std::move(parts), std::move(options), 0);
   if (cores_.count() > 1 && session.watch == nullptr) session.watch = std::make_shared<SessionWatch>();
   std::vector<SubRequest> sub_requests = split(parts);
@@ -159,6 +160,17 @@ io::Future<std::vector<ReadOutcome>> PartitionRouter::read_in_session(ReadSessio
   // The end of the lease is no event of the partitions. Every core has a copy of the same lease.
   if (options.replica < 0 && !managers_[self_]->lease().is_held()) add_cores(sub_requests, session.cores);
   return read_split(std::move(sub_requests), std::move(parts), std::move(options), session.watch);
+}
+
+void PartitionRouter::recall(const ReadSession& session) {
+  if (session.cores.empty()) return;
+  if (session.cores.size() > 1) return session.watch->recall(session.reads);
+  const CoreIndex core = session.cores.front();
+  auto work = [manager = managers_[core], id = session.id, number = session.reads] {
+    manager->recall_read(id, number);
+  };
+  if (core == self_) return work();
+  cores_.post(core, std::move(work));
 }
 
 void PartitionRouter::forget(const ReadSession& session, const std::vector<TopicPartition>& idle) {
@@ -321,7 +333,7 @@ io::Task<void> PartitionRouter::gather_reads(std::vector<SubRequest> sub_request
     const std::size_t bytes = apply_limits(outcomes, parts, options.max_bytes);
     update_due = std::min(update_due, updates_due(outcomes, deferred_until));
     const Instant until = std::min(update_due, waits_until(outcomes, bytes, options, update_due));
-    if (until <= reactor.now() || !promise.wanted()) {
+    if (until <= reactor.now() || !promise.wanted() || (session != nullptr && session->is_recalled(options.number))) {
       if (session != nullptr) session->note_response(reactor.now());
       promise.complete(std::move(outcomes));
       co_return;

@@ -56,6 +56,8 @@ class PartitionRouter {
   // Cores that have only unchanged idle partitions get no message (session_watch.h).
   io::Future<std::vector<ReadOutcome>> read_in_session(ReadSession& session, std::vector<ReadPart> parts,
                                                        ReadOptions options);
+  // The session's latest read completes with what there is now.
+  void recall(const ReadSession& session);
   void forget(const ReadSession& session, const std::vector<TopicPartition>& idle);
   void end(const ReadSession& session);
 

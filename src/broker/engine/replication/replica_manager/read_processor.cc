@@ -201,6 +201,7 @@ void ReadProcessor::note_fetches(const Call& call) {
 
 // A throttled follower gets no records for the partition and fetches again.
 bool ReadProcessor::is_throttled(const Partition& partition, const ReadOptions& options) {
+  if (options.is_window_full) return true;
   if (options.replica < 0 || !leader_throttle_.covers(partition.identity().id)) return false;
   const replica::Leader& leader = *partition.leader();
   if (leader.in_sync().may_have(options.replica)) return false;
@@ -234,6 +235,20 @@ void ReadProcessor::cancel(std::uint64_t watch) {
   if (found->second->reading) return;
   unpark(found->first, *found->second);
   complete_or_park(found->first, std::vector<ReadOutcome>(found->second->parts.size()), When::at_once);
+}
+
+// The read may also be waiting for its files, or for a log to open.
+void ReadProcessor::recall(ReadSessionId id, std::uint64_t number) {
+  IdleReads* const session = sessions_.find(id);
+  if (session == nullptr) return;
+  session->recalled_read = number;
+  if (session->parked_call != 0 && is_recalled(*calls_.at(session->parked_call)))
+    serve(session->parked_call, When::at_once);
+}
+
+bool ReadProcessor::is_recalled(const Call& call) {
+  const IdleReads* const session = sessions_.find(call.options.session);
+  return session != nullptr && session->recalled_read == call.options.number;
 }
 
 void ReadProcessor::release(Partition& partition) {
@@ -307,6 +322,7 @@ bool ReadProcessor::read_from_memory(const Call& call, std::vector<ReadOutcome>&
     budget.took(found->bytes);
     outcomes[i].readable = readable_of(*found, limits);
     outcomes[i].records = std::move(found->slices);
+    outcomes[i].next_offset = found->next_offset;
     if (end_of_lone_gap(partition, call.options, outcomes[i])) return false;
     if (call.options.isolation == Isolation::read_committed)
       partition.add_aborted(part.offset, found->next_offset, outcomes[i]);
@@ -380,6 +396,7 @@ io::Task<std::vector<ReadOutcome>> ReadProcessor::read_parts(std::vector<ReadPar
     }
     budget.took(found->bytes);
     outcome.file = std::move(found->file);
+    outcome.next_offset = found->next_offset;
     if (options.isolation == Isolation::read_committed) partition.add_aborted(part.offset, found->next_offset, outcome);
   }
   co_return outcomes;
@@ -397,7 +414,8 @@ void ReadProcessor::complete_or_park(std::uint64_t id, std::vector<ReadOutcome> 
   const std::size_t bytes = readable_in(outcomes);
   const bool has_parts = !call.parts.empty() || call.options.session != 0;
   const Instant until = waits_until(outcomes, bytes, call.options, first_update_due(call, outcomes));
-  if (when == When::enough && !partitions_.is_stopping() && !call.cancelled && has_parts && until > reactor_.now()) {
+  if (when == When::enough && !partitions_.is_stopping() && !call.cancelled && has_parts && until > reactor_.now() &&
+      !is_recalled(call)) {
     park(id, call, bytes, until);
     return;
   }

@@ -32,6 +32,7 @@ class ReadProcessor final : private io::TurnEndHook {
   void read(std::vector<ReadPart> parts, ReadOptions options, std::uint64_t watch,
             Reply<std::vector<ReadOutcome>> reply);
   void cancel(std::uint64_t watch);
+  void recall(ReadSessionId id, std::uint64_t number);
 
   // Rechecks the partition's parked reads at the end of this loop iteration.
   void on_change(Partition& partition);
@@ -76,6 +77,7 @@ class ReadProcessor final : private io::TurnEndHook {
 
   void at_turn_end() override;
   bool is_throttled(const Partition& partition, const ReadOptions& options);
+  bool is_recalled(const Call& call);
   bool needs_lease(const Call& call) const;
   io::Task<void> serve_with_lease(std::uint64_t id);
   void note_fetches(const Call& call);

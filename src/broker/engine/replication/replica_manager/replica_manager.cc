@@ -73,7 +73,7 @@ struct ReplicaManager::Impl final : PartitionEvents, ReplicaRemover::Listener {
         options(std::move(with_options)),
         sweeps_directories(deps.self == 0),
         log_dirs(deps.cores, deps.self, deps.directories),
-        file_reads(reactor, store.files, store_counters, deps.cores.count()),
+        file_reads(reactor, store, store_counters, deps.cores.count()),
         cleaner(reactor, logger, partitions, log_dirs, {deps.cores, deps.self, deps.cleaner_slots}, brokers),
         mirror_truncator({deps.cores, deps.self, partitions, set_aside, truncator, cleaner}) {
     tasks.spawn(close_idle_files());
@@ -147,7 +147,8 @@ struct ReplicaManager::Impl final : PartitionEvents, ReplicaRemover::Listener {
             .brokers = brokers,
             .lag_max = options.lag_max,
             .lease = lease,
-            .schemas = schemas};
+            .schemas = schemas,
+            .validation_thread = validation_thread};
   }
   void assign(Assignment assignment, configs::TopicSettings settings);
   // Returns the logs found at startup that no replica has claimed and whose paths were not reused.
@@ -186,6 +187,7 @@ struct ReplicaManager::Impl final : PartitionEvents, ReplicaRemover::Listener {
   quota::ReplicationThrottle follower_throttle;
   replica::DiskState disk_state = replica::DiskState::unchecked;
   SchemaValidator schemas{reactor, logger};
+  ValidationThread validation_thread{reactor, options.validation_thread};
   HostedPartitions partitions;
   LeaderLease lease{reactor, partitions};
   Deadlines deadlines{reactor};
@@ -502,6 +504,8 @@ void ReplicaManager::read(std::vector<ReadPart> parts, ReadOptions options, std:
 }
 
 void ReplicaManager::cancel_read(std::uint64_t watch) { impl_->reads.cancel(watch); }
+
+void ReplicaManager::recall_read(ReadSessionId session, std::uint64_t number) { impl_->reads.recall(session, number); }
 
 ReadSessions& ReplicaManager::read_sessions() { return impl_->reads.sessions(); }
 

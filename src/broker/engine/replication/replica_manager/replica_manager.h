@@ -17,6 +17,7 @@
 #include "broker/engine/replication/partition/outcomes.h"
 #include "broker/engine/replication/partition/partition.h"
 #include "broker/engine/replication/partition/queries.h"
+#include "broker/engine/replication/partition/validation_thread.h"
 #include "broker/engine/replication/replica_manager/append_calls.h"
 #include "broker/engine/routing/cores.h"
 #include "broker/machines/quota/replication_throttle.h"
@@ -50,6 +51,7 @@ struct ReplicaManagerOptions {
   Duration lag_max = Duration::from_ms(30'000);                    // replica.lag.time.max.ms
   Duration follower_silence_max = Duration::from_ms(500);          // highwater.follower.silence.max.ms
   Duration set_aside_retention = Duration::from_seconds(604'800);  // highwater.set.aside.retention.ms
+  RunOnThread validation_thread = {};
 };
 
 class CleanerSlots;
@@ -213,6 +215,7 @@ class ReplicaManager {
   void read(std::vector<ReadPart> parts, ReadOptions options, std::uint64_t watch,
             Reply<std::vector<ReadOutcome>> reply);
   void cancel_read(std::uint64_t watch);
+  void recall_read(ReadSessionId session, std::uint64_t number);
   ReadSessions& read_sessions();
   // For tasks that wait for a reply of this object.
   io::TaskGroup& tasks();
