@@ -6,7 +6,7 @@ set(sim_checked checkers/atomic.cc checkers/group_history.cc checkers/history.cc
 file(GLOB_RECURSE sim_sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cc)
 set(sim_tests ${sim_sources})
 list(FILTER sim_tests INCLUDE REGEX "_test\\.cc$")
-list(REMOVE_ITEM sim_tests world/run_test.cc)
+list(REMOVE_ITEM sim_tests world/long_links_test.cc world/run_test.cc)
 list(FILTER sim_sources EXCLUDE REGEX "(_test|runner/main)\\.cc$")
 list(REMOVE_ITEM sim_sources ${sim_checked})
 
@@ -29,5 +29,5 @@ highwater_test(sim_seeds LABELS sim TIMEOUT 1800 NEEDS highwater_sim
   COMMAND highwater_sim --scenarios ${CMAKE_CURRENT_SOURCE_DIR}/gate --seeds 20 --jobs 2 --twice)
 highwater_test(sim_dead_letters LABELS sim TIMEOUT 1800 NEEDS highwater_sim
   COMMAND highwater_sim --scenarios ${CMAKE_CURRENT_SOURCE_DIR}/gate --scenario dead_letters --seeds 3 --jobs 2)
-highwater_test_program(sim_world_test SOURCES world/run_test.cc DEPS sim_world doctest_main)
+highwater_test_program(sim_world_test SOURCES world/long_links_test.cc world/run_test.cc DEPS sim_world doctest_main)
 highwater_test(sim_world LABELS sim TIMEOUT 1800 NEEDS sim_world_test COMMAND sim_world_test)

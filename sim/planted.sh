@@ -57,6 +57,7 @@ reassignment_waits_for_all          broker_machines_controller_test
 waits_for_who_left                  cluster,lagging
 anybody_is_elected                  cluster,lagging
 unsynced_offset_counts              fetch_ahead
+sent_offset_counts                  long_links
 
 former_epochs_committed_alone       broker_machines_raft_test
 committed_records_cut               broker_machines_raft_test

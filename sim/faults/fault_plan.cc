@@ -177,7 +177,9 @@ void FaultPlan::cut_nodes(std::size_t number, const FaultRule& rule, Random& dra
 }
 
 void FaultPlan::delay(const FaultRule& rule, Duration lasts, Random& draws) {
-  world_->fabric().conditions().delay_max = Duration::from_ms(std::max<std::int64_t>(rule.amount.draw(draws), 1));
+  io::sim::NetworkConditions& network = world_->fabric().conditions();
+  network.delay_max =
+      std::max(Duration::from_ms(std::max<std::int64_t>(rule.amount.draw(draws), 1)), network.delay_min);
   world_->at(world_->now() + lasts, [this] { world_->fabric().conditions().delay_max = usual_delay_; });
 }
 

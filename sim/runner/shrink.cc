@@ -159,7 +159,7 @@ void Shrinker::drop_strikes() {
 }
 
 void Shrinker::drop_numbers() {
-  constexpr std::array<std::string_view, 3> kept_as_they_are = {"seconds", "value_bytes", "pause"};
+  constexpr std::array<std::string_view, 4> kept_as_they_are = {"seconds", "value_bytes", "pause", "link_delay"};
   constexpr std::array<std::string_view, 6> at_least_one = {"nodes",  "cores",      "clients",
                                                             "topics", "partitions", "log_dirs"};
   const auto is_in = [](const auto& names, std::string_view name) {

@@ -94,6 +94,7 @@ class Run {
   RunResult execute();
 
  private:
+  void lengthen_links(io::sim::NetworkConditions& network);
   void add_cluster(std::uint64_t index);
   std::vector<NodePlace> draw_nodes(ClusterRun& cluster, configs::ConfigMap& changes, std::uint64_t index);
   void draw_quorum(std::vector<NodePlace>& places, configs::ConfigMap& changes, std::uint64_t index);
@@ -147,6 +148,7 @@ Run::Run(const Scenario& scenario, std::uint64_t seed, RunOptions options)
   io::sim::NetworkConditions& network = world_.fabric().conditions();
   network.delay_max = Duration::from_us(draws_.between(100, 3'000));
   network.pipe_capacity = std::size_t{4096} << draws_.below(7);
+  lengthen_links(network);
   const std::int64_t nodes = scenario.nodes.draw(draws_);
   for (std::int64_t i = 0; i < nodes; ++i) add_cluster(static_cast<std::uint64_t>(i));
   FaultPlan::Targets targets;
@@ -162,6 +164,17 @@ Run::Run(const Scenario& scenario, std::uint64_t seed, RunOptions options)
   }
   faults_ = std::make_unique<FaultPlan>(world_, scenario, std::move(targets));
   faults_->keep_only(options_.only_strikes);
+}
+
+// In a third of the seeds with several brokers, the links are long enough for pipelined fetches.
+void Run::lengthen_links(io::sim::NetworkConditions& network) {
+  Random draws = world_.stream(io::sim::Purpose::workload, 50'000'000);
+  Range range = scenario_->link_delay_us;
+  if (range.high == 0 && scenario_->brokers.high > 0 && draws.below(3) == 0) range = {1'000, 3'000};
+  if (range.high == 0) return;
+  const Duration delay = Duration::from_us(range.draw(draws));
+  for (Duration* bound : {&network.delay_min, &network.delay_max, &network.slow_max}) *bound = *bound + delay;
+  drawn_ += fmt::format("link_delay {}us ", delay.us());
 }
 
 void Run::add_cluster(std::uint64_t index) {

@@ -143,6 +143,7 @@ NamedRanges ranges_of(Scenario& scenario) {
            {"replication", &scenario.replication},
            {"cores", &scenario.cores},
            {"restart_cores", &scenario.restart_cores},
+           {"link_delay", &scenario.link_delay_us},
            {"sync_max", &scenario.sync_max_us},
            {"clients", &scenario.clients},
            {"topics", &scenario.topics},

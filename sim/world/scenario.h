@@ -107,6 +107,7 @@ struct Scenario {
   Range controllers;      // more than one: so many of the nodes elect the active controller among them
   Range replication{1, 1};
   Range cores{1, 1};
+  Range link_delay_us;  // added to each message; 0: see Run::lengthen_links()
   Range sync_max_us;    // of each node's disk; 0: as in io/sim/disk.h
   Range restart_cores;  // drawn for each later start; 0: as at the first
   Range clients{4, 8};  // per cluster
@@ -148,7 +149,7 @@ struct Scenario {
 
 std::string_view checker_name(Checker checker);
 
-inline constexpr std::size_t scenario_range_count = 37;
+inline constexpr std::size_t scenario_range_count = 38;
 // The words of a scenario file that have one range each.
 using NamedRanges = std::array<std::pair<std::string_view, Range*>, scenario_range_count>;
 NamedRanges ranges_of(Scenario& scenario);
