@@ -21,9 +21,7 @@ bool SegmentAccess::is_closed(const Segment& segment) const {
 
 void SegmentAccess::begin_closing(const Segment& segment) {
   if (!store_.ready() || after(segment.base) != nullptr || store_.end() == segment.base) return;
-  ++store_.counters_.rolls;
-  store_.add_segment(store_.end());
-  store_.begin_snapshot(*store_.segments_.back());
+  store_.roller_.roll(store_.end());
   store_.committer_.resume();
 }
 
@@ -44,14 +42,14 @@ io::Task<bool> SegmentAccess::exchange(Rewritten fresh) {
   segment.on_disk = segment.sealed = true;
   segment.log.note_disk_read();
 
-  store_.replacing_ = true;
+  store_.replacer_.begin();
   const auto done = co_await swap_in(fresh);
   if (!done.has_value())
     store_.fence(fmt::format("repairing {} failed: {}", store_.directory_, io::io_error_text(done.error())));
   if (fresh.has_gaps) store_.extents_.note_gap();
   // If this fails, the segment is only repaired once more after the next start.
   if (done.has_value()) (void)co_await store_.extents_.save();
-  store_.end_replacing();
+  store_.replacer_.end();
   co_return done.has_value();
 }
 
@@ -62,19 +60,19 @@ io::Task<bool> SegmentAccess::add_empty(Offset base) {
   segment->extent = Segment::Extent::unknown;
   segment->check_times_from = base;
   segment->on_disk = segment->sealed = true;
-  store_.replacing_ = true;
+  store_.replacer_.begin();
   auto done = co_await store_.shared_.files.write_file(segment->log.path(), Slice());
   if (done.has_value()) done = co_await store_.write_indexes(*segment);
   if (done.has_value()) {
     const auto number = static_cast<std::ptrdiff_t>(store_.number_after(base));
     store_.segments_.insert(store_.segments_.begin() + number, std::move(segment));
-    ++store_.replacements_;
+    store_.replacer_.note_insertion();
     ++store_.cuts_;
     store_.txn_index_check_.distrust_below(base);
   } else {
     (void)co_await store_.shared_.files.file_system().remove(segment->log.path());
   }
-  store_.end_replacing();
+  store_.replacer_.end();
   co_return done.has_value();
 }
 
@@ -83,12 +81,12 @@ io::Task<io::IoStatus> SegmentAccess::swap_in(Rewritten& fresh) {
   Segment& segment = *fresh.segment;
   const PooledFile::Use held = segment.log.adopt(std::move(fresh.file));
   const Segment::Pin pin(segment);
-  store_.exchange_segments(std::move(fresh.segment), 1);
+  store_.replacer_.exchange_segments(std::move(fresh.segment), 1);
   ++store_.cuts_;  // aborts a compaction pass that has read the old file
   store_.txn_index_check_.distrust_below(limit_of(segment));
 
-  co_await store_.wait_for_replaced_readers();
-  store_.replaced_.clear();
+  co_await store_.replacer_.wait_for_replaced_readers();
+  store_.replacer_.drop_replaced();
   HW_CO_TRY(co_await install_segment(store_.shared_.files, fresh.path, segment.log.path()));
   // Indexes that cannot be written stay in memory.
   const auto indexed = co_await store_.write_indexes(segment);

@@ -15,9 +15,9 @@ class SegmentAccess {
 
   // Changes whenever written bytes are cut or replaced. What was read before that proves nothing.
   std::uint64_t version() const { return store_.version(); }
-  std::uint64_t replacements() const { return store_.replacements_; }
+  std::uint64_t replacements() const { return store_.replacements(); }
   // Meanwhile a segment's path may name another file.
-  bool is_replacing() const { return store_.replacing_; }
+  bool is_replacing() const { return store_.is_replacing(); }
   // The segment that holds `offset`, or the first one.
   Segment& holding(Offset offset) const { return *store_.segment_at(offset); }
   // Null if no segment begins there.
@@ -26,7 +26,7 @@ class SegmentAccess {
   Segment* after(Offset base) const { return store_.segment_after(base); }
   // The offsets in the segment's file are below this.
   Offset limit_of(const Segment& segment) const { return store_.limit_of(segment); }
-  io::Task<io::IoStatus> load_indexes(Segment& segment) const { return store_.load_indexes(segment); }
+  io::Task<io::IoStatus> load_indexes(Segment& segment) const { return store_.reader_.load_indexes(segment); }
   SegmentRules index_rules() const { return store_.segment_rules(); }
 
   // Whether the segment will never be appended to again, short of a truncation.
@@ -49,7 +49,7 @@ class SegmentAccess {
   io::Task<bool> add_empty(Offset base);
 
  private:
-  bool is_busy() const { return !store_.ready() || store_.replacing_ || store_.removing_; }
+  bool is_busy() const { return !store_.ready() || store_.is_replacing() || store_.is_removing(); }
   io::Task<io::IoStatus> swap_in(Rewritten& fresh);
 
   LogStore& store_;

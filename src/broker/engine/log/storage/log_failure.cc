@@ -63,13 +63,13 @@ io::Task<void> LogStore::roll_back() {
   }
   Segment& active = *segments_.back();
   active.sealed = false;
-  auto cut = co_await cut_active(end, active.written);
+  auto cut = co_await truncation_.cut_active(end, active.written);
   if (!cut.has_value()) {
     fence(fmt::format("cutting {} back failed: {}", active.log.path(), io::io_error_text(cut.error())));
     co_return;
   }
   if (!leftovers.empty()) {
-    co_await remove_files(std::move(leftovers));
+    co_await retired_.remove_files(std::move(leftovers));
     auto gone = co_await shared_.files.sync_directory(directory_);
     if (!gone.has_value()) {
       fence(fmt::format("syncing {} failed: {}", directory_, io::io_error_text(gone.error())));

@@ -1,4 +1,5 @@
-// Reading: from the tail when it reaches back far enough, else from the one segment that holds the offset.
+#include "broker/engine/log/storage/log_read.h"
+
 #include <algorithm>
 #include <utility>
 
@@ -16,69 +17,50 @@ namespace highwater::engine {
 using io::IoError;
 using io::IoStatus;
 
-Segment* LogStore::segment_at(Offset offset) const {
-  const auto after = std::ranges::upper_bound(segments_, offset, {}, [](const auto& segment) { return segment->base; });
-  return after == segments_.begin() ? segments_.front().get() : (after - 1)->get();
-}
-
-std::size_t LogStore::number_after(Offset base) const {
-  const auto after = std::ranges::upper_bound(segments_, base, {}, [](const auto& segment) { return segment->base; });
-  return static_cast<std::size_t>(after - segments_.begin());
-}
-
-Segment* LogStore::segment_after(Offset base) const {
-  const auto after = std::ranges::upper_bound(segments_, base, {}, [](const auto& segment) { return segment->base; });
-  return after == segments_.end() ? nullptr : after->get();
-}
-
-Offset LogStore::limit_of(const Segment& segment) const {
-  const Segment* next = segment_after(segment.base);
-  return next != nullptr ? next->base : written_end();
-}
-
-std::optional<LogRead> LogStore::try_read(const ReadLimits& limits) {
+std::optional<LogRead> LogReader::try_read(const ReadLimits& limits) {
   if (limits.from >= limits.upper) {
     LogRead nothing;
     nothing.next_offset = limits.from;
     return nothing;
   }
   auto found = tail_.read(limits);
-  if (found.has_value()) ++counters_.reads_from_tail;
+  if (found.has_value()) ++store_.counters().reads_from_tail;
   return found;
 }
 
-io::Task<Result<LogRead, StoreError>> LogStore::read(ReadLimits limits) {
-  if (state_ == State::closed) co_return std::unexpected(StoreError::closed);
-  if (limits.from < local_start() || limits.from > end()) co_return std::unexpected(StoreError::out_of_range);
-  if (state_ == State::fenced) limits.upper = std::min(limits.upper, durable_end());
+io::Task<Result<LogRead, StoreError>> LogReader::read(ReadLimits limits) {
+  if (store_.is_closed()) co_return std::unexpected(StoreError::closed);
+  if (limits.from < store_.local_start() || limits.from > store_.end())
+    co_return std::unexpected(StoreError::out_of_range);
+  if (store_.fenced()) limits.upper = std::min(limits.upper, store_.durable_end());
   auto at_once = try_read(limits);
   if (at_once.has_value()) co_return std::move(*at_once);
-  ++counters_.reads_from_files;
-  expect_readers();
+  ++store_.counters().reads_from_files;
+  control_.expect_readers();
   Offset look_from = limits.from;
   for (;;) {
-    Segment* segment = segment_at(look_from);
-    const std::uint64_t replacements = replacements_;
+    Segment* segment = store_.segment_at(look_from);
+    const std::uint64_t replacements = store_.replacements();
     segment->readers += 1;
     auto found = co_await read_segment(*segment, limits);
     segment->readers -= 1;
-    if (replacements != replacements_ && (!found.has_value() || found->bytes == 0)) {
+    if (replacements != store_.replacements() && (!found.has_value() || found->bytes == 0)) {
       look_from = limits.from;
       continue;
     }
     if (!found.has_value()) {
       // The segment may have gone while it was looked at.
-      if (limits.from < local_start()) co_return std::unexpected(StoreError::out_of_range);
+      if (limits.from < store_.local_start()) co_return std::unexpected(StoreError::out_of_range);
       // Too many open files, for example, says nothing about this log.
       if (found.error() != IoError::media || limits.is_checked) co_return std::unexpected(StoreError::unreadable);
-      fence(fmt::format("reading {} failed: {}", segment->log.path(), io::io_error_text(found.error())));
+      control_.fence(fmt::format("reading {} failed: {}", segment->log.path(), io::io_error_text(found.error())));
       co_return std::unexpected(StoreError::fenced);
     }
-    if (state_ == State::closed) co_return std::unexpected(StoreError::closed);
+    if (store_.is_closed()) co_return std::unexpected(StoreError::closed);
     if (found->next_offset != no_offset) co_return std::move(*found);
     // Compaction may have left the end of a segment empty: what follows is in the next one.
     found->next_offset = limits.from;
-    const Segment* next = segment_after(segment->base);
+    const Segment* next = store_.segment_after(segment->base);
     if (next == nullptr || next->base >= limits.upper) co_return std::move(*found);
     look_from = next->base;
   }
@@ -95,11 +77,11 @@ io::Task<bool> read_index_file(OpenFiles& files, std::string path, std::size_t l
 
 }  // namespace
 
-io::Task<IoStatus> LogStore::load_indexes(Segment& segment) {
+io::Task<IoStatus> LogReader::load_indexes(Segment& segment) {
   if (segment.indexes_loaded()) co_return IoStatus{};
-  OpenFiles& files = shared_.files;
+  OpenFiles& files = store_.shared().files;
   const std::size_t limit =
-      std::max<std::size_t>(static_cast<std::size_t>(settings_.segment_index_bytes), 64u << 20) * 2;
+      std::max<std::size_t>(static_cast<std::size_t>(store_.settings().segment_index_bytes), 64u << 20) * 2;
   Slice offsets;
   Slice times;
   const bool have_offsets = co_await read_index_file(files, segment.path(suffix::index), limit, offsets);
@@ -125,48 +107,50 @@ io::Task<IoStatus> LogStore::load_indexes(Segment& segment) {
   co_return IoStatus{};
 }
 
-io::Task<void> LogStore::check_origin(Segment& segment, Slice offset_index, Slice time_index) {
-  const std::uint64_t cuts = cuts_;
-  SegmentWitnesses witnesses{directory_, std::move(offset_index), std::move(time_index), settings_.cleanup_compact};
-  const bool is_foreign = co_await is_foreign_segment(reactor_, shared_.files, segment, std::move(witnesses));
-  if (cuts != cuts_ || segment.origin != Segment::Origin::unchecked) co_return;
+io::Task<void> LogReader::check_origin(Segment& segment, Slice offset_index, Slice time_index) {
+  const std::uint64_t cuts = store_.cuts();
+  SegmentWitnesses witnesses{store_.directory(), std::move(offset_index), std::move(time_index),
+                             store_.settings().cleanup_compact};
+  const bool is_foreign =
+      co_await is_foreign_segment(store_.reactor(), store_.shared().files, segment, std::move(witnesses));
+  if (cuts != store_.cuts() || segment.origin != Segment::Origin::unchecked) co_return;
   segment.origin = is_foreign ? Segment::Origin::foreign : Segment::Origin::own;
   if (!is_foreign) co_return;
   segment.extent = Segment::Extent::changed;
-  logger_.error("{}", foreign_segment_text(segment));
+  store_.logger().error("{}", foreign_segment_text(segment));
 }
 
-io::Task<IoStatus> LogStore::renew_indexes(Segment& segment) {
+io::Task<IoStatus> LogReader::renew_indexes(Segment& segment) {
   if (segment.origin == Segment::Origin::foreign) co_return IoStatus{};
   auto rebuilt = co_await rebuild_indexes(segment);
   if (!rebuilt.has_value() || !segment.sealed) co_return rebuilt;
   // Also on the disk, for the next start and for other tools; loaded for good until that is done.
   segment.indexes_are_loaded(Segment::Eviction::never);
-  auto saved = co_await write_indexes(segment);
+  auto saved = co_await control_.write_indexes(segment);
   if (!saved.has_value())
-    logger_.warn("Writing the indexes of {} failed: {}", segment.log.path(), io::io_error_text(saved.error()));
+    store_.logger().warn("Writing the indexes of {} failed: {}", segment.log.path(), io::io_error_text(saved.error()));
   co_return IoStatus{};
 }
 
-io::Task<IoStatus> LogStore::rebuild_indexes(Segment& segment) {
-  logger_.warn("The indexes of {} are missing or damaged; making them anew", segment.log.path());
-  Segment::Deps deps{shared_.files, shared_.indexes};
-  Segment fresh(deps, directory_, segment.base, segment.created);
-  const Segment* next = segment_after(segment.base);
+io::Task<IoStatus> LogReader::rebuild_indexes(Segment& segment) {
+  store_.logger().warn("The indexes of {} are missing or damaged; making them anew", segment.log.path());
+  Segment::Deps deps{store_.shared().files, store_.shared().indexes};
+  Segment fresh(deps, store_.directory(), segment.base, segment.created);
+  const Segment* next = store_.segment_after(segment.base);
   const Offset limit = next != nullptr ? next->base : segment.base + log::relative_offset_max + 1;
   Offset end = segment.base;
-  const std::uint64_t cuts = cuts_;
+  const std::uint64_t cuts = store_.cuts();
   segment.log.note_disk_read();
-  SegmentScanner scanner(reactor_, fresh.log, 0, segment.written);
+  SegmentScanner scanner(store_.reactor(), fresh.log, 0, segment.written);
   const auto visit = [&](const records::RawBatch&, const log::BatchFacts& facts) {
     // Of a damaged segment: entries for what cannot be its batches would hide those that are.
     if (facts.last_offset < end || facts.last_offset >= limit) return false;
     end = facts.last_offset + 1;
-    fresh.note(facts, segment_rules());
+    fresh.note(facts, store_.segment_rules());
     return true;
   };
   HW_CO_TRY(co_await scanner.check(framing_only(), visit));
-  if (cuts != cuts_ && !segment.sealed) co_return std::unexpected(IoError::other);
+  if (cuts != store_.cuts() && !segment.sealed) co_return std::unexpected(IoError::other);
   fresh.finish_times();
   segment.indexes_have_changed();
   segment.offsets = std::move(fresh.offsets);
@@ -174,7 +158,7 @@ io::Task<IoStatus> LogStore::rebuild_indexes(Segment& segment) {
   co_return IoStatus{};
 }
 
-io::Task<io::IoResult<Slice>> LogStore::read_bytes(Segment& segment, std::uint64_t position, std::size_t length) {
+io::Task<io::IoResult<Slice>> LogReader::read_bytes(Segment& segment, std::uint64_t position, std::size_t length) {
   auto file = co_await segment.log.use();
   if (!file.has_value()) co_return std::unexpected(file.error());
   auto cached = (*file)->try_read(position, length);
@@ -184,16 +168,16 @@ io::Task<io::IoResult<Slice>> LogStore::read_bytes(Segment& segment, std::uint64
   co_return bytes;
 }
 
-// The batches before an unreadable block are still served.
-io::Task<io::IoResult<Slice>> LogStore::read_window(Segment& segment, std::uint64_t position, std::size_t length,
-                                                    ReadLimits limits) {
-  auto bytes = co_await read_bytes(segment, position, length);
-  if (bytes.has_value() || bytes.error() != IoError::media || !limits.is_checked) co_return bytes;
-  auto file = co_await segment.log.use();
-  if (!file.has_value()) co_return std::unexpected(file.error());
-  auto read = co_await read_around_errors(**file, position, length);
-  if (!read.has_value()) co_return std::unexpected(read.error());
-  co_return std::move(read->bytes);
+std::optional<Slice> LogReader::copy_buffered(const Segment& segment, std::uint64_t position,
+                                              std::size_t length) const {
+  ReadAheadBuffers* const buffers = store_.shared().read_ahead;
+  return buffers != nullptr ? buffers->copy(store_, segment, position, length) : std::nullopt;
+}
+
+io::Task<io::IoResult<Slice>> LogReader::read_header(Segment& segment, std::uint64_t position) {
+  if (auto buffered = copy_buffered(segment, position, records::batch_header_size)) co_return std::move(*buffered);
+  auto bytes = co_await read_bytes(segment, position, records::batch_header_size);
+  co_return bytes;
 }
 
 namespace {
@@ -241,7 +225,7 @@ io::File* file_to_send(const Segment& segment, std::size_t bytes, const ReadLimi
 std::unique_ptr<io::PageWatch> watch_window(const Segment& segment, std::uint64_t position, std::size_t length,
                                             const ReadLimits& limits) {
   io::File* const file = file_to_send(segment, length, limits);
-  return file != nullptr ? file->watch(position, length) : nullptr;
+  return file != nullptr && limits.is_repeated ? file->watch(position, length) : nullptr;
 }
 
 // The caller gets both: it checks the copy, and can then send the pages, which saves a second copy.
@@ -253,9 +237,26 @@ void add_file_part(const Segment& segment, const ReadLimits& limits, LogRead& re
 
 }  // namespace
 
+// The batches before an unreadable block are still served.
+io::Task<io::IoResult<LogReader::Window>> LogReader::read_window(Segment& segment, std::uint64_t position,
+                                                                 std::size_t length, ReadLimits limits) {
+  if (auto buffered = copy_buffered(segment, position, length)) co_return Window{std::move(*buffered)};
+  std::unique_ptr<io::PageWatch> pages = watch_window(segment, position, length, limits);
+  auto bytes = co_await read_bytes(segment, position, length);
+  if (!bytes.has_value() && bytes.error() == IoError::media && limits.is_checked) {
+    auto file = co_await segment.log.use();
+    if (!file.has_value()) co_return std::unexpected(file.error());
+    auto read = co_await read_around_errors(**file, position, length);
+    if (!read.has_value()) co_return std::unexpected(read.error());
+    bytes = std::move(read->bytes);
+  }
+  if (!bytes.has_value()) co_return std::unexpected(bytes.error());
+  co_return Window{.bytes = std::move(*bytes), .pages = std::move(pages), .is_from_cache = true};
+}
+
 // Ours and newer versions of Kafka name the last offset of that very batch. Older ones may name a later one, and then
 // only the checksum tells a batch from other bytes.
-io::Task<io::IoResult<bool>> LogStore::is_indexed_batch(Segment& segment, OffsetPosition entry, Slice header) {
+io::Task<io::IoResult<bool>> LogReader::is_indexed_batch(Segment& segment, OffsetPosition entry, Slice header) {
   const records::BatchView batch(header.view());
   const std::int64_t size = std::int64_t{batch.declared_length()} + static_cast<std::int64_t>(records::log_overhead);
   if (batch.base_offset() < segment.base || batch.base_offset() > entry.offset) co_return false;
@@ -271,13 +272,13 @@ io::Task<io::IoResult<bool>> LogStore::is_indexed_batch(Segment& segment, Offset
 
 // Where to look for `from`. An index carries no checksum, and one that points anywhere else than to a batch at or below
 // what was asked for would hide records that are there: it is made anew. (Kafka believes it.)
-io::Task<io::IoResult<LogStore::BatchPlace>> LogStore::look_up(Segment& segment, Offset from) {
+io::Task<io::IoResult<LogReader::BatchPlace>> LogReader::look_up(Segment& segment, Offset from) {
   OffsetPosition entry = segment.offsets.lookup(from);
   const auto has_header = [&] { return entry.position + records::batch_header_size <= segment.written; };
   while (entry.position != 0 && !has_header()) entry = segment.offsets.lookup(entry.offset - 1);
   BatchPlace place{entry.position, {}};
   if (!has_header()) co_return place;
-  auto bytes = co_await read_bytes(segment, place.position, records::batch_header_size);
+  auto bytes = co_await read_header(segment, place.position);
   if (!bytes.has_value()) co_return std::unexpected(bytes.error());
   if (bytes->size() < records::batch_header_size) co_return place;
   place.header = std::move(*bytes);
@@ -292,10 +293,10 @@ io::Task<io::IoResult<LogStore::BatchPlace>> LogStore::look_up(Segment& segment,
 
 // The index knows the batch below `from`. When that one is large, its header says how far it goes, and the window is
 // not spent on bytes that nobody asked for.
-io::Task<io::IoResult<std::uint64_t>> LogStore::skip_large_batches(Segment& segment, BatchPlace place, Offset from) {
+io::Task<io::IoResult<std::uint64_t>> LogReader::skip_large_batches(Segment& segment, BatchPlace place, Offset from) {
   while (place.position + records::batch_header_size <= segment.written) {
     if (place.header.empty()) {
-      auto bytes = co_await read_bytes(segment, place.position, records::batch_header_size);
+      auto bytes = co_await read_header(segment, place.position);
       if (!bytes.has_value()) co_return std::unexpected(bytes.error());
       if (bytes->size() < records::batch_header_size) break;
       place.header = std::move(*bytes);
@@ -303,7 +304,7 @@ io::Task<io::IoResult<std::uint64_t>> LogStore::skip_large_batches(Segment& segm
     const records::BatchView batch(place.header.view());
     if (batch.magic() != 2 || batch.last_offset() >= from) break;
     const std::int64_t size = std::int64_t{batch.declared_length()} + static_cast<std::int64_t>(records::log_overhead);
-    const bool large = size > settings_.index_interval_bytes;
+    const bool large = size > store_.settings().index_interval_bytes;
     if (!large || static_cast<std::uint64_t>(size) > segment.written - place.position) break;
     place = {place.position + static_cast<std::uint64_t>(size), {}};
   }
@@ -311,23 +312,23 @@ io::Task<io::IoResult<std::uint64_t>> LogStore::skip_large_batches(Segment& segm
 }
 
 // What is no batch would be looked at again and again. The log says once where.
-std::unexpected<IoError> LogStore::damaged(Segment& segment, Offset from) {
+std::unexpected<IoError> LogReader::damaged(Segment& segment, Offset from) {
   if (!std::exchange(segment.told_damaged, true)) {
-    logger_.error("{} is damaged: what it held from offset {} on cannot be read", segment.log.path(), from);
+    store_.logger().error("{} is damaged: what it held from offset {} on cannot be read", segment.log.path(), from);
   }
   return std::unexpected(IoError::other);
 }
 
 // Only the last segment may end in a batch that is not whole. In any other one bytes are missing, and a reader that got
 // nothing would ask for ever.
-io::IoResult<LogRead> LogStore::ends_too_early(Segment& segment, LogRead nothing) {
-  if (segment_after(segment.base) == nullptr) return nothing;
+io::IoResult<LogRead> LogReader::ends_too_early(Segment& segment, LogRead nothing) {
+  if (store_.segment_after(segment.base) == nullptr) return nothing;
   return damaged(segment, nothing.next_offset);
 }
 
 // A next offset of no_offset says that this segment has no batch at or above `from`. A batch that is there and does not
 // fit the limits is another matter: the read ends before it, and must not go on behind it.
-io::Task<io::IoResult<LogRead>> LogStore::read_segment(Segment& segment, ReadLimits limits) {
+io::Task<io::IoResult<LogRead>> LogReader::read_segment(Segment& segment, ReadLimits limits) {
   LogRead result;
   result.next_offset = limits.from;
   auto loaded = co_await load_indexes(segment);
@@ -342,35 +343,35 @@ io::Task<io::IoResult<LogRead>> LogStore::read_segment(Segment& segment, ReadLim
   auto begin = co_await skip_large_batches(segment, *indexed, limits.from);
   if (!begin.has_value()) co_return std::unexpected(begin.error());
   std::uint64_t position = *begin;
-  std::size_t slack = 2 * static_cast<std::size_t>(settings_.index_interval_bytes) + records::batch_header_size;
+  std::size_t slack = 2 * static_cast<std::size_t>(store_.settings().index_interval_bytes) + records::batch_header_size;
   while (position < segment.written) {
     const std::uint64_t left = segment.written - position;
     const auto length = static_cast<std::size_t>(std::min<std::uint64_t>(left, limits.max_bytes + slack));
-    std::unique_ptr<io::PageWatch> pages = watch_window(segment, position, length, limits);
-    auto bytes = co_await read_window(segment, position, length, limits);
-    if (!bytes.has_value()) co_return std::unexpected(bytes.error());
-    const Cut cut = cut_window(bytes->view(), limits);
+    auto window = co_await read_window(segment, position, length, limits);
+    if (!window.has_value()) co_return std::unexpected(window.error());
+    const Slice& bytes = window->bytes;
+    const Cut cut = cut_window(bytes.view(), limits);
     if (cut.end > cut.start) {
       result.bytes = cut.end - cut.start;
-      result.slices.push_back(bytes->part(cut.start, result.bytes));
+      result.slices.push_back(bytes.part(cut.start, result.bytes));
       result.next_offset = cut.next_offset;
       result.position = position + cut.start;
-      result.pages = std::move(pages);
-      add_file_part(segment, limits, result);
+      result.pages = std::move(window->pages);
+      if (window->is_from_cache) add_file_part(segment, limits, result);
       co_return result;
     }
-    const Segment* next = segment_after(segment.base);
+    const Segment* next = store_.segment_after(segment.base);
     // Offsets beyond those of this segment: its base offsets are no part of what a checksum covers.
     if (cut.reached_upper && next != nullptr && next->base < limits.upper) co_return damaged(segment, limits.from);
     if (cut.reached_upper || cut.first_size != 0) co_return result;  // nothing fits within the limits
     // Only batches below `from` were whole here. The next one may be larger than the window.
-    const std::size_t remaining = bytes->size() - cut.rest;
-    if (bytes->size() < length) co_return result;
+    const std::size_t remaining = bytes.size() - cut.rest;
+    if (bytes.size() < length) co_return result;
     if (length == left && remaining == 0) break;
     if (length == left && remaining < records::log_overhead) co_return ends_too_early(segment, std::move(result));
     position += cut.rest;
     if (remaining >= records::log_overhead) {
-      const auto declared = records::load_be<std::int32_t>(bytes->data() + cut.rest + records::header::length);
+      const auto declared = records::load_be<std::int32_t>(bytes.data() + cut.rest + records::header::length);
       if (declared < 0) co_return ends_too_early(segment, std::move(result));
       const std::size_t whole = static_cast<std::size_t>(declared) + records::log_overhead;
       if (whole > segment.written - position) co_return ends_too_early(segment, std::move(result));
@@ -380,16 +381,6 @@ io::Task<io::IoResult<LogRead>> LogStore::read_segment(Segment& segment, ReadLim
   }
   result.next_offset = no_offset;
   co_return result;
-}
-
-std::vector<AbortedTxn> LogStore::aborted_between(Offset from, Offset upper) const {
-  std::vector<AbortedTxn> found;
-  if (from >= upper) return found;
-  auto at = std::ranges::upper_bound(segments_, from, {}, [](const auto& segment) { return segment->base; });
-  if (at != segments_.begin()) --at;
-  for (; at != segments_.end(); ++at)
-    if ((*at)->aborted.collect(from, upper, found) == TxnIndex::Search::complete) break;
-  return found;
 }
 
 }  // namespace highwater::engine

@@ -1,7 +1,5 @@
-// One segment takes the place of several, by the steps of segment_writer.h.
-//
-// In memory the new segment serves from the moment when a start would finish the exchange. It is read through the file
-// that is open already, whatever its name is; the old files keep theirs until nobody reads them any more.
+#include "broker/engine/log/storage/log_replace.h"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -10,8 +8,7 @@
 #include "broker/engine/log/storage/file_names.h"
 #include "broker/engine/log/storage/log_store.h"
 #include "broker/engine/log/storage/segment_writer.h"
-#include "common/foundation/base/planted.h"
-#include "common/protocol/records/legacy.h"
+#include "common/foundation/base/check.h"
 
 namespace highwater::engine {
 
@@ -38,94 +35,85 @@ std::vector<std::string> paths_of(const Segment& segment) {
 // -- what may be compacted --------------------------------------------------------------------------------------------
 
 // Want of space may take back a segment whose file is not there yet, and open the one before it again.
-io::Task<std::optional<LogStore::Closed>> LogStore::find_closed(log::CompactionRules rules, Offset from) {
+io::Task<std::optional<SegmentReplacer::Closed>> SegmentReplacer::find_closed(log::CompactionRules rules, Offset from) {
   Closed closed;
   closed.end = segments_.front()->base;
-  if (state_ != State::ready) co_return std::nullopt;
-  const std::uint64_t cuts = cuts_;
+  if (!store_.ready()) co_return std::nullopt;
+  const std::uint64_t cuts = store_.cuts();
   const std::uint64_t replacements = replacements_;
   for (Segment* at = segments_.front().get(); at->sealed;) {
-    const Segment* next = segment_after(at->base);
+    const Segment* next = store_.segment_after(at->base);
     if (next == nullptr || !next->on_disk) break;
     log::ClosedSegment one{.base = at->base, .size_bytes = at->size};
     const Offset end = next->base;
     if (end > from && rules.min_lag_ms > 0) {
       const Segment::Pin pin(*at);
-      const auto newest = co_await newest_in(*at);
+      const auto newest = co_await times_.newest_in(*at);
       if (!newest.has_value()) co_return std::nullopt;
       one.newest_ms = *newest;
     }
-    if (end > from && rules.max_lag_ms != INT64_MAX) one.first_ms = co_await first_in(*at);
+    if (end > from && rules.max_lag_ms != INT64_MAX) one.first_ms = co_await times_.first_in(*at);
     closed.segments.push_back(one);
     closed.end = end;
-    at = segment_after(one.base);
-    if (at == nullptr || cuts != cuts_ || replacements != replacements_) co_return std::nullopt;
+    at = store_.segment_after(one.base);
+    if (at == nullptr || cuts != store_.cuts() || replacements != replacements_) co_return std::nullopt;
   }
   co_return closed;
-}
-
-// The timestamp of its first batch; -1 when it has none.
-io::Task<std::int64_t> LogStore::first_in(Segment& segment) {
-  if (segment.first_timestamp.has_value()) co_return *segment.first_timestamp;
-  const Segment::Pin pin(segment);
-  auto bytes = co_await read_bytes(segment, 0, records::batch_header_size);
-  if (!bytes.has_value() || bytes->size() < records::batch_header_size) co_return records::no_timestamp;
-  const records::BatchView batch(bytes->view());
-  if (batch.magic() == records::current_magic) {
-    segment.first_timestamp = batch.max_timestamp();
-  } else {
-    segment.first_timestamp = records::LegacyView(bytes->view()).timestamp();
-  }
-  co_return *segment.first_timestamp;
 }
 
 // -- the exchange -----------------------------------------------------------------------------------------------------
 
 // False when the log changed since the old segments were read.
-bool LogStore::may_replace(const Replacement& fresh) const {
-  if (state_ != State::ready || replacing_ || removing_ || cuts_ != fresh.cuts) return false;
+bool SegmentReplacer::may_replace(const Replacement& fresh) const {
+  if (!store_.ready() || replacing_ || store_.is_removing() || store_.cuts() != fresh.cuts) return false;
   return std::ranges::all_of(fresh.old, [this](Offset base) {
-    const Segment* segment = segment_at(base);
+    const Segment* segment = store_.segment_at(base);
     return segment->base == base && segment->sealed && segment != segments_.back().get();
   });
 }
 
-io::Task<bool> LogStore::replace_segments(Replacement fresh) {
+io::Task<bool> SegmentReplacer::replace_segments(Replacement fresh) {
   if (!may_replace(fresh)) {
     co_await remove_cleaned(fresh.old.front());
     co_return false;
   }
-  replacing_ = true;
+  begin();
   auto done = co_await extents_.begin_change(fresh.old.front(), fresh.old.back());
-  if (done.has_value()) done = co_await commit_swap(shared_.files, paths_of(*fresh.segment));
+  if (done.has_value()) done = co_await commit_swap(store_.shared().files, paths_of(*fresh.segment));
   // Nothing has changed yet, and a start undoes the rest.
   const bool has_room =
       done.has_value() || (done.error() != IoError::no_space && done.error() != IoError::too_many_files);
   if (!has_room) co_await remove_cleaned(fresh.old.front());
   if (done.has_value()) done = co_await swap_in(fresh);
   if (!done.has_value() && has_room)
-    fence(fmt::format("replacing segments of {} failed: {}", directory_, io::io_error_text(done.error())));
-  if (!fenced()) co_await extents_.end_change();
-  end_replacing();
+    control_.fence(
+        fmt::format("replacing segments of {} failed: {}", store_.directory(), io::io_error_text(done.error())));
+  if (!store_.fenced()) co_await extents_.end_change();
+  end();
   co_return done.has_value();
 }
 
-void LogStore::end_replacing() {
-  release_retired();
+void SegmentReplacer::begin() {
+  HW_CHECK(!replacing_);
+  replacing_ = true;
+}
+
+void SegmentReplacer::end() {
+  retired_.release_unused();
   replacing_ = false;
-  wake_idle_waiters();
+  control_.wake_idle_waiters();
 }
 
 // Also those that were renamed already, first of all: alone they would count as a finished exchange.
-io::Task<void> LogStore::remove_cleaned(Offset base) {
+io::Task<void> SegmentReplacer::remove_cleaned(Offset base) {
   std::vector<std::string> paths;
   for (const std::string_view ending : {suffix::swap, suffix::cleaned})
     for (const std::string_view kind : {suffix::log, suffix::index, suffix::time_index, suffix::txn_index})
-      paths.push_back(with(join_path(directory_, offset_file_name(base, kind)), ending));
-  co_await remove_files(std::move(paths));
+      paths.push_back(with(join_path(store_.directory(), offset_file_name(base, kind)), ending));
+  co_await retired_.remove_files(std::move(paths));
 }
 
-void LogStore::exchange_segments(std::unique_ptr<Segment> fresh, std::size_t count) {
+void SegmentReplacer::exchange_segments(std::unique_ptr<Segment> fresh, std::size_t count) {
   const auto first = std::ranges::lower_bound(segments_, fresh->base, {}, [](const auto& one) { return one->base; });
   const auto past = first + static_cast<std::ptrdiff_t>(count);
   const Offset end = (*past)->base;
@@ -136,14 +124,15 @@ void LogStore::exchange_segments(std::unique_ptr<Segment> fresh, std::size_t cou
   ++replacements_;
 }
 
-io::Task<void> LogStore::wait_for_replaced_readers() {
+io::Task<void> SegmentReplacer::wait_for_replaced_readers() {
   const auto is_read = [](const auto& old) { return old->readers != 0 || old->log.in_use(); };
-  while (std::ranges::any_of(replaced_, is_read)) co_await reactor_.sleep_until(reactor_.now() + readers_pause);
+  while (std::ranges::any_of(replaced_, is_read))
+    co_await store_.reactor().sleep_until(store_.reactor().now() + readers_pause);
 }
 
-io::Task<IoStatus> LogStore::swap_in(Replacement& fresh) {
-  OpenFiles& files = shared_.files;
-  auto named = co_await files.sync_directory(directory_);
+io::Task<IoStatus> SegmentReplacer::swap_in(Replacement& fresh) {
+  OpenFiles& files = store_.shared().files;
+  auto named = co_await files.sync_directory(store_.directory());
   if (!named.has_value()) co_return named;
 
   Segment& segment = *fresh.segment;
@@ -162,8 +151,8 @@ io::Task<IoStatus> LogStore::swap_in(Replacement& fresh) {
 // A start that finishes the exchange removes what begins below `covered_end`, where the last batch of the new segment
 // ends, and knows no more of the old ones. Those behind it go one by one, durably, the oldest first: a newer one whose
 // tombstone is gone must not leave an older one with the record.
-io::Task<IoStatus> LogStore::rename_old(Offset covered_end) {
-  OpenFiles& files = shared_.files;
+io::Task<IoStatus> SegmentReplacer::rename_old(Offset covered_end) {
+  OpenFiles& files = store_.shared().files;
   std::vector<std::string> leaving;
   for (std::size_t i = 0; i < replaced_.size(); ++i) {
     const Segment& old = *replaced_[i];
@@ -177,11 +166,11 @@ io::Task<IoStatus> LogStore::rename_old(Offset covered_end) {
       if (!renamed.has_value() && renamed.error() != IoError::not_found) co_return renamed;
     }
     if (base < covered_end) continue;
-    auto synced = co_await files.sync_directory(directory_);
+    auto synced = co_await files.sync_directory(store_.directory());
     if (!synced.has_value()) co_return synced;
   }
-  for (auto& old : std::exchange(replaced_, {})) retired_.push_back(std::move(old));
-  tasks_.spawn(remove_later(std::move(leaving)));
+  for (auto& old : std::exchange(replaced_, {})) retired_.add_renamed(std::move(old));
+  tasks_.spawn(retired_.remove_later(std::move(leaving)));
   co_return IoStatus{};
 }
 

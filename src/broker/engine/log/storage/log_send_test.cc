@@ -41,8 +41,7 @@ void check_part(const LogRead& read, const ReadLimits& limits) {
   }
   CHECK(scanner.position() == bytes.size());
   CHECK(next <= limits.upper);
-  CHECK(next <= read.next_offset + 1);
-  CHECK(next + 8 > read.next_offset);
+  CHECK(next == read.next_offset);
 }
 
 io::Task<void> read_large_runs(StoreProgram& p) {

@@ -106,7 +106,7 @@ io::Task<Loaded<void>> LogLoader::split() {
   store_.logger_.info("Splitting overflowed segment {} into {}", segment.log.path(), pieces.size());
   auto written = co_await write_pieces(segment, pieces);
   if (!written.has_value()) {
-    for (const Piece& piece : pieces) co_await store_.remove_cleaned(piece.base);
+    for (const Piece& piece : pieces) co_await store_.replacer_.remove_cleaned(piece.base);
     co_return written;
   }
   // As long as one part is called .cleaned, a start after a crash removes all parts.
@@ -124,7 +124,7 @@ io::Task<Loaded<void>> LogLoader::write_pieces(Segment& segment, std::vector<Pie
   auto aborted = co_await files.read_file(segment.path(suffix::txn_index), txn_index_bytes_max);
   if (!aborted.has_value() && aborted.error() != IoError::not_found)
     co_return std::unexpected(broken(segment.path(suffix::txn_index), aborted.error()));
-  const auto modified = co_await store_.modified_at(segment);
+  const auto modified = co_await store_.times_.modified_at(segment);
   if (!modified.has_value()) co_return std::unexpected(broken(segment, modified.error()));
   TxnIndex index;
   const bool is_index = aborted.has_value() && index.decode(aborted->view());

@@ -80,7 +80,7 @@ void LogStore::add_segment(Offset base) {
     if (sync == PooledFile::Sync::due) committer_.request_sync(log::SyncRequest::idle_file);
     return false;
   });
-  const std::int64_t jitter_limit = log::jitter_limit(settings_.segment_jitter_ms, segment_ms());
+  const std::int64_t jitter_limit = log::jitter_limit(settings_.segment_jitter_ms, roller_.segment_ms());
   if (jitter_limit > 0) segment.jitter_ms = reactor_.random().between(0, jitter_limit - 1);
 }
 
@@ -112,7 +112,7 @@ io::Task<io::IoStatus> LogStore::save_epochs() {
 }
 
 io::Task<void> LogStore::idle() {
-  while (committer_.is_busy() || replacing_) co_await next_idle_check();
+  while (committer_.is_busy() || roller_.is_sealing() || is_replacing()) co_await next_idle_check();
 }
 
 // Ready when one of the activities that idle() waits for has ended.
@@ -155,7 +155,7 @@ io::Task<void> LogStore::add_closing_files(std::vector<io::NewFile>& last) {
   // The one at a local start is there already, or must stay missing (tiered_log.h).
   const bool has_snapshot = is_unchanged && loaded_.snapshot == end();
   if (!has_snapshot && end() > 0 && (end() > local_start() || start() == local_start())) {
-    Slice producers = co_await encode_producers();
+    Slice producers = co_await roller_.encode_producers();
     last.push_back({join_path(directory_, offset_file_name(end(), suffix::snapshot)), std::move(producers)});
   }
 }
@@ -175,11 +175,13 @@ io::Task<Result<void, StoreError>> LogStore::close_but_for(std::vector<io::NewFi
     co_return std::unexpected(state_ == State::fenced ? StoreError::fenced : StoreError::closed);
   // Until nothing came while the flush was under way.
   do {
+    const bool is_sealed = co_await roller_.seal_closed();
+    if (!is_sealed) co_return std::unexpected(fenced() ? StoreError::fenced : StoreError::rolled_back);
     auto flushed = co_await flush();
     if (!flushed.has_value()) co_return std::unexpected(flushed.error());
     co_await idle();
     if (state_ != State::ready) co_return std::unexpected(StoreError::fenced);
-  } while (durable_end() != end());
+  } while (durable_end() != end() || roller_.has_unsealed());
   state_ = State::closed;
   auto left = co_await committer_.leave_journal();
   if (!left.has_value()) co_return std::unexpected(StoreError::fenced);
@@ -198,6 +200,70 @@ io::Task<void> LogStore::abandon() {
   co_await idle();
   committer_.note_segments_synced();  // nothing needs them any more
   tail_.clear();
+}
+
+Segment* LogStore::segment_at(Offset offset) const {
+  const auto after = std::ranges::upper_bound(segments_, offset, {}, [](const auto& segment) { return segment->base; });
+  return after == segments_.begin() ? segments_.front().get() : (after - 1)->get();
+}
+
+std::size_t LogStore::number_after(Offset base) const {
+  const auto after = std::ranges::upper_bound(segments_, base, {}, [](const auto& segment) { return segment->base; });
+  return static_cast<std::size_t>(after - segments_.begin());
+}
+
+Segment* LogStore::segment_after(Offset base) const {
+  const auto after = std::ranges::upper_bound(segments_, base, {}, [](const auto& segment) { return segment->base; });
+  return after == segments_.end() ? nullptr : after->get();
+}
+
+Offset LogStore::limit_of(const Segment& segment) const {
+  const Segment* next = segment_after(segment.base);
+  return next != nullptr ? next->base : written_end();
+}
+
+std::vector<AbortedTxn> LogStore::aborted_between(Offset from, Offset upper) const {
+  std::vector<AbortedTxn> found;
+  if (from >= upper) return found;
+  auto at = std::ranges::upper_bound(segments_, from, {}, [](const auto& segment) { return segment->base; });
+  if (at != segments_.begin()) --at;
+  for (; at != segments_.end(); ++at)
+    if ((*at)->aborted.collect(from, upper, found) == TxnIndex::Search::complete) break;
+  return found;
+}
+
+// What is staged goes to the files before they are cut: afterwards it would be written behind the new end, and who
+// waits for its flush would wait for ever.
+io::Task<void> LogStore::all_written() {
+  co_await idle();
+  while (committer_.wants_commit()) {
+    committer_.resume();
+    co_await next_idle_check();
+    co_await idle();
+  }
+}
+
+void LogStore::retire(std::unique_ptr<Segment> segment, std::vector<std::string>& paths) {
+  roller_.on_retired(*segment);
+  retired_.add(std::move(segment), paths);
+}
+
+// The first leader epoch begins at the log's start, which decides when the two checkpoints of the start disagree.
+// Nothing waits for this write, so the epochs stay dirty until it has ended.
+io::Task<void> LogStore::record_start() {
+  io::NewFile file = epochs_file();
+  const auto written = co_await shared_.files.file_system().replace_file(std::move(file.path), file.content);
+  if (!written.has_value()) co_return;
+  epochs_on_disk_ = true;
+  if (as_text(file.content.view()) == admission_.epochs().checkpoint_text()) epochs_dirty_ = false;
+}
+
+io::Task<io::IoStatus> LogStore::remove_epochs_file() {
+  epochs_on_disk_ = false;
+  auto removed = co_await shared_.files.file_system().remove(join_path(directory_, epoch_checkpoint_name));
+  if (removed.has_value()) removed = co_await shared_.files.sync_directory(directory_);
+  epochs_dirty_ = true;
+  co_return removed;
 }
 
 }  // namespace highwater::engine

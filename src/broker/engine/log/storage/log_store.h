@@ -4,7 +4,8 @@
 //
 //   append() ─► tail (memory) ─► one write per turn and segment ─► written_end ─► journal or fdatasync ─► durable_end
 //
-// log_committer.h does that.
+// log_committer.h does that. Other jobs have their own classes too: log_read.h, log_lookup.h, segment_expiry.h,
+// log_start.h, log_truncate.h, log_replace.h and retired_segments.h.
 //
 // Failures (rule W11):
 //   no space   the partial write is cut back, everything above written_end is taken back, also from the Admission; the
@@ -22,6 +23,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "broker/engine/log/journal/journal.h"
@@ -30,8 +32,13 @@
 #include "broker/engine/log/storage/disk_queue.h"
 #include "broker/engine/log/storage/leaving_files.h"
 #include "broker/engine/log/storage/log_committer.h"
+#include "broker/engine/log/storage/log_replace.h"
+#include "broker/engine/log/storage/log_roll.h"
+#include "broker/engine/log/storage/log_start.h"
+#include "broker/engine/log/storage/log_truncate.h"
 #include "broker/engine/log/storage/open_files.h"
 #include "broker/engine/log/storage/segment.h"
+#include "broker/engine/log/storage/segment_expiry.h"
 #include "broker/engine/log/storage/segment_extents.h"
 #include "broker/engine/log/storage/tail.h"
 #include "broker/engine/log/storage/txn_index_check.h"
@@ -62,11 +69,13 @@ struct StoreShared {
   OpenFiles files;
   std::size_t files_per_directory;
   std::map<const DiskActivity*, CommitSlots> commits;  // a directory that hangs keeps only its own slots
+  std::size_t sealing_logs = 0;
   LeavingFiles leaving;
   TailMemory tails;
   IndexMemory indexes;
   WrittenBytes written;
   DiskActivities disks;
+  ReadAheadBuffers* read_ahead = nullptr;            // null on a core without fetches
   std::map<std::string, Journal> journals;           // by the path of the log directory; none if they are turned off
   compress::ContextShelf shelf;                      // for batches that are validated or rewritten
   std::int64_t producer_expiration_ms = 86'400'000;  // producer.id.expiration.ms
@@ -85,20 +94,14 @@ struct StoreCounters {
   std::uint64_t rolls = 0;
   std::uint64_t reads_from_tail = 0;
   std::uint64_t reads_from_files = 0;
-  std::uint64_t checked_bytes = 0;  // for fetches
-  std::uint64_t loaded_bytes = 0;   // from the disk into the page cache, for large fetches
-  std::uint64_t dropped_bytes = 0;  // of those, from the page cache again
+  std::uint64_t checked_bytes = 0;      // for fetches
+  std::uint64_t loaded_bytes = 0;       // from the disk, for large fetches
+  std::uint64_t dropped_bytes = 0;      // of those, from the page cache again
+  std::uint64_t direct_read_bytes = 0;  // of those loaded, past the page cache
+  std::uint64_t overlapped_reads = 0;   // loads that began while another was in flight
   std::uint64_t no_space = 0;
   std::uint64_t fenced = 0;
   metrics::Histogram sync_latency;
-};
-
-enum class StoreError : std::uint8_t {
-  fenced,        // doubt about this log's files
-  rolled_back,   // no space: what was appended has been taken back
-  unreadable,    // this read failed; the next may not
-  out_of_range,  // below the log's start or above its end
-  closed,
 };
 
 // What the owner of a log hears. Called from the log's own turn; it must not destroy the log there.
@@ -113,15 +116,7 @@ class StoreListener {
   virtual void on_fenced(const std::string& reason) = 0;
 };
 
-// What a tiered log needs to continue behind records that are only in remote storage.
-struct RemoteHistory {
-  Offset log_start = 0;
-  Offset end = 0;               // of those records: the local log begins there
-  log::EpochCache epochs = {};  // of the offsets below `end`
-  Slice producers = {};         // a snapshot at `end`
-};
-
-class LogStore final {
+class LogStore final : private StoreControl {
  public:
   struct Deps {
     io::Reactor& reactor;
@@ -135,6 +130,8 @@ class LogStore final {
 
   // Before open_log(), for the log of a partition: small writes are made durable by the journal of its log directory.
   void use_journal(const TopicPartition& partition) { committer_.use_journal(partition); }
+  // Likewise. The owner then stores no recovery point but those from claim_recovery_point().
+  void seal_in_background() { roller_.seal_in_background(); }
 
   // What may come next, and the log's producers and epochs. become_leader() and the like go through it; append() calls
   // its apply().
@@ -142,6 +139,7 @@ class LogStore final {
   const log::Admission& admission() const { return admission_; }
 
   bool ready() const { return state_ == State::ready; }
+  bool is_closed() const { return state_ == State::closed; }
   bool fenced() const { return state_ == State::fenced; }
 
   // One whole batch, stamped, at or above the log's end; only when ready(). The bytes are copied, unless the tail
@@ -150,7 +148,7 @@ class LogStore final {
   std::size_t large_block_bytes() const { return tail_.large_block_bytes(); }
   // In the active segment.
   std::uint64_t end_position() const { return segments_.back()->size; }
-  void expect_readers() { committer_.expect_readers(); }
+  void expect_readers() override { committer_.expect_readers(); }
   // Ready when everything appended so far is durable, whatever the durability setting says.
   io::Future<Result<void, StoreError>> flush() { return committer_.flush(); }
   // With page-cache durability: what was written so far is durable when this is done, and no append waits for it.
@@ -161,12 +159,12 @@ class LogStore final {
 
   // The log start offset. Epochs are kept from there on, but only a tiered log can have records below local_start().
   Offset start() const { return admission_.log_start(); }
-  Offset local_start() const { return std::max(start(), local_floor_); }
+  Offset local_start() const { return std::max(start(), start_.local_floor()); }
   bool is_tiered() const { return settings_.remote_storage; }
   // The records of this log from start() up to there are in remote storage, so local retention may remove them. Unknown
   // after open_log(), a restart and disabling, until it is set again; a truncation lowers it.
-  std::optional<Offset> uploaded_end() const { return uploaded_end_; }
-  void set_uploaded_end(std::optional<Offset> end) { uploaded_end_ = end; }
+  std::optional<Offset> uploaded_end() const { return start_.uploaded_end(); }
+  void set_uploaded_end(std::optional<Offset> end) { start_.set_uploaded_end(end); }
   struct SegmentSpan {
     Offset base = 0;
     Offset end = 0;  // the next segment's base
@@ -186,13 +184,15 @@ class LogStore final {
   Offset end() const { return admission_.log_end(); }
   Offset written_end() const { return committer_.state().written_end(); }
   Offset durable_end() const { return committer_.state().durable_end(); }
-  // Below it the segments themselves are synced, so it may be checkpointed as the recovery point.
+  // Below it the segments themselves are synced.
   Offset synced_end() const { return committer_.state().synced_end(); }
+  // What may be checkpointed: at most synced_end(). Later rolls keep it valid (log_roll.h).
+  Offset claim_recovery_point() const { return roller_.claim_recovery_point(); }
   // What may be acknowledged: written or durable, as the settings say. It falls back while flush.messages is exceeded.
   Offset committed_end() const { return committer_.committed_end(); }
   Offset first_segment_base() const { return segments_.front()->base; }
   // The same as a power cut would leave it: files that go have their names until that is durable.
-  Offset files_begin() const { return std::min(files_begin_, segments_.front()->base); }
+  Offset files_begin() const { return std::min(start_.files_begin(), segments_.front()->base); }
   // Base of the segment that holds `offset`.
   Offset segment_base_of(Offset offset) const;
   // Segments that begin below it are closed and whole in their files. Want of space may open the last of them again.
@@ -210,19 +210,17 @@ class LogStore final {
   DiskActivity& disk() const { return disk_; }
 
   // Only from memory; nothing means that read() must be asked.
-  std::optional<LogRead> try_read(const ReadLimits& limits);
+  std::optional<LogRead> try_read(const ReadLimits& limits) { return reader_.try_read(limits); }
   // `limits.from` within [local_start, end].
-  io::Task<Result<LogRead, StoreError>> read(ReadLimits limits);
+  io::Task<Result<LogRead, StoreError>> read(ReadLimits limits) { return reader_.read(limits); }
 
-  struct Found {
-    std::int64_t timestamp = -1;
-    Offset offset = no_offset;
-    Epoch leader_epoch = no_epoch;
-  };
+  using Found = TimeLookup::Found;
   // The first local record at or after `timestamp`, below `upper`.
-  io::Task<Result<std::optional<Found>, StoreError>> find_by_time(std::int64_t timestamp, Offset upper);
+  io::Task<Result<std::optional<Found>, StoreError>> find_by_time(std::int64_t timestamp, Offset upper) {
+    return times_.find_by_time(timestamp, upper);
+  }
   // The first record that has the largest timestamp.
-  io::Task<Result<std::optional<Found>, StoreError>> find_largest_time();
+  io::Task<Result<std::optional<Found>, StoreError>> find_largest_time() { return times_.find_largest_time(); }
   // Aborted transactions that touch [from, upper).
   std::vector<AbortedTxn> aborted_between(Offset from, Offset upper) const;
   std::vector<Offset> contradicted_segments() const { return extents_.contradicted(); }
@@ -232,53 +230,53 @@ class LogStore final {
   // meanwhile. Below the log's start it begins anew at `end`, as in UnifiedLog.truncateTo; only a negative offset is
   // refused, and one between start and local start. A recovery point above `end` must have left its checkpoint before,
   // durably: a log that ends below it is not opened again.
-  io::Task<Result<void, StoreError>> truncate_to(Offset end);
+  io::Task<Result<void, StoreError>> truncate_to(Offset end) { return truncation_.truncate_to(end); }
   // Throws everything away; the log begins anew at `offset`. The same holds.
-  io::Task<Result<void, StoreError>> restart_at(Offset offset);
+  io::Task<Result<void, StoreError>> restart_at(Offset offset) { return restart_at(RemoteHistory{offset, offset}); }
   // The same for a tiered log. After a crash it is a prefix of the old log, empty, or the new one.
-  io::Task<Result<void, StoreError>> restart_at(RemoteHistory history);
-  // A segment that the settings or the log's start let go, with everything before it.
-  struct Leaving {
-    Offset base = 0;
-    Offset end = 0;  // where the log would begin
-    log::Fate why = log::Fate::stays;
-    bool keeps_start = false;  // only the local start moves, if any
-  };
+  io::Task<Result<void, StoreError>> restart_at(RemoteHistory history) {
+    return truncation_.restart_at(std::move(history));
+  }
+
+  using Leaving = SegmentExpiry::Leaving;
   // Whether retention removes only the local copies of records, and leaves the log start offset alone.
   bool has_local_retention() const { return is_tiered() && !settings_.remote_copy_disabled; }
   // Changes nothing. The last segment found may be the one that the log writes to: then call roll_at() first. It is
   // the only one that can have Fate::awaits_upload.
-  io::Task<std::vector<Leaving>> find_leaving(Offset high_watermark);
+  io::Task<std::vector<Leaving>> find_leaving(Offset high_watermark) { return expiry_.find_leaving(high_watermark); }
   // The same for the leader of a tiered log that has no uploaded record left: the segments beyond the total retention,
   // which go without an upload (KAFKA-19952). Otherwise nothing, since remote records expire first.
-  io::Task<std::vector<Leaving>> find_expired_uploads(Offset high_watermark);
+  io::Task<std::vector<Leaving>> find_expired_uploads(Offset high_watermark) {
+    return expiry_.find_expired_uploads(high_watermark);
+  }
   // A line for each, in the words of Apache Kafka.
-  io::Task<void> tell_of(std::vector<Leaving> leaving, Logger to);
+  io::Task<void> tell_of(std::vector<Leaving> leaving, Logger to) {
+    return expiry_.tell_of(std::move(leaving), std::move(to));
+  }
   // A new segment begins there. False when the log does not end there any more, or could not do it.
-  io::Task<bool> roll_at(Offset offset);
+  io::Task<bool> roll_at(Offset offset) { return roller_.roll_at(offset); }
 
   // The log begins at `offset`, within [start, end], from now on. What lies below stays in its files for the while.
-  Result<void, StoreError> move_start(Offset offset);
+  Result<void, StoreError> move_start(Offset offset) { return start_.move_start(offset); }
   // Segments that lie wholly below the local start go away after file.delete.delay.ms. The start should be durable
   // before.
-  bool has_segments_below_start() const;
-  io::Task<void> remove_below_start();
+  bool has_segments_below_start() const { return start_.has_segments_below_start(); }
+  io::Task<void> remove_below_start() { return start_.remove_below_start(); }
   // For when the start cannot be written down: the log begins there because nothing else is left. Then move_start().
-  io::Task<bool> drop_files_below(Offset offset);
+  io::Task<bool> drop_files_below(Offset offset) { return start_.drop_files_below(offset); }
   // Both, and the epochs are written down.
-  io::Task<Result<void, StoreError>> advance_start(Offset offset);
+  io::Task<Result<void, StoreError>> advance_start(Offset offset) { return start_.advance_start(offset); }
 
+  using Closed = SegmentReplacer::Closed;
   // The segments that nothing is appended to any more, with the timestamps that the rules ask for: of those that reach
   // behind `from`. Nothing when they cannot be read.
-  struct Closed {
-    std::vector<log::ClosedSegment> segments;
-    Offset end = 0;
-  };
-  io::Task<std::optional<Closed>> find_closed(log::CompactionRules rules, Offset from);
+  io::Task<std::optional<Closed>> find_closed(log::CompactionRules rules, Offset from) {
+    return replacer_.find_closed(rules, from);
+  }
 
   void configure(const configs::TopicSettings& settings) {
     settings_ = settings;
-    if (!is_tiered()) uploaded_end_.reset();
+    if (!is_tiered()) set_uploaded_end(std::nullopt);
     committer_.resume();
   }
   const configs::TopicSettings& settings() const { return settings_; }
@@ -296,11 +294,32 @@ class LogStore final {
   // After abandon(). Release the log's entries before another log of the partition is created. May be null.
   std::unique_ptr<JournaledLog> take_journal() { return committer_.take_journal(); }
 
+  // For the parts of the store. A segment is valid until the next suspension, unless it is pinned.
+  Segment* segment_at(Offset offset) const;
+  Segment* segment_after(Offset base) const;  // null behind the last one
+  // The offsets in the segment's file are below this.
+  Offset limit_of(const Segment& segment) const;
+  // Changes whenever written bytes are cut or replaced. What was read before that proves nothing.
+  std::uint64_t version() const { return 2 * (cuts_ + replacements()) + (is_replacing() ? 1 : 0); }
+  // Number of the first segment behind `base`: segments in front may go while a loop over them waits.
+  std::size_t number_after(Offset base) const;
+  std::uint64_t cuts() const { return cuts_; }
+  std::uint64_t replacements() const { return replacer_.replacements(); }
+  bool is_replacing() const { return replacer_.is_replacing(); }
+  bool is_removing() const { return start_.is_removing(); }
+  SegmentRules segment_rules() const;
+  io::Reactor& reactor() const { return reactor_; }
+  StoreShared& shared() const { return shared_; }
+  StoreCounters& counters() const { return counters_; }
+  const Logger& logger() const { return logger_; }
+
  private:
   enum class State : std::uint8_t { closed, ready, repairing, fenced };
 
   friend class LogCommitter;
   friend class LogLoader;
+  friend class LogRoller;
+  friend class LogTruncation;
   friend class CompactionPass;
   friend class SegmentAccess;
   friend class SegmentExtents;
@@ -311,125 +330,29 @@ class LogStore final {
   void add_segment(Offset base);
   io::Task<void> idle();
   io::Future<io::Done> next_idle_check();
-  void wake_idle_waiters();
+  void wake_idle_waiters() override;
+  void retire(std::unique_ptr<Segment> segment, std::vector<std::string>& paths) override;
   io::Task<void> all_written();
   io::Task<io::IoStatus> save_epochs();
   io::NewFile epochs_file() const;
+  bool has_epochs_file() const override { return epochs_on_disk_; }
+  io::Task<void> record_start() override;
+  io::Task<io::IoStatus> remove_epochs_file() override;
 
   // Failed writes: log_failure.cc.
   io::Task<io::IoResult<PooledFile::Use>> use_patiently(PooledFile& file);
   io::Task<void> write_failed(io::IoError error);
   void tell_of_no_room(io::IoError error);
   io::Task<void> roll_back();
-  void fence(std::string reason);
+  void fence(std::string reason) override;
 
-  // Rolls: log_roll.cc.
-  void roll_if_due(const log::BatchFacts& facts);
-  void begin_snapshot(Segment& segment);
-  bool step_snapshot();
-  io::Task<Slice> encode_producers();
-  io::Task<io::IoStatus> begin_segment(Segment& segment);
-  io::Task<io::IoStatus> seal_segment(Segment& segment);
-  io::Task<io::IoStatus> write_indexes(Segment& segment);
-  // The producers as they were when the segment was begun, on their way into its start_snapshot.
-  struct Drafting {
-    Segment& segment;
-    log::SnapshotDraft draft;
-  };
+  // log_roll.cc
+  io::Task<io::IoStatus> write_indexes(Segment& segment) override;
 
-  // Looking up: log_lookup.cc. The first record from `position` on that is wanted.
-  struct Wanted {
-    std::int64_t timestamp;  // or later
-    Offset from;
-    Offset upper;  // below it
-  };
-  io::Task<Result<std::optional<Found>, StoreError>> find_in(Segment& segment, Offset near, Wanted wanted);
-  io::Task<Result<void, StoreError>> check_times(Segment& segment);
-  io::Task<Result<TimestampOffset, StoreError>> count_largest(Segment& segment, bool& index_fits);
-  io::Task<Result<std::optional<Found>, StoreError>> look_for_time(std::int64_t timestamp, Offset upper);
-  io::Task<Result<std::optional<Found>, StoreError>> look_for_largest_time();
-
-  // Reading: log_read.cc.
-  Segment* segment_at(Offset offset) const;
-  Segment* segment_after(Offset base) const;  // null behind the last one
-  // The offsets in the segment's file are below this.
-  Offset limit_of(const Segment& segment) const;
-  // Changes whenever written bytes are cut or replaced. What was read before that proves nothing.
-  std::uint64_t version() const { return 2 * (cuts_ + replacements_) + (replacing_ ? 1 : 0); }
-  // Number of the first segment behind `base`: segments in front may go while a loop over them waits.
-  std::size_t number_after(Offset base) const;
-  io::Task<io::IoStatus> load_indexes(Segment& segment);
-  io::Task<void> check_origin(Segment& segment, Slice offset_index, Slice time_index);
-  io::Task<io::IoStatus> renew_indexes(Segment& segment);
-  io::Task<io::IoStatus> rebuild_indexes(Segment& segment);
-  struct BatchPlace {
-    std::uint64_t position = 0;
-    Slice header;  // empty: not read yet
-  };
-  io::Task<io::IoResult<BatchPlace>> look_up(Segment& segment, Offset from);
-  io::Task<io::IoResult<bool>> is_indexed_batch(Segment& segment, OffsetPosition entry, Slice header);
-  io::Task<io::IoResult<std::uint64_t>> skip_large_batches(Segment& segment, BatchPlace place, Offset from);
-  std::unexpected<io::IoError> damaged(Segment& segment, Offset from);
-  io::IoResult<LogRead> ends_too_early(Segment& segment, LogRead nothing);
-  io::Task<io::IoResult<LogRead>> read_segment(Segment& segment, ReadLimits limits);
-  io::Task<io::IoResult<LogRead>> point_into_file(Segment& segment, ReadLimits limits);
-  io::Task<io::IoResult<std::optional<std::uint64_t>>> find_first(Segment& segment, std::uint64_t position,
-                                                                  Offset from);
-  OffsetPosition end_of_read(const Segment& segment, std::uint64_t position, const ReadLimits& limits) const;
-  io::Task<io::IoResult<Slice>> read_bytes(Segment& segment, std::uint64_t position, std::size_t length);
-  io::Task<io::IoResult<Slice>> read_window(Segment& segment, std::uint64_t position, std::size_t length,
-                                            ReadLimits limits);
-
-  // Truncation: log_truncate.cc.
-  io::Task<io::IoStatus> cut_active(Offset end, std::uint64_t position);
-  io::Task<io::IoResult<Offset>> cut_whole(Offset end_offset);
-  io::Task<io::IoStatus> begin_behind_remote(Slice producers);
-  // `folder` is the listing of the log's folder, if the caller has one.
+  // Closing: log_store.cc.
   bool has_only_new_empty_epochs() const;
   bool may_stay_bare() const;
   io::Task<void> add_closing_files(std::vector<io::NewFile>& last);
-  io::Task<io::IoStatus> rebuild_producers(const std::vector<io::DirectoryEntry>* folder = nullptr);
-  io::Task<io::IoStatus> refresh_largest(Segment& segment);
-  io::Task<io::IoResult<TimestampOffset>> largest_from(Segment& segment, Offset from);
-  io::Task<void> remove_files(std::vector<std::string> paths);
-  void note_removal(const std::string& path, const io::IoStatus& removed);
-  void retire(std::unique_ptr<Segment> segment, std::vector<std::string>& paths);
-  void release_retired();
-
-  // Compaction: log_replace.cc. Several segments in a row become one.
-  struct Replacement {
-    std::vector<Offset> old;           // bases of those that go, the first one is that of the new segment
-    std::unique_ptr<Segment> segment;  // with all its indexes; nobody has it yet
-    std::unique_ptr<io::File> file;    // its .log; it and the indexes are durable under names that end in .cleaned
-    Offset covered_end = 0;            // one past its last batch, or its base
-    std::uint64_t cuts = 0;            // as cuts_ was before the old ones were read
-  };
-  io::Task<bool> replace_segments(Replacement fresh);
-  io::Task<io::IoStatus> swap_in(Replacement& fresh);
-  // Moves `count` segments from the base of `fresh` on to replaced_.
-  void exchange_segments(std::unique_ptr<Segment> fresh, std::size_t count);
-  io::Task<void> wait_for_replaced_readers();
-  io::Task<void> remove_cleaned(Offset base);
-  io::Task<io::IoStatus> rename_old(Offset covered_end);
-  void end_replacing();
-  bool may_replace(const Replacement& fresh) const;
-  io::Task<std::int64_t> first_in(Segment& segment);
-
-  // The log's beginning: log_start.cc. Milliseconds as retention counts them.
-  io::Task<io::IoResult<std::int64_t>> newest_in(Segment& segment);
-  io::Task<io::IoResult<WallTime>> modified_at(Segment& segment);
-  io::Task<std::string> describe(Segment& segment);
-  io::Task<void> remove_later(std::vector<std::string> paths);
-  io::Task<void> remove_log(std::string path);
-  io::Task<void> record_start();
-  io::Task<void> record_local_start();
-  log::RetentionLimits retention_limits() const;
-  log::RetentionLimits total_retention() const;
-  enum class Retain : bool { locally, at_all };
-  io::Task<std::vector<Leaving>> judge_segments(Offset high_watermark, Retain scope);
-
-  SegmentRules segment_rules() const;
-  std::int64_t segment_ms() const;
 
   io::Reactor& reactor_;
   StoreShared& shared_;
@@ -441,23 +364,21 @@ class LogStore final {
   StoreListener& listener_;
   State state_ = State::closed;
   log::Admission admission_;
-  std::vector<std::unique_ptr<Segment>> segments_;  // by base offset; the last one is active
-  std::vector<std::unique_ptr<Segment>> retired_;   // somebody may still read them
-  std::vector<std::unique_ptr<Segment>> replaced_;  // on their way there: their files still have their names
-  std::uint64_t replacements_ = 0;                  // a search that saw one come begins anew
-  std::uint64_t cuts_ = 0;                          // at the end of the log
-  bool replacing_ = false;
+  SegmentList segments_;
+  std::uint64_t cuts_ = 0;  // at the end of the log
+  RetiredSegments retired_{*this};
+  LogReader reader_{*this, *this, tail_};
+  TimeLookup times_{*this, reader_};
+  SegmentExpiry expiry_{*this, times_};
+  LogStart start_{{*this, *this, segments_, retired_, tail_, tasks_}};
+  SegmentReplacer replacer_{{*this, *this, segments_, retired_, tail_, times_, extents_, tasks_}};
+  LogTruncation truncation_{*this};
   SegmentExtents extents_{*this};
   TxnIndexCheck txn_index_check_{*this};
   Tail tail_;
   LogCommitter committer_{*this};
-  std::optional<Drafting> drafting_;
-  Offset closed_end_ = no_offset;  // while the segments end here, the folder looks as a clean stop has left it
-  Offset files_begin_ = 0;
-  Offset local_floor_ = 0;  // the segments below it were dropped for their remote copies; at most end()
-  std::optional<Offset> uploaded_end_;
-  bool has_local_start_file_ = false;  // tiered_log.h
-  bool removing_ = false;
+  LogRoller roller_{*this};
+  Offset closed_end_ = no_offset;        // while the segments end here, the folder looks as a clean stop has left it
   Instant no_room_told_at_;              // a full disk refuses every append
   std::uint64_t no_room_held_back_ = 0;  // and not each of them is worth a line
   bool epochs_dirty_ = false;

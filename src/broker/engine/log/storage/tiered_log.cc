@@ -95,14 +95,14 @@ bool LogStore::lacks_remote_epochs() const {
 io::Task<bool> TieredLog::drop_local(Offset end) {
   if (end <= store_.local_start()) co_return true;
   const auto may_drop = [this, end] {
-    return store_.ready() && store_.has_local_retention() && end <= store_.uploaded_end_.value_or(0) &&
+    return store_.ready() && store_.has_local_retention() && end <= store_.uploaded_end().value_or(0) &&
            store_.segment_base_of(end) == end;
   };
   if (!may_drop()) co_return false;
   const bool is_passed_on = co_await pass_on_lost_snapshot(end);
   if (end <= store_.local_start()) co_return true;
   if (!is_passed_on || !may_drop()) co_return false;
-  store_.local_floor_ = end;
+  store_.start_.set_local_floor(end);
   store_.tail_.forget_below(end);
   const auto saved = co_await save();
   // Removing segments is what frees a full disk, so it goes on without the file.
@@ -129,7 +129,7 @@ io::Task<Offset> TieredLog::start_with_epoch() {
 io::Task<io::IoResult<std::int64_t>> TieredLog::newest_timestamp(Offset offset) {
   Segment& segment = *store_.segment_at(offset);
   const Segment::Pin pin(segment);
-  auto newest = co_await store_.newest_in(segment);
+  auto newest = co_await store_.times_.newest_in(segment);
   co_return newest;
 }
 
@@ -140,11 +140,11 @@ void TieredLog::restore_epochs(log::EpochCache remote, Offset end) {
   store_.epochs_dirty_ = true;
   // If these writes fail, the epochs are restored again after the next start.
   store_.tasks_.spawn(store_.record_start());
-  store_.tasks_.spawn(store_.record_local_start());
+  store_.tasks_.spawn(store_.start_.record_local_start());
 }
 
 io::NewFile TieredLog::file() {
-  store_.has_local_start_file_ = true;
+  store_.start_.note_local_start_file();
   LocalStart content{store_.start(), store_.local_start(), store_.admission_.epochs()};
   content.epochs.truncate_from_end(content.local_start);
   return {join_path(store_.directory_, local_start_name), encode_local_start(content)};
@@ -159,7 +159,7 @@ io::Task<io::IoStatus> TieredLog::save() {
 }
 
 io::Task<io::IoStatus> TieredLog::remove_file() {
-  if (!store_.has_local_start_file_) co_return io::IoStatus{};
+  if (!store_.start_.has_local_start_file()) co_return io::IoStatus{};
   auto done = co_await store_.shared_.files.file_system().remove(join_path(store_.directory_, local_start_name));
   if (done.has_value()) done = co_await store_.shared_.files.sync_directory(store_.directory_);
   co_return done.has_value() || done.error() != io::IoError::not_found ? done : io::IoStatus{};

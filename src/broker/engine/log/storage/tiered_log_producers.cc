@@ -60,12 +60,12 @@ io::Task<bool> TieredLog::pass_on_lost_snapshot(Offset first) {
   const Snapshot snapshot = co_await load_first_snapshot(producers);
   if (snapshot != Snapshot::lost) co_return snapshot == Snapshot::sound;
   // The flag keeps restore_producers() from writing the file again.
-  if (std::exchange(store_.removing_, true)) co_return false;
+  if (!store_.start_.begin_removal()) co_return false;
   OpenFiles& files = store_.shared_.files;
   auto removed =
       co_await files.file_system().remove(join_path(store_.directory_, offset_file_name(first, suffix::snapshot)));
   if (is_removed(removed)) removed = co_await files.sync_directory(store_.directory_);
-  store_.removing_ = false;
+  store_.start_.end_removal();
   store_.txn_index_check_.distrust_below(store_.end());
   co_return removed.has_value();
 }
@@ -76,8 +76,8 @@ io::Task<Result<bool>> TieredLog::restore_producers(RemoteHistory history, std::
   const std::uint64_t version = store_.version();
   const std::uint64_t cuts = store_.cuts_;
   const auto may_go_on = [&] {
-    return is_wanted() && store_.ready() && !store_.removing_ && !store_.replacing_ && store_.version() == version &&
-           store_.first_segment_base() == first && !store_.has_segments_below_start();
+    return is_wanted() && store_.ready() && !store_.is_removing() && !store_.is_replacing() &&
+           store_.version() == version && store_.first_segment_base() == first && !store_.has_segments_below_start();
   };
   log::ProducerTable producers;
   const auto loaded = log::load_snapshot(history.producers.view(), first, store_.reactor_.expiry_now(),
@@ -93,7 +93,7 @@ io::Task<Result<bool>> TieredLog::restore_producers(RemoteHistory history, std::
       done = co_await replay_some(producers, upper);
     } else if (next == nullptr) {
       break;
-    } else if (!next->on_disk) {  // the roll has yet to write its own snapshot
+    } else if (!next->on_disk || !next->start_snapshot.empty()) {  // the roll has yet to write its own snapshot
       co_await store_.reactor_.sleep_until(store_.reactor_.now() + roll_pause);
     } else {
       saved = next->base;

@@ -151,7 +151,7 @@ io::Task<TxnIndexCheck::End> TxnIndexCheck::read_log(Scan& scan) {
     if (scan.needs_remote && scan.checked_from != 0) co_return End::damaged;
   }
   while (scan.outcomes.end() < distrusted_end()) {
-    if (!store_.ready() || store_.replacing_ || store_.version() != scan.version) co_return End::log_changed;
+    if (!store_.ready() || store_.is_replacing() || store_.version() != scan.version) co_return End::log_changed;
     const Offset at = scan.outcomes.end();
     const Segment& segment = *store_.segment_at(at);
     scan.segment = segment.base;
@@ -215,13 +215,13 @@ io::Task<TxnIndexCheck::End> TxnIndexCheck::rebuild(Scan& scan) {
   }
   ++store_.cuts_;  // ends a compaction pass that has the old entries
   note_checked(scan.checked_from, scan.outcomes.end());
-  if (!store_.removing_ && !store_.replacing_) co_await write_files();
+  if (!store_.is_removing() && !store_.is_replacing()) co_await write_files();
   co_return end;
 }
 
 // A file that is not written is found to be wrong again after the next start.
 io::Task<void> TxnIndexCheck::write_files() {
-  store_.replacing_ = true;
+  store_.replacer_.begin();
   for (Segment* at = store_.segment_after(no_offset); at != nullptr && at->sealed && store_.ready();) {
     const Offset base = at->base;
     if (at->has_aborted_file()) {
@@ -232,7 +232,7 @@ io::Task<void> TxnIndexCheck::write_files() {
     }
     at = store_.segment_after(base);
   }
-  store_.end_replacing();
+  store_.replacer_.end();
 }
 
 }  // namespace highwater::engine
