@@ -1,4 +1,4 @@
-// The ranges of open segment files whose batches one reader has checked, so that the others get them unseen. A range
+// The ranges of open segment files that a second reader has checked, so that further ones get them unseen. A range
 // counts only while its io::PageWatch shows that the page cache holds the very bytes that were checked. Eviction,
 // truncation and another program's writes end that, and a repaired or compacted segment is another file.
 //

@@ -128,7 +128,7 @@ io::Task<void> CheckedRead::load(ReadLimits limits) {
   if (!indexed.has_value()) co_return;
   const auto file = co_await segment.log.use();
   if (!file.has_value() || !segment.indexes_loaded()) co_return;
-  auto loading = files_.disk.load(segment, store.disk(), span_of(segment, limits));
+  auto loading = files_.disk.load(store, segment, span_of(segment, limits));
   co_await std::move(loading);
 }
 
@@ -142,7 +142,10 @@ io::Task<Result<LogRead, ErrorCode>> CheckedRead::read(ReadLimits limits, NodeId
   limits.may_stay_in_file = limits.may_stay_in_file && may_skip_check(limits.from, reader);
   limits.must_copy =
       isolation == Isolation::read_committed && store.txn_index_check().checked_until(limits.from) != INT64_MAX;
-  // Of the readers that have waited for the same bytes, the first checks them for all.
+  const Segment& segment = SegmentAccess(store).holding(limits.from);
+  limits.is_repeated = segment.fetched.contains(limits.from, reactor_.now());
+  if (limits.is_repeated) files_.disk.note_second_reader(segment.log);
+  // Of the readers that have waited for the same bytes, the second checks them for all the others.
   if (auto shared = find_checked(limits, isolation)) co_return std::move(*shared);
   auto found = co_await store.read(limits);
   if (found.has_value()) {
@@ -166,7 +169,7 @@ io::Task<Result<LogRead, ErrorCode>> CheckedRead::check(LogRead found, ReadLimit
     if (damaged.has_value()) co_return refuse(*damaged);
     if (found.bytes == 0) co_return found;
   }
-  const Segment& segment = SegmentAccess(partition_.store()).holding(std::max(first, limits.from));
+  Segment& segment = SegmentAccess(partition_.store()).holding(std::max(first, limits.from));
   BatchRules rules = rules_for(segment);
   rules.base = std::min(rules.base, first);  // retention may have removed its segment meanwhile
   const SoundPrefix sound = sound_prefix(found.slices[0].view(), rules);
@@ -176,6 +179,8 @@ io::Task<Result<LogRead, ErrorCode>> CheckedRead::check(LogRead found, ReadLimit
   found.slices[0] = found.slices[0].part(0, sound.bytes);
   found.bytes = sound.bytes;
   found.next_offset = sound.next_offset;
+  segment.fetched.note(limits.from, found.next_offset, reactor_.now());
+  if (found.next_offset >= rules.limit) files_.disk.note_end(segment.log, partition_.store().disk());
   if (found.pages != nullptr && !sound.has_fault && partition_.integrity.damaged.empty())
     files_.checked.add(segment.log, found, std::max(std::min(first, limits.from), segment.base), rules);
   if (isolation != Isolation::read_committed || !sound.has_transactions) co_return found;

@@ -1,4 +1,4 @@
-// What the fetches of one core share about segment files. The OpenFiles must outlive it.
+// What the fetches of one core share about segment files. The StoreShared must outlive it.
 #pragma once
 
 #include <cstddef>
@@ -11,21 +11,27 @@ namespace highwater::engine {
 
 class FileReads final : private OpenFiles::CloseListener {
  public:
-  FileReads(io::Reactor& reactor, OpenFiles& files, StoreCounters& store_counters, std::size_t cores)
+  FileReads(io::Reactor& reactor, StoreShared& shared, StoreCounters& store_counters, std::size_t cores)
       : counters(store_counters),
         share(reactor, cores),
         checked(reactor, share),
-        disk(reactor, counters, share, checked),
-        files_(files) {
-    files_.set_close_listener(this);
+        direct(reactor, share),
+        disk(reactor, counters, share, checked, direct),
+        shared_(shared) {
+    shared_.files.set_close_listener(this);
+    shared_.read_ahead = &direct;
   }
-  ~FileReads() override { files_.set_close_listener(nullptr); }
+  ~FileReads() override {
+    shared_.files.set_close_listener(nullptr);
+    shared_.read_ahead = nullptr;
+  }
   FileReads(const FileReads&) = delete;
   FileReads& operator=(const FileReads&) = delete;
 
   StoreCounters& counters;
   PageCacheShare share;
   CheckedRanges checked;
+  DirectReads direct;
   DiskReader disk;
 
  private:
@@ -35,7 +41,7 @@ class FileReads final : private OpenFiles::CloseListener {
     disk.forget(file);
   }
 
-  OpenFiles& files_;
+  StoreShared& shared_;
 };
 
 }  // namespace highwater::engine

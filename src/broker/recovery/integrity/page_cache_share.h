@@ -1,6 +1,7 @@
 // How much of the page cache one core's readers may use, from the memory of the machine or of its cgroup.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 
@@ -21,6 +22,8 @@ class PageCacheShare {
   std::size_t checked_ranges() const { return 16'384 / cores_; }
   // For what readers have loaded from the disk, while memory is short.
   std::uint64_t loaded_bytes() const { return memory_.total_bytes / 16 / cores_; }
+  // For bytes that were read past the page cache.
+  std::uint64_t direct_bytes() const { return std::min<std::uint64_t>(memory_.total_bytes / 64 / cores_, 48 << 20); }
   bool is_memory_short() const { return memory_.free_bytes < memory_.total_bytes / 8; }
 
  private:

@@ -99,6 +99,18 @@ TEST_CASE("direct, durable and cached writes give one file") {
   });
 }
 
+TEST_CASE("a direct read sees what was written through the page cache") {
+  on_each_host([](TestHost& host) {
+    const std::string text = patterned_text(300 * direct_unit);
+    const auto writer = host.create("f", text);
+    const auto reader = host.open("f", OpenMode::read);
+    const bool is_direct = reader->begin_direct_writes();
+    CAPTURE(is_direct);
+    for (const std::size_t length : {direct_unit, 256 * direct_unit})
+      CHECK((host.text(reader->read(direct_unit, length)) == text.substr(direct_unit, length)));
+  });
+}
+
 TEST_CASE("every kind of sync completes, for one file and for many") {
   on_each_host([](TestHost& host) {
     std::vector<std::unique_ptr<File>> files;

@@ -32,6 +32,11 @@ class CloseJob final : public Job {
 
 OpenFile::~OpenFile() { closer_->submit(std::make_unique<CloseJob>(std::move(fd_), std::move(volume_))); }
 
+bool OpenFile::is_shorter_than(std::uint64_t bytes) {
+  if (std::cmp_less(known_size_, bytes)) known_size_ = ::lseek(fd(), 0, SEEK_END);
+  return std::cmp_less(known_size_, bytes);
+}
+
 FileOperation::FileOperation(Kind kind, std::shared_ptr<OpenFile> file, std::uint64_t offset)
     : kind_(kind), file_(std::move(file)), offset_(offset) {}
 
@@ -117,6 +122,7 @@ void FileOperation::run() {
 Slice read_buffer(std::uint64_t offset, std::size_t length) {
   constexpr std::size_t line_bytes = 64;
   constexpr std::size_t aligned_bytes_min = 16 << 10;
+  if (offset % direct_unit == 0 && length % direct_unit == 0) return aligned_slice(length);  // may be a direct read
   if (length < aligned_bytes_min) return Slice::allocate(length);
   const Slice block = Slice::allocate(length + line_bytes - 1);
   return block.part((offset - reinterpret_cast<std::uintptr_t>(block.data())) % line_bytes, length);
@@ -163,8 +169,7 @@ WriteOperation::WriteOperation(std::shared_ptr<OpenFile> file, std::uint64_t off
 // An overwrite depends on no commit of the file system.
 void WriteOperation::make_durable(Kind kind) {
   kind_ = kind;
-  needs_probe_ = volume() != nullptr && volume()->traits().needs_probe &&
-                 std::cmp_less(::lseek(fd(), 0, SEEK_END), offset_ + length_);
+  needs_probe_ = volume() != nullptr && volume()->traits().needs_probe && file_->is_shorter_than(offset_ + length_);
 }
 
 SyncOperation::SyncOperation(std::shared_ptr<OpenFile> file, SyncKind kind, Promise<IoStatus> promise)

@@ -37,11 +37,15 @@ class OpenFile {
 
   int fd() const { return fd_.get(); }
   const std::shared_ptr<Volume>& volume() const { return volume_; }
+  // Only the loop calls these. The kernel is asked only beyond the last size that it has reported.
+  bool is_shorter_than(std::uint64_t bytes);
+  void forget_size() { known_size_ = 0; }
 
  private:
   Descriptor fd_;
   std::shared_ptr<Volume> volume_;
   Background* closer_;
+  std::int64_t known_size_ = 0;
 };
 
 class FileOperation : public Job {

@@ -155,7 +155,7 @@ Future<IoResult<Slice>> LinuxFile::read(std::uint64_t offset, std::size_t length
   using Answer = IoResult<Slice>;
   const IoResult<std::size_t> there = clamp(offset, length);
   if (!there) return Future<Answer>::ready(std::unexpected(there.error()));
-  if (*there <= most_on_the_loop) {
+  if (*there <= most_on_the_loop && !is_direct_) {
     IoResult<std::optional<Slice>> now = try_read(offset, *there);
     if (!now) return Future<Answer>::ready(std::unexpected(now.error()));
     if (now->has_value()) return Future<Answer>::ready(std::move(**now));
@@ -242,6 +242,7 @@ Future<IoStatus> LinuxFile::sync(SyncKind kind) {
 }
 
 Future<IoStatus> LinuxFile::truncate(std::uint64_t size) {
+  file_->forget_size();
   if (const auto changes = changes_.lock()) changes->add();
   return engine_->call<void>([file = file_, size, own_names = had_other_names_ ? 0u : 1u]() -> IoStatus {
     struct stat facts{};

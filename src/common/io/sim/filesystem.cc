@@ -44,10 +44,14 @@ class SimFile final : public File {
 
   Future<IoResult<Slice>> read(std::uint64_t offset, std::size_t length) override {
     auto [promise, future] = reactor_->make_future<IoResult<Slice>>();
-    reactor_->deliver_at(after(Duration::from_us(2), disk_->conditions().read_max),
-                         [disk = disk_, inode = inode_, offset, length, answer = std::move(promise)]() mutable {
-                           answer.complete(disk->read(*inode, offset, length));
-                         });
+    HW_CHECK(!is_direct_ || (offset % direct_unit == 0 && length % direct_unit == 0));
+    reactor_->deliver_at(
+        after(Duration::from_us(2), disk_->conditions().read_max),
+        [disk = disk_, inode = inode_, offset, length, is_direct = is_direct_, answer = std::move(promise)]() mutable {
+          const bool stays_uncached = is_direct && Disk::cached(*inode, offset, length) == Cached::none;
+          answer.complete(disk->read(*inode, offset, length));
+          if (stays_uncached) Disk::evict(*inode, offset, length);
+        });
     return std::move(future);
   }
 

@@ -78,6 +78,8 @@ class SegmentVerification(NodeTest):
         self.plain = self.enterContext(server.connect())
         self.encrypted = self.enterContext(connect_tls(self.tls_port, self.authority.context()))
         self.assertEqual(self.copied_for(self.plain), 1)
+        self.assertNotIn(self.segment.encode(), content(f"/proc/{self.pid}/maps"), "only a second reader maps the pages")
+        self.assertEqual(self.copied_for(self.plain), 1)
 
     def copied_bytes(self) -> int:
         """Out of the page cache. sendfile counts as a read and as a write."""

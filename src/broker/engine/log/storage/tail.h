@@ -71,6 +71,7 @@ struct ReadLimits {
   // The caller checks the batches and has damage repaired, so an unreadable block does not fence the log.
   bool is_checked = false;
   bool must_copy = false;     // the caller has to see even the batches that this process wrote
+  bool is_repeated = false;   // another fetch has had these batches, so more may come: LogRead::pages
   bool prefers_copy = false;  // the bytes will be encrypted, so a copy that exists anyway is cheaper than the file
 };
 

@@ -56,6 +56,7 @@ io::Task<void> remove_segment_during_fetch(TestNode& node) {
   disk_of(node).conditions().cold_ppm = 0;
   co_await node.start(1, 1);
   co_await fetch_each_batch_of_second_segment(node);
+  (void)co_await begin_large_fetch(node, 101);  // only a second reader leaves a checked range
   const auto reads_before = node.host().counters().store.reads_from_files;
   // An offset within a batch makes the check wait for the disk.
   auto overtaken = begin_large_fetch(node, 101);
