@@ -93,7 +93,7 @@ highwater_module(broker/engine/log/dirs COLD NO_EXCEPTIONS
 highwater_module(broker/engine/replication/partition NO_EXCEPTIONS
   DEPS broker/engine/log/dirs broker/engine/log/storage broker/machines/liveness broker/machines/log broker/machines/recovery
     broker/machines/replica broker/machines/schema common/io common/machines/configs common/machines/metadata common/protocol/api
-    common/protocol/records
+    common/foundation/compress common/protocol/records
   LIBRARIES PkgConfig::ABSL
   TEST_DEPS broker/engine/test_node)
 highwater_module(broker/engine/cleaner NO_EXCEPTIONS

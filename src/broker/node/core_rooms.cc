@@ -38,6 +38,7 @@ engine::ReplicaManagerOptions host_options(const CoreDeps& deps) {
   options.set_aside_retention = Duration::from_ms(config.integer("highwater.set.aside.retention.ms"));
   options.lag_max = settings.fetch.replica_lag_max;
   options.follower_silence_max = settings.own.follower_silence_max;
+  if (deps.make_validation_thread != nullptr) options.validation_thread = deps.make_validation_thread();
   return options;
 }
 

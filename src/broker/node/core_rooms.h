@@ -83,6 +83,7 @@ struct CoreDeps {
   Logger log;  // its name and context are replaced by those of the rooms
   Instant (*metrics_clock)() = nullptr;
   engine::RemoteStorageDeps remote_storage = {};
+  engine::RunOnThread (*make_validation_thread)() = nullptr;
 };
 
 class CoreRooms {

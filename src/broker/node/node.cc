@@ -118,6 +118,7 @@ struct Node::Body {
   std::int32_t connections_max;
   Instant (*metrics_clock)();
   engine::RemoteStorageDeps remote_storage;
+  engine::RunOnThread (*make_validation_thread)();
   std::optional<recovery::ClockRecord> clock;
   bool listening = false;
   bool binds_late = false;
@@ -142,6 +143,7 @@ struct Node::Body {
         connections_max(deps.connections_max),
         metrics_clock(deps.metrics_clock),
         remote_storage(std::move(deps.remote_storage)),
+        make_validation_thread(deps.make_validation_thread),
         clock(deps.clock) {
     incarnation = random_incarnation(reactor().random());
     if (deps.volume_calls.allocate_file != nullptr)
@@ -321,11 +323,27 @@ io::Task<Result<void>> Node::Body::make_rooms() {
   for (engine::CoreIndex core = 0; core < cores.count(); ++core) {
     auto made = on_core(core, [this, core, schedulers](std::unique_ptr<CoreRooms>& here) {
       running[core] = std::make_unique<io::TaskGroup>(cores.reactor(core).ready());
-      here = std::make_unique<CoreRooms>(CoreDeps{cores,        core,          settings,       node_status,
-                                                  *security,    *certificates, handlers,       quotas,
-                                                  *directories, cleaner_slots, journal_groups, remote_fetch_quota,
-                                                  *connections, exchange,      log_files,      log_sink.levels(),
-                                                  diagnostics,  log,           metrics_clock,  remote_storage});
+      here = std::make_unique<CoreRooms>(CoreDeps{cores,
+                                                  core,
+                                                  settings,
+                                                  node_status,
+                                                  *security,
+                                                  *certificates,
+                                                  handlers,
+                                                  quotas,
+                                                  *directories,
+                                                  cleaner_slots,
+                                                  journal_groups,
+                                                  remote_fetch_quota,
+                                                  *connections,
+                                                  exchange,
+                                                  log_files,
+                                                  log_sink.levels(),
+                                                  diagnostics,
+                                                  log,
+                                                  metrics_clock,
+                                                  remote_storage,
+                                                  make_validation_thread});
       here->host().set_eager_logs_max(eager_logs_max / cores.owner_count());
       for (std::size_t i = first_away(); i < log_directories.size(); ++i) here->host().mark_directory_missing(i);
       for (std::size_t i = 0; i < first_away() && reserves; ++i)

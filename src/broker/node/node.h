@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "broker/engine/remote/storage/remote_storage.h"
+#include "broker/engine/replication/partition/validation_thread.h"
 #include "broker/machines/recovery/clock_record.h"
 #include "broker/node/reserve_file.h"
 #include "broker/server/network/node_status.h"
@@ -45,6 +46,7 @@ struct NodeDeps {
   VolumeCalls volume_calls = {};                           // needed for a disk reserve
   std::optional<recovery::ClockRecord> clock = {};         // with which this run begins; without it none is kept
   server::HostFacts host = {};
+  engine::RunOnThread (*make_validation_thread)() = nullptr;  // for each core; null in the simulator
   std::size_t eager_logs_max = 2000;  // a start opens so many in a moment; more are opened lazily after a clean stop
 };
 

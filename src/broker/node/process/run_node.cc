@@ -31,6 +31,7 @@
 #include "common/foundation/base/utf8.h"
 #include "common/io/address_text.h"
 #include "common/io/linux/cores.h"
+#include "common/io/linux/identity/blocking_worker.h"
 #include "common/io/linux/resource_limits.h"
 #include "common/io/linux/volume_calls.h"
 #include "common/io/linux/volume_table.h"
@@ -66,6 +67,10 @@ std::string clients_table(const Node& node) {
   return table;
 }
 
+engine::RunOnThread make_validation_thread() {
+  return std::bind_front(&io::BlockingWorker::run, std::make_shared<io::BlockingWorker>("hw-validation"));
+}
+
 // Runs one node on its cores. Lives on the stack of the main thread.
 class NodeProcess final : public program::SignalListener {
  public:
@@ -84,7 +89,7 @@ class NodeProcess final : public program::SignalListener {
               NodeDeps{reactors_of(cores), log, program::log_files_per_core(descriptors, cores.size()),
                        program::connections_max(descriptors), precise_now, std::move(security), metrics_clock,
                        std::move(remote_storage), VolumeCalls{io::allocate_file, io::device_of}, clock.record,
-                       read_host_facts(config.settings, descriptors)}),
+                       read_host_facts(config.settings, descriptors), make_validation_thread}),
         begun_(reactor_.now()),
         tasks_(reactor_.ready()) {}
 

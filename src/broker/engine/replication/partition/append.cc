@@ -9,6 +9,7 @@
 #include "broker/engine/replication/partition/leader_lease.h"
 #include "broker/engine/replication/partition/partition.h"
 #include "broker/engine/replication/partition/schema_validator.h"
+#include "broker/engine/replication/partition/validation_thread.h"
 #include "common/protocol/records/batch_patch.h"
 
 namespace highwater::engine {
@@ -104,8 +105,12 @@ void Partition::append(AppendJob job) {
   }
   ++counters_.appends;
   if (end_check_ == EndCheck::due) begin_end_check();
-  if (validating_ || end_check_ == EndCheck::running) {
-    job.records = lasting(job.records);
+  const bool waits = validating_ || end_check_ == EndCheck::running;
+  const bool is_offloaded = job.options.mirror == nullptr && validated_topic_ == nullptr &&
+                            validation_thread_.should_offload(job.records.view(), rules_);
+  if (waits || is_offloaded) job.records = lasting(job.records);
+  if (is_offloaded) offload(job);
+  if (waits) {
     queue_.push_back(std::move(job));
   } else {
     begin(job);
@@ -123,13 +128,8 @@ void Partition::pump() {
 // Small appends are validated synchronously.
 void Partition::begin(AppendJob& job) {
   if (job.options.mirror != nullptr) return append_mirrored(job);
-  records::ProduceTerms terms{.origin = job.right.origin,
-                              .zstd_allowed = job.options.zstd_allowed,
-                              .now = reactor_.wall_now(),
-                              .partition = name_,
-                              .shelf = &shelf_};
-  if (validated_topic_ != nullptr && job.right.origin == records::AppendOrigin::client)
-    terms.schemas = {validated_topic_->policy.key.has_value(), validated_topic_->policy.value.has_value()};
+  if (job.offloaded != nullptr && continue_offloaded(job)) return;
+  const records::ProduceTerms terms = terms_of(job);
   // This needs no allocation, and starting over costs little without decompression.
   if (job.records.size() < records::batch_header_size ||
       records::BatchView(job.records.view()).codec() == records::Codec::none) {

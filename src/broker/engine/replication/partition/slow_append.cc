@@ -1,6 +1,6 @@
-// Appends that are too slow for one loop iteration (rule L1). Large batches are validated in slices, recompression
-// runs on a worker, and unknown schema ids are looked up. Later appends to the partition queue up, so offsets follow
-// arrival order.
+// Appends that are too slow for one loop iteration (rule L1). Large batches are validated in slices or on the
+// validation thread, recompression runs on a worker, and unknown schema ids are looked up. Later appends to the
+// partition queue up, so offsets follow arrival order.
 #include <optional>
 #include <string>
 #include <utility>
@@ -8,6 +8,7 @@
 
 #include "broker/engine/replication/partition/partition.h"
 #include "broker/engine/replication/partition/schema_validator.h"
+#include "broker/engine/replication/partition/validation_thread.h"
 #include "common/io/on_worker.h"
 #include "common/protocol/records/batch_rewrite.h"
 
@@ -49,6 +50,51 @@ struct Partition::Slow {
   records::Verdict verdict;
   std::vector<std::uint8_t> rewritten;
 };
+
+records::ProduceTerms Partition::terms_of(const AppendJob& job) const {
+  records::ProduceTerms terms{.origin = job.right.origin,
+                              .zstd_allowed = job.options.zstd_allowed,
+                              .now = reactor_.wall_now(),
+                              .partition = name_,
+                              .shelf = &shelf_};
+  if (validated_topic_ != nullptr && job.right.origin == records::AppendOrigin::client)
+    terms.schemas = {validated_topic_->policy.key.has_value(), validated_topic_->policy.value.has_value()};
+  return terms;
+}
+
+// Also for a queued append, so that one partition can keep the thread busy.
+void Partition::offload(AppendJob& job) {
+  ++counters_.validations_offloaded;
+  job.offloaded =
+      std::make_shared<OffloadedValidation>(validation_thread_.start({job.records, rules_, name_, terms_of(job)}));
+}
+
+bool Partition::continue_offloaded(AppendJob& job) {
+  if (job.offloaded->ended.is_ready()) return finish_offloaded(job);
+  validating_ = true;
+  validating_ticket_ = job.ticket;
+  tasks_.spawn(await_offloaded(std::move(job)));
+  return true;
+}
+
+io::Task<void> Partition::await_offloaded(AppendJob job) {
+  co_await std::move(job.offloaded->ended);
+  const bool is_finished = finish_offloaded(job);
+  validating_ = false;
+  if (!is_finished) begin(job);
+  pump();
+}
+
+bool Partition::finish_offloaded(AppendJob& job) {
+  const std::shared_ptr<OffloadedBatch> result = std::exchange(job.offloaded, nullptr)->result;
+  if (!result->verdict.has_value() || result->rules.timestamp_type != rules_.timestamp_type) return false;
+  records::Verdict& verdict = *result->verdict;
+  if (!verdict.reject && verdict.keeping != records::Keeping::as_is) return false;
+  // The batches before this one may have been validated later.
+  if (rules_.timestamp_type == records::TimestampType::log_append_time) verdict.max_timestamp = reactor_.wall_now().ms;
+  finish(job, result->batch, verdict);
+  return true;
+}
 
 void Partition::start_slowly(AppendJob job, const records::TopicRules& topic_rules, records::ProduceTerms terms) {
   // Steps that are too large for the loop run on a worker, which must not use this core's codec contexts.

@@ -38,6 +38,8 @@ class BlockingWorker {
     co_await run(reactor, std::move(job));
     co_return std::move(**result);
   }
+  // The same without a result.
+  Task<void> run(Reactor& reactor, Work work);
   // A job that nobody awaits. The caller bounds their number.
   void submit(Work work) { enqueue(std::move(work)); }
   // Completes after all jobs that were queued before.
@@ -51,7 +53,6 @@ class BlockingWorker {
  private:
   struct Waiter;
 
-  Task<void> run(Reactor& reactor, Work work);
   std::uint64_t enqueue(Work work);
   bool start_thread();
   void loop();
