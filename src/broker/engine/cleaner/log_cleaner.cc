@@ -15,7 +15,6 @@ namespace {
 constexpr std::size_t segments_per_slice = 200;  // between yields (rule L1)
 constexpr Duration over_limit_pause = Duration::from_seconds(600);
 constexpr Duration least_pause = Duration::from_ms(10);
-constexpr Duration least_rest = Duration::from_ms(5);  // shorter rests are added up
 constexpr Duration longest_rest = Duration::from_ms(100);
 constexpr Duration longest_postponement = Duration::from_seconds(600);
 
@@ -188,25 +187,21 @@ bool LogCleaner::is_postponed(const Partition& partition) const {
          budget->free_bytes() <= found->second.free_bytes;
 }
 
-// A pass rests for as long as it has worked, at most longest_rest, so that appends get the disk and the processor.
 io::Task<bool> LogCleaner::after(std::uint64_t bytes) {
   const bool has_room = co_await has_space();
   lacks_space_ = !has_room;
   if (lacks_space_) co_return false;
-  const Duration worked = reactor_.now() - resumed_at_;
-  Instant next = worked < least_rest ? reactor_.now() : reactor_.now() + std::min(worked, longest_rest);
+  Instant next = reactor_.now();
   if (settings_.bytes_per_second.has_value()) {
     const double seconds = static_cast<double>(bytes) / *settings_.bytes_per_second;
     const auto rest = Duration{static_cast<std::int64_t>(std::min(seconds, 1e6) * 1e9)};
     next_bytes_ = std::max(next_bytes_, reactor_.now()) + rest;
     next = std::max(next, next_bytes_);
   }
-  if (next == reactor_.now()) co_return may_continue();
   while (may_continue() && next > reactor_.now()) {
     const Instant until = std::min(next, reactor_.now() + longest_rest);
     co_await reactor_.sleep_until(until);
   }
-  resumed_at_ = reactor_.now();
   co_return may_continue();
 }
 
@@ -229,7 +224,6 @@ io::Task<void> LogCleaner::compact(Choice choice) {
   pass_.begin();
   Partition& partition = *hosted->partition;
   const Instant begun = reactor_.now();
-  resumed_at_ = begun;
   const DiskBudget* const budget = partition.store().disk().budget;
   const std::int64_t was_free =
       budget == nullptr ? 0 : std::clamp<std::int64_t>(budget->free_bytes(), 0, INT64_MAX / 2);

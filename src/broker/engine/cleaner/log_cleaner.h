@@ -89,7 +89,6 @@ class LogCleaner final : private CompactionGuide {
   io::WaitGroup pass_;
   std::uint64_t compactions_ = 0;  // completed passes
   Instant next_bytes_;             // when the I/O throttle allows more bytes
-  Instant resumed_at_;             // when the pass started or last resumed
   std::uint64_t generation_ = 0;   // of the active run(); older ones exit when they wake up
   bool pausing_ = false;
   bool lacks_space_ = false;          // has ended the running pass

@@ -59,4 +59,10 @@ std::vector<std::size_t> group_segments(std::span<const ClosedSegment> segments,
   return groups;
 }
 
+double compaction_urgency(std::uint64_t clean_bytes, std::uint64_t dirty_bytes) {
+  constexpr std::uint64_t harmless_bytes = std::uint64_t{64} << 20;
+  const double excess = static_cast<double>(dirty_bytes) / static_cast<double>(std::max(clean_bytes, harmless_bytes));
+  return std::clamp(excess * excess, 1.0, 32.0);
+}
+
 }  // namespace highwater::log

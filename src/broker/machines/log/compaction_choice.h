@@ -55,6 +55,10 @@ struct DirtyPart {
 
 DirtyPart find_dirty(const CompactableLog& log, const CompactionRules& rules, WallTime now);
 
+// By what factor, from 1 to 32, a pass may exceed the usual share of a busy disk. It grows with the bytes that wait for
+// compaction, until the pass is faster than the producers.
+double compaction_urgency(std::uint64_t clean_bytes, std::uint64_t dirty_bytes);
+
 // How many of the segments become one, group after group. `bytes_max` is what a segment may hold; `end` is where the
 // segment behind them begins.
 std::vector<std::size_t> group_segments(std::span<const ClosedSegment> segments, Offset end, std::uint64_t bytes_max);

@@ -106,5 +106,13 @@ TEST_CASE("offsets of one segment fit its indexes, but empty segments say nothin
   CHECK(groups({{0, 10}, {gap, 0}, {2 * gap, 0}, {3 * gap, 0}}, 4 * gap, 1000) == Groups{4});
 }
 
+TEST_CASE("compaction becomes urgent when the dirty part outgrows the clean one") {
+  constexpr std::uint64_t gib = std::uint64_t{1} << 30;
+  CHECK(compaction_urgency(0, gib / 32) == 1);
+  CHECK(compaction_urgency(100 * gib, 100 * gib) == 1);
+  CHECK(compaction_urgency(100 * gib, 300 * gib) == 9);
+  CHECK(compaction_urgency(0, gib) == 32);
+}
+
 }  // namespace
 }  // namespace highwater::log

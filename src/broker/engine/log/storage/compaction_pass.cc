@@ -23,6 +23,9 @@ namespace {
 constexpr std::size_t scan_window_bytes = std::size_t{1} << 20;
 // So much is synced at a time: more would keep the syncs of others waiting.
 constexpr std::uint64_t sync_bytes = std::uint64_t{1} << 20;
+// Direct writes leave only the device's cache to flush.
+constexpr std::uint64_t direct_sync_bytes = std::uint64_t{8} << 20;
+constexpr std::size_t steps_per_write_max = 4;
 // How long a pass waits for the check of transactions before it asks its guide again.
 constexpr Duration check_step = Duration::from_ms(100);
 
@@ -158,13 +161,16 @@ struct CompactionPass::Output {
   Offset end = 0;             // one past its last batch
   std::uint64_t written = 0;  // bytes in the file; segment->size also counts those that are still in Work::steps
   std::uint64_t unsynced = 0;
-  WallTime modified;  // when the last of the old files was
+  bool is_direct = false;
+  std::optional<io::Future<IoStatus>> writing;  // goes on while the next window is read and sifted
+  WallTime modified;                            // when the last of the old files was
 };
 
 CompactionPass::CompactionPass(LogStore& store, CompactionGuide& guide, const Terms& terms)
     : store_(store),
       reactor_(store.reactor_),
       guide_(guide),
+      pacer_(reactor_, store.disk()),
       terms_(terms),
       cuts_(store.cuts_),
       work_(std::make_shared<Work>()) {}
@@ -189,8 +195,16 @@ bool CompactionPass::read_failed(const Segment& segment, IoError error) {
   return stop(End::unreadable, fmt::format("{} cannot be read: {}", segment.log.path(), io::io_error_text(error)));
 }
 
+// What was appended during the pass counts too, or a slow pass would never notice that it falls behind.
+double CompactionPass::urgency() const {
+  std::uint64_t dirty_bytes = terms_.dirty.dirty_bytes;
+  for (auto at = store_.segments_.rbegin(); at != store_.segments_.rend() && (*at)->base >= terms_.dirty.end; ++at)
+    dirty_bytes += (*at)->size;
+  return log::compaction_urgency(terms_.dirty.clean_bytes, dirty_bytes);
+}
+
 io::Task<bool> CompactionPass::go_on(std::uint64_t bytes) {
-  co_await admit_background(store_.disk(), bytes);
+  co_await pacer_.pause(urgency());
   const bool may = co_await guide_.after(bytes);
   if (may && store_.ready() && cuts_ == store_.cuts_) co_return true;
   co_return stop(End::cut_short);
@@ -336,10 +350,11 @@ bool CompactionPass::ended_well(Segment& segment, const SegmentScanner& scanner)
 
 io::Task<bool> CompactionPass::note_keys_of(Segment& segment) {
   const Segment::Pin pin(segment);
-  auto loaded = co_await store_.load_indexes(segment);
+  auto loaded = co_await store_.reader_.load_indexes(segment);
   if (!loaded.has_value()) co_return read_failed(segment, loaded.error());
-  const auto start = co_await store_.look_up(segment, terms_.dirty.begin);
+  const auto start = co_await store_.reader_.look_up(segment, terms_.dirty.begin);
   if (!start.has_value()) co_return read_failed(segment, start.error());
+  pacer_.begin_reading(segment.log.if_open(), segment.written);
   SegmentScanner scanner(reactor_, segment.log, start->position, segment.written, scan_window_bytes,
                          SegmentScanner::Reader::worker);
   while (!work_->trouble.has_value() && !work_->is_full) {
@@ -348,6 +363,7 @@ io::Task<bool> CompactionPass::note_keys_of(Segment& segment) {
     if (!*more) break;
     const std::vector<records::RawBatch> batches = batches_of(scanner);
     const std::uint64_t bytes = bytes_of(batches);
+    pacer_.note_read(bytes);
     take_window(scanner, batches);
     const bool is_checked = co_await check_transactions();
     if (!is_checked) co_return false;
@@ -375,17 +391,18 @@ io::Task<bool> CompactionPass::compact_group(std::span<const log::ClosedSegment>
   if (goes_on && output.same != nullptr) co_return true;
   if (goes_on) goes_on = co_await finish(output);
   if (!goes_on) {
+    if (output.writing.has_value()) (void)co_await std::move(*output.writing);
     output.file.reset();
-    co_await store_.remove_cleaned(base);
+    co_await store_.replacer_.remove_cleaned(base);
     co_return false;
   }
-  LogStore::Replacement fresh;
+  SegmentReplacer::Replacement fresh;
   for (const log::ClosedSegment& old : group) fresh.old.push_back(old.base);
   fresh.segment = std::move(output.segment);
   fresh.file = std::move(output.file);
   fresh.covered_end = output.end;
   fresh.cuts = cuts_;
-  const bool replaced = co_await store_.replace_segments(std::move(fresh));
+  const bool replaced = co_await store_.replacer_.replace_segments(std::move(fresh));
   if (!replaced) co_return stop(store_.fenced() ? End::fenced : End::cut_short);
   co_return true;
 }
@@ -396,7 +413,7 @@ io::Task<bool> CompactionPass::open(Output& output) {
   if (!file.has_value()) co_return failed(path, file.error());
   output.file = std::move(*file);
   // Nobody has asked for the new segment yet: it should not displace from the page cache what consumers read.
-  output.file->begin_direct_writes();
+  output.is_direct = output.file->begin_direct_writes();
   work_->steps = {};
   co_return true;
 }
@@ -414,13 +431,14 @@ io::Task<bool> CompactionPass::sift_all(std::span<const log::ClosedSegment> grou
 
 io::Task<bool> CompactionPass::sift_segment(Segment& segment, Offset end, Output& output) {
   const Segment::Pin pin(segment);
-  auto modified = co_await store_.modified_at(segment);
+  auto modified = co_await store_.times_.modified_at(segment);
   if (!modified.has_value()) co_return failed(segment.log.path(), modified.error());
   output.modified = *modified;
   expect_aborted(segment.base, end);
   const Segment* next = store_.segment_after(segment.base);
   work_->next_offset = segment.base;
   work_->segment_end = next == nullptr ? INT64_MAX : next->base;
+  pacer_.begin_reading(segment.log.if_open(), segment.written);
   SegmentScanner scanner(reactor_, segment.log, 0, segment.written, scan_window_bytes, SegmentScanner::Reader::worker);
   for (;;) {
     auto more = co_await scanner.load();
@@ -428,6 +446,7 @@ io::Task<bool> CompactionPass::sift_segment(Segment& segment, Offset end, Output
     if (!*more) break;
     const std::vector<records::RawBatch> batches = batches_of(scanner);
     const std::uint64_t bytes = bytes_of(batches);
+    pacer_.note_read(bytes);
     take_window(scanner, batches);
     const bool is_checked = co_await check_transactions();
     if (!is_checked) co_return false;
@@ -468,28 +487,42 @@ io::Task<bool> CompactionPass::write(Output& output) {
 }
 
 io::Task<bool> CompactionPass::write_full_steps(Output& output) {
-  for (Slice& step : work_->steps.take_full()) {
-    const bool goes_on = co_await write_step(output, std::move(step));
+  std::vector<Slice> steps = work_->steps.take_full();
+  const std::size_t per_write = pacer_.prefers_small_writes() ? 1 : steps_per_write_max;
+  std::vector<Slice> slices;
+  for (Slice& step : steps) {
+    slices.push_back(std::move(step));
+    if (slices.size() < per_write && &step != &steps.back()) continue;
+    const bool goes_on = co_await start_write(output, std::exchange(slices, {}));
     if (!goes_on) co_return false;
   }
   co_return true;
 }
 
-io::Task<bool> CompactionPass::write_step(Output& output, Slice step) {
-  const std::uint64_t bytes = step.size();
-  std::vector<Slice> slices;
-  slices.push_back(std::move(step));
-  auto wrote = co_await output.file->write(output.written, std::move(slices));
+io::Task<bool> CompactionPass::start_write(Output& output, std::vector<Slice> slices) {
+  bool goes_on = co_await end_write(output);
+  if (!goes_on) co_return false;
+  std::uint64_t bytes = 0;
+  for (const Slice& slice : slices) bytes += slice.size();
+  output.writing.emplace(output.file->write(output.written, std::move(slices)));
   output.written += bytes;
   output.unsynced += bytes;
-  if (wrote.has_value() && output.unsynced >= sync_bytes) {
+  report_.bytes_written += bytes;
+  pacer_.note_written(bytes);
+  goes_on = co_await go_on(bytes);
+  co_return goes_on;
+}
+
+io::Task<bool> CompactionPass::end_write(Output& output) {
+  if (!output.writing.has_value()) co_return true;
+  auto wrote = co_await std::move(*output.writing);
+  output.writing.reset();
+  const bool may_wait = output.is_direct && !pacer_.prefers_small_writes();
+  if (wrote.has_value() && output.unsynced >= (may_wait ? direct_sync_bytes : sync_bytes)) {
     output.unsynced = 0;
     wrote = co_await output.file->sync(io::SyncKind::data);
   }
-  if (!wrote.has_value()) co_return failed(output.segment->path(suffix::log), wrote.error());
-  report_.bytes_written += bytes;
-  const bool goes_on = co_await go_on(bytes);
-  co_return goes_on;
+  co_return wrote.has_value() || failed(output.segment->path(suffix::log), wrote.error());
 }
 
 // The segment changes after all: copies the unchanged part before this window into the new file, then the window.
@@ -499,7 +532,7 @@ io::Task<bool> CompactionPass::copy_same(Output& output) {
   bool goes_on = co_await open(output);
   for (std::uint64_t position = 0; goes_on && position < output.segment->size;) {
     const auto length = std::min<std::uint64_t>(SegmentScanner::window_bytes, output.segment->size - position);
-    auto bytes = co_await store_.read_bytes(old, position, static_cast<std::size_t>(length));
+    auto bytes = co_await store_.reader_.read_bytes(old, position, static_cast<std::size_t>(length));
     if (!bytes.has_value()) co_return read_failed(old, bytes.error());
     if (bytes->size() != length && cuts_ != store_.cuts_) co_return stop(End::cut_short);
     if (bytes->size() != length)
@@ -516,12 +549,12 @@ io::Task<bool> CompactionPass::copy_same(Output& output) {
 
 io::Task<bool> CompactionPass::finish(Output& output) {
   Segment& segment = *output.segment;
+  bool goes_on = co_await end_write(output);
   output.file->end_direct_writes();  // the rest is no multiple of direct_unit
-  Slice rest = work_->steps.take_rest();
-  if (!rest.empty()) {
-    const bool goes_on = co_await write_step(output, std::move(rest));
-    if (!goes_on) co_return false;
-  }
+  std::vector<Slice> rest = {work_->steps.take_rest()};
+  if (goes_on && !rest.front().empty()) goes_on = co_await start_write(output, std::move(rest));
+  if (goes_on) goes_on = co_await end_write(output);
+  if (!goes_on) co_return false;
   segment.finish_times();
   OpenFiles& files = store_.shared_.files;
   const auto cleaned = [&segment](std::string_view kind) { return segment.path(kind).append(suffix::cleaned); };

@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/engine/log/storage/compaction_pacer.h"
 #include "broker/engine/log/storage/log_store.h"
 #include "broker/engine/log/storage/segment_scanner.h"
 #include "broker/machines/log/compaction_choice.h"
@@ -72,7 +73,9 @@ class CompactionPass {
   io::Task<bool> open(Output& output);
   io::Task<bool> write(Output& output);
   io::Task<bool> write_full_steps(Output& output);
-  io::Task<bool> write_step(Output& output, Slice step);
+  io::Task<bool> start_write(Output& output, std::vector<Slice> slices);
+  io::Task<bool> end_write(Output& output);
+  double urgency() const;
   io::Task<bool> copy_same(Output& output);
   io::Task<bool> finish(Output& output);
   io::Task<bool> go_on(std::uint64_t bytes);
@@ -88,6 +91,7 @@ class CompactionPass {
   LogStore& store_;
   io::Reactor& reactor_;
   CompactionGuide& guide_;
+  CompactionPacer pacer_;
   Terms terms_;
   std::uint64_t cuts_;
   std::shared_ptr<Work> work_;
