@@ -8,7 +8,7 @@ io::Task<void> watch_clock(io::Reactor& reactor, Logger log, std::int64_t doubte
   constexpr Duration look_interval = Duration::from_seconds(1);
   std::int64_t told_ms = doubted_at_start_ms;
   for (;;) {
-    co_await reactor.sleep_until(reactor.now() + look_interval);
+    co_await reactor.next_tick(look_interval);
     const std::int64_t doubted_ms = reactor.wall_now().ms - reactor.expiry_now().ms;
     if (doubted_ms > told_ms + ExpiryClock::jump_min_ms) {
       log.warn(

@@ -21,7 +21,7 @@ constexpr std::size_t told_at_once_max = 2250;
 io::Task<void> DirectoryWatch::run() {
   io::Reactor& reactor = deps_.cores.reactor(0);
   while (any_online()) {
-    co_await reactor.sleep_until(reactor.now() + look_interval);
+    co_await reactor.next_tick(look_interval);
     co_await take_news();
     for (bool is_heard = true; is_heard && !untold_.empty();)
       is_heard = co_await tell_misplaced(reactor.now() + request_timeout);

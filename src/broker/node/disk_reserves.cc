@@ -85,7 +85,7 @@ std::vector<ReserveSample> DiskReserves::samples() const {
 
 io::Task<void> DiskReserves::run(Volume& volume) {
   for (Duration interval = low_space_interval;;) {
-    co_await reactor_.sleep_until(reactor_.now() + interval);
+    co_await reactor_.next_tick(interval);
     interval = may_grow_ ? space_interval : low_space_interval;
     for (Directory& directory : volume) {
       co_await measure(directory);

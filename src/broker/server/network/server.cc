@@ -250,7 +250,7 @@ void Server::make_room(ConnectionOwner& owner, std::size_t count) {
 io::Task<void> Server::watch_deadlines() {
   const Duration interval = watch_interval(options_.limits);
   for (;;) {
-    co_await reactor_.sleep_until(reactor_.now() + interval);
+    co_await reactor_.next_tick(interval);
     const Instant now = reactor_.now();
     for (const Seat& seat : seats_) seat.connection->check_deadlines(now);
     if (room_.memory.bytes_full()) shed_begun_requests();

@@ -27,7 +27,7 @@ io::Task<void> MetadataDiskMonitor::run() {
   const raft::Raft& raft = deps_.driver.raft();
   for (;;) {
     const Duration interval = raft.is_only_voter() ? single_voter_interval : check_interval;
-    co_await deps_.reactor.sleep_until(deps_.reactor.now() + interval);
+    co_await deps_.reactor.next_tick(interval);
     std::optional<std::string> fault;
     if (!raft.is_only_voter()) fault = co_await find_fault();
     if (fault.has_value() == raft.is_disk_usable()) report(fault);
