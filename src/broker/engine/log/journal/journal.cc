@@ -18,6 +18,8 @@ constexpr std::uint64_t largest_block_bytes = std::uint64_t{2} << 20;
 // A file grows by zeros ahead of small blocks, so that most syncs have no metadata to write. For large blocks, the
 // zeros would cost more than that saves. The acknowledgements of one block wait for each step.
 constexpr std::uint64_t growth_bytes_max = std::uint64_t{256} << 10;
+// A file that is too small for the rate grows by one step for so many bytes of blocks, so zeros add a sixteenth.
+constexpr std::uint64_t growth_interval_bytes = 16 * growth_bytes_max;
 // While many logs write at once, blocks are begun at an interval, unless they are large already. That saves most device
 // writes. It grows with the number of busy logs, so that a few clients that wait for each response are not delayed.
 constexpr std::size_t concurrent_logs_min = 4;
@@ -28,6 +30,15 @@ constexpr Duration age_min = Duration::from_ms(100);
 
 io::Future<JournalOutcome> at_once(JournalOutcome outcome) { return io::Future<JournalOutcome>::ready(outcome); }
 
+// One small buffer is repeated, because a large one would cost page faults.
+void append_zeros(std::vector<Slice>& slices, std::uint64_t bytes) {
+  if (bytes == 0) return;
+  Slice zeros = io::aligned_slice(std::min(bytes, growth_bytes_max / 8));
+  std::ranges::fill(zeros.writable(), 0);
+  for (; bytes > 0; bytes -= slices.back().size())
+    slices.push_back(zeros.part(0, std::min<std::size_t>(bytes, zeros.size())));
+}
+
 }  // namespace
 
 JournalCounters& JournalCounters::operator+=(const JournalCounters& other) {
@@ -36,6 +47,7 @@ JournalCounters& JournalCounters::operator+=(const JournalCounters& other) {
   bytes += other.bytes;
   overflows += other.overflows;
   messages += other.messages;
+  encoded_bytes += other.encoded_bytes;
   return *this;
 }
 
@@ -54,10 +66,15 @@ bool JournaledLog::has_entries() const {
   return is_forwarded() ? journal_.link_->has_entries(*this) : journal_.is_live(generation_);
 }
 
+// Runs on the log's core, so the core that writes a shared journal only copies.
 io::Future<JournalOutcome> JournaledLog::append(JournalEntry entry, std::vector<Slice> batches) {
   entry.partition = partition_;
-  for (const Slice& piece : batches) entry.length += static_cast<std::uint32_t>(piece.size());
-  return journal_.submit(*this, entry, std::move(batches));
+  for (const Slice& piece : batches) {
+    entry.length += static_cast<std::uint32_t>(piece.size());
+    entry.crc = crypto::crc32c(piece.view(), entry.crc);
+  }
+  journal_.counters_.encoded_bytes += entry.length;
+  return journal_.submit(*this, encode_journal_entry(entry), std::move(batches));
 }
 
 void JournaledLog::note_fenced() {
@@ -67,7 +84,7 @@ void JournaledLog::note_fenced() {
 
 io::Future<JournalOutcome> JournaledLog::release() {
   if (!has_entries() || HW_PLANTED("journal_release_skipped")) return at_once(JournalOutcome::durable);
-  return journal_.submit(*this, {.partition = partition_}, {});
+  return journal_.submit(*this, encode_journal_entry({.partition = partition_}), {});
 }
 
 Journal::Journal(io::Reactor& reactor, Logger logger, std::string log_directory, JournalOptions options)
@@ -103,7 +120,8 @@ std::uint64_t Journal::block_bytes_max() const {
   return std::min(largest_block_bytes, (capacity_ - journal_header_bytes - journal_block_header_bytes) / 2);
 }
 
-io::Future<JournalOutcome> Journal::submit(JournaledLog& log, const JournalEntry& entry, std::vector<Slice> batches) {
+io::Future<JournalOutcome> Journal::submit(JournaledLog& log, const EncodedJournalEntry& entry,
+                                           std::vector<Slice> batches) {
   if (link_ != nullptr && link_->forwards()) return link_->submit(log, entry, std::move(batches));
   if (state_ == State::failed) return at_once(JournalOutcome::failed);
   const bool lacks_space = reactor_.now() < no_space_until_;
@@ -202,6 +220,7 @@ io::Task<void> Journal::work() {
     co_await recycle();
   } else if (!pending_.empty()) {
     co_await write_block();
+    if (is_growth_due()) co_await grow();
   }
   is_working_ = false;
   writing_.end();
@@ -225,7 +244,7 @@ std::size_t Journal::count_next_block(std::uint64_t& bytes) const {
 io::Task<void> Journal::write_block() {
   std::uint64_t bytes = 0;
   const auto count = static_cast<std::ptrdiff_t>(count_next_block(bytes));
-  if (current().end + bytes > std::max(current().allocated, wanted_bytes()) && !older().is_used) switch_files();
+  if (current().end + bytes > wanted_bytes() && !older().is_used) switch_files();
   is_full_ = current().end + bytes > capacity_;
   if (is_full_ || reactor_.now() < no_space_until_) {
     refuse_pending();
@@ -245,41 +264,32 @@ io::Task<void> Journal::write_block() {
     next_block_at_ = reactor_.now() + std::min(interval_max, interval_per_log * busy_logs);
   }
 
-  JournalBlock block{
-      {file.header.salt, sequence_, file.first_sequence, previous_first_sequence_}, file.allocated, {}, {}};
-  block.previous_entries = std::move(previous_entries_);
-  std::vector<Slice> slices(1, encode(block, bytes));
+  std::vector<Slice> slices(1, assemble_block(bytes));
   std::uint64_t allocated = file.allocated;
   if (file.end + bytes > allocated) {
     const std::uint64_t growth = bytes < prompt_block_bytes ? std::min(file.end + bytes, growth_bytes_max) : 0;
     // Zeros beyond the wanted size would keep the files from changing roles there.
     const std::uint64_t limit = file.end + bytes <= wanted_bytes() ? wanted_bytes() : capacity_;
     allocated = std::min(limit, file.end + bytes + growth);
-    Slice zeros = io::aligned_slice(allocated - file.end - bytes);
-    std::ranges::fill(zeros.writable(), 0);
-    if (!zeros.empty()) slices.push_back(std::move(zeros));
+    append_zeros(slices, allocated - file.end - bytes);
   }
   const Instant started = reactor_.now();
   const io::IoStatus done = co_await file.handle->write_durably(file.end, std::move(slices));
   bursts_.note_block(reactor_.now() - started);
-  const bool lacks_space = !done.has_value() && done.error() == io::IoError::no_space;
 
   if (done.has_value()) {
     file.end += bytes;
     file.allocated = allocated;
-    ++sequence_;
     ++counters_.blocks;
-    counters_.entries += block.entries.size();
+    counters_.entries += entries_.size();
     counters_.bytes += bytes;
+    previous_entries_.swap(entries_);
     // Before any acknowledgement, so that the file names all acknowledged blocks after the process is killed.
-    const JournalEnd end{file.header, block.id.sequence};
+    const JournalEnd end{file.header, sequence_++};
     co_await write_end(end);
-  } else if (lacks_space) {
-    no_space_until_ = reactor_.now() + no_space_pause;
   } else {
-    fail(fmt::format("writing the journal in {} failed: {}", log_directory_, io::io_error_text(done.error())));
+    note_write_error(done.error());
   }
-  previous_entries_ = std::move(done.has_value() ? block.entries : block.previous_entries);
   for (Request& request : in_flight_) {
     if (request.log == nullptr) continue;
     if (done.has_value()) {
@@ -295,21 +305,49 @@ io::Task<void> Journal::write_block() {
   request_syncs();
 }
 
-// Adds the entries of in_flight_ to the block. The checksums are computed from the copy, which is in the CPU's cache.
-Slice Journal::encode(JournalBlock& block, std::size_t bytes) {
+// From in_flight_. A direct write needs aligned memory, so the batches are copied.
+Slice Journal::assemble_block(std::size_t bytes) {
   if (buffer_.size() < bytes) buffer_ = io::aligned_slice(std::max(bytes, 2 * buffer_.size()));
   const MutableBytes to = buffer_.writable().first(bytes);
-  block.entries.reserve(in_flight_.size());
-  for (const Request& request : in_flight_) block.entries.push_back(request.entry);
-  auto at = to.begin() + static_cast<std::ptrdiff_t>(block.tables_end());
-  for (std::size_t i = 0; i < in_flight_.size(); ++i) {
-    const auto begin = at;
-    for (const Slice& piece : std::exchange(in_flight_[i].batches, {})) at = std::ranges::copy(piece.view(), at).out;
-    block.entries[i].crc = crypto::crc32c(ByteView(begin, at));
-  }
+  entries_.clear();
+  for (const Request& request : in_flight_) entries_.push_back(request.entry.bytes);
+  const JournalBlockId id{current().header.salt, sequence_, current().first_sequence, previous_first_sequence_};
+  const std::size_t tables_end = encode_journal_block(id, current().allocated, entries_, previous_entries_, to);
+  auto at = to.begin() + static_cast<std::ptrdiff_t>(tables_end);
+  for (Request& request : in_flight_)
+    for (const Slice& piece : std::exchange(request.batches, {})) at = std::ranges::copy(piece.view(), at).out;
   std::fill(at, to.end(), 0);
-  encode_journal_block(block, to);
   return buffer_.part(0, bytes);
+}
+
+void Journal::note_write_error(io::IoError error) {
+  if (error == io::IoError::no_space) {
+    no_space_until_ = reactor_.now() + no_space_pause;
+  } else {
+    fail(fmt::format("writing the journal in {} failed: {}", log_directory_, io::io_error_text(error)));
+  }
+}
+
+// Only between blocks, so a saturated disk gets no zeros. A file below its wanted size still grows with its blocks.
+bool Journal::is_growth_due() {
+  const File& file = current();
+  return state_ == State::ready && pending_.empty() && file.end >= grows_at_ && file.allocated == wanted_bytes() &&
+         file.allocated < capacity_;
+}
+
+io::Task<void> Journal::grow() {
+  File& file = current();
+  const std::uint64_t bytes = std::min(growth_bytes_max, capacity_ - file.allocated);
+  std::vector<Slice> zeros;
+  append_zeros(zeros, bytes);
+  grows_at_ = UINT64_MAX;
+  const io::IoStatus done = co_await file.handle->write_durably(file.allocated, std::move(zeros));
+  if (done.has_value()) {
+    file.allocated += bytes;
+    grows_at_ = file.end + growth_interval_bytes;
+  } else if (done.error() != io::IoError::no_space) {  // the allocated space stays usable
+    note_write_error(done.error());
+  }
 }
 
 }  // namespace highwater::engine

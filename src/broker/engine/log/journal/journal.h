@@ -44,8 +44,9 @@ struct JournalCounters {
   std::uint64_t blocks = 0;
   std::uint64_t entries = 0;
   std::uint64_t bytes = 0;
-  std::uint64_t overflows = 0;  // appends that found no room
-  std::uint64_t messages = 0;   // to other cores, with entries or their outcomes
+  std::uint64_t overflows = 0;      // appends that found no room
+  std::uint64_t messages = 0;       // to other cores, with entries or their outcomes
+  std::uint64_t encoded_bytes = 0;  // of the batches whose entries this core has checksummed and encoded
 
   JournalCounters& operator+=(const JournalCounters& other);
 };
@@ -93,7 +94,7 @@ class Journal final : private io::TurnEndHook {
   };
   struct Request {
     JournaledLog* log = nullptr;
-    JournalEntry entry;
+    EncodedJournalEntry entry;
     std::vector<Slice> batches;
     io::Promise<JournalOutcome> promise;
   };
@@ -102,7 +103,7 @@ class Journal final : private io::TurnEndHook {
   File& older() { return files_[current_ ^ 1]; }
   bool is_live(std::uint64_t generation) const;
   std::uint64_t block_bytes_max() const;
-  io::Future<JournalOutcome> submit(JournaledLog& log, const JournalEntry& entry, std::vector<Slice> batches);
+  io::Future<JournalOutcome> submit(JournaledLog& log, const EncodedJournalEntry& entry, std::vector<Slice> batches);
   static void finish(Request& request, JournalOutcome outcome);
   void forget(JournaledLog& log);
   void fail(std::string reason);
@@ -124,7 +125,10 @@ class Journal final : private io::TurnEndHook {
   io::Task<void> work();
   std::size_t count_next_block(std::uint64_t& bytes) const;
   io::Task<void> write_block();
-  Slice encode(JournalBlock& block, std::size_t bytes);
+  Slice assemble_block(std::size_t bytes);
+  void note_write_error(io::IoError error);
+  bool is_growth_due();
+  io::Task<void> grow();
   void refuse(Request request);
   void refuse_pending();
 
@@ -164,7 +168,8 @@ class Journal final : private io::TurnEndHook {
   bool is_end_sync_due_ = false;
   std::uint64_t sequence_ = 1;  // of the next block
   std::uint64_t previous_first_sequence_ = 1;
-  std::vector<JournalEntry> previous_entries_;
+  std::vector<JournalEntryBytes> entries_;  // of in_flight_
+  std::vector<JournalEntryBytes> previous_entries_;
   Slice buffer_;  // of the one block that is being written
   std::deque<Request> pending_;
   std::uint64_t pending_bytes_ = 0;  // of their batches
@@ -181,6 +186,7 @@ class Journal final : private io::TurnEndHook {
   bool is_stopping_ = false;
   // Since the last switch.
   Instant switched_at_;
+  std::uint64_t grows_at_ = UINT64_MAX;  // the end of the current file at which it grows by a step
   std::size_t to_sync_ = 0;
   std::size_t syncing_ = 0;  // logs that were asked to sync and have not finished
   JournalCounters counters_;
@@ -208,8 +214,8 @@ class JournaledLog {
   void note_fenced();
   // Whether a replay may write to the log's files.
   bool has_entries() const;
-  // Durably ends that. Call it after note_synced(), before the log changes in any way other than by an append to the
-  // same segment. Never `unavailable`.
+  // Durably ends that. Call it after note_synced(), before the log changes in any way other than by an append or a
+  // roll. Never `unavailable`.
   io::Future<JournalOutcome> release();
 
   const Journal& journal() const { return journal_; }

@@ -19,18 +19,24 @@ constexpr std::size_t crc_bytes = 4;
 // Earlier releases remove the files of a disk check after their replay, and so leave no outdated end file.
 constexpr std::string_view end_file_prefix = "highwater-disk-check-journal-end-";
 
+template <class... Integer>
+std::uint8_t* store_fields(std::uint8_t* at, Integer... values) {
+  ((records::store_be(at, values), at += sizeof values), ...);
+  return at;
+}
+
 class FieldWriter {
  public:
   explicit FieldWriter(MutableBytes to) : at_(to.data() + crc_bytes), begin_(to.data()) {}
 
   template <class... Integer>
   void put(Integer... values) {
-    ((records::store_be(at_, values), at_ += sizeof values), ...);
+    at_ = store_fields(at_, values...);
   }
-  void put_entry(const JournalEntry& entry) {
-    at_ = std::ranges::copy(entry.partition.topic_id.bytes, at_).out;
-    put(entry.partition.index, entry.segment, entry.position, entry.length, entry.leader_epoch, entry.end, entry.crc);
+  void put_entries(std::span<const JournalEntryBytes> entries) {
+    for (const JournalEntryBytes& entry : entries) at_ = std::ranges::copy(entry, at_).out;
   }
+  std::size_t size() const { return static_cast<std::size_t>(at_ - begin_); }
   // Puts the checksum of the fields before them.
   void finish() { records::store_be(begin_, crypto::crc32c(ByteView(begin_ + crc_bytes, at_))); }
 
@@ -155,14 +161,24 @@ std::optional<JournalEnd> decode_journal_end(ByteView file) {
   return latest;
 }
 
-void encode_journal_block(const JournalBlock& block, MutableBytes to) {
+EncodedJournalEntry encode_journal_entry(const JournalEntry& entry) {
+  EncodedJournalEntry encoded{.partition = entry.partition, .length = entry.length};
+  std::uint8_t* const at = std::ranges::copy(entry.partition.topic_id.bytes, encoded.bytes.data()).out;
+  store_fields(at, entry.partition.index, entry.segment, entry.position, entry.length, entry.leader_epoch, entry.end,
+               entry.crc);
+  return encoded;
+}
+
+std::size_t encode_journal_block(const JournalBlockId& id, std::uint64_t file_bytes,
+                                 std::span<const JournalEntryBytes> entries,
+                                 std::span<const JournalEntryBytes> previous_entries, MutableBytes to) {
   FieldWriter writer(to);
-  writer.put(block.id.salt, block.id.sequence, block.id.first_sequence, block.id.previous_first_sequence,
-             block.file_bytes, static_cast<std::uint32_t>(block.entries.size()),
-             static_cast<std::uint32_t>(block.previous_entries.size()));
-  for (const JournalEntry& entry : block.entries) writer.put_entry(entry);
-  for (const JournalEntry& entry : block.previous_entries) writer.put_entry(entry);
+  writer.put(id.salt, id.sequence, id.first_sequence, id.previous_first_sequence, file_bytes,
+             static_cast<std::uint32_t>(entries.size()), static_cast<std::uint32_t>(previous_entries.size()));
+  writer.put_entries(entries);
+  writer.put_entries(previous_entries);
   writer.finish();
+  return writer.size();
 }
 
 std::optional<JournalBlock> decode_journal_block(ByteView bytes, std::uint64_t salt) {

@@ -1,9 +1,11 @@
 // The names and bytes of the journal's files. No I/O. Format: docs/formats/journal.md.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -69,6 +71,17 @@ struct JournalEntry {
   bool is_release() const { return length == 0; }
 };
 
+using JournalEntryBytes = std::array<std::uint8_t, journal_entry_bytes>;
+
+// An entry as a log's core hands it to the core that writes the journal.
+struct EncodedJournalEntry {
+  TopicPartition partition;
+  std::uint32_t length = 0;
+  JournalEntryBytes bytes{};
+
+  bool is_release() const { return length == 0; }
+};
+
 // The sequence numbers of a core's blocks rise by one, also from one generation to the next.
 struct JournalBlockId {
   std::uint64_t salt = 0;
@@ -101,8 +114,11 @@ void encode_journal_end(const JournalEnd& end, MutableBytes to);
 // Nothing if the file is empty or damaged.
 std::optional<JournalEnd> decode_journal_end(ByteView file);
 
-// Fills the bytes up to block.tables_end().
-void encode_journal_block(const JournalBlock& block, MutableBytes to);
+EncodedJournalEntry encode_journal_entry(const JournalEntry& entry);
+// Fills the header and the tables of a JournalBlock, and returns their size.
+std::size_t encode_journal_block(const JournalBlockId& id, std::uint64_t file_bytes,
+                                 std::span<const JournalEntryBytes> entries,
+                                 std::span<const JournalEntryBytes> previous_entries, MutableBytes to);
 // Nothing unless `bytes` begin with the intact tables of a block with that salt. The batches are not checked.
 std::optional<JournalBlock> decode_journal_block(ByteView bytes, std::uint64_t salt);
 

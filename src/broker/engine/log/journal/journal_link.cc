@@ -82,7 +82,7 @@ void JournalLink::at_turn_end() {
 
 // -- On a core that forwards
 
-io::Future<JournalOutcome> JournalLink::submit(JournaledLog& log, const JournalEntry& entry,
+io::Future<JournalOutcome> JournalLink::submit(JournaledLog& log, const EncodedJournalEntry& entry,
                                                std::vector<Slice> batches) {
   if (is_stopped_ || !journal_.failure().empty()) return io::Future<JournalOutcome>::ready(JournalOutcome::failed);
   // Journal 0 may have been created since the caller asked forwards().

@@ -29,7 +29,7 @@ class JournalLink final : private io::TurnEndHook {
   io::Task<void> stop();
 
   // The methods of a JournaledLog whose calls are forwarded.
-  io::Future<JournalOutcome> submit(JournaledLog& log, const JournalEntry& entry, std::vector<Slice> batches);
+  io::Future<JournalOutcome> submit(JournaledLog& log, const EncodedJournalEntry& entry, std::vector<Slice> batches);
   void note_synced(const JournaledLog& log);
   void note_request_synced(const JournaledLog& log);
   void note_fenced(const JournaledLog& log);
@@ -45,7 +45,7 @@ class JournalLink final : private io::TurnEndHook {
     enum class Kind : std::uint8_t { submit, synced, request_synced, fenced, destroyed };
     Kind kind = Kind::submit;
     std::uint64_t log = 0;
-    JournalEntry entry = {};
+    EncodedJournalEntry entry = {};
     std::vector<Slice> batches = {};
   };
   struct Outcome {

@@ -154,6 +154,20 @@ TEST_CASE("on a slow disk, a request to 16 cores costs one block of one journal"
   CHECK_FALSE(sharing.scan(1).has_value());
 }
 
+TEST_CASE("each of 16 cores encodes and checksums its own entries for a shared journal") {
+  Sharing sharing(16, slow_sync);
+  for (int i = 0; i < 10; ++i) sharing.append_on_all();
+  const JournalScan scan = sharing.scan(0).value();
+  for (std::size_t core = 0; core < 16; ++core) {
+    const JournalCounters& counters = sharing.node->journals[core].counters();
+    CHECK(counters.encoded_bytes == sharing.node->logs[core].end);
+    CHECK((counters.entries > 0) == (core == sharing.node->group->writer_of(0)));
+    const auto& entries = scan.logs.at(sharing.node->logs[core].partition);
+    CHECK(entries.size() >= 10);
+    for (const LiveEntry& live : entries) CHECK(live.batches.size() == piece_bytes);  // empty after a wrong checksum
+  }
+}
+
 TEST_CASE("on a fast disk, each core has its own journal, up to a limit") {
   for (const std::uint32_t cores : {2U, 4U, 16U}) {
     Sharing sharing(cores, fast_sync);

@@ -13,13 +13,17 @@ namespace {
 
 // Logs that are asked in one turn sync as a group, which costs a fraction of their single syncs.
 constexpr std::size_t batch_logs_max = 64;
+// A block may wait for a whole batch, so few logs do not all sync at once either.
+constexpr std::size_t batches_min = 5;
 constexpr std::size_t urgent_syncing_max = 256;
 // The syncs are spread over this part of age_max, or until the current file is half full.
 constexpr std::int64_t spread_share = 4;
 constexpr std::int64_t spread_steps = 64;
-// A file grows beyond this only while the other one is in use. Growing costs zeros, and reuse one sync for each log.
+// A file reaches this size in its first use. Growing costs zeros, and reuse one sync for each log.
 constexpr std::uint64_t wanted_bytes_min = std::uint64_t{16} << 20;
 constexpr std::uint64_t wanted_bytes_per_log = std::uint64_t{2} << 20;
+// It grows further while it fills so fast that its reuse syncs a log more often than this.
+constexpr Duration sync_interval_min = Duration::from_ms(250);
 constexpr Duration step_min = Duration::from_ms(1);
 
 }  // namespace
@@ -44,7 +48,7 @@ void Journal::note_entry(JournaledLog& log) {
 // Of the current file.
 std::uint64_t Journal::wanted_bytes() {
   const std::uint64_t for_logs = std::max(current().unsynced.size(), to_sync_) * wanted_bytes_per_log;
-  return std::min(capacity_, std::max(wanted_bytes_min, for_logs));
+  return std::min(capacity_, std::max({wanted_bytes_min, for_logs, current().allocated}));
 }
 
 bool Journal::wants_switch() {
@@ -55,8 +59,10 @@ void Journal::switch_files() {
   previous_first_sequence_ = current().first_sequence;
   current_ ^= 1;
   current().first_sequence = sequence_;
-  switched_at_ = reactor_.now();
   to_sync_ = older().unsynced.size();
+  const Duration filled_in = reactor_.now() - std::exchange(switched_at_, reactor_.now());
+  const bool is_too_small = !older().is_old && filled_in < sync_interval_min * static_cast<std::int64_t>(to_sync_);
+  grows_at_ = is_too_small ? 0 : UINT64_MAX;
   tasks_.spawn(pace_syncs(older().header.generation));
 }
 
@@ -78,7 +84,8 @@ void Journal::request_syncs() {
   const double elapsed = static_cast<double>((reactor_.now() - switched_at_).nanoseconds) * spread_share /
                          static_cast<double>(options_.age_max.nanoseconds);
   const double may_remain = static_cast<double>(to_sync_) * (1 - std::max(elapsed, 2 * fill));
-  const std::size_t limit = std::min(is_urgent ? urgent_syncing_max : batch_logs_max, options_.syncing_max);
+  const std::size_t batch = std::clamp<std::size_t>(to_sync_ / batches_min, 1, batch_logs_max);
+  const std::size_t limit = std::min(is_urgent ? urgent_syncing_max : batch, options_.syncing_max);
   const bool is_due =
       is_urgent ? syncing_ <= limit / 2 : syncing_ == 0 && static_cast<double>(unsynced.size()) > may_remain;
   while (is_due && !unsynced.empty() && syncing_ < limit) {

@@ -44,7 +44,7 @@ void add_entry(JournalScan& scan, const JournalEntry& entry, Slice batches) {
   std::vector<LiveEntry>& live = scan.logs[entry.partition];
   if (!live.empty()) {
     const JournalEntry& last = live.back().entry;
-    // There was a release in between, in a block that is lost.
+    // The log has rolled, or there was a release in a block that is lost.
     if (entry.segment != last.segment || entry.position < std::uint64_t{last.position} + last.length) live.clear();
   }
   live.push_back({entry, std::move(batches)});

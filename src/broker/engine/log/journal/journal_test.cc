@@ -273,6 +273,50 @@ TEST_CASE("the syncs of an old file are spread over time, in batches") {
   CHECK(scan_of(fixture.contents()).logs.empty());
 }
 
+struct Reuse {
+  int syncs = 0;
+  int syncs_at_once = 0;  // the most
+};
+
+// Appends 120 KiB at each interval, to the logs in turn. They sync when they are asked to.
+Reuse append_steadily(Fixture& fixture, int appends, Duration interval) {
+  const Slice batch = Slice::copy_of(as_bytes(std::string(120 << 10, 'x')));
+  std::deque<FakeLog>& logs = fixture.writer().logs;
+  Reuse reuse;
+  for (int i = 0; i < appends; ++i) {
+    const auto step = [&] {
+      const auto asked = static_cast<int>(std::ranges::count(logs, 1, &FakeLog::requests));
+      reuse.syncs_at_once = std::max(reuse.syncs_at_once, asked);
+      for (FakeLog& one : logs) {
+        if (std::exchange(one.requests, 0) == 0) continue;
+        ++reuse.syncs;
+        one.log.note_request_synced();
+      }
+      FakeLog& to = logs[static_cast<std::size_t>(i) % logs.size()];
+      fixture.futures.push_back(to.log.append({.partition = {}, .position = to.position}, {batch}));
+      to.position += static_cast<std::uint32_t>(batch.size());
+    };
+    fixture.run(step, interval);
+    REQUIRE(fixture.last_outcome() == JournalOutcome::durable);
+  }
+  return reuse;
+}
+
+TEST_CASE("files that fill fast grow by a sixteenth in each use, and their few logs sync one at a time") {
+  for (const bool is_fast : {true, false}) {
+    Fixture fixture(256 << 20, 8);
+    fixture.disk.conditions().sync_min = fixture.disk.conditions().sync_max = Duration::from_us(200);
+    const Reuse reuse = append_steadily(fixture, 400, Duration::from_ms(is_fast ? 8 : 100));  // file 0 is used twice
+    CHECK(reuse.syncs >= 16);
+    CHECK(reuse.syncs_at_once == 1);
+    fixture.disk.power_cut();
+    const auto contents = fixture.contents();
+    CHECK((contents[0].size() >= 17 << 20) == is_fast);
+    CHECK(contents[0].size() < 18 << 20);
+    CHECK_FALSE(scan_of(contents, fixture.end()).unknown_loss.has_value());
+  }
+}
+
 TEST_CASE("a full disk makes the journal unavailable, and a failed sync makes it fail") {
   Fixture fixture;
   fixture.disk.conditions().full_under = "/";

@@ -173,7 +173,7 @@ TEST_CASE("the syncs for the journal leave the commit slots and most descriptors
                                  .syncing_max = CommitSlots::background_syncs_max(open_files, 1)};
     shared.journals.try_emplace("/logs", p.reactor, logger, "", options);
     std::deque<LogStore> logs;
-    for (std::int32_t index = 0; index < 48; ++index) {
+    for (std::int32_t index = 0; index < 96; ++index) {
       LogStore& log = logs.emplace_back(LogStore::Deps{p.reactor, shared, p.counters, logger},
                                         fmt::format("/logs/{}", index), configs::TopicSettings{}, p.listener);
       log.use_journal({Uuid{}, index});
