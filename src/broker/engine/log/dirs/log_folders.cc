@@ -251,10 +251,11 @@ io::Task<void> LogFolders::remove_scheduled() {
 
 io::Task<void> LogFolders::remove(std::string path) {
   removals_.begin();
+  const DiskActivity& disk = disks_[path.substr(0, path.rfind('/'))];
   // Segments may be large, so they are deleted incrementally. remove_tree() deletes the rest.
   auto listed = co_await reactor_.files().list(path);
   for (const io::DirectoryEntry& entry : listed.value_or(std::vector<io::DirectoryEntry>{}))
-    if (entry.name.contains(suffix::log)) co_await leaving_files_.remove(join_path(path, entry.name));
+    if (entry.name.contains(suffix::log)) co_await leaving_files_.remove(disk, join_path(path, entry.name));
   auto removed = co_await reactor_.files().remove_tree(path);
   removals_.end();
   if (removed.has_value()) co_return;
