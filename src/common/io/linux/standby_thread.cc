@@ -8,8 +8,9 @@ namespace highwater::io {
 
 namespace {
 
-// A call that blocks pauses the loop for one to two intervals.
-constexpr std::chrono::milliseconds standby_interval(25);
+// A call that blocks pauses the loop for a time between these two.
+constexpr std::chrono::milliseconds blocked_call_min(25);
+constexpr std::chrono::milliseconds standby_interval(50);
 
 }  // namespace
 
@@ -37,7 +38,7 @@ bool StandbyThread::begin_call() {
   MutexLock lock(mutex_);
   if (state_ != State::in_loop) return false;
   state_ = State::in_call;
-  ++calls_;
+  last_call_at_ = std::chrono::steady_clock::now();
   const bool was_asleep = std::exchange(is_asleep_, false);
   lock.unlock();
   if (was_asleep) changed_.notify_all();
@@ -66,15 +67,19 @@ void* StandbyThread::enter(void* self) {
 bool StandbyThread::take_over() {
   MutexLock lock(mutex_);
   while (state_ != State::stopping) {
-    const std::uint64_t seen = calls_;
-    const bool is_woken = lock.wait_until(changed_, std::chrono::steady_clock::now() + standby_interval);
-    if (is_woken || calls_ != seen) continue;
+    const auto now = std::chrono::steady_clock::now();
     if (state_ == State::in_call) {
-      state_ = State::taken_over;
-      return true;
+      if (now >= last_call_at_ + blocked_call_min) {
+        state_ = State::taken_over;
+        return true;
+      }
+      lock.wait_until(changed_, last_call_at_ + blocked_call_min);
+    } else if (now < last_call_at_ + standby_interval) {
+      lock.wait_until(changed_, now + standby_interval);
+    } else {
+      is_asleep_ = true;
+      while (is_asleep_ && state_ != State::stopping) lock.wait(changed_);
     }
-    is_asleep_ = true;
-    while (is_asleep_ && state_ != State::stopping) lock.wait(changed_);
   }
   return false;
 }

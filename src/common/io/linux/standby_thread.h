@@ -51,7 +51,7 @@ class StandbyThread {
   Mutex mutex_;
   std::condition_variable changed_;
   State state_ HW_GUARDED_BY(mutex_) = State::in_loop;
-  std::uint64_t calls_ HW_GUARDED_BY(mutex_) = 0;
+  std::chrono::steady_clock::time_point last_call_at_ HW_GUARDED_BY(mutex_);
   bool is_asleep_ HW_GUARDED_BY(mutex_) = false;  // without a timeout, so that an idle loop costs nothing
 };
 
