@@ -38,13 +38,15 @@ Result<void> RootFiles::read_checkpoint(std::string_view name) {
 }
 
 Result<void> RootFiles::read_before_logs() {
+  // A later one may have passed a segment that was copied before it had its indexes.
+  HW_TRY(read_checkpoint(engine::recovery_point_checkpoint_name));
   HW_TRY(read_checkpoint(engine::compacted_checkpoint_name));
   return read_checkpoint(engine::protected_compacted_name);
 }
 
 Result<void> RootFiles::read_after_logs() {
-  for (const std::string_view name : {engine::recovery_point_checkpoint_name, engine::high_watermark_checkpoint_name,
-                                      engine::protected_starts_name, engine::log_start_checkpoint_name})
+  for (const std::string_view name :
+       {engine::high_watermark_checkpoint_name, engine::protected_starts_name, engine::log_start_checkpoint_name})
     HW_TRY(read_checkpoint(name));
   HW_ASSIGN(const auto list, host_.read_file(engine::join_path(source_, engine::replica_list_name)));
   engine::DirectoryManifest manifest = engine::parse_directory_manifest(list.value_or(""));

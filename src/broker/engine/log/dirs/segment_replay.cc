@@ -121,7 +121,7 @@ io::Task<Result<ReplayedSegment>> replay_segment(io::FileSystem& files, std::str
   for (const io::DirectoryEntry& entry : *listed) {
     const auto name = parse_offset_file_name(entry.name);
     if (!name.has_value() || name->suffix != suffix::log || name->offset <= base) continue;
-    // A log is synced and released before it rolls, so the release is lost, or another program has used the directory.
+    // A log is synced before it rolls, so it needs these entries no more.
     ReplayedSegment replayed;
     if (name->offset < entries.back().entry.end)
       replayed.conflict = fmt::format("{} begins at an offset that the journal has for an earlier segment",

@@ -11,7 +11,7 @@ using io::IoStatus;
 void LogStore::append(ByteView batch, const log::BatchFacts& facts, const Slice& block) {
   HW_CHECK(state_ == State::ready);
   HW_CHECK(facts.size_bytes == batch.size());
-  roll_if_due(facts);
+  roller_.roll_if_due(facts);
   Segment& active = *segments_.back();
   const Tail::Place place = tail_.append(batch, facts.base_offset, facts.last_offset, active.size, block);
   active.note(facts, segment_rules());
@@ -143,7 +143,7 @@ io::Task<IoStatus> LogCommitter::write_group(std::vector<Staged> group) {
     std::size_t count = 1;
     while (count < rest.size() && rest[count].segment == &segment) ++count;
     if (!segment.on_disk) {
-      auto begun = co_await store_.begin_segment(segment);
+      auto begun = co_await store_.roller_.begin_segment(segment);
       if (!begun.has_value()) co_return begun;
     }
     auto wrote = co_await write_run(rest.first(count));
@@ -151,7 +151,7 @@ io::Task<IoStatus> LogCommitter::write_group(std::vector<Staged> group) {
     rest = rest.subspan(count);
   }
   if (!staged_.empty() || !wants_segment()) co_return IoStatus{};
-  auto begun = co_await store_.begin_segment(*store_.segments_.back());
+  auto begun = co_await store_.roller_.begin_segment(*store_.segments_.back());
   co_return begun;
 }
 
@@ -177,6 +177,7 @@ io::Task<IoStatus> LogCommitter::write_run(std::span<const Staged> run) {
   if (!wrote.has_value()) co_return wrote;
   ++store_.counters_.writes;
   segment.written += bytes;
+  if (!syncs_each_write()) write_back(segment, segment.written - bytes, segment.written);
   store_.shared_.written.add(bytes);
   commit_.on_written(run.back().end);
   store_.tail_.written_up_to(commit_.written_end());

@@ -45,6 +45,7 @@ class LogCommitter final : private io::TurnEndHook {
   // Syncs of segments: log_sync.cc.
   void request_sync(log::SyncRequest request);
   io::Task<io::IoStatus> sync_segment(Segment& segment, io::SyncKind kind = io::SyncKind::data);
+  io::Task<io::IoStatus> sync_before_roll();
   void sync_sealed_later();
   io::Task<void> sync_behind();
 

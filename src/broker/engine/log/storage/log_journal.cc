@@ -41,6 +41,8 @@ std::optional<LogCommitter::JournalWrite> LogCommitter::plan_journal_write() {
   const std::vector<Staged> ahead = std::exchange(ahead_.small, {});
   if (journal_ == nullptr || !syncs_each_write() || commit_.is_sync_requested()) return {};
   if (route_ == disk::Route::segment) return {};
+  // A replay raises the recovery point, which must not pass an unsealed segment.
+  if (store_.roller_.has_unsealed()) return {};
   if (ahead.empty() && (staged_.empty() || commit_.durable_end() != commit_.written_end())) return {};
   const Segment& active = *store_.segments_.back();
   if ((ahead.empty() ? staged_ : ahead).front().segment != &active || !active.on_disk) return {};
@@ -65,7 +67,7 @@ std::optional<LogCommitter::JournalWrite> LogCommitter::plan_journal_write() {
 // False if the segment must be synced instead. A write ahead may be under way afterwards.
 io::Task<bool> LogCommitter::commit_to_journal(JournalWrite write) {
   Segment& active = *store_.segments_.back();
-  // The log has rolled during the write, and may have left the journal for that.
+  // The log has rolled during the write, and a replay ignores entries for a closed segment.
   if (active.base != write.entry.segment) co_return false;
   const Segment::Pin pin(active);
   const std::uint64_t end_position = active.written;
@@ -104,7 +106,7 @@ bool LogCommitter::has_small_write() const {
 
 // Journalled bytes go to the segment's blocks step by step, each just after a block of the journal. Left to the
 // segment's next sync or to the kernel, they would fill the disk's queue at once, and the journal would wait behind
-// them.
+// them. The same goes for the bytes of a page-cache log.
 void LogCommitter::write_back(Segment& segment, std::uint64_t from, std::uint64_t to) {
   const std::uint64_t beyond_step = (to + write_back_phase_) % write_back_bytes;
   io::File* const file = segment.log.if_open();

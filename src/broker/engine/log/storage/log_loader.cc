@@ -130,6 +130,7 @@ io::Task<Loaded<OpenReport>> LogLoader::open() {
     OpenFailure failure = co_await refuse_bad_block(std::move(report.error()));
     report = std::unexpected(std::move(failure));
   }
+  store_.roller_.on_opened(given.recovery_point);
   store_.state_ = report.has_value() ? LogStore::State::ready : LogStore::State::fenced;
   co_return report;
 }
@@ -190,9 +191,9 @@ io::Task<Loaded<OpenReport>> LogLoader::load() {
     if (name.has_value() && (name->suffix != suffix::log || name->offset != 0)) store_.loaded_.is_bare = false;
     if (name.has_value() && name->suffix == suffix::log && !entry.is_directory) bases.push_back(name->offset);
     if (entry.name == suspect_marker_name) report_.has_suspect_marker = true;
-    if (entry.name == local_start_name) store_.has_local_start_file_ = true;
+    if (entry.name == local_start_name) store_.start_.note_local_start_file();
   }
-  if (store_.has_local_start_file_) {
+  if (store_.start_.has_local_start_file()) {
     HW_CO_TRY(co_await load_local_start(bases));
   }
   if (bases.empty()) {
@@ -220,7 +221,7 @@ io::Task<Loaded<OpenReport>> LogLoader::load() {
   if (store_.segments_.back()->log.is_write_protected()) {
     HW_CO_TRY(co_await make_writable(*store_.segments_.back()));
   }
-  if (*end < std::max(log_start, store_.local_floor_)) {
+  if (*end < std::max(log_start, store_.start_.local_floor())) {
     end = co_await restart_above_end(log_start, *end);
     if (!end.has_value()) co_return std::unexpected(end.error());
     co_return report_;
@@ -229,22 +230,29 @@ io::Task<Loaded<OpenReport>> LogLoader::load() {
     log::EpochCache known = store_.admission_.epochs();
     store_.admission_ = log::Admission(log_start, *end);
     store_.admission_.mutable_epochs() = std::move(known);
-    auto producers = co_await store_.rebuild_producers(&folder_);
+    auto producers = co_await store_.truncation_.rebuild_producers(&folder_);
     if (!producers.has_value()) co_return std::unexpected(broken_in_any_segment(producers.error()));
   } else if (store_.admission_.advance_start(log_start)) {
     store_.epochs_dirty_ = true;
   }
+  // The crash may have come before a segment was sealed, and the next recovery will not read that segment again.
+  const bool has_sealed = report_.recovered_segments > 1;
+  if (has_sealed) store_.epochs_dirty_ = true;
   co_await fit_epochs(log_start, *end);
+  if (has_sealed) {
+    const auto saved = co_await store_.save_epochs();
+    if (!saved.has_value()) co_return std::unexpected(broken(store_.directory_, saved.error()));
+  }
   store_.committer_.reset(*end);
   if (has_closing_files(folder_, store_.segments_.back()->base, *end)) store_.closed_end_ = *end;
-  store_.files_begin_ = store_.segments_.front()->base;
+  store_.start_.set_files_begin(store_.segments_.front()->base);
   store_.tail_.written_up_to(*end);
   co_return report_;
 }
 
 // The segments that held the start are gone from the disk; Kafka begins anew where the log is said to start.
 io::Task<Loaded<Offset>> LogLoader::restart_above_end(Offset log_start, Offset end) {
-  RemoteHistory history{log_start, std::max(log_start, store_.local_floor_)};
+  RemoteHistory history{log_start, std::max(log_start, store_.start_.local_floor())};
   if (local_start_.has_value()) history.epochs = local_start_->epochs;
   store_.logger_.warn("The log {} ends at {}, below its start {}: it begins anew there", store_.directory_, end,
                       history.end);
@@ -284,7 +292,7 @@ io::Task<Loaded<void>> LogLoader::load_start() {
   evidence_.plan.log_start = verdict.local_start;
   const Offset local_start = std::max(verdict.local_start, store_.segments_.front()->base);
   const Offset log_start = store_.is_tiered() ? verdict.log_start : local_start;
-  store_.local_floor_ = log_start < local_start ? local_start : 0;
+  store_.start_.set_local_floor(log_start < local_start ? local_start : 0);
   store_.admission_ = log::Admission(log_start, log_start);
   store_.admission_.mutable_epochs() = std::move(epochs);
   co_return loaded;
@@ -348,8 +356,8 @@ io::Task<Loaded<void>> LogLoader::make_new() {
   store_.admission_ = log::Admission(start, start);
   store_.committer_.reset(start);
   store_.add_segment(start);
-  store_.files_begin_ = start;
-  auto begun = co_await store_.begin_segment(*store_.segments_.back());
+  store_.start_.set_files_begin(start);
+  auto begun = co_await store_.roller_.begin_segment(*store_.segments_.back());
   if (!begun.has_value()) co_return std::unexpected(broken(store_.directory_, begun.error()));
   co_return Loaded<void>{};
 }
@@ -412,9 +420,10 @@ io::Task<Loaded<void>> LogLoader::load_epochs() {
     co_return Loaded<void>{};
   }
   store_.epochs_dirty_ = true;
-  // A log that was killed in its first segment never had one, and recovery reads all of it. Of an empty log there is
-  // nothing to tell.
-  const bool is_young = is_missing && !uses_closing_files() && store_.segments_.size() == 1;
+  // A log that was killed before its first segment was sealed never had one, and recovery reads all of it. Of an empty
+  // log there is nothing to tell.
+  const bool is_read_whole = store_.segments_.size() == 1 || plan().recovery_point < store_.segments_[1]->base;
+  const bool is_young = is_missing && !uses_closing_files() && is_read_whole;
   if (is_young || store_.segments_.front()->size == 0) co_return Loaded<void>{};
   store_.logger_.warn("{} cannot be used: {}; making it anew from the log", path, epochs.error().text);
   epochs_are_new_ = true;

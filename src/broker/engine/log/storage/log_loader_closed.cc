@@ -64,11 +64,11 @@ io::Task<Loaded<Offset>> LogLoader::load_cleanly() {
   HW_CO_TRY(co_await load_aborted(store_.segments_.size()));
   Segment& active = *store_.segments_.back();
   active.forget_indexes();
-  auto loaded = co_await store_.load_indexes(active);
+  auto loaded = co_await store_.reader_.load_indexes(active);
   if (loaded.has_value()) {
     auto fits = co_await indexes_fit(active);
     if (!fits.has_value()) co_return std::unexpected(fits.error());
-    if (!*fits) loaded = co_await store_.rebuild_indexes(active);
+    if (!*fits) loaded = co_await store_.reader_.rebuild_indexes(active);
   }
   if (!loaded.has_value()) co_return std::unexpected(broken(active, loaded.error()));
   if (!active.are_indexes_saved() && recovery::finds_losses(plan())) {

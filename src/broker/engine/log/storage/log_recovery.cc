@@ -56,7 +56,7 @@ io::Task<Loaded<Offset>> LogLoader::recover() {
       store_.admission_.mutable_producers().take_producers(std::move(at_base.mutable_producers()));
     }
     start_snapshot_ = {};
-    if (i > from) start_snapshot_ = co_await store_.encode_producers();
+    if (i > from) start_snapshot_ = co_await store_.roller_.encode_producers();
     auto found = co_await scan_segment(segment);
     if (!found.has_value()) co_return std::unexpected(found.error());
     if (is_overlong()) co_return store_.end();
@@ -230,12 +230,12 @@ io::Task<Loaded<Offset>> LogLoader::drop_empty_segments(Offset end) {
     end = segments.back()->base;
     store_.admission_ = log::Admission(store_.admission_.log_start(), end);
     store_.admission_.mutable_epochs() = std::move(epochs);
-    auto producers = co_await store_.rebuild_producers();
+    auto producers = co_await store_.truncation_.rebuild_producers();
     if (!producers.has_value()) co_return std::unexpected(broken_in_any_segment(producers.error()));
     co_return end;
   }
   // Others may have pushed its indexes out since they were made, and must not do so from now on.
-  auto loaded = co_await store_.load_indexes(*segments[active]);
+  auto loaded = co_await store_.reader_.load_indexes(*segments[active]);
   if (!loaded.has_value()) co_return std::unexpected(broken(*segments[active], loaded.error()));
   segments[active]->indexes_are_loaded(Segment::Eviction::never);
   HW_CO_TRY(co_await cut_at(*segments[active], segments[active]->written));

@@ -1,24 +1,57 @@
-// The roll of a log: a new segment begins in memory, and gets its file once the one before is sealed.
+#include "broker/engine/log/storage/log_roll.h"
+
+#include <fmt/format.h>
+
 #include <algorithm>
+#include <string>
+#include <utility>
 
 #include "broker/engine/log/storage/file_names.h"
 #include "broker/engine/log/storage/log_store.h"
 #include "broker/machines/log/roll.h"
 #include "common/foundation/base/check.h"
+#include "common/foundation/base/try.h"
 
 namespace highwater::engine {
 
 using io::IoStatus;
 
-std::int64_t LogStore::segment_ms() const {
-  return settings_.cleanup_compact ? std::min(settings_.segment_ms, settings_.max_compaction_lag_ms)
-                                   : settings_.segment_ms;
+namespace {
+
+constexpr std::size_t producers_per_step = 1000;
+// Each keeps its indexes and a snapshot in memory.
+constexpr std::size_t unsealed_segments_max = 8;
+constexpr Duration seal_retry_pause = Duration::from_seconds(1);
+
+}  // namespace
+
+LogRoller::~LogRoller() {
+  if (is_sealing_) --store_.shared_.sealing_logs;
 }
 
-void LogStore::roll_if_due(const log::BatchFacts& facts) {
-  if (facts.base_offset > end() && facts.magic == records::current_magic) extents_.note_gap();
-  const Segment& active = *segments_.back();
-  const SegmentRules rules = segment_rules();
+void LogRoller::on_opened(Offset recovery_point) {
+  claimed_point_ = std::max({claimed_point_, recovery_point, store_.end()});
+}
+
+Offset LogRoller::claim_recovery_point() const {
+  Offset point = store_.synced_end();
+  if (has_unsealed()) {
+    const Segment& oldest = *store_.segments_[store_.segments_.size() - 1 - count_unsealed()];
+    if (point >= store_.segment_after(oldest.base)->base) point = oldest.base;
+  }
+  claimed_point_ = std::max(claimed_point_, point);
+  return point;
+}
+
+std::int64_t LogRoller::segment_ms() const {
+  const configs::TopicSettings& settings = store_.settings();
+  return settings.cleanup_compact ? std::min(settings.segment_ms, settings.max_compaction_lag_ms) : settings.segment_ms;
+}
+
+void LogRoller::roll_if_due(const log::BatchFacts& facts) {
+  if (facts.base_offset > store_.end() && facts.magic == records::current_magic) store_.extents_.note_gap();
+  const Segment& active = *store_.segments_.back();
+  const SegmentRules rules = store_.segment_rules();
   log::ActiveSegment state;
   state.base_offset = active.base;
   state.size_bytes = static_cast<std::int64_t>(active.size);
@@ -28,104 +61,180 @@ void LogStore::roll_if_due(const log::BatchFacts& facts) {
   state.offset_index = active.offset_index_full(rules) ? log::IndexRoom::full : log::IndexRoom::left;
   state.time_index = active.time_index_full(rules) ? log::IndexRoom::full : log::IndexRoom::left;
   const log::IncomingAppend incoming{facts.size_bytes, facts.max_timestamp, facts.last_offset};
-  const log::RollLimits limits{settings_.segment_bytes, segment_ms()};
-  if (log::decide_roll(state, incoming, limits, reactor_.wall_now()) == log::RollReason::stay) return;
+  const log::RollLimits limits{store_.settings().segment_bytes, segment_ms()};
+  if (log::decide_roll(state, incoming, limits, store_.reactor_.wall_now()) == log::RollReason::stay) return;
   // An empty segment is never followed by another of the same base.
-  if (active.size == 0) return;
-  const Offset base = log::base_of_new_segment(facts.base_offset, admission_.log_end());
-  ++counters_.rolls;
-  add_segment(base);
-  begin_snapshot(*segments_.back());
+  if (active.size != 0) roll(log::base_of_new_segment(facts.base_offset, store_.end()));
 }
 
-namespace {
-
-constexpr std::size_t producers_per_step = 1000;
-
-}  // namespace
-
-// Of many producers in steps (rule L1), unless segments are so short that the next one begins meanwhile.
-void LogStore::begin_snapshot(Segment& segment) {
+// Many producers are encoded in steps (rule L1), unless segments are so short that the next one begins meanwhile.
+void LogRoller::roll(Offset base) {
+  ++store_.counters_.rolls;
+  store_.add_segment(base);
   while (step_snapshot()) {
   }
-  if (admission_.producers().size() <= producers_per_step) {
-    segment.start_snapshot = Slice::copy_of(log::encode_snapshot(admission_.producers()));
-    return;
+  Segment& segment = *store_.segments_.back();
+  log::ProducerTable& producers = store_.admission().mutable_producers();
+  if (producers.size() <= producers_per_step) {
+    segment.start_snapshot = Slice::copy_of(log::encode_snapshot(producers));
+  } else {
+    drafting_.emplace(segment, log::SnapshotDraft(producers));
   }
-  drafting_.emplace(segment, log::SnapshotDraft(admission_.mutable_producers()));
+}
+
+io::Task<bool> LogRoller::roll_at(Offset offset) {
+  co_await store_.idle();
+  if (!store_.ready() || store_.end() != offset) co_return false;
+  if (store_.segments_.back()->base != offset) {
+    roll(offset);
+    store_.committer_.resume();
+    co_await store_.idle();
+  }
+  const Segment& active = *store_.segments_.back();
+  const bool has_begun = store_.ready() && active.base >= offset && active.on_disk && !has_unsealed();
+  co_return has_begun;
 }
 
 // True while there is more to do.
-bool LogStore::step_snapshot() {
+bool LogRoller::step_snapshot() {
   if (!drafting_.has_value()) return false;
-  if (drafting_->draft.step(admission_.mutable_producers(), producers_per_step)) return true;
+  if (drafting_->draft.step(store_.admission().mutable_producers(), producers_per_step)) return true;
   drafting_->segment.start_snapshot = drafting_->draft.finish();
   drafting_.reset();
   return false;
 }
 
-// While nothing is appended.
-io::Task<Slice> LogStore::encode_producers() {
-  log::SnapshotDraft draft(admission_.mutable_producers());
-  while (draft.step(admission_.mutable_producers(), producers_per_step))
-    if (admission_.producers().size() > producers_per_step) co_await reactor_.sleep_until(reactor_.now());
+void LogRoller::on_retired(const Segment& segment) {
+  if (!drafting_.has_value() || &drafting_->segment != &segment) return;
+  drafting_.reset();
+  store_.admission().mutable_producers().end_walk();
+}
+
+io::Task<Slice> LogRoller::encode_producers() {
+  log::ProducerTable& producers = store_.admission().mutable_producers();
+  log::SnapshotDraft draft(producers);
+  while (draft.step(producers, producers_per_step))
+    if (producers.size() > producers_per_step) co_await store_.reactor_.sleep_until(store_.reactor_.now());
   co_return draft.finish();
 }
 
-// The segment before is complete in its file by now.
-io::Task<IoStatus> LogStore::begin_segment(Segment& segment) {
-  // A roll takes several syncs, and its release may wait for logs that wait for the next round.
-  committer_.leave_round();
-  const DiskActivity::Operation operation(disk_, DiskActivity::Operation::Kind::sync);
-  // Compaction, retention and repair change closed segments, so none may have entries in the journal.
-  auto left = co_await committer_.leave_journal();
-  if (!left.has_value()) co_return left;
-  // By number: appends add segments meanwhile, and those below the log's start may go.
-  for (std::size_t i = 0; segments_[i].get() != &segment;) {
-    Segment& older = *segments_[i];
-    const Offset base = older.base;
-    if (!older.sealed) {
-      auto done = co_await seal_segment(older);
-      if (!done.has_value()) co_return done;
-    }
-    i = number_after(base);
-  }
-  OpenFiles& files = shared_.files;
+io::Task<IoStatus> LogRoller::begin_segment(Segment& segment) {
+  // The other logs of the round must not wait for these syncs.
+  store_.committer_.leave_round();
+  const DiskActivity::Operation operation(store_.disk_, DiskActivity::Operation::Kind::sync);
+  // Once the new file exists, a replay ignores the entries for the old one, and recovery takes a gap for damage.
+  HW_CO_TRY(co_await store_.committer_.sync_before_roll());
   while (drafting_.has_value() && &drafting_->segment == &segment && step_snapshot())
-    co_await reactor_.sleep_until(reactor_.now());
-  if (!segment.start_snapshot.empty()) {
-    Slice content = segment.start_snapshot;
-    auto saved = co_await files.replace_file(segment.path(suffix::snapshot), std::move(content));
-    if (!saved.has_value()) co_return saved;
-    segment.start_snapshot = {};
-    ++disk_.progress;
-  }
-  auto epochs = co_await save_epochs();
-  if (!epochs.has_value()) co_return epochs;
-  auto extents = co_await extents_.save();
-  if (!extents.has_value()) co_return extents;
-  ++disk_.progress;
-  auto file = co_await segment.log.use(io::OpenMode::create_truncate);
-  if (!file.has_value()) co_return std::unexpected(file.error());
-  // The name must be durable before anything in the file is called durable.
-  auto named = co_await files.sync_directory(directory_);
-  if (!named.has_value()) co_return named;
+    co_await store_.reactor_.sleep_until(store_.reactor_.now());
+  const bool seals_later = may_seal_later(segment);
+  if (!seals_later) HW_CO_TRY(co_await seal_below(segment.base));
+  // Apache Kafka recovers the segments without an index first, and then ignores the lower epochs of the others
+  // (LogSegment.recover). Only a new log is sure to have no index. Nothing is written unless the epochs have changed.
+  const bool is_new = store_.loaded_.is_bare && !store_.epochs_on_disk_;
+  if (!seals_later || !is_new) HW_CO_TRY(co_await store_.save_epochs());
+  if (!seals_later || !store_.extents_.may_save_late()) HW_CO_TRY(co_await store_.extents_.save());
+  HW_CO_TRY(co_await segment.log.use(io::OpenMode::create_truncate));
+  ++created_files_;
+  if (!seals_later) HW_CO_TRY(co_await sync_names());
   segment.on_disk = true;
-  co_return named;
+  if (seals_later && !std::exchange(has_task_, true)) store_.tasks_.spawn(seal_later());
+  co_return IoStatus{};
 }
 
-io::Task<IoStatus> LogStore::seal_segment(Segment& segment) {
+io::Task<IoStatus> LogRoller::sync_names() {
+  const std::uint32_t covered = created_files_;
+  if (named_files_ != covered) HW_CO_TRY(co_await store_.shared_.files.sync_directory(store_.directory_));
+  named_files_ = covered;
+  co_return IoStatus{};
+}
+
+// Without the active segment. Segments are sealed in order, so these lie just before it.
+std::size_t LogRoller::count_unsealed() const {
+  const auto& segments = store_.segments_;
+  std::size_t count = 0;
+  while (count + 1 < segments.size() && !segments[segments.size() - 2 - count]->sealed) ++count;
+  return count;
+}
+
+// Null unless its successor has a file, or begins at or below `limit`.
+Segment* LogRoller::next_to_seal(Offset limit) const {
+  const auto& segments = store_.segments_;
+  const std::size_t next = segments.size() - count_unsealed();
+  if (next == segments.size()) return nullptr;
+  return segments[next]->on_disk || segments[next]->base <= limit ? segments[next - 1].get() : nullptr;
+}
+
+// A log that seals in the background holds a descriptor without a commit slot.
+bool LogRoller::may_seal_later(const Segment& next) const {
+  const StoreShared& shared = store_.shared_;
+  const bool is_short_of_space = has_task_ && !is_sealing_;
+  return claimed_point_ < next.base && has_unsealed() && count_unsealed() <= unsealed_segments_max &&
+         !is_short_of_space && shared.sealing_logs < CommitSlots::background_syncs_max(shared.files_per_directory, 1);
+}
+
+io::Task<void> LogRoller::seal_later() {
+  while (next_to_seal() != nullptr && !store_.fenced() && store_.state_ != LogStore::State::closed) {
+    bool is_sealed = false;
+    if (store_.ready() && !is_sealing_) is_sealed = co_await seal_closed();
+    if (!is_sealed) co_await store_.reactor_.sleep_until(store_.reactor_.now() + seal_retry_pause);
+  }
+  has_task_ = false;
+}
+
+io::Task<bool> LogRoller::seal_closed() {
+  const IoStatus sealed = co_await seal_below(no_offset);
+  if (sealed.has_value()) co_return true;
+  if (sealed.error() == io::IoError::no_space) {
+    ++store_.disk_.no_space;
+  } else if (sealed.error() != io::IoError::too_many_files && store_.state_ != LogStore::State::closed) {
+    store_.fence(
+        fmt::format("sealing a segment of {} failed: {}", store_.directory_, io::io_error_text(sealed.error())));
+  }
+  co_return false;
+}
+
+io::Task<IoStatus> LogRoller::seal_below(Offset limit) {
+  while (is_sealing_) co_await store_.next_idle_check();
+  is_sealing_ = true;
+  ++store_.shared_.sealing_logs;
+  IoStatus done;
+  for (Segment* segment = next_to_seal(limit); segment != nullptr && done.has_value(); segment = next_to_seal(limit))
+    done = co_await seal(*segment);
+  --store_.shared_.sealing_logs;
+  is_sealing_ = false;
+  store_.wake_idle_waiters();
+  co_return done;
+}
+
+// The segment and its successor stay meanwhile: a truncation waits, and nothing else removes an unsealed segment.
+io::Task<IoStatus> LogRoller::seal(Segment& segment) {
+  if (store_.fenced()) co_return std::unexpected(io::IoError::media);
+  const DiskActivity::Operation operation(store_.disk_, DiskActivity::Operation::Kind::sync);
+  Segment& next = *store_.segment_after(segment.base);
   segment.finish_times();
-  auto indexed = co_await write_indexes(segment);
-  if (!indexed.has_value()) co_return indexed;
+  HW_CO_TRY(co_await save_snapshot(next));
+  HW_CO_TRY(co_await store_.save_epochs());
+  HW_CO_TRY(co_await store_.extents_.save());
+  ++store_.disk_.progress;
+  const std::uint32_t covered = created_files_;
+  HW_CO_TRY(co_await store_.write_indexes(segment));  // syncs the folder
+  named_files_ = covered;
+  next.start_snapshot = {};
   segment.sealed = true;
   segment.indexes_are_loaded(Segment::Eviction::allowed);
-  if (settings_.durability == configs::Durability::fsync) {
-    auto synced = co_await committer_.sync_segment(segment);
-    co_return synced;
-  }
-  committer_.sync_sealed_later();
+  if (segment.synced != segment.written) store_.committer_.sync_sealed_later();
   co_return IoStatus{};
+}
+
+// replace_file() would sync twice on the file thread, where the new files of other logs wait.
+io::Task<IoStatus> LogRoller::save_snapshot(Segment& segment) {
+  if (segment.start_snapshot.empty()) co_return IoStatus{};
+  OpenFiles& files = store_.shared_.files;
+  const std::string path = segment.path(suffix::snapshot);
+  const std::string temporary = path + ".tmp";
+  HW_CO_TRY(co_await files.write_file(temporary, segment.start_snapshot));
+  auto renamed = co_await files.file_system().rename(temporary, path);
+  co_return renamed;
 }
 
 io::Task<IoStatus> LogStore::write_indexes(Segment& segment) {

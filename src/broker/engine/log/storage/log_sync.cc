@@ -108,7 +108,22 @@ io::Task<IoStatus> LogCommitter::sync_segments(io::SyncKind kind) {
     if (!synced.has_value()) co_return synced;
     i = store_.number_after(base);
   }
-  co_return IoStatus{};
+  auto named = co_await store_.roller_.sync_names();
+  // A lack of descriptors says nothing about the folder, and each attempt waits for one.
+  while (!named.has_value() && named.error() == IoError::too_many_files) named = co_await store_.roller_.sync_names();
+  co_return named;
+}
+
+// The entries in the journal need no release, because a replay ignores them once the next segment exists.
+io::Task<IoStatus> LogCommitter::sync_before_roll() {
+  if (!syncs_each_write()) co_return co_await leave_journal();
+  auto synced = co_await sync_all();
+  if (synced.has_value()) {
+    note_segments_synced();
+  } else {
+    sync_failed(synced.error());
+  }
+  co_return synced;
 }
 
 void LogCommitter::sync_sealed_later() {

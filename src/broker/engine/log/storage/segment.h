@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/engine/log/storage/fetch_history.h"
 #include "broker/engine/log/storage/open_files.h"
 #include "broker/engine/log/storage/segment_index.h"
 #include "broker/engine/log/storage/txn_index.h"
@@ -56,8 +57,8 @@ class Segment {
   const Offset base;
   std::uint64_t size = 0;     // with what is still on its way to the file
   std::uint64_t written = 0;  // of the file
-  bool on_disk = false;       // the file was made and its name is durable
-  bool sealed = false;        // no more appends; indexes are on the disk
+  bool on_disk = false;       // the file was made; see LogRoller::sync_names()
+  bool sealed = false;        // no more appends; its indexes and the next snapshot are on the disk
   std::uint64_t synced = 0;   // of the file, known to be durable
   bool told_damaged = false;  // the log has a line about it
   std::size_t readers = 0;    // reads under way; a retired segment waits for them
@@ -69,6 +70,7 @@ class Segment {
   PooledFile log;
   OffsetIndex offsets;
   TimeIndex times;
+  FetchHistory fetched;
   TxnIndex aborted;
   bool aborted_on_disk = false;  // there is a file of them
   Slice start_snapshot;          // producers when it was begun, until the file is written

@@ -56,8 +56,9 @@ io::Task<void> LogLoader::find_shortened() {
 Slice SegmentExtents::encode() const {
   std::vector<std::uint8_t> bytes(header_bytes);
   const auto& segments = store_.segments_;
-  for (std::size_t i = 0; i + 1 < segments.size() && segments[i]->sealed; ++i) {
+  for (std::size_t i = 0; i + 1 < segments.size(); ++i) {
     const Segment& segment = *segments[i];
+    if (!segment.sealed && (!segment.on_disk || segment.written != segment.size)) break;
     const bool is_changing = changing_ && segment.base >= changing_->first && segment.base <= changing_->second;
     if (is_changing) continue;
     Entry entry{segment.written, segments[i + 1]->base};
@@ -83,6 +84,7 @@ io::Task<void> SegmentExtents::load(const OpenPlan& plan) {
   const bool is_compacted = plan.was_compacted || store_.settings_.cleanup_compact;
   const bool has_file = file.has_value() || file.error() != io::IoError::not_found;
   is_kept_ = is_compacted || has_file;
+  if (!has_file) saved_cuts_ = store_.cuts();
   Entries entries = file.has_value() ? decode(file->view()) : Entries{};
   if (!entries.empty()) saved_checksum_ = load_be<std::uint32_t>(file->data() + checksum_at);
   const bool syncs_late = !plan.was_closed_cleanly && store_.settings_.durability != configs::Durability::fsync;
@@ -125,7 +127,11 @@ io::Task<io::IoStatus> SegmentExtents::save() {
   if (!is_loaded_ || !is_kept_ || says_nothing) co_return io::IoStatus{};
   Slice content = encode();
   auto checksum = load_be<std::uint32_t>(content.data() + checksum_at);
-  if (saved_checksum_ == checksum) co_return io::IoStatus{};
+  const std::uint64_t cuts = store_.cuts();
+  if (saved_checksum_ == checksum) {
+    saved_cuts_ = cuts;
+    co_return io::IoStatus{};
+  }
   std::uint64_t number = 0;
   const auto make = [&] {
     if (number != 0) content = encode();
@@ -136,7 +142,15 @@ io::Task<io::IoStatus> SegmentExtents::save() {
   };
   const auto saved = co_await replace_latest(store_.shared_.files, store_.directory_, make);
   if (saved.has_value() && number == saves_) saved_checksum_ = checksum;
+  if (saved.has_value()) saved_cuts_ = cuts;
   co_return saved;
+}
+
+// A start trusts a compacted segment without an entry, which is right only if it was synced. An entry from before a
+// truncation would show it as damaged, and so would a missing one for a gap in another log.
+bool SegmentExtents::may_save_late() const {
+  const configs::TopicSettings& settings = store_.settings();
+  return settings.cleanup_compact && settings.durability == configs::Durability::fsync && saved_cuts_ == store_.cuts();
 }
 
 io::Task<io::IoStatus> SegmentExtents::begin_change(Offset first, Offset last) {

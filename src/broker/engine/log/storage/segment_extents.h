@@ -38,8 +38,9 @@ class SegmentExtents {
   std::vector<Offset> contradicted() const;
   // The log has gaps, whatever its cleanup.policy says.
   void note_gap() { is_kept_ = true; }
-  // Call after a segment was sealed, before the file of the next one is created.
+  // Call when a segment is complete, and unless may_save_late(), before the file of the next one is created.
   io::Task<io::IoStatus> save();
+  bool may_save_late() const;
   // Around the replacement of the segments with base offsets from `first` to `last`.
   io::Task<io::IoStatus> begin_change(Offset first, Offset last);
   io::Task<void> end_change();
@@ -61,6 +62,7 @@ class SegmentExtents {
   bool may_have_file_ = true;
   std::uint64_t saves_ = 0;
   std::optional<std::uint32_t> saved_checksum_;  // of the file, unless a write is under way
+  std::optional<std::uint64_t> saved_cuts_;      // LogStore::cuts() when the file last had no outdated entry
   Entries contradicted_;                         // they stay in the file until their segments are repaired
   std::optional<std::pair<Offset, Offset>> changing_;
 };

@@ -63,7 +63,7 @@ LogPosition position_of(const Partition& partition) {
   position.topic = partition.identity().topic;
   position.index = partition.identity().id.index;
   // Excludes records that are about to be truncated.
-  position.recovery_point = std::min(store.synced_end(), partition.kept_end());
+  position.recovery_point = std::min(store.claim_recovery_point(), partition.kept_end());
   position.high_watermark = partition.high_watermark();
   position.log_start = std::min(store.start(), partition.kept_end());
   // The first segment of a tiered log does not show its start (KAFKA-15351).

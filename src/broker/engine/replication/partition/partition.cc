@@ -25,6 +25,7 @@ Partition::Partition(Deps deps, Identity identity, const configs::TopicSettings&
       schemas_(deps.schemas),
       validated_topic_(schemas_.find(identity_.id.topic_id)),
       shelf_(deps.shared.shelf),
+      validation_thread_(deps.validation_thread),
       store_({deps.reactor, deps.shared, deps.store_counters, deps.logger}, identity_.path, settings, *this),
       brokers_(deps.brokers),
       lag_max_(deps.lag_max),
@@ -38,6 +39,7 @@ Partition::~Partition() {
 
 io::Task<Result<OpenReport, OpenFailure>> Partition::open(OpenPlan plan, std::optional<Offset> high_watermark) {
   store_.use_journal(identity_.id);
+  store_.seal_in_background();
   auto opened = co_await open_log(store_, plan);
   if (!opened.has_value()) {
     logger_.error("Partition {}-{} is offline: {}", identity_.topic, identity_.id.index, opened.error().text);

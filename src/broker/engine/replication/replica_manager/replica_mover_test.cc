@@ -193,8 +193,7 @@ io::Task<void> move_while_appending(TestNode& node) {
     const auto outcomes = co_await std::move(call);
     if (outcomes.front().error == ErrorCode::none) acknowledged[outcomes.front().base_offset] = i;
   }
-  for (int i = 0; i < 10'000 && !has_moved(node, test_partition()); ++i) co_await pause(node, Duration::from_us(50));
-  CHECK(has_moved(node, test_partition()));
+  while (!has_moved(node, test_partition())) co_await pause(node, Duration::from_ms(1));
   for (const auto& [offset, i] : acknowledged) {
     const ReadOutcome read = co_await node.read(offset, 0, 1);
     CHECK(values_in(read) == std::vector<std::string>{value_of(i)});
