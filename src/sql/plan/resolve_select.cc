@@ -1,77 +1,17 @@
-// The binder: resolves the names of one SELECT, and arranges its clauses as relational operators.
+// The binder: arranges the clauses of one SELECT as relational operators, above those of its FromClause.
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <map>
-#include <set>
 
 #include "common/foundation/base/whole_number.h"
-#include "sql/plan/join_order.h"
 #include "sql/plan/ksql_rules.h"
-#include "sql/plan/subqueries.h"
+#include "sql/plan/select_list.h"
 
 namespace highwater::sql {
 namespace {
 
 constexpr std::size_t max_over_windows = 8;
-
-void add_upper_bound(const Expr& term, const std::string& alias, UpperBounds& bounds) {
-  const auto add = [&](const ExprPtr& column, const ExprPtr& limit, bool is_exclusive) {
-    if (column->kind != ExprKind::column || limit->kind != ExprKind::integer_literal) return;
-    if (!column->qualifier.empty() && column->qualifier != alias) return;
-    const std::int64_t written = whole_number<std::int64_t>(limit->text).value_or(0);
-    const std::int64_t value = written <= 1 ? 1 : written - (is_exclusive ? 1 : 0);
-    std::int64_t& bound = bounds.try_emplace(column->text, value).first->second;
-    bound = std::min(bound, value);
-  };
-  if (term.kind == ExprKind::between) add(term.args[0], term.args[2], false);
-  if (term.kind != ExprKind::comparison) return;
-  if (term.text == "=" || term.text == "<" || term.text == "<=") add(term.args[0], term.args[1], term.text == "<");
-  if (term.text == "=" || term.text == ">" || term.text == ">=") add(term.args[1], term.args[0], term.text == ">");
-}
-
-// For `expr->*`. The expression may read aggregates and table functions over the row.
-SqlResult<Type> struct_type(const ExprPtr& expr, Layout row, const RelationContext& context) {
-  for (const ExprPtr& call : calls_in({expr}, FunctionKind::aggregate)) {
-    HW_ASSIGN(const BoundAggregate aggregate, bind_aggregate(*split_aggregate(call).call, context.scope(row)));
-    row.add(call, aggregate.function->type());
-  }
-  for (const ExprPtr& call : calls_in({expr}, FunctionKind::table)) {
-    HW_ASSIGN(const BoundExpr rows, bind_table_function(*call, context.scope(row)));
-    row.add(call, rows.type().element());
-  }
-  HW_ASSIGN(const BoundExpr bound, bind_expression(*expr, context.scope(row)));
-  if (bound.type().is(TypeKind::structure)) return bound.type();
-  return invalid("->* needs a STRUCT, but got " + bound.type().text() + ".", expr->position);
-}
-
-bool writes_stream(const RelationContext& context) {
-  return context.sink != nullptr && context.sink->kind == SourceKind::stream;
-}
-
-// Whether GROUP BY needs its input as a stream.
-bool closes_windows(const Query& query) {
-  const auto is_session = [](const ExprPtr& key) { return is_group_window(*key) && key->text == "SESSION"; };
-  return query.window || query.emit == Emit::final || std::ranges::any_of(query.group_by, is_session);
-}
-
-std::string correlated_name(std::size_t index) { return fmt::format("${}", index + 1); }
-
-SqlResult<void> rename_columns(std::span<ResultColumn> columns, const Relation& relation) {
-  const std::vector<std::string>& names = relation.column_names;
-  if (names.size() > columns.size())
-    return invalid(fmt::format("The subquery has {} columns, but {} names.", columns.size(), names.size()),
-                   relation.position);
-  for (std::size_t i = 0; i < names.size(); ++i) columns[i].name = names[i];
-  for (const std::string& name : names) {
-    if (is_system_column(name)) return reserved_name(name, relation.position);
-    if (std::ranges::count(columns, name, &ResultColumn::name) > 1)
-      return invalid(fmt::format("The subquery has two columns named {}.", quote_identifier(name)), relation.position);
-  }
-  return {};
-}
-
-bool keeps_right_rows(const Join& join) { return join.kind >= JoinKind::right; }
 
 class SelectResolver {
  public:
@@ -83,7 +23,7 @@ class SelectResolver {
         outer_(outer) {}
 
   SqlResult<OuterReferences> outer_references() {
-    HW_TRY(add_inputs());
+    HW_TRY(from_.add_inputs());
     OuterReferences found{query_};
     // These may name a result, or a column that the query creates.
     Query clauses = query_;
@@ -110,13 +50,14 @@ class SelectResolver {
   }
 
   SqlResult<BoundQuery> resolve() {
-    HW_TRY(add_inputs());
+    HW_TRY(from_.add_inputs());
     HW_TRY(check_query_clauses());
-    HW_TRY(is_ksql() ? join_records() : join_inputs());
+    HW_TRY(from_.join());
     add_window_names();
     HW_TRY(resolve_keys(names_, "PARTITION BY", query_.partition_by));
-    for (const SelectItem& item : query_.select) HW_TRY(add_item(item));
-    HW_TRY(add_correlated_columns());
+    HW_ASSIGN(columns_, resolve_select_list(query_, from_, names_, result_->row, context_, outer_));
+    for (const ResultColumn& column : std::span(columns_).last(outer_ != nullptr ? outer_->correlated.size() : 0))
+      correlated_.push_back(column.expr);
     if (sorts()) HW_TRY(resolve_order());
     HW_TRY(group());
     for (ExprPtr* expr : selected_slots()) {
@@ -133,13 +74,6 @@ class SelectResolver {
   }
 
  private:
-  struct Input {
-    std::string alias;
-    RelationPtr relation;  // null for UNNEST
-    std::vector<std::string> star;
-    Exprs correlation;  // equalities with earlier inputs, unresolved
-  };
-
   bool is_ksql() const { return context_.rules.is_ksql; }
   bool is_pull() const { return context_.use == QueryUse::pull; }
   bool is_persistent() const { return context_.use == QueryUse::persistent; }
@@ -147,13 +81,6 @@ class SelectResolver {
   bool sorts() const { return context_.use != QueryUse::push || outer_ != nullptr; }
 
   bool is_expression() const { return outer_ != nullptr && outer_->is_expression; }
-
-  SqlResult<void> add_inputs() {
-    HW_TRY(add_input(query_.from));
-    for (Join& join : query_.joins) HW_TRY(add_input(join.right));
-    respell(query_, names_, context_);
-    return {};
-  }
 
   void add_window_names() {
     if (!query_.window) return;
@@ -171,360 +98,6 @@ class SelectResolver {
       return invalid("EMIT FINAL needs a windowed aggregation.", at);
     HW_TRY(check_result_clauses(query_, context_.use));
     return query_.window ? check_window(*query_.window) : SqlResult<void>();
-  }
-
-  UpperBounds upper_bounds(const std::string& alias) const {
-    Exprs terms = and_terms(query_.where);
-    for (std::size_t i = 0; i < query_.joins.size(); ++i) {
-      const Join& join = query_.joins[i];
-      if (join.kind == JoinKind::inner ? i + 1 >= inputs_.size()
-                                       : join.kind == JoinKind::left && i + 1 == inputs_.size())
-        std::ranges::move(and_terms(join.condition), std::back_inserter(terms));
-    }
-    UpperBounds bounds;
-    for (const ExprPtr& term : terms) add_upper_bound(*term, alias, bounds);
-    return bounds;
-  }
-
-  SqlResult<Input> read_source(const Relation& relation) const {
-    HW_ASSIGN(const SourcePtr source, context_.catalog.require_source(relation.name, relation.position));
-    const auto node = std::make_shared<RelationNode>(*read_relation({relation.alias, source}));
-    Input input{relation.alias, node};
-    // For ksqlDB's operators and for a pull query, the bounds of a source's window are ordinary columns.
-    if (node->window && (is_ksql() || is_pull())) {
-      node->keys[0].columns.resize(source->columns_of(RecordPart::key).size());
-      node->window.reset();
-    }
-    if (is_ksql()) return Input{relation.alias, node, ksql_star(*source, query_, context_.use)};
-    for (const bool keys : {true, false}) {
-      for (const Column& column : source->columns)
-        if ((column.role == ColumnRole::key) == keys) input.star.push_back(column.name);
-    }
-    if (!is_pull()) return input;
-    node->changes = false;
-    node->keys.clear();
-    if (source->window) input.star.insert(input.star.end(), {"WINDOWSTART", "WINDOWEND"});
-    return input;
-  }
-
-  // Like a source, a subquery has window bounds and a ROWTIME that `*` does not select.
-  SqlResult<Input> read_subquery(const Relation& relation) const {
-    RelationContext context = context_;
-    if (relation.as_of) context.needs_stream = false;
-    if (inputs_.empty() && context.rules.is_standard() && closes_windows(query_)) context.needs_stream = true;
-    Enclosing enclosing{.bounds = relation.column_names.empty() ? upper_bounds(relation.alias) : UpperBounds(),
-                        .is_shared = context.needs_stream == writes_stream(context) && !relation.is_lateral};
-    Input input{relation.alias};
-    Decorrelated lateral;
-    if (relation.is_lateral) {
-      HW_ASSIGN(lateral, decorrelate(*relation.query, aliases()));
-      enclosing.correlated = lateral.inner;
-    }
-    for (const ExprPtr& outer : lateral.outer) {
-      const ExprPtr own = make_column(relation.alias, correlated_name(input.correlation.size()));
-      input.correlation.push_back(
-          make_expr({.kind = ExprKind::comparison, .text = "=", .args = {outer, own}, .position = outer->position}));
-    }
-    HW_ASSIGN(BoundQuery inner,
-              resolve_subquery(relation.is_lateral ? lateral.query : *relation.query, context, enclosing));
-    HW_TRY(rename_columns(std::span(inner.analysis.columns).first(inner.analysis.columns.size() - lateral.inner.size()),
-                          relation));
-    Exprs columns;
-    Exprs names;
-    const auto add = [&](const std::string& name, const ExprPtr& expr) {
-      columns.push_back(expr);
-      names.push_back(make_column(relation.alias, name));
-    };
-    for (const ResultColumn& column : inner.analysis.columns) {
-      add(column.name, column.expr);
-      if (is_pull() || !is_system_column(column.name)) input.star.push_back(column.name);
-    }
-    input.star.resize(input.star.size() - input.correlation.size());
-    const auto add_hidden = [&](const std::string& name, const ExprPtr& expr) {
-      if (std::ranges::count(inner.analysis.columns, name, &ResultColumn::name) == 0) add(name, expr);
-    };
-    if (const auto& window = inner.input->window) {
-      add_hidden("WINDOWSTART", window->starts[0]);
-      add_hidden("WINDOWEND", window->ends[0]);
-    }
-    if (!inner.input->changes) add_hidden("ROWTIME", nullptr);
-    HW_ASSIGN(input.relation, project_relation(inner.input, columns, names, context_));
-    return input;
-  }
-
-  std::vector<std::string> aliases() const {
-    std::vector<std::string> all;
-    for (const Input& input : inputs_) all.push_back(input.alias);
-    return all;
-  }
-
-  SqlResult<Input> read(const Relation& relation) const {
-    if (relation.unnest) return Input{relation.alias, nullptr, {relation.column}};
-    if (!query_.has_from()) return Input{relation.alias, share({.operation = RelationNode::OneRow{}})};
-    HW_ASSIGN(Input input, relation.query ? read_subquery(relation) : read_source(relation));
-    if (!relation.window) return input;
-    HW_ASSIGN(input.relation, table_window_relation(input.relation, *relation.window, input.alias, context_));
-    for (const ExprPtr& bound : window_columns()) std::erase(input.star, bound->text);
-    input.star.insert(input.star.end(), {window_columns()[0]->text, window_columns()[1]->text});
-    return input;
-  }
-
-  SqlResult<void> add_input(Relation& relation) {
-    if (relation.alias.empty()) relation.alias = fmt::format("SUBQUERY_{}", inputs_.size() + 1);
-    if (std::ranges::count(inputs_, relation.alias, &Input::alias) > 0)
-      return invalid("Two sources have the same alias.", relation.position);
-    HW_ASSIGN(Input input, read(relation));
-    names_.add_alias(relation.alias);
-    if (is_ksql()) names_.add_synonym(relation.name, relation.alias);
-    if (relation.unnest) {
-      names_.add(relation.alias, relation.column);
-    } else {
-      for (const ExprPtr& column : input.relation->row.expressions()) names_.add(relation.alias, column->text);
-    }
-    inputs_.push_back(std::move(input));
-    return {};
-  }
-
-  SqlResult<ExprPtr> resolve_scalar(const ExprPtr& expr, std::string_view clause) const {
-    if (!expr) return nullptr;
-    HW_TRY(check_scalar(expr, clause));
-    return names_.resolve(expr, clause);
-  }
-
-  std::size_t last_input_of(const ExprPtr& term) const {
-    std::size_t last = 0;
-    for (const ExprPtr& column : columns_in({term})) {
-      const auto input = std::ranges::find(inputs_, column->qualifier, &Input::alias);
-      last = std::max(last, static_cast<std::size_t>(input - inputs_.begin()));
-    }
-    return last;
-  }
-
-  SqlResult<void> join_records() {
-    std::vector<RelationPtr> inputs;
-    inputs.reserve(inputs_.size());
-    for (const Input& input : inputs_) inputs.push_back(input.relation);
-    HW_TRY(check_ksql_query(query_, inputs, context_.use));
-    HW_ASSIGN(result_, join_by_keys(inputs, query_, names_, context_));
-    if (const ExprPtr& last = result_->row.expr(result_->row.size() - 1); last->qualifier.empty() && inputs.size() > 1)
-      synthetic_key_ = last;
-    HW_ASSIGN(query_.where, resolve_scalar(query_.where, "WHERE"));
-    HW_ASSIGN(result_, filter_relation(result_, {query_.where}, "WHERE", context_));
-    return {};
-  }
-
-  // A term of WHERE moves to the inner join that completes its columns, unless an outer join could then add rows.
-  bool moves_into_join(const ExprPtr& term) const {
-    if (contains_subquery(term)) return false;
-    const std::size_t last = last_input_of(term);
-    // A filter on the current time makes a table of one input, which these joins need as a stream.
-    const auto needs_stream = [](const Join& join) { return join.within || join.right.as_of; };
-    const auto is_earlier = [&](const ExprPtr& column) { return last_input_of(column) < last; };
-    if (reads_clock(term, context_.catalog) &&
-        (std::ranges::any_of(query_.joins, needs_stream) || std::ranges::any_of(columns_in({term}), is_earlier)))
-      return false;
-    return (last == 0 || query_.joins[last - 1].kind == JoinKind::inner) &&
-           std::ranges::none_of(std::span(query_.joins).subspan(last), keeps_right_rows);
-  }
-
-  SqlResult<void> join_input(std::size_t index, const Exprs& moved) {
-    Join join = query_.joins[index - 1];
-    const Input& input = inputs_[index];
-    Exprs terms = and_terms(join.condition);
-    terms.insert(terms.end(), input.correlation.begin(), input.correlation.end());
-    for (ExprPtr* expr : {&join.right.as_of, &join.right.unnest}) {
-      HW_ASSIGN(*expr, resolve_scalar(*expr, expr == &join.right.unnest ? "UNNEST" : "FOR SYSTEM_TIME AS OF"));
-    }
-    for (ExprPtr& term : terms) {
-      HW_ASSIGN(term, resolve_scalar(term, "JOIN ON"));
-      if (last_input_of(term) > index)
-        return invalid("A join condition cannot use a source that is joined later.", term->position);
-    }
-    terms.insert(terms.end(), moved.begin(), moved.end());
-    if (input.relation) {
-      Exprs tested;
-      if (join.kind == JoinKind::inner) {
-        std::ranges::copy_if(terms, std::back_inserter(tested), contains_subquery);
-        std::erase_if(terms, contains_subquery);
-      }
-      HW_ASSIGN(result_, join_relations(result_, input.relation, join, terms, context_));
-      return subqueries_.filter(tested, "JOIN ON");
-    }
-    if (join.kind != JoinKind::inner || join.within || join.right.as_of)
-      return invalid("UNNEST is supported only with CROSS JOIN or an inner join.", join.right.position);
-    HW_ASSIGN(result_,
-              unnest_relation(result_, join.right.unnest, make_column(input.alias, join.right.column), context_));
-    HW_ASSIGN(result_, filter_relation(result_, terms, "WHERE", context_));
-    return {};
-  }
-
-  // It comes first, so that join conditions can read it, unless an outer join would then add rows without it.
-  void add_domain() {
-    const std::string& alias = outer_->correlated[0]->qualifier;
-    names_.add_alias(alias);
-    for (std::size_t i = 0; i < outer_->correlated.size(); ++i) {
-      names_.add(alias, outer_->correlated[i]->text);
-      names_.add_outer(*outer_->domain_names[i], outer_->correlated[i]);
-    }
-    if (std::ranges::any_of(query_.joins, keeps_right_rows)) {
-      inputs_.push_back({alias, outer_->domain});
-      query_.joins.push_back({.right = {.alias = alias, .is_lateral = true}});
-    } else {
-      inputs_.insert(inputs_.begin(), {alias, outer_->domain});
-      query_.joins.insert(query_.joins.begin(), {.right = query_.from});
-    }
-  }
-
-  // Reorders the plain inner joins at the start. Windowed inputs are linked without a written equality.
-  SqlResult<void> order_joins() {
-    std::vector<std::string> movable{inputs_[0].alias};
-    Exprs conditions;
-    for (const Join& join : query_.joins) {
-      const Input& input = inputs_[movable.size()];
-      if (join.kind != JoinKind::inner || join.within || join.right.as_of || join.right.is_lateral || !input.relation ||
-          input.relation->window || contains_subquery(join.condition))
-        break;
-      HW_ASSIGN(const ExprPtr condition, resolve_scalar(join.condition, "JOIN ON"));
-      if (last_input_of(condition) > movable.size()) break;
-      std::ranges::move(and_terms(condition), std::back_inserter(conditions));
-      movable.push_back(input.alias);
-    }
-    if (movable.size() < 3) return {};
-    Exprs terms = and_terms(query_.where);
-    std::erase_if(terms, contains_subquery);
-    terms.insert(terms.end(), conditions.begin(), conditions.end());
-    const std::vector<std::size_t> order = join_order(movable, terms);
-    if (std::ranges::is_sorted(order)) return {};
-    const std::vector<Input> inputs = inputs_;
-    const std::vector<Join> joins = query_.joins;
-    for (std::size_t i = 1; i < order.size(); ++i) inputs_[i] = inputs[order[i]];
-    std::vector<Exprs> by_input(order.size());
-    for (const ExprPtr& term : conditions) by_input[std::max<std::size_t>(last_input_of(term), 1)].push_back(term);
-    for (std::size_t i = 1; i < order.size(); ++i)
-      query_.joins[i - 1] = {.right = joins[order[i] - 1].right, .condition = conjunction(by_input[i])};
-    return {};
-  }
-
-  SqlResult<void> join_inputs() {
-    const std::vector<Input> written_inputs = inputs_;
-    const std::vector<Join> written_joins = query_.joins;
-    if (outer_ != nullptr && outer_->domain) add_domain();
-    HW_ASSIGN(query_.where, resolve_scalar(query_.where, "WHERE"));
-    if (!context_.properties.contains(written_join_order_property)) HW_TRY(order_joins());
-    std::vector<Exprs> terms(inputs_.size() + 1);  // by input, then after all joins
-    for (const ExprPtr& term : and_terms(query_.where))
-      terms[moves_into_join(term) ? last_input_of(term) : inputs_.size()].push_back(term);
-    HW_ASSIGN(result_, filter_relation(inputs_[0].relation, terms[0], "WHERE", context_));
-    for (std::size_t i = 1; i < inputs_.size(); ++i) HW_TRY(join_input(i, terms[i]));
-    const Exprs joined_key =
-        result_->keys.empty() || result_->keys[0].columns.empty() ? Exprs() : result_->keys[0].columns[0];
-    inputs_ = written_inputs;
-    query_.joins = written_joins;
-    HW_TRY(subqueries_.filter(terms.back(), "WHERE"));
-    return is_pull() || joined_key.empty() ? SqlResult<void>() : add_synthetic_key(joined_key[0]);
-  }
-
-  // As in a query without subqueries, ROWKEY is what a last FULL JOIN has compared.
-  SqlResult<void> add_synthetic_key(const ExprPtr& compared) {
-    if (query_.joins.empty() || query_.joins.back().kind != JoinKind::outer || names_.count("ROWKEY") > 0) return {};
-    Exprs names = result_->row.expressions();
-    Exprs columns = names;
-    columns.push_back(compared);
-    names.push_back(synthetic_key_ = make_column("", "ROWKEY"));
-    names_.add("", "ROWKEY");
-    HW_ASSIGN(result_, project_relation(result_, columns, names, context_));
-    return {};
-  }
-
-  // The names that a query does not give are ksqlDB's.
-  std::string prefixed(const Expr& column) const {
-    return inputs_.size() == 1 || column.qualifier.empty() ? column.text : column.qualifier + "_" + column.text;
-  }
-
-  std::string generated_name(const std::string& base, int first_number) {
-    int& number = next_number_.try_emplace(base, first_number).first->second;
-    while (true) {
-      std::string name = fmt::format("{}_{}", base, number++);
-      if (is_free(name)) return name;
-    }
-  }
-
-  bool is_free(const std::string& name) const { return names_.count(name) == 0 && !taken_.contains(name); }
-
-  std::string name_of(const Expr& expr, bool is_from_star = false) {
-    if (expr.kind == ExprKind::column) {
-      const bool is_plain = is_pull() || context_.rules.is_view ? !taken_.contains(expr.text)
-                                                                : !is_from_star && names_.count(expr.text) == 1;
-      return is_plain ? expr.text : prefixed(expr);
-    }
-    if (expr.kind == ExprKind::field) return is_free(expr.text) ? expr.text : generated_name(expr.text, 1);
-    return generated_name("KSQL_COL", 0);
-  }
-
-  SqlResult<void> add_column(const std::string& name, const ExprPtr& expr, Position at) {
-    if (!taken_.insert(name).second)
-      return invalid(fmt::format("The result has two columns named {}. Rename one with AS.", quote_identifier(name)),
-                     at);
-    columns_.push_back({name, expr});
-    if (columns_.size() <= max_columns) return {};
-    return invalid(fmt::format("A query may select at most {} columns.", max_columns), at);
-  }
-
-  SqlResult<void> add_star(const SelectItem& item) {
-    if (!query_.has_from()) return invalid("SELECT * needs FROM.", item.position);
-    std::string only;
-    if (!item.qualifier.empty()) {
-      HW_ASSIGN(only, names_.resolve_qualifier(item.qualifier, item.position));
-    }
-    Exprs keys;
-    if (only.empty() || inputs_.size() == 1) {
-      if (is_ksql()) keys = partition_key();
-      if (synthetic_key_ && !contains_expr(keys, *synthetic_key_)) keys.push_back(synthetic_key_);
-    }
-    Exprs all = keys;
-    for (const Input& input : inputs_) {
-      if (!only.empty() && input.alias != only) continue;
-      std::vector<std::string> star = input.star;
-      if (input.relation && input.relation->window && outer_ == nullptr && context_.use == QueryUse::push)
-        star.insert(star.end(), {"WINDOWSTART", "WINDOWEND"});
-      for (const std::string& name : star)
-        if (const ExprPtr column = make_column(input.alias, name, item.position); !contains_expr(keys, *column))
-          all.push_back(column);
-    }
-    for (const ExprPtr& expr : all) HW_TRY(add_column(name_of(*expr, true), expr, item.position));
-    return {};
-  }
-
-  SqlResult<void> add_fields(const ExprPtr& expr, Position at) {
-    HW_ASSIGN(const Type type, struct_type(expr, result_->row, context_));
-    for (const Type::Field& field : type.fields()) {
-      if (is_system_column(field.name) && !is_ksql()) return reserved_name(field.name, at);
-      const Expr read{.kind = ExprKind::field, .text = field.name, .args = {expr}, .position = at};
-      HW_TRY(add_column(field.name, make_expr(read), at));
-    }
-    return {};
-  }
-
-  SqlResult<void> add_item(const SelectItem& item) {
-    if (item.kind == SelectItem::Kind::all_columns) return add_star(item);
-    HW_ASSIGN(const ExprPtr expr, names_.resolve(item.expr, "SELECT"));
-    if (item.kind == SelectItem::Kind::all_fields) return add_fields(expr, item.position);
-    const std::string name = item.alias.empty() ? name_of(*expr) : item.alias;
-    const bool has_own_name = expr->kind == ExprKind::column && expr->text == name;
-    if (!is_system_column(name) || (has_own_name && !(is_ksql() && is_persistent())))
-      return add_column(name, expr, item.position);
-    // The bounds of an aggregate's window are columns of its result anyway.
-    if (has_own_name && is_window_bound(name) && query_.window) return {};
-    return reserved_name(name, item.position);
-  }
-
-  SqlResult<void> add_correlated_columns() {
-    for (const ExprPtr& written : outer_ != nullptr ? outer_->correlated : Exprs()) {
-      HW_ASSIGN(const ExprPtr expr, resolve_scalar(written, "WHERE"));
-      HW_TRY(add_column(correlated_name(correlated_.size()), expr, expr->position));
-      correlated_.push_back(expr);
-    }
-    return {};
   }
 
   // The columns of the result, and those that only ORDER BY needs.
@@ -639,18 +212,12 @@ class SelectResolver {
     return subqueries_.filter(and_terms(query_.having), "HAVING");
   }
 
-  // None for PARTITION BY NULL.
-  Exprs partition_key() const {
-    const Exprs& key = query_.partition_by;
-    return key.size() == 1 && key[0]->kind == ExprKind::null_literal ? Exprs() : key;
-  }
-
   // Outside ksqlDB's dialect, later operators place rows as they need, so this only chooses the key of the result.
   SqlResult<void> partition() {
     if (query_.partition_by.empty()) return {};
     if (result_->changes || !query_.group_by.empty())
       return invalid("PARTITION BY applies only to a stream without GROUP BY.", query_.partition_by[0]->position);
-    const Exprs key = partition_key();
+    const Exprs key = partition_key(query_);
     auto relation = std::make_shared<RelationNode>(*result_);
     if (is_ksql()) {
       relation->operation = RelationNode::Rekey{key};
@@ -774,17 +341,14 @@ class SelectResolver {
   Query query_;  // gets resolved clauses
   const RelationContext& context_;
   const Enclosing* outer_;
-  std::vector<Input> inputs_;
   NameScope names_{std::vector<AliasedSource>()};
-  ExprPtr synthetic_key_;
   std::vector<ResultColumn> columns_;
   std::vector<SortItem> order_;
   Exprs aggregates_;
   Exprs correlated_;
-  std::set<std::string> taken_;
-  std::map<std::string, int> next_number_;
   RelationPtr result_;
   SubqueryPlanner subqueries_{result_, names_, context_};
+  FromClause from_{query_, context_, outer_, names_, result_, subqueries_};
 };
 
 }  // namespace

@@ -1,0 +1,328 @@
+#include "sql/plan/from_clause.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "common/foundation/base/whole_number.h"
+#include "sql/plan/join_order.h"
+#include "sql/plan/ksql_rules.h"
+
+namespace highwater::sql {
+namespace {
+
+void add_upper_bound(const Expr& term, const std::string& alias, UpperBounds& bounds) {
+  const auto add = [&](const ExprPtr& column, const ExprPtr& limit, bool is_exclusive) {
+    if (column->kind != ExprKind::column || limit->kind != ExprKind::integer_literal) return;
+    if (!column->qualifier.empty() && column->qualifier != alias) return;
+    const std::int64_t written = whole_number<std::int64_t>(limit->text).value_or(0);
+    const std::int64_t value = written <= 1 ? 1 : written - (is_exclusive ? 1 : 0);
+    std::int64_t& bound = bounds.try_emplace(column->text, value).first->second;
+    bound = std::min(bound, value);
+  };
+  if (term.kind == ExprKind::between) add(term.args[0], term.args[2], false);
+  if (term.kind != ExprKind::comparison) return;
+  if (term.text == "=" || term.text == "<" || term.text == "<=") add(term.args[0], term.args[1], term.text == "<");
+  if (term.text == "=" || term.text == ">" || term.text == ">=") add(term.args[1], term.args[0], term.text == ">");
+}
+
+// Whether GROUP BY needs its input as a stream.
+bool closes_windows(const Query& query) {
+  const auto is_session = [](const ExprPtr& key) { return is_group_window(*key) && key->text == "SESSION"; };
+  return query.window || query.emit == Emit::final || std::ranges::any_of(query.group_by, is_session);
+}
+
+SqlResult<void> rename_columns(std::span<ResultColumn> columns, const Relation& relation) {
+  const std::vector<std::string>& names = relation.column_names;
+  if (names.size() > columns.size())
+    return invalid(fmt::format("The subquery has {} columns, but {} names.", columns.size(), names.size()),
+                   relation.position);
+  for (std::size_t i = 0; i < names.size(); ++i) columns[i].name = names[i];
+  for (const std::string& name : names) {
+    if (is_system_column(name)) return reserved_name(name, relation.position);
+    if (std::ranges::count(columns, name, &ResultColumn::name) > 1)
+      return invalid(fmt::format("The subquery has two columns named {}.", quote_identifier(name)), relation.position);
+  }
+  return {};
+}
+
+bool keeps_right_rows(const Join& join) { return join.kind >= JoinKind::right; }
+
+}  // namespace
+
+std::string correlated_name(std::size_t index) { return fmt::format("${}", index + 1); }
+
+bool writes_stream(const RelationContext& context) {
+  return context.sink != nullptr && context.sink->kind == SourceKind::stream;
+}
+
+SqlResult<void> FromClause::add_inputs() {
+  HW_TRY(add_input(query_.from));
+  for (Join& join : query_.joins) HW_TRY(add_input(join.right));
+  respell(query_, names_, context_);
+  return {};
+}
+
+UpperBounds FromClause::upper_bounds(const std::string& alias) const {
+  Exprs terms = and_terms(query_.where);
+  for (std::size_t i = 0; i < query_.joins.size(); ++i) {
+    const Join& join = query_.joins[i];
+    if (join.kind == JoinKind::inner ? i + 1 >= inputs_.size() : join.kind == JoinKind::left && i + 1 == inputs_.size())
+      std::ranges::move(and_terms(join.condition), std::back_inserter(terms));
+  }
+  UpperBounds bounds;
+  for (const ExprPtr& term : terms) add_upper_bound(*term, alias, bounds);
+  return bounds;
+}
+
+SqlResult<FromClause::Input> FromClause::read_source(const Relation& relation) const {
+  HW_ASSIGN(const SourcePtr source, context_.catalog.require_source(relation.name, relation.position));
+  const auto node = std::make_shared<RelationNode>(*read_relation({relation.alias, source}));
+  Input input{relation.alias, node};
+  // For ksqlDB's operators and for a pull query, the bounds of a source's window are ordinary columns.
+  if (node->window && (is_ksql() || is_pull())) {
+    node->keys[0].columns.resize(source->columns_of(RecordPart::key).size());
+    node->window.reset();
+  }
+  if (is_ksql()) return Input{relation.alias, node, ksql_star(*source, query_, context_.use)};
+  for (const bool keys : {true, false}) {
+    for (const Column& column : source->columns)
+      if ((column.role == ColumnRole::key) == keys) input.star.push_back(column.name);
+  }
+  if (!is_pull()) return input;
+  node->changes = false;
+  node->keys.clear();
+  if (source->window) input.star.insert(input.star.end(), {"WINDOWSTART", "WINDOWEND"});
+  return input;
+}
+
+// Like a source, a subquery has window bounds and a ROWTIME that `*` does not select.
+SqlResult<FromClause::Input> FromClause::read_subquery(const Relation& relation) const {
+  RelationContext context = context_;
+  if (relation.as_of) context.needs_stream = false;
+  if (inputs_.empty() && context.rules.is_standard() && closes_windows(query_)) context.needs_stream = true;
+  Enclosing enclosing{.bounds = relation.column_names.empty() ? upper_bounds(relation.alias) : UpperBounds(),
+                      .is_shared = context.needs_stream == writes_stream(context) && !relation.is_lateral};
+  Input input{relation.alias};
+  Decorrelated lateral;
+  if (relation.is_lateral) {
+    HW_ASSIGN(lateral, decorrelate(*relation.query, aliases()));
+    enclosing.correlated = lateral.inner;
+  }
+  for (const ExprPtr& outer : lateral.outer) {
+    const ExprPtr own = make_column(relation.alias, correlated_name(input.correlation.size()));
+    input.correlation.push_back(
+        make_expr({.kind = ExprKind::comparison, .text = "=", .args = {outer, own}, .position = outer->position}));
+  }
+  HW_ASSIGN(BoundQuery inner,
+            resolve_subquery(relation.is_lateral ? lateral.query : *relation.query, context, enclosing));
+  HW_TRY(rename_columns(std::span(inner.analysis.columns).first(inner.analysis.columns.size() - lateral.inner.size()),
+                        relation));
+  Exprs columns;
+  Exprs names;
+  const auto add = [&](const std::string& name, const ExprPtr& expr) {
+    columns.push_back(expr);
+    names.push_back(make_column(relation.alias, name));
+  };
+  for (const ResultColumn& column : inner.analysis.columns) {
+    add(column.name, column.expr);
+    if (is_pull() || !is_system_column(column.name)) input.star.push_back(column.name);
+  }
+  input.star.resize(input.star.size() - input.correlation.size());
+  const auto add_hidden = [&](const std::string& name, const ExprPtr& expr) {
+    if (std::ranges::count(inner.analysis.columns, name, &ResultColumn::name) == 0) add(name, expr);
+  };
+  if (const auto& window = inner.input->window) {
+    add_hidden("WINDOWSTART", window->starts[0]);
+    add_hidden("WINDOWEND", window->ends[0]);
+  }
+  if (!inner.input->changes) add_hidden("ROWTIME", nullptr);
+  HW_ASSIGN(input.relation, project_relation(inner.input, columns, names, context_));
+  return input;
+}
+
+std::vector<std::string> FromClause::aliases() const {
+  std::vector<std::string> all;
+  for (const Input& input : inputs_) all.push_back(input.alias);
+  return all;
+}
+
+SqlResult<FromClause::Input> FromClause::read(const Relation& relation) const {
+  if (relation.unnest) return Input{relation.alias, nullptr, {relation.column}};
+  if (!query_.has_from()) return Input{relation.alias, share({.operation = RelationNode::OneRow{}})};
+  HW_ASSIGN(Input input, relation.query ? read_subquery(relation) : read_source(relation));
+  if (!relation.window) return input;
+  HW_ASSIGN(input.relation, table_window_relation(input.relation, *relation.window, input.alias, context_));
+  for (const ExprPtr& bound : window_columns()) std::erase(input.star, bound->text);
+  input.star.insert(input.star.end(), {window_columns()[0]->text, window_columns()[1]->text});
+  return input;
+}
+
+SqlResult<void> FromClause::add_input(Relation& relation) {
+  if (relation.alias.empty()) relation.alias = fmt::format("SUBQUERY_{}", inputs_.size() + 1);
+  if (std::ranges::count(inputs_, relation.alias, &Input::alias) > 0)
+    return invalid("Two sources have the same alias.", relation.position);
+  HW_ASSIGN(Input input, read(relation));
+  names_.add_alias(relation.alias);
+  if (is_ksql()) names_.add_synonym(relation.name, relation.alias);
+  if (relation.unnest) {
+    names_.add(relation.alias, relation.column);
+  } else {
+    for (const ExprPtr& column : input.relation->row.expressions()) names_.add(relation.alias, column->text);
+  }
+  inputs_.push_back(std::move(input));
+  return {};
+}
+
+SqlResult<ExprPtr> FromClause::resolve_scalar(const ExprPtr& expr, std::string_view clause) const {
+  if (!expr) return nullptr;
+  HW_TRY(check_scalar(expr, clause));
+  return names_.resolve(expr, clause);
+}
+
+std::size_t FromClause::last_input_of(const ExprPtr& term) const {
+  std::size_t last = 0;
+  for (const ExprPtr& column : columns_in({term})) {
+    const auto input = std::ranges::find(inputs_, column->qualifier, &Input::alias);
+    last = std::max(last, static_cast<std::size_t>(input - inputs_.begin()));
+  }
+  return last;
+}
+
+SqlResult<void> FromClause::join_records() {
+  std::vector<RelationPtr> inputs;
+  inputs.reserve(inputs_.size());
+  for (const Input& input : inputs_) inputs.push_back(input.relation);
+  HW_TRY(check_ksql_query(query_, inputs, context_.use));
+  HW_ASSIGN(result_, join_by_keys(inputs, query_, names_, context_));
+  if (const ExprPtr& last = result_->row.expr(result_->row.size() - 1); last->qualifier.empty() && inputs.size() > 1)
+    synthetic_key_ = last;
+  HW_ASSIGN(query_.where, resolve_scalar(query_.where, "WHERE"));
+  HW_ASSIGN(result_, filter_relation(result_, {query_.where}, "WHERE", context_));
+  return {};
+}
+
+// A term of WHERE moves to the inner join that completes its columns, unless an outer join could then add rows.
+bool FromClause::moves_into_join(const ExprPtr& term) const {
+  if (contains_subquery(term)) return false;
+  const std::size_t last = last_input_of(term);
+  // A filter on the current time makes a table of one input, which these joins need as a stream.
+  const auto needs_stream = [](const Join& join) { return join.within || join.right.as_of; };
+  const auto is_earlier = [&](const ExprPtr& column) { return last_input_of(column) < last; };
+  if (reads_clock(term, context_.catalog) &&
+      (std::ranges::any_of(query_.joins, needs_stream) || std::ranges::any_of(columns_in({term}), is_earlier)))
+    return false;
+  return (last == 0 || query_.joins[last - 1].kind == JoinKind::inner) &&
+         std::ranges::none_of(std::span(query_.joins).subspan(last), keeps_right_rows);
+}
+
+SqlResult<void> FromClause::join_input(std::size_t index, const Exprs& moved) {
+  Join join = query_.joins[index - 1];
+  const Input& input = inputs_[index];
+  Exprs terms = and_terms(join.condition);
+  terms.insert(terms.end(), input.correlation.begin(), input.correlation.end());
+  for (ExprPtr* expr : {&join.right.as_of, &join.right.unnest}) {
+    HW_ASSIGN(*expr, resolve_scalar(*expr, expr == &join.right.unnest ? "UNNEST" : "FOR SYSTEM_TIME AS OF"));
+  }
+  for (ExprPtr& term : terms) {
+    HW_ASSIGN(term, resolve_scalar(term, "JOIN ON"));
+    if (last_input_of(term) > index)
+      return invalid("A join condition cannot use a source that is joined later.", term->position);
+  }
+  terms.insert(terms.end(), moved.begin(), moved.end());
+  if (input.relation) {
+    Exprs tested;
+    if (join.kind == JoinKind::inner) {
+      std::ranges::copy_if(terms, std::back_inserter(tested), contains_subquery);
+      std::erase_if(terms, contains_subquery);
+    }
+    HW_ASSIGN(result_, join_relations(result_, input.relation, join, terms, context_));
+    return subqueries_.filter(tested, "JOIN ON");
+  }
+  if (join.kind != JoinKind::inner || join.within || join.right.as_of)
+    return invalid("UNNEST is supported only with CROSS JOIN or an inner join.", join.right.position);
+  HW_ASSIGN(result_,
+            unnest_relation(result_, join.right.unnest, make_column(input.alias, join.right.column), context_));
+  HW_ASSIGN(result_, filter_relation(result_, terms, "WHERE", context_));
+  return {};
+}
+
+// It comes first, so that join conditions can read it, unless an outer join would then add rows without it.
+void FromClause::add_domain() {
+  const std::string& alias = outer_->correlated[0]->qualifier;
+  names_.add_alias(alias);
+  for (std::size_t i = 0; i < outer_->correlated.size(); ++i) {
+    names_.add(alias, outer_->correlated[i]->text);
+    names_.add_outer(*outer_->domain_names[i], outer_->correlated[i]);
+  }
+  if (std::ranges::any_of(query_.joins, keeps_right_rows)) {
+    inputs_.push_back({alias, outer_->domain});
+    query_.joins.push_back({.right = {.alias = alias, .is_lateral = true}});
+  } else {
+    inputs_.insert(inputs_.begin(), {alias, outer_->domain});
+    query_.joins.insert(query_.joins.begin(), {.right = query_.from});
+  }
+}
+
+// Reorders the plain inner joins at the start. Windowed inputs are linked without a written equality.
+SqlResult<void> FromClause::order_joins() {
+  std::vector<std::string> movable{inputs_[0].alias};
+  Exprs conditions;
+  for (const Join& join : query_.joins) {
+    const Input& input = inputs_[movable.size()];
+    if (join.kind != JoinKind::inner || join.within || join.right.as_of || join.right.is_lateral || !input.relation ||
+        input.relation->window || contains_subquery(join.condition))
+      break;
+    HW_ASSIGN(const ExprPtr condition, resolve_scalar(join.condition, "JOIN ON"));
+    if (last_input_of(condition) > movable.size()) break;
+    std::ranges::move(and_terms(condition), std::back_inserter(conditions));
+    movable.push_back(input.alias);
+  }
+  if (movable.size() < 3) return {};
+  Exprs terms = and_terms(query_.where);
+  std::erase_if(terms, contains_subquery);
+  terms.insert(terms.end(), conditions.begin(), conditions.end());
+  const std::vector<std::size_t> order = join_order(movable, terms);
+  if (std::ranges::is_sorted(order)) return {};
+  const std::vector<Input> inputs = inputs_;
+  const std::vector<Join> joins = query_.joins;
+  for (std::size_t i = 1; i < order.size(); ++i) inputs_[i] = inputs[order[i]];
+  std::vector<Exprs> by_input(order.size());
+  for (const ExprPtr& term : conditions) by_input[std::max<std::size_t>(last_input_of(term), 1)].push_back(term);
+  for (std::size_t i = 1; i < order.size(); ++i)
+    query_.joins[i - 1] = {.right = joins[order[i] - 1].right, .condition = conjunction(by_input[i])};
+  return {};
+}
+
+SqlResult<void> FromClause::join_inputs() {
+  const std::vector<Input> written_inputs = inputs_;
+  const std::vector<Join> written_joins = query_.joins;
+  if (outer_ != nullptr && outer_->domain) add_domain();
+  HW_ASSIGN(query_.where, resolve_scalar(query_.where, "WHERE"));
+  if (!context_.properties.contains(written_join_order_property)) HW_TRY(order_joins());
+  std::vector<Exprs> terms(inputs_.size() + 1);  // by input, then after all joins
+  for (const ExprPtr& term : and_terms(query_.where))
+    terms[moves_into_join(term) ? last_input_of(term) : inputs_.size()].push_back(term);
+  HW_ASSIGN(result_, filter_relation(inputs_[0].relation, terms[0], "WHERE", context_));
+  for (std::size_t i = 1; i < inputs_.size(); ++i) HW_TRY(join_input(i, terms[i]));
+  const Exprs joined_key =
+      result_->keys.empty() || result_->keys[0].columns.empty() ? Exprs() : result_->keys[0].columns[0];
+  inputs_ = written_inputs;
+  query_.joins = written_joins;
+  HW_TRY(subqueries_.filter(terms.back(), "WHERE"));
+  return is_pull() || joined_key.empty() ? SqlResult<void>() : add_synthetic_key(joined_key[0]);
+}
+
+// As in a query without subqueries, ROWKEY is what a last FULL JOIN has compared.
+SqlResult<void> FromClause::add_synthetic_key(const ExprPtr& compared) {
+  if (query_.joins.empty() || query_.joins.back().kind != JoinKind::outer || names_.count("ROWKEY") > 0) return {};
+  Exprs names = result_->row.expressions();
+  Exprs columns = names;
+  columns.push_back(compared);
+  names.push_back(synthetic_key_ = make_column("", "ROWKEY"));
+  names_.add("", "ROWKEY");
+  HW_ASSIGN(result_, project_relation(result_, columns, names, context_));
+  return {};
+}
+
+}  // namespace highwater::sql

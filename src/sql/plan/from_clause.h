@@ -1,0 +1,71 @@
+// FROM and WHERE of one SELECT: reads its sources and subqueries, declares their names, and joins and filters them.
+#pragma once
+
+#include <cstddef>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "sql/plan/subqueries.h"
+
+namespace highwater::sql {
+
+// Of the hidden column for Enclosing::correlated[index].
+std::string correlated_name(std::size_t index);
+bool writes_stream(const RelationContext& context);
+
+class FromClause {
+ public:
+  struct Input {
+    std::string alias;
+    RelationPtr relation;  // null for UNNEST
+    std::vector<std::string> star;
+    Exprs correlation;  // equalities with earlier inputs, unresolved
+  };
+
+  // All arguments outlive it. `outer` is null for the outermost SELECT.
+  FromClause(Query& query, const RelationContext& context, const Enclosing* outer, NameScope& names,
+             RelationPtr& result, SubqueryPlanner& subqueries)
+      : query_(query), context_(context), outer_(outer), names_(names), result_(result), subqueries_(subqueries) {}
+
+  // Fills `names`.
+  SqlResult<void> add_inputs();
+  // Then sets `result`, and resolves the query's WHERE.
+  SqlResult<void> join() { return is_ksql() ? join_records() : join_inputs(); }
+  SqlResult<ExprPtr> resolve_scalar(const ExprPtr& expr, std::string_view clause) const;
+
+  std::span<const Input> inputs() const { return inputs_; }
+  // The column that a join has added for its key, or null.
+  const ExprPtr& synthetic_key() const { return synthetic_key_; }
+
+ private:
+  bool is_ksql() const { return context_.rules.is_ksql; }
+  bool is_pull() const { return context_.use == QueryUse::pull; }
+
+  UpperBounds upper_bounds(const std::string& alias) const;
+  SqlResult<Input> read_source(const Relation& relation) const;
+  SqlResult<Input> read_subquery(const Relation& relation) const;
+  std::vector<std::string> aliases() const;
+  SqlResult<Input> read(const Relation& relation) const;
+  SqlResult<void> add_input(Relation& relation);
+  std::size_t last_input_of(const ExprPtr& term) const;
+  SqlResult<void> join_records();
+  bool moves_into_join(const ExprPtr& term) const;
+  SqlResult<void> join_input(std::size_t index, const Exprs& moved);
+  void add_domain();
+  SqlResult<void> order_joins();
+  SqlResult<void> join_inputs();
+  SqlResult<void> add_synthetic_key(const ExprPtr& compared);
+
+  Query& query_;
+  const RelationContext& context_;
+  const Enclosing* outer_;
+  NameScope& names_;
+  RelationPtr& result_;
+  SubqueryPlanner& subqueries_;
+  std::vector<Input> inputs_;
+  ExprPtr synthetic_key_;
+};
+
+}  // namespace highwater::sql
