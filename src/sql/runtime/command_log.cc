@@ -158,6 +158,7 @@ void CommandLog::apply(const kafka::Received& record, const Command& command, co
   std::unique_lock lock(mutex_);
   trust_.signature = signature;
   const bool is_own = json["request"].text() == own_request_;
+  is_writer_fenced_ = !is_own;
   if (record.key == seal_id) {
     apply_note(json["table"]);
     if (is_own) own_outcome_.emplace();
@@ -288,11 +289,15 @@ SqlResult<CommandOutcome> CommandLog::submit(const std::function<SqlResult<Submi
   const std::string request = crypto::encode_base64url(crypto::secure_random(16));
   const std::lock_guard writing(writing_);
   HW_TRY(ensure_key());
+  bool is_fenced = false;
   {
     const std::lock_guard lock(mutex_);
     own_request_ = request;
     own_outcome_.reset();
+    is_fenced = is_writer_fenced_;
   }
+  // The broker would refuse its write and log a warning, and the statement would be prepared twice.
+  if (is_fenced) writer_.reset();
   bool is_in_doubt = false;
   kafka::Error last{.kind = kafka::Error::Kind::timed_out, .text = "other statements took too long"};
   while (!io::has_passed(deadline)) {

@@ -118,6 +118,7 @@ class CommandLog {
   std::deque<CommandOutcome> outcomes_;
   std::string unreadable_;
   bool has_unverified_commands_ = false;  // before the first signature that counted
+  bool is_writer_fenced_ = false;         // the last command is another server's
   std::string own_request_;
   std::optional<CommandOutcome> own_outcome_;
 

@@ -100,6 +100,12 @@ class Statements(SqlTest):
         eventually("no topics of the query", lambda: not any("SUMS" in name for name in self.topics()))
         self.assertEqual(list(Path(self.folder).glob("state*/*/*_*")), [])
 
+    def test_servers_that_take_turns_send_no_fenced_write(self):
+        earlier = len(self.platform.broker.output)
+        for number, server in enumerate([self.start(), self.start()] * 2):
+            self.ksql(f"CREATE TYPE turn{number} AS INT;", server)
+        self.assertNotIn("INVALID_PRODUCER_EPOCH", self.platform.broker.output[earlier:])
+
     def test_inserts_follow_a_topic_that_was_replaced(self):
         self.start()
         for partitions, chosen in ((1, 0), (5, 4)):
