@@ -32,7 +32,7 @@ highwater_module(client/balance COLD NO_EXCEPTIONS
 highwater_module(client/health COLD NO_EXCEPTIONS DEPS client/admin common/foundation/json common/machines/configs common/protocol/api)
 highwater_module(client/library
   DEPS client/admin client/balance client/cluster client/consumer client/health client/producer client/share common/auth/providers
-    common/io common/io/linux)
+    common/io common/io/linux common/protocol/messages)
 highwater_module(client/rights COLD NO_EXCEPTIONS DEPS client/admin common/machines/access common/machines/metadata common/protocol/api)
 highwater_module(client/internal DEPS client/admin client/cluster client/consumer client/library client/producer client/rights
   common/protocol/api)

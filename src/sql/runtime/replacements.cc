@@ -112,6 +112,7 @@ bool Replacements::follow_sources(const PersistentQuery& query, const LogState& 
 
 // A rebuild comes first, because it spreads the state over all partitions and assumes nothing about the producers.
 SqlResult<void> Replacements::follow_partitions(const PersistentQuery& query) {
+  HW_TRY(check_brokers_agree(query.latest(), *clients_));
   SqlResult<void> rebuilt = renew(query, RenewalCause::added_partitions);
   if (rebuilt || rebuilt.error().kind == ErrorKind::unavailable) return rebuilt;
   HW_ASSIGN(const Properties routes, choose_routes(query.latest(), settings_, *clients_));

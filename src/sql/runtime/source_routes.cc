@@ -8,6 +8,7 @@
 #include <set>
 
 #include "client/internal/default_partitioners.h"
+#include "client/internal/partition_counts.h"
 #include "common/io/linux/wait.h"
 #include "sql/runtime/query_supervisor.h"
 #include "streams/operators/plan.h"
@@ -102,6 +103,16 @@ SqlResult<std::string_view> partitioner_of_state(const PersistentQuery& query, c
 }
 
 }  // namespace
+
+SqlResult<void> check_brokers_agree(const PersistentQuery& query, Clients& clients) {
+  for (const auto& [alias, source] : query.plan->analysis.sources) {
+    const auto counts = kafka::count_partitions_on_brokers(clients.admin().with({.retries = 0}), source->topic);
+    if (!counts) return unavailable(counts.error().text);
+    if (std::ranges::adjacent_find(*counts, std::not_equal_to(), &kafka::PartitionCount::count) != counts->end())
+      return unavailable(fmt::format("A broker does not know all partitions of topic '{}' yet.", source->topic));
+  }
+  return {};
+}
 
 SqlResult<Properties> choose_routes(const PersistentQuery& query, const ServerSettings& settings, Clients& clients) {
   HW_ASSIGN(const Topology topology, persistent_topology(*query.plan, *query.target, {settings.registry}));

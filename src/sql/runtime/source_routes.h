@@ -7,6 +7,9 @@
 
 namespace highwater::sql {
 
+// Unavailable while a broker does not know all partitions of the query's sources. Blocks.
+SqlResult<void> check_brokers_agree(const PersistentQuery& query, Clients& clients);
+
 // The Plan::routes that the query lacks. Fails if it is unknown which task has the state of a key. Blocks.
 SqlResult<Properties> choose_routes(const PersistentQuery& query, const ServerSettings& settings, Clients& clients);
 

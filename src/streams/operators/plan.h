@@ -69,7 +69,8 @@ struct TopicSpec {
   bool lowers_timestamps = false;    // see Graph::lower_refused_timestamps()
   bool checks_partitioning = false;  // see Graph::check_partitioning(), also for the next
   bool accepts_other_partitioners = false;
-  bool requires_order = false;  // see Graph::require_order()
+  bool requires_order = false;       // see Graph::require_order()
+  std::size_t key_suffix_bytes = 0;  // of a source: the window, which partitioners leave out
 };
 
 struct GraphBody {

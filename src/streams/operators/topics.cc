@@ -218,7 +218,9 @@ NodeId route_by_input_key(Graph& graph, NodeId stream, const StoreSpec& rows, st
 }
 
 NodeId Graph::source(std::string topic, Format format, TimestampExtractor timestamp) {
-  return add_source(*body_, body_->add_topic({std::move(topic)}), std::move(format), std::move(timestamp));
+  const std::size_t index = body_->add_topic({std::move(topic)});
+  body_->topics[index].key_suffix_bytes = window_suffix_bytes(format.window);
+  return add_source(*body_, index, std::move(format), std::move(timestamp));
 }
 
 void Graph::declare_disorder(NodeId source, Milliseconds disorder) {

@@ -40,7 +40,6 @@ struct TaskInput {
   std::int64_t stated_seen = -1;  // at the last commit
   std::int64_t end = -1;          // as last listed; what a fetch reports says nothing about the other inputs
   std::int64_t lag = 0;           // of `fetched`, as the last fetch reported it
-  std::int64_t checked_end = 0;   // the records before it were written before the last check for new partitions
   bool is_paused = false;
   bool is_table = false;  // the stream's records of the same time must see its rows
   bool is_internal = false;

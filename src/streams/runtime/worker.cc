@@ -72,6 +72,7 @@ TimeSlice Worker::time_slice() const {
 }
 
 void Worker::poll() {
+  if (const std::int64_t wait = next_poll_ - monotonic_ms(); wait > 0) return run_again_in(wait);
   const Result<kafka::Records> records = consumer_->poll(Milliseconds(0));
   // What was read from a deleted topic cannot be read again. But a broker with old metadata can make a topic seem
   // deleted, so exactly-once must not commit results without its offsets.
@@ -83,8 +84,7 @@ void Worker::poll() {
   // Nothing tells a producer that its topic was replaced. No transaction is open here.
   if (!has_uncommitted_work_ && active_at_ - topics_checked_at_ >= topic_check_interval_ms && !ok(check_topics()))
     return;
-  check_new_partitions();
-  if (!ok()) return;
+  if (!may_take(*records)) return;
   for_each_run(*records, [this](const kafka::Partition& partition, std::span<const kafka::Received> run) {
     const auto [task, input] = active_inputs_.at(partition);
     if (input->checks_future())

@@ -17,6 +17,7 @@
 #include "streams/runtime/group_link.h"
 #include "streams/runtime/interval_timer.h"
 #include "streams/runtime/job_runner.h"
+#include "streams/runtime/key_placement.h"
 #include "streams/runtime/restorer.h"
 #include "streams/runtime/subtopology_progress.h"
 #include "streams/runtime/task_alignment.h"
@@ -82,14 +83,18 @@ class Worker final : public Job {
   std::vector<SharedTask*> tasks_in(Role role) const;
   std::vector<OwnedTask*> active_tasks(std::int32_t subtopology);
 
+  // worker_partitions.cc
+  bool may_take(const kafka::Records& records);
+  Result<std::string> find_moved_keys(const kafka::Records& records);
+  Result<bool> has_grown_on_any_broker(const ClusterTopic& known);
+  std::string find_grown_source();
+
   // worker_topics.cc: positions, and topics that change
   Result<TopicLayout> look_up_topics(const Config& admin_config);
   Result<void> adopt_topics();
   Result<void> look_up_lineages();
   Result<void> check_missing_sources() const;
   bool lacks_source() const;
-  bool may_have_moved_keys() const;
-  void check_new_partitions();
   Result<void> check_topics();
   Result<void> on_slow_write(Milliseconds waited);
   Result<void> on_topic_event(const kafka::TopicEvent& event);
@@ -191,6 +196,9 @@ class Worker final : public Job {
   std::int64_t committed_at_ = 0;
   std::int64_t topics_checked_at_ = 0;
   std::int64_t next_partition_check_ = 0;
+  std::map<std::size_t, KeyPlacement> key_placements_;  // by topic
+  int failed_partition_checks_ = 0;                     // in a row
+  std::int64_t next_poll_ = 0;                          // after such a failure
   std::int64_t ends_listed_at_ = 0;
   std::uint64_t served_lag_requests_ = 0;
   std::optional<Error> obstacle_;  // as the runner knows it

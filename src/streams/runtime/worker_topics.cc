@@ -15,8 +15,6 @@ namespace highwater::streams {
 namespace {
 
 constexpr Milliseconds slow_write(10'000);
-constexpr std::int64_t partition_check_ms = 200;
-constexpr std::int64_t failed_partition_check_ms = 10'000;
 
 std::optional<kafka::Position> find_position(const Positions& positions, const kafka::Partition& partition) {
   const auto found = positions.find(partition);
@@ -74,45 +72,6 @@ bool Worker::lacks_source() const {
   for (std::size_t i = 0; i < topics_.topics.size(); ++i)
     if (topics_.topics[i].partitions == 0 && is_source(instance_.plan, i)) return true;
   return false;
-}
-
-// Whether a task with state has polled records that are newer than the last check. If their producer knew of more
-// partitions, they would leave state in the wrong task.
-bool Worker::may_have_moved_keys() const {
-  return std::ranges::any_of(active_inputs_, [this](const auto& entry) {
-    const auto& [owned, input] = entry.second;
-    const Subtopology& part = owned->shared->task->subtopology();
-    return !input->is_internal && !part.stores.empty() && topics_.topics[part.inputs[input->index]].partitions > 1 &&
-           input->fetched >= 0 && consumer_->position(entry.first).value_or(0) > input->checked_end;
-  });
-}
-
-// The group finds new partitions only after seconds, and by then event time would have passed their first records.
-// The next worker makes its readers wait for them. Call it before it takes the records of a poll.
-void Worker::check_new_partitions() {
-  if (!instance_.plan.graph.ignores_outliers || obstacle_) return;
-  const std::int64_t due_in = next_partition_check_ - monotonic_ms();
-  if (due_in > partition_check_ms || (due_in > 0 && !may_have_moved_keys())) return;
-  std::set<std::string> names;
-  for (const auto& [partition, entry] : active_inputs_) {
-    if (entry.second->fetched < 0) return;  // it could not return to the start of these records
-    if (!entry.second->is_internal) names.insert(partition.topic);
-  }
-  if (names.empty() || !open_observer()) return;
-  for (const auto& [partition, entry] : active_inputs_)
-    entry.second->checked_end = consumer_->position(partition).value_or(0) + consumer_->lag(partition).value_or(0);
-  const Result<kafka::Metadata> found = observer_.value().describe_topics(names);
-  next_partition_check_ = monotonic_ms() + (found ? partition_check_ms : failed_partition_check_ms);
-  for (const ClusterTopic& known : topics_.topics) {
-    if (!found || !found->topics.contains(known.name)) continue;
-    const Result<kafka::TopicFacts>& facts = found->topics.at(known.name);
-    if (!facts || facts->id != known.id || std::ssize(facts->partitions) <= known.partitions) continue;
-    for (const auto& [partition, entry] : active_inputs_)
-      ok(consumer_->seek_to(partition, {entry.second->topic_id, entry.second->fetched}));
-    checkpoint();
-    ok<void>(failure(Error::Kind::closed, fmt::format("Source topic '{}' has new partitions", known.name)));
-    return;
-  }
 }
 
 // The consumer reports changes of sources, and the other clients report outages.

@@ -4,13 +4,18 @@ import json
 import time
 import unittest
 import zlib
+from contextlib import closing
 
+from tests.harness.clusters import Cluster, placements_on
+from tests.harness.faults.relay import Relay
+from tests.harness.paths import BINARY
+from tests.harness.services import Platform
 from tests.harness.waiting import PATIENCE
 from tests.harness.wire.keyed_records import Record
 from tests.sql.blackbox.sql_results import table
-from tests.sql.blackbox.sql_server_test import EARLIEST, stream
+from tests.sql.blackbox.sql_server_test import BROKER, EARLIEST, eventually, stream
 from tests.sql.blackbox.sql_topics import TopicsTest
-from tests.sql.oracle.topics import Topics
+from tests.sql.oracle.topics import METADATA, Topics
 
 CREATE_PARTITIONS = 37
 KEYS = [f"k{n:02}" for n in range(40)]  # enough to show a partitioner
@@ -23,21 +28,75 @@ def each(value):
     return [[key, value] for key in KEYS]
 
 
-class AddedPartitions(TopicsTest):
-    def setUp(self):
-        super().setUp()
-        self.broker = Topics(self.platform.node.port)
+class GrowthTest(TopicsTest):
+    def connect_to(self, port):
+        self.broker = Topics(port)
         self.addCleanup(self.broker.speaker.close)
 
-    def grow(self, topic, count=3):
-        request = {"Topics": [{"Name": topic, "Count": count, "Assignments": None}], "TimeoutMs": PATIENCE * 1000}
+    def grow(self, topic, count=3, assignments=None):
+        request = {"Topics": [{"Name": topic, "Count": count, "Assignments": assignments}], "TimeoutMs": PATIENCE * 1000}
         self.assertEqual(self.broker.speaker.call(CREATE_PARTITIONS, 2, request)["Results"][0]["ErrorCode"], 0)
 
     def write(self, topic, count, keys=KEYS, hashed=zlib.crc32):
         """By default, with librdkafka's partitioner."""
         records = [Record(key.encode(), b'{"v": 1}', int(time.time() * 1000)) for key in keys]
         for partition in range(count):
-            self.broker.append(topic, partition, [record for record in records if hashed(record.key) % count == partition])
+            if placed := [record for record in records if hashed(record.key) % count == partition]:
+                self.broker.append(topic, partition, placed)
+
+
+class OutdatedMetadata(GrowthTest):
+    @classmethod
+    def setUpClass(cls):
+        """The test has its own cluster."""
+
+    def test_a_sum_is_not_split_while_only_an_unreachable_broker_knows_the_new_partitions(self):
+        settings = BROKER | {"broker.session.timeout.ms": 10_000 * PATIENCE, "offsets.topic.replication.factor": 1,
+                             "transaction.state.log.replication.factor": 1, "transaction.state.log.min.isr": 1}
+        cluster = self.enterContext(closing(Cluster(self.folder, BINARY, None, dict.fromkeys((1, 2), "highwater"), settings, roles={1: "broker"})))
+        outdated, current = cluster.nodes.values()
+        to_controller, to_current = (self.enterContext(closing(Relay(port, 0))) for port in (current.controller_port, current.port))
+        for node in (outdated, current):
+            node.add_settings({"controller.quorum.voters": f"2@127.0.0.1:{to_controller.port}"})
+        current.add_settings({"advertised.listeners": f"PLAINTEXT://127.0.0.1:{to_current.port},CONTROLLER://127.0.0.1:{to_controller.port}",
+                              "cordoned.log.dirs": "*"})
+        cluster.start()
+        self.platform = self.enterContext(Platform(BINARY, bootstrap=outdated.bootstrap))
+        self.start()
+        self.ksql(stream("late"))
+        query = self.create(SUMS.format("late_s", "late", ""))
+        self.connect_to(outdated.port)
+        self.write("late", 2)
+        self.assert_rows("SELECT k, v FROM late_s;", each(1))
+        self.remove_records("late", 1)
+        eventually("both brokers", lambda: len(self.broker.speaker.call(METADATA, 9, {"Topics": []})["Brokers"]) == 2)
+        for relay in (to_controller, to_current):
+            relay.refusing = True
+            relay.drop()
+        self.connect_to(current.controller_port)
+        self.grow("late", assignments=[{"BrokerIds": [1]}])
+        eventually("the new partition", lambda: len(placements_on(current, "late")) == 3)
+        self.connect_to(outdated.port)
+        self.write("late", 3, [key for key in KEYS if zlib.crc32(key.encode()) % 3 < 2])
+
+        def waits():
+            self.assertEqual(len(placements_on(outdated, "late")), 2)
+            keys = [key for key, in self.rows("SELECT k FROM late_s;") or []]
+            self.assertEqual(len(keys), len(set(keys)), "two tasks have a sum of one key")
+            return "a key may have moved" in str(self.explain(query)["queryWarnings"])
+
+        eventually("the wait", waits)
+        to_current.refusing = False
+        eventually("the discovery", lambda: "has new partitions" in self.sql.output)
+        to_controller.refusing = False
+        self.write("late", 3, [key for key in KEYS if zlib.crc32(key.encode()) % 3 == 2])
+        self.assert_rows("SELECT k, v FROM late_s;", each(2))
+
+
+class AddedPartitions(GrowthTest):
+    def setUp(self):
+        super().setUp()
+        self.connect_to(self.platform.node.port)
 
     def test_sums_by_key_follow_the_partitioner_of_their_producers(self):
         self.start()
