@@ -10,6 +10,7 @@
 #include "serde/plain/conversion.h"
 #include "serde/plain/field_index.h"
 #include "serde/plain/iso_time.h"
+#include "serde/plain/rounding.h"
 
 namespace highwater::serde {
 namespace {
@@ -79,8 +80,10 @@ Result<Value> to_float(const Value& value, Type target, const CodecOptions& opti
 }
 
 Result<Value> to_decimal(const Value& value, const Schema& target, const CodecOptions& options) {
-  const auto number = exact_number(value, options);
+  auto number = exact_number(value, options);
   if (!number) return mismatch(Type::decimal, value);
+  if (number->scale() > target.scale() && target.parameter(rounding_parameter))
+    number = number->with_scale(target.scale(), Rounding::half_up).value_or(*number);
   const auto has_room = [&] {
     return target.precision() == 0 || number->sign() == 0 ||
            number->precision() - number->scale() <= target.precision() - target.scale();

@@ -324,9 +324,12 @@ class TopologyBuilder {
     const bool is_captured = reads_change_events(plan_, source);
     if (is_captured) timestamp = for_change_events(std::move(timestamp));
     if (read.ignores_time) timestamp = [](const Event&) { return std::int64_t{0}; };
-    const streams::Format format = is_captured
-                                       ? change_event_format(source, context_.registry, decoded)
-                                       : with_pass_through(topic_format(source, context_.registry, &decoded), passed_);
+    const ExtraDigits digits = plan_.rules.is_standard() && plan_.rules.version >= PlanVersion::postgres
+                                   ? ExtraDigits::rounded
+                                   : ExtraDigits::refused;
+    const streams::Format format =
+        is_captured ? change_event_format(source, context_.registry, decoded)
+                    : with_pass_through(topic_format(source, context_.registry, &decoded, digits), passed_);
     NodeId node = graph_.source(source.topic, format, std::move(timestamp));
     if (source.disorder > 0 && !plan_.is_legacy && !read.ignores_time)
       graph_.declare_disorder(node, Milliseconds(source.disorder));

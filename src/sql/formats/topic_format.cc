@@ -3,15 +3,29 @@
 #include <highwater/serde/serializer.h>
 
 #include "serde/plain/json_rows.h"
+#include "serde/plain/rounding.h"
 #include "sql/formats/model.h"
 #include "sql/formats/schema_header.h"
 
 namespace highwater::sql {
 namespace {
 
+serde::Schema with_rounding(const serde::Schema& schema) {
+  using serde::Schema;
+  if (schema.type() == serde::Type::decimal)
+    return schema.with_parameter(std::string(serde::rounding_parameter), "true");
+  if (schema.type() == serde::Type::array) return Schema::array(with_rounding(schema.element())).optional();
+  if (schema.type() == serde::Type::map) return Schema::map(schema.key(), with_rounding(schema.element())).optional();
+  if (schema.type() != serde::Type::structure) return schema;
+  std::vector<serde::Field> fields;
+  for (const serde::Field& field : schema.fields()) fields.push_back({field.name, with_rounding(field.schema)});
+  return Schema::structure(std::move(fields)).optional();
+}
+
 class TopicCodec final : public RowCodec, public streams::HeaderCodec {
  public:
-  TopicCodec(const Source& source, RecordPart part, const Columns& wanted, const RegistryPtr& registry)
+  TopicCodec(const Source& source, RecordPart part, const Columns& wanted, const RegistryPtr& registry,
+             ExtraDigits digits = ExtraDigits::refused)
       : format_(source.format_of(part)),
         part_(part),
         topic_(source.topic),
@@ -21,7 +35,8 @@ class TopicCodec final : public RowCodec, public streams::HeaderCodec {
     has_columns_ = !all.empty();
     if (!has_columns_) return;
     schema_ = record_schema(format_, all);
-    const serde::Schema target = select_columns(all, wanted);
+    serde::Schema target = select_columns(all, wanted);
+    if (digits == ExtraDigits::rounded) target = with_rounding(target);
     serde::CodecOptions options{.ignore_case = true, .lenient = true};
     if (is_protobuf(format_.kind)) options.message = format_.schema_name;
     if (uses_registry(format_.kind) && registry) {
@@ -157,11 +172,12 @@ class TopicCodec final : public RowCodec, public streams::HeaderCodec {
 
 }  // namespace
 
-streams::Format topic_format(const Source& source, const RegistryPtr& registry, const Columns* decoded) {
+streams::Format topic_format(const Source& source, const RegistryPtr& registry, const Columns* decoded,
+                             ExtraDigits digits) {
   const Columns values = decoded != nullptr ? *decoded : source.columns_of(RecordPart::value);
   return with_window(
       {streams::make_header_codec<TopicCodec>(source, RecordPart::key, source.columns_of(RecordPart::key), registry),
-       streams::make_header_codec<TopicCodec>(source, RecordPart::value, values, registry)},
+       streams::make_header_codec<TopicCodec>(source, RecordPart::value, values, registry, digits)},
       source.window);
 }
 

@@ -1,6 +1,7 @@
 // Codecs between Rows and the keys and values in a source's topic.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 
 #include "sql/formats/row.h"
@@ -8,9 +9,13 @@
 
 namespace highwater::sql {
 
+// What becomes of a value with more fractional digits than its DECIMAL column. Keys are never rounded.
+enum class ExtraDigits : std::uint8_t { refused, rounded };
+
 // With `decoded`, some of the value columns in the source's order, the value codec only decodes, and skips the others.
 // A failure of the registry is an error of the kind `unreachable`.
-streams::Format topic_format(const Source& source, const RegistryPtr& registry, const Columns* decoded = nullptr);
+streams::Format topic_format(const Source& source, const RegistryPtr& registry, const Columns* decoded = nullptr,
+                             ExtraDigits digits = ExtraDigits::refused);
 
 std::unexpected<streams::Error> codec_error(const serde::Error& error);
 

@@ -1,0 +1,11 @@
+// Lets a reader ask for rounded decimals. By default, a number that would lose digits is an error.
+#pragma once
+
+#include <string_view>
+
+namespace highwater::serde {
+
+// A decimal target with this parameter rounds halves away from zero.
+inline constexpr std::string_view rounding_parameter = "__highwater.rounds";
+
+}  // namespace highwater::serde
