@@ -4,10 +4,13 @@
 
 #include <algorithm>
 
+#include "connect/connectors/jdbc/sink/inferred_schemas.h"
+
 namespace highwater::connect::jdbc_sink {
 namespace {
 
 constexpr int max_advised = 3;
+constexpr std::string_view untyped_comment = "JDBC sink: only nulls so far";
 
 bool needs_null(const Statement& statement, const StoredColumn& column) {
   if (column.is_nullable || column.is_key || statement.removes()) return false;
@@ -31,17 +34,29 @@ bool is_mentioned(std::string_view refusal, const Advice& advice) {
 
 }  // namespace
 
-bool StoredColumn::is_own() const { return comment == own_comment(type) || comment == own_required_comment(type); }
+bool StoredColumn::is_own() const {
+  return comment == own_comment(type) || comment == own_required_comment(type) || comment == untyped_comment;
+}
 
 std::string own_comment(std::string_view type) { return fmt::format("JDBC sink: {}", type); }
 
 std::string own_required_comment(std::string_view type) { return own_comment(type) + " NOT NULL"; }
 
+std::string new_column_comment(const Column& column, std::string_view type, bool is_required) {
+  if (column.schema.name() == untyped_name) return std::string(untyped_comment);
+  return is_required ? own_required_comment(type) : own_comment(type);
+}
+
 Alterations plan_alterations(const Statement& statement, std::span<const StoredColumn> columns, const TypeRules& rules,
                              const Options& options) {
   Alterations planned;
   for (const StoredColumn& column : columns) {
-    const std::string wanted = column.field == nullptr ? "" : rules.type_of(column.field->schema);
+    const bool has_type = column.field != nullptr && column.field->schema.name() != untyped_name;
+    const std::string wanted = has_type ? rules.type_of(column.field->schema) : "";
+    if (!wanted.empty() && column.comment == untyped_comment && rules.is_text(column.type)) {
+      planned.own.push_back({&column, wanted, column.is_nullable, own_comment(wanted)});
+      continue;
+    }
     const auto common = wanted.empty() || wanted == column.type ? column.type : rules.common_type(column.type, wanted);
     const bool relaxes = needs_null(statement, column);
     if (options.adds_columns && column.is_own()) {

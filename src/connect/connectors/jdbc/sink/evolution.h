@@ -30,6 +30,8 @@ struct StoredColumn {
 // The sink has chosen the type; and also NOT NULL, for a column that is no key.
 std::string own_comment(std::string_view type);
 std::string own_required_comment(std::string_view type);
+// One of those, or one that leaves the type to the first value.
+std::string new_column_comment(const Column& column, std::string_view type, bool is_required = false);
 
 struct Alteration {
   const StoredColumn* column = nullptr;
@@ -59,6 +61,7 @@ Alterations plan_alterations(const Statement& statement, std::span<const StoredC
 enum class Widening : std::uint8_t {
   same_kind,
   also_to_text,  // from a number, a time or the like
+  null_keys,     // a unique key that admits null replaces the primary key, if the sink has created the table
 };
 
 // For a column that has refused the change, and that the sink has not defined. Nothing if no alteration is safe.

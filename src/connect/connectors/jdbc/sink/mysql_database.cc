@@ -137,11 +137,14 @@ class MysqlDatabase final : public Database {
     HW_ASSIGN(const Table table, describe(statement.table));
     HW_ASSIGN(const Statement named, named_for(statement, table));
     HW_ASSIGN(const Match found, match(named, table));
-    const auto stored = std::ranges::find(found.stored, column, &StoredColumn::name);
-    if (stored == found.stored.end()) return false;
-    const auto alteration = plan_widening(change, *stored, kind, type_rules(), options_);
-    const auto sql =
-        alteration ? my::widen_column_sql(named, *alteration, table.ddl, table.collations.at(column)) : std::nullopt;
+    std::optional<std::string> sql;
+    if (kind == Widening::null_keys) {
+      sql = null_keys_sql(named, table, found);
+    } else if (const auto stored = std::ranges::find(found.stored, column, &StoredColumn::name);
+               stored != found.stored.end()) {
+      if (const auto alteration = plan_widening(change, *stored, kind, type_rules(), options_))
+        sql = my::widen_column_sql(named, *alteration, table.ddl, table.collations.at(column));
+    }
     if (!sql) return false;
     HW_ASSIGN(const Answer answer, modify(statement.table, table, {*sql}));
     HW_TRY(inspect(statement.table));
@@ -232,6 +235,7 @@ class MysqlDatabase final : public Database {
     bool can_roll_back = true;
     bool has_key_field = false;  // so a duplicate in the primary key is the record's
     std::vector<Advice> advice;
+    std::optional<my::ChangeSql> removal;  // precedes an upsert whose key has a null
   };
 
   // An idle connection ends after wait_timeout, which is no failure to report.
@@ -308,6 +312,13 @@ class MysqlDatabase final : public Database {
     return !done && done.error().is_retriable() ? done : std::unexpected(refusal);
   }
 
+  TaskResult<> remove_null_key(const Change& change, const Prepared& prepared) {
+    if (prepared.removal && change.has_null_key() &&
+        prepared.removal->build(sql_, {&change, 1}, max_bytes_, options_).count == 1)
+      HW_TRY(connection_->execute(sql_));
+    return {};
+  }
+
   TaskResult<Outcome> send(std::span<const Change> changes) {
     Outcome outcome;
     for (std::size_t index = 0; index < changes.size();) {
@@ -316,6 +327,7 @@ class MysqlDatabase final : public Database {
         ++index;
         continue;
       }
+      HW_TRY(remove_null_key(changes[index], prepared->second));
       auto built = prepared->second.sql.build(sql_, changes.subspan(index), max_bytes_, options_);
       if (!built.problem.empty()) {
         const auto cause = built.is_narrow ? Refusal::Cause::narrow : Refusal::Cause::value;
@@ -507,6 +519,8 @@ class MysqlDatabase final : public Database {
       }
       found.targets.push_back(table.columns[*id]);
       found.targets.back().is_key = table.stored[*id].is_key = is_key;
+      found.targets.back().matches_null =
+          is_key && table.ddl.contains(fmt::format("UNIQUE KEY {}", my::null_keys_index));
       found.targets.back().keeps_text = named.is_captured;
       table.stored[*id].field = &column;
       if (is_key) found.key.insert(*id);
@@ -514,6 +528,27 @@ class MysqlDatabase final : public Database {
     }
     for (auto& [id, column] : table.stored) found.stored.push_back(std::move(column));
     return found;
+  }
+
+  // Nothing unless the sink has created the table. Its keys of strings have no comment, and are compared by their
+  // bytes.
+  static std::optional<std::string> null_keys_sql(const Statement& named, const Table& table, const Match& found) {
+    if (table.primary_key != found.key) return std::nullopt;
+    std::vector<StoredColumn> keys;
+    for (const StoredColumn& column : found.stored) {
+      const std::string& collation = table.collations.at(column.name);
+      const bool is_string_key = column.is_key && (collation.ends_with("_bin") || column.type.starts_with("varbinary"));
+      if (column.field != nullptr && !column.is_own() && !is_string_key) return std::nullopt;
+      if (column.is_key) keys.emplace_back(column).type += collation.empty() ? "" : " COLLATE " + collation;
+    }
+    return my::admit_null_keys_sql(named, keys);
+  }
+
+  std::optional<my::ChangeSql> removal_for(Statement named, const std::vector<my::Target>& targets) const {
+    if (named.action != Statement::Action::write || named.mode != InsertMode::upsert || !targets.front().matches_null)
+      return std::nullopt;
+    named.action = Statement::Action::remove;
+    return my::ChangeSql(named, targets, my::Uniqueness::key_only, connection_->server());
   }
 
   // A statement that removes from a table that is yet to be created stays unprepared.
@@ -539,11 +574,12 @@ class MysqlDatabase final : public Database {
       HW_ASSIGN(const my::Uniqueness uniqueness, check_indexes(named, table, std::move(found.key)));
       HW_ASSIGN(const bool can_roll_back, mysql_catalog::has_transactions(*connection_, statement.table));
       states_[statement.table] = table.state;
-      prepared_.emplace(&statement, Prepared{{named, std::move(found.targets), uniqueness, connection_->server()},
+      prepared_.emplace(&statement, Prepared{{named, found.targets, uniqueness, connection_->server()},
                                              table.signature,
                                              can_roll_back,
                                              found.has_key_field,
-                                             advice_of(named, alterations.advised)});
+                                             advice_of(named, alterations.advised),
+                                             removal_for(named, found.targets)});
       return {};
     }
     return fatal(

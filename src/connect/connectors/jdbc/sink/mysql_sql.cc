@@ -7,6 +7,7 @@
 
 #include "common/foundation/base/utf8.h"
 #include "common/foundation/base/whole_number.h"
+#include "connect/connectors/jdbc/sink/inferred_schemas.h"
 #include "connect/connectors/jdbc/sink/logical_types.h"
 #include "connect/connectors/mysql/client/quoting.h"
 
@@ -143,7 +144,7 @@ std::string value_definition(const Column& column, bool is_nullable, const mysql
                              const Options& options) {
   const std::string type = new_column_type(column.schema, server, options);
   return typed_name(column.name, type, is_nullable) + default_clause(column, type, server, options) +
-         comment_clause(is_nullable ? own_comment(type) : own_required_comment(type));
+         comment_clause(new_column_comment(column, type, !is_nullable));
 }
 
 }  // namespace
@@ -156,7 +157,9 @@ ChangeSql::ChangeSql(const Statement& statement, std::vector<Target> targets, Un
   const auto add_equations = [&](std::size_t from, std::size_t to, const char* first, const char* between) {
     for (std::size_t i = from; i < to; ++i) {
       if (i >= keys && targets_[i].is_generated) continue;
-      pieces_.push_back({fmt::format("{}{} = ", std::exchange(first, between), quote_name(columns_[i].name)), i});
+      pieces_.push_back({fmt::format("{}{} {} ", std::exchange(first, between), quote_name(columns_[i].name),
+                                     targets_[i].matches_null ? "<=>" : "="),
+                         i});
     }
   };
   if (statement.action == Action::look_up) {
@@ -172,8 +175,9 @@ ChangeSql::ChangeSql(const Statement& statement, std::vector<Target> targets, Un
     for (std::size_t i = 0; i < keys; ++i) {
       if (!targets_[i].ignores_spelling) continue;
       const auto [open, close] = spelling_of(targets_[i]);
-      pieces_.push_back(
-          {fmt::format(" AND {0}{1}{2} = {0}", open, quote_name(columns_[i].name), close), i, false, close});
+      pieces_.push_back({fmt::format(" AND {0}{1}{2} {3} {0}", open, quote_name(columns_[i].name), close,
+                                     targets_[i].matches_null ? "<=>" : "="),
+                         i, false, close});
     }
     separator_ = " OR ";
     max_rows_ = max_deleted_rows;
@@ -225,6 +229,7 @@ ChangeSql::Built ChangeSql::build(std::string& sql, std::span<const Change> chan
   for (const Change& change : changes) {
     if (change.statement != changes.front().statement || built.count == max_rows_) break;
     if (change.needs_same_key != needs_same_key && tail_ != same_key_tail_) break;
+    if (built.count > 0 && targets_.front().matches_null && change.has_null_key()) break;  // a delete precedes it
     const std::size_t end = sql.size();
     if (built.count > 0 && end > usual_statement_bytes) break;
     if (built.count > 0) sql += separator_;
@@ -266,8 +271,9 @@ std::string create_table_sql(const Statement& statement, const mysql::Server& se
   std::string parts;
   for (const Column& key : keys) {
     const std::string type = column_type(key.schema, options);
-    parts += fmt::format("{} {} NOT NULL{}, ", quote_name(key.name), key_type(type, length, server),
-                         comment_clause(is_string_type(type) ? "" : own_comment(type)));
+    parts += fmt::format(
+        "{} {} NOT NULL{}, ", quote_name(key.name), key_type(type, length, server),
+        comment_clause(is_string_type(type) && key.schema.name() != untyped_name ? "" : new_column_comment(key, type)));
   }
   for (const Column& column : std::span(statement.columns).subspan(keys.size()))
     parts += value_definition(column, column.schema.is_optional(), server, options) + ", ";
@@ -292,7 +298,8 @@ std::string alter_column_sql(const Statement& statement, const Alteration& alter
   const StoredColumn& column = *alteration.column;
   const std::string definition =
       column.is_key
-          ? fmt::format("{} {} NOT NULL", quote_name(column.name), key_type(alteration.type, max_key_length, server))
+          ? fmt::format("{} {} {}", quote_name(column.name), key_type(alteration.type, max_key_length, server),
+                        column.is_nullable ? "NULL" : "NOT NULL")
           : typed_name(column.name, alteration.type, alteration.is_nullable) +
                 (column.field != nullptr ? default_clause(*column.field, alteration.type, server, options) : "");
   return fmt::format("ALTER TABLE {} MODIFY {}{}", statement.table, definition, comment_clause(alteration.comment));
@@ -334,6 +341,14 @@ std::optional<std::string> widen_column_sql(const Statement& statement, const Al
   }
   return fmt::format("ALTER TABLE {} MODIFY {} {} {}{}", statement.table, quote_name(column.name), definition,
                      alteration.is_nullable ? "NULL" : "NOT NULL", tail);
+}
+
+std::string admit_null_keys_sql(const Statement& statement, std::span<const StoredColumn> keys) {
+  std::string sql = fmt::format("ALTER TABLE {} DROP PRIMARY KEY", statement.table);
+  for (const StoredColumn& key : keys)
+    sql += fmt::format(", MODIFY {} {} NULL{}", quote_name(key.name), key.type, comment_clause(key.comment));
+  return fmt::format("{}, ADD UNIQUE KEY {} ({})", sql, null_keys_index,
+                     joined(std::span(statement.columns).first(statement.key_count), "{0}"));
 }
 
 std::string json_check(std::string_view column) { return fmt::format(" CHECK (json_valid({}))", quote_name(column)); }

@@ -20,6 +20,9 @@ enum class Uniqueness : std::uint8_t { key_only, other_indexes };
 // The server's error when an upsert prevents that.
 inline constexpr unsigned other_row_error = 1242;
 
+// A unique index takes nulls as different. In one with this name, the sink keeps a single row for them.
+inline constexpr std::string_view null_keys_index = "`highwater_key`";
+
 // The SQL for consecutive changes of one statement: the head, rows with separators between them, and the tail.
 class ChangeSql {
  public:
@@ -68,6 +71,8 @@ std::string alter_column_sql(const Statement& statement, const Alteration& alter
 // Keeps all else of the column's definition in `ddl`, which is from SHOW CREATE TABLE. Nothing if that has none.
 std::optional<std::string> widen_column_sql(const Statement& statement, const Alteration& alteration,
                                             std::string_view ddl, std::string_view collation);
+// `keys` are the stored columns of the statement's key, with their whole types.
+std::string admit_null_keys_sql(const Statement& statement, std::span<const StoredColumn> keys);
 // What makes a column JSON in MariaDB's SHOW CREATE TABLE.
 std::string json_check(std::string_view column);
 // The table's own, from SHOW CREATE TABLE.

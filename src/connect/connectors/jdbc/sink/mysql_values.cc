@@ -13,6 +13,7 @@
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
 #include "common/foundation/base/whole_number.h"
+#include "connect/connectors/jdbc/sink/inferred_schemas.h"
 #include "connect/connectors/jdbc/sink/logical_types.h"
 #include "connect/connectors/mysql/client/quoting.h"
 #include "serde/cdc/types.h"
@@ -460,6 +461,11 @@ std::string column_type(const Schema& schema, const Options& options) {
 
 Result<void> append_literal(std::string& sql, const Value& value, const Schema& schema, const Target& target,
                             const Options& options) {
+  if (is_temporal(target.kind) && !value.is_null() && schema.name() == json_integer_name) {
+    const Type type = target.kind == Kind::date ? Type::date : target.kind == Kind::time ? Type::time : Type::timestamp;
+    HW_ASSIGN(const Value time, json_time(value, type));
+    return append_literal(sql, time, type, target, options);
+  }
   if (!value.is_null()) return Literal(sql, schema, target, options).append(value);
   // MySQL may take the current time instead.
   if (target.kind == Kind::timestamp && !target.is_nullable) return failure("its column admits no null");

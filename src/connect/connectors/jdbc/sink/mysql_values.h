@@ -38,7 +38,8 @@ struct Target {
   std::optional<int> scale;  // digits after the point
   std::string type;
   bool is_nullable = true;
-  bool is_key = false;  // never rounded, which would merge rows
+  bool matches_null = false;  // of a key: null is a value like the others
+  bool is_key = false;        // never rounded, which would merge rows
   bool is_generated = false;
   bool ignores_spelling = false;  // its collation takes some different strings as equal
   bool keeps_text = false;        // so a number does not take text such as 007

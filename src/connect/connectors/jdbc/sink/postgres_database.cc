@@ -133,6 +133,7 @@ class PostgresDatabase final : public Database {
   TaskResult<std::string> changes_of(const Statement& statement, Table& table);
   Prepared prepared_for(const Statement& statement, Table& table) const;
   TypeRules type_rules() const;
+  TaskResult<std::string> null_keys_sql(const Statement& named, const Table& table);
   TaskResult<> alter(const std::string& table, const std::string& signature, const std::string& changes);
   TaskResult<> prepare(const Statement& statement);
   static std::string column_of_parameter(const postgres::Rows& error, const Prepared& prepared);
@@ -293,6 +294,20 @@ const TableState* PostgresDatabase::prepared_state(const std::string& table) con
   return found == tables_.end() ? nullptr : &found->second.second;
 }
 
+// Empty unless the table has the primary key that the sink has created.
+TaskResult<std::string> PostgresDatabase::null_keys_sql(const Statement& named, const Table& table) {
+  const auto is_foreign = [](const StoredColumn& it) { return it.is_key && (it.is_nullable || !it.is_own()); };
+  if (std::ranges::any_of(table.columns, is_foreign)) return std::string();
+  std::string names;
+  for (const Column& key : std::span(named.columns).first(named.key_count)) names += ", " + jdbc::literal(key.name);
+  HW_ASSIGN(const postgres::Rows found,
+            query_alone(fmt::format(
+                "SELECT conname FROM pg_constraint WHERE conrelid = to_regclass({}) AND contype = 'p' AND conkey <@ "
+                "ARRAY(SELECT attnum FROM pg_attribute WHERE attrelid = conrelid AND attname IN ({}))",
+                jdbc::literal(named.table), names.substr(2))));
+  return found.size() == 0 ? "" : pg::admit_null_keys_sql(named, found.text(0, 0));
+}
+
 TaskResult<bool> PostgresDatabase::widen(const Change& change, const std::string& column, Widening kind) {
   const std::string& name = change.statement->table;
   HW_ASSIGN(Table table, describe(name));
@@ -300,11 +315,16 @@ TaskResult<bool> PostgresDatabase::widen(const Change& change, const std::string
   const Statement named =
       change.statement->named_for([&](const std::string& own) { return table.targets.contains(own); });
   alterations_of(named, table);
-  const auto stored = std::ranges::find(table.columns, column, &StoredColumn::name);
-  if (stored == table.columns.end()) return false;
-  const auto alteration = plan_widening(change, *stored, kind, type_rules(), *options_);
-  if (!alteration) return false;
-  const auto done = alter(name, table.signature, pg::widen_column_sql(named, *alteration));
+  std::string sql;
+  if (kind == Widening::null_keys) {
+    HW_ASSIGN(sql, null_keys_sql(named, table));
+  } else if (const auto stored = std::ranges::find(table.columns, column, &StoredColumn::name);
+             stored != table.columns.end()) {
+    if (const auto alteration = plan_widening(change, *stored, kind, type_rules(), *options_))
+      sql = pg::widen_column_sql(named, *alteration);
+  }
+  if (sql.empty()) return false;
+  const auto done = alter(name, table.signature, sql);
   if (!done && done.error().is_retriable()) return std::unexpected(done.error());
   HW_TRY(inspect(name));
   return done || done.error().sql_state == postgres::sql_states::division_by_zero;
@@ -533,7 +553,7 @@ Refusal PostgresDatabase::refusal_of(const postgres::Rows& error, const Step& st
   if (options_->hides_values)
     refusal.reason = fmt::format("PostgreSQL refused the row (SQLSTATE {})", error.sql_state());
   refusal.reason += advice;
-  if (error.sql_state() == "23502" && step.change && std::ranges::count(changes[*step.change].key(), Value()) > 0)
+  if (error.sql_state() == "23502" && step.change && changes[*step.change].has_null_key())
     refusal.reason +=
         ". Its key has a null, as the NULL group of a view does. Use COALESCE in the view, or give the table UNIQUE "
         "NULLS NOT DISTINCT in place of its primary key and NOT NULL";

@@ -160,9 +160,8 @@ std::string create_table_sql(const Statement& statement, const Options& options,
     const bool is_required = !column.schema.is_optional();
     parts += fmt::format("{}{} {}{}{}", parts.empty() ? "" : ", ", quote_name(column.name), type,
                          default_clause(column, type, options), is_required ? " NOT NULL" : "");
-    comments +=
-        comment_sql(statement, column.name,
-                    index++ >= statement.key_count && is_required ? own_required_comment(type) : own_comment(type));
+    comments += comment_sql(statement, column.name,
+                            new_column_comment(column, type, index++ >= statement.key_count && is_required));
   }
   if (statement.key_count > 0) parts += fmt::format(", PRIMARY KEY ({})", joined(Roles(statement, {}).keys, "{0}"));
   return fmt::format("CREATE TABLE {} ({}){}", statement.table, parts, comments);
@@ -172,7 +171,8 @@ std::string add_column_sql(const Statement& statement, const Column& column, con
                            const ExtensionTypes& extensions) {
   const std::string type = column_type(column.schema, options, extensions);
   return fmt::format("ALTER TABLE {} ADD COLUMN {} {}{}{}", statement.table, quote_name(column.name), type,
-                     default_clause(column, type, options), comment_sql(statement, column.name, own_comment(type)));
+                     default_clause(column, type, options),
+                     comment_sql(statement, column.name, new_column_comment(column, type)));
 }
 
 std::string alter_column_sql(const Statement& statement, const Alteration& alteration, const Options& options) {
@@ -189,7 +189,7 @@ std::string alter_column_sql(const Statement& statement, const Alteration& alter
     if (!preset.empty()) parts += fmt::format(", ALTER {} SET{}", name, preset);
   }
   if (alteration.is_nullable != column.is_nullable) parts += fmt::format(", ALTER {} DROP NOT NULL", name);
-  return "ALTER TABLE " + statement.table + parts.substr(1) +
+  return (parts.empty() ? "" : "ALTER TABLE " + statement.table + parts.substr(1)) +
          (is_own ? comment_sql(statement, column.name, alteration.comment) : "");
 }
 
@@ -205,6 +205,14 @@ std::string widen_column_sql(const Statement& statement, const Alteration& alter
   return fmt::format("ALTER TABLE {} {}ALTER {} TYPE {}{}", statement.table,
                      column.type == "boolean" ? fmt::format("ALTER {} DROP DEFAULT, ", name) : "", name,
                      alteration.type, is_same_kind ? "" : " USING " + conversion(name, column.type, alteration.type));
+}
+
+// Without a replica identity, a table in a publication would refuse updates.
+std::string admit_null_keys_sql(const Statement& statement, const std::string& primary_key) {
+  const Terms keys = Roles(statement, {}).keys;
+  return fmt::format("ALTER TABLE {} DROP CONSTRAINT {}, {}, ADD UNIQUE NULLS NOT DISTINCT ({}), REPLICA IDENTITY FULL",
+                     statement.table, quote_name(primary_key), joined(keys, "ALTER {0} DROP NOT NULL"),
+                     joined(keys, "{0}"));
 }
 
 bool exceeds(std::string_view type, std::string_view text) {

@@ -36,6 +36,8 @@ std::string widen_column_sql(const Statement& statement, const Alteration& alter
 // Whether the text is too long, or has too many digits, for a type as format_type() spells it.
 bool exceeds(std::string_view type, std::string_view text);
 
+// Needs PostgreSQL 15. `primary_key` is the name of that constraint.
+std::string admit_null_keys_sql(const Statement& statement, const std::string& primary_key);
 SideTableSql side_table_sql();
 
 // Each is followed by a zero byte in `text`.

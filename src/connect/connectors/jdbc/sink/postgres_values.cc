@@ -12,6 +12,7 @@
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/http/message.h"
+#include "connect/connectors/jdbc/sink/inferred_schemas.h"
 #include "connect/connectors/jdbc/sink/logical_types.h"
 #include "serde/cdc/types.h"
 #include "serde/datetime/calendar.h"
@@ -376,6 +377,8 @@ void Target::limit_digits(std::string_view type) {
   if (type == "real" || type == "real[]") limit = Limit::single;
   if (type == "date" || type == "date[]") limit = Limit::day;
   fraction_digits = digits.value_or(0);
+  if (type == "date") time_type = Type::date;
+  if (type.starts_with("time")) time_type = type.starts_with("timestamp") ? Type::timestamp : Type::time;
 }
 
 Kind Target::kind_of(std::string_view output_function) {
@@ -460,6 +463,10 @@ Result<void> append_column_text(std::string& out, const Value& value, const Sche
     return append_array(out, value, schema.element(), target, options);
   // The text of a whole array is left to the server.
   if (target.is_array) target = {};
+  if (target.time_type != Type::null && schema.name() == json_integer_name) {
+    HW_ASSIGN(const Value time, json_time(value, target.time_type));
+    return append_column_text(out, time, time.type(), target, options);
+  }
   if (target.takes_any_text && value.type() == Type::string) {
     append_hex(out, value.as_string());
     return {};

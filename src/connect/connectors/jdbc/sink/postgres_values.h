@@ -45,6 +45,7 @@ struct Target {
   enum class Limit : std::uint8_t { none, padding, number, single, seconds, day };
   Limit limit = Limit::none;
   int fraction_digits = 0;
+  Type time_type = Type::null;  // what a whole number of plain JSON means in it
   // A value is then refused if this type, as format_type() spells it, would round it.
   void limit_digits(std::string_view type);
 };

@@ -10,6 +10,7 @@
 
 #include "common/foundation/base/try.h"
 #include "connect/api/change_headers.h"
+#include "connect/connectors/jdbc/sink/inferred_schemas.h"
 #include "connect/connectors/jdbc/sink/planner.h"
 #include "connect/connectors/jdbc/sink/row_remover.h"
 #include "connect/connectors/jdbc/sink/table_writer.h"
@@ -118,7 +119,7 @@ class TableSink final : public SinkTask, private origins::RemovalTargets {
   using Entries = std::vector<const WaitingChanges::Entry*>;
   enum class Attempt : std::uint8_t { early, last };
 
-  TaskResult<> plan(std::span<const Record> records) {
+  TaskResult<> plan(std::span<Record> records) {
     if (planner_.statement_count() > max_statements) {
       writer_.reset();
       planner_.clear();
@@ -131,7 +132,8 @@ class TableSink final : public SinkTask, private origins::RemovalTargets {
     if (!records.empty() && origins::is_snapshot_row(records.back())) waiting_.on_loading(steady_ms());
     for (const Record& record : context_.dropped_events()) note_reread_end(record);
     HW_TRY(unapplied_.check_dropped());
-    for (const Record& record : records) {
+    for (Record& record : records) {
+      inferred_.add_to(record);
       note_reread_end(record);
       if (origins::is_for_other_sink(record, context_.connector_name())) continue;
       HW_TRY(unapplied_.check(record));
@@ -291,8 +293,20 @@ class TableSink final : public SinkTask, private origins::RemovalTargets {
 
   // -- Refused changes --
 
+  // As the NULL group of a view, which a primary key cannot hold.
+  bool is_null_group(const Change& change) const {
+    return options_.creates_tables && options_.insert_mode == InsertMode::upsert &&
+           options_.key_mode == KeyMode::record_key && !change.statement->is_captured && change.has_null_key();
+  }
+
   // Returns whether the change may fit now.
   TaskResult<bool> widen(const Change& change, const Refusal& refusal) {
+    if (writer_ && refusal.cause == Refusal::Cause::narrow && is_null_group(change)) {
+      const auto admits = writer_->widen(change, "", Widening::null_keys);
+      if (admits && *admits)
+        context_.log().warn("Replaced the primary key of {} by a unique key that admits null", change.statement->table);
+      return repeatable_if_lost(admits);
+    }
     if (refusal.column.empty() || !options_.adds_columns || !change.statement->is_captured || !writer_) return false;
     auto is_wider = writer_->widen(change, refusal.column, Widening::same_kind);
     if (is_wider && !*is_wider) {
@@ -302,6 +316,10 @@ class TableSink final : public SinkTask, private origins::RemovalTargets {
     }
     if (is_wider && *is_wider)
       context_.log().info("Widened the column {} of {} for a captured row", refusal.column, change.statement->table);
+    return repeatable_if_lost(is_wider);
+  }
+
+  TaskResult<bool> repeatable_if_lost(const TaskResult<bool>& is_wider) {
     if (is_wider || !is_wider.error().is_retriable()) return is_wider;
     writer_.reset();
     return repeatable(is_wider.error().text);
@@ -604,6 +622,7 @@ class TableSink final : public SinkTask, private origins::RemovalTargets {
 
   Options options_;
   TableSinkContext& context_;
+  InferredSchemas inferred_;
   Planner planner_{options_};
   std::optional<TableWriter> writer_;
   std::vector<Change> changes_;

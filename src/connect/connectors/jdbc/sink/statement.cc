@@ -61,10 +61,7 @@ Result<std::vector<Column>> key_columns(const Record& record, const Schema& row,
   if (options.key_mode != KeyMode::record_key) return std::vector<Column>();
   const Schema& key = record.key.schema;
   if (key.type() == Type::structure && !key.fields().empty()) return named_fields(key, names, Source::key_field);
-  if (!key || serde::is_container(key.type()))
-    return failure(
-        "the primary key needs a record key with a schema. A SQL view writes one if it is created WITH "
-        "(FORMAT='AVRO')");
+  if (!key || serde::is_container(key.type())) return failure("the primary key needs a record key with a schema");
   if (names.size() != 1) return failure("a key that is not a struct needs exactly one primary key field as its name");
   return std::vector<Column>{{names[0], key, Source::key}};
 }
@@ -137,8 +134,8 @@ Result<Statement> Statement::plan(Action action, std::string table, const Record
   if (action == Action::truncate) return statement;
   if (action == Action::write && row.type() != Type::structure)
     return failure(
-        "the value must be a struct with a schema; for JSON, set value.converter.schemas.enable=true. A SQL view "
-        "writes a schema if it is created WITH (FORMAT='AVRO')");
+        "the value must be a struct with a schema, or a plain JSON object; for change events and other JSON with "
+        "schemas, set value.converter.schemas.enable=true");
   HW_ASSIGN(const std::vector<Column> keys, key_columns(record, row, options));
   statement.columns = keys;
   statement.key_count = keys.size();
@@ -208,6 +205,8 @@ std::vector<Value> Change::key() const {
     values.push_back(column.value_in(*record, *row));
   return values;
 }
+
+bool Change::has_null_key() const { return std::ranges::any_of(key(), &Value::is_null); }
 
 Value Change::value_of(const Column& column, const Options& options) const {
   Value value = column.value_in(*record, *row);

@@ -70,6 +70,7 @@ struct Change {
   // What is written to one of the statement's columns.
   Value value_of(const Column& column, const Options& options) const;
   std::vector<Value> key() const;
+  bool has_null_key() const;  // in any of its columns
 };
 
 // The record of `change`, with the values that it lacks from an earlier change of its row.
