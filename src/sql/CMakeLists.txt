@@ -28,7 +28,7 @@ highwater_module(sql/runtime
   DEPS client/internal common/foundation/crypto common/foundation/regex common/http common/io/linux common/machines/supervisor
     common/protocol/api service/host service/topic_log sql/catalog sql/engine sql/execution sql/formats sql/plan sql/pull sql/syntax
     streams/driver streams/operators streams/runtime
-  COLD_FILES catch_up cluster command_.* persistent_queries processing_guarantee query_properties query_supervisor replacements server_group
+  COLD_FILES capture_sample catch_up cluster command_.* persistent_queries processing_guarantee query_properties query_supervisor replacements server_group
     settings source_routes staged_rows)
 highwater_module(sql/server COLD
   DEPS cli/usage/admin cli/usage/map

@@ -1,5 +1,6 @@
 #include <doctest/doctest.h>
 
+#include "serde/cdc/column_types.h"
 #include "serde/cdc/event.h"
 #include "serde/cdc/headers.h"
 #include "serde/cdc/placeholder.h"
@@ -12,6 +13,14 @@ TypedValue untyped_envelope(const char* code, const Value& before, const Value& 
   return {{},
           Value::map({Value::string("op"), Value::string(code), Value::string("before"), before, Value::string("after"),
                       after, Value::string("source"), Value::map({})})};
+}
+
+TEST_CASE("Column types keep any name, also within JSON") {
+  const std::vector<ColumnType> columns{{"a b=\"%é", "char(3)"}, {"mail", "citext"}};
+  CHECK(parse_column_types(column_types_text(columns)) == columns);
+  CHECK(parse_column_types(R"({"payload":")" + column_types_text(columns) + R"("})") == columns);
+  CHECK(parse_column_types("a=b").empty());
+  CHECK(parse_column_types("types: x %4=y") == std::vector<ColumnType>{{"%4", "y"}});
 }
 
 TEST_CASE("an envelope tells its operation, its row and whether that is complete") {

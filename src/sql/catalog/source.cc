@@ -5,6 +5,7 @@
 
 #include "sql/catalog/catalog.h"
 #include "sql/syntax/parser.h"
+#include "sql/types/database_type.h"
 
 namespace highwater::sql {
 namespace {
@@ -126,6 +127,11 @@ Json source_to_json(const Source& source) {
     json.add("window", Json::object({{"type", to_sql(source.window->kind)}, {"size", source.window->size}}));
   if (source.is_view) json.add("view", true);
   if (source.has_envelope) json.add("envelope", "DEBEZIUM");
+  Json types = Json::object();
+  for (const Column& column : source.columns)
+    if (const std::string name = database_type_name(column.type.database_type()); !name.empty())
+      types.add(column.name, name);
+  if (types.size() > 0) json.add("databaseTypes", std::move(types));
   return json;
 }
 
@@ -143,6 +149,8 @@ SqlResult<Source> source_from_json(const Json& json) {
   if (source.name.empty() || source.topic.empty() || source.partitions < 1)
     return invalid("The stored source is incomplete.");
   HW_ASSIGN(source.columns, parse_schema(json["schema"].text()));
+  for (Column& column : source.columns)
+    column.type = column.type.with_database_type(parse_database_type(json["databaseTypes"][column.name].text()));
   HW_ASSIGN(source.key_format, format_from_json(json["key"]));
   HW_ASSIGN(source.value_format, format_from_json(json["value"]));
   if (const Json* window = json.find("window")) {

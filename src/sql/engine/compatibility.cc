@@ -31,6 +31,11 @@ bool is_readable_as(const Type& before, const Type& after, FormatKind format) {
   return true;
 }
 
+// No other database type changes stored rows.
+DatabaseType padding_of(const Type& type) {
+  return type.database_type().kind == DatabaseType::Kind::padded ? type.database_type() : DatabaseType();
+}
+
 // A sum has 38 digits whatever its scale, and does not use the first ones. A rebuild replaces the stored rows.
 bool is_sum_with_larger_scale(const Type& before, const Type& after) {
   constexpr int sum_digits = 38;
@@ -146,7 +151,7 @@ std::string widened_column(const Plan& plan, const Source& current) {
 bool reads_changed_type(const Plan& plan, const Source& current) {
   return std::ranges::any_of(columns_read(plan, current.name), [&](const Column& column) {
     const Column* now = current.find(column.name);
-    return now != nullptr && now->type != column.type;
+    return now != nullptr && (now->type != column.type || padding_of(now->type) != padding_of(column.type));
   });
 }
 

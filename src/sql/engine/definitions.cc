@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "sql/engine/captured_types.h"
 #include "sql/engine/source_rules.h"
 #include "sql/engine/with_clause.h"
 #include "sql/syntax/parser.h"
@@ -123,6 +124,7 @@ class SourceBuilder {
       return invalid("The statement declares no columns, and its format has no schema to infer them from.");
     if (existing && statement_.or_replace && source_.has_envelope && statement_.columns.empty())
       source_.columns = with_earlier_columns(*existing, source_);
+    if (source_.has_envelope) HW_TRY(add_database_types(source_, existing.get(), context_.environment));
     return finish();
   }
 
@@ -339,7 +341,8 @@ class SourceBuilder {
   std::optional<TopicSettings> new_topic_;
 };
 
-SqlResult<Definition> altered(const Statement& statement, const Catalog& catalog) {
+SqlResult<Definition> altered(const Statement& statement, const DefinitionContext& context) {
+  const Catalog& catalog = context.catalog;
   HW_ASSIGN(const SourcePtr existing, require_source_of_kind(statement, catalog));
   if (existing->read_only)
     return invalid(fmt::format("Cannot alter {}: it is read-only. Use CREATE OR REPLACE SOURCE {}.",
@@ -349,6 +352,7 @@ SqlResult<Definition> altered(const Statement& statement, const Catalog& catalog
   Source source = *existing;
   source.columns.insert(source.columns.end(), added.begin(), added.end());
   source.value_format.schema_id.reset();
+  if (source.has_envelope) HW_TRY(add_database_types(source, existing.get(), context.environment));
   return Definition{std::move(source)};
 }
 
@@ -356,7 +360,7 @@ SqlResult<Definition> altered(const Statement& statement, const Catalog& catalog
 
 SqlResult<Definition> define(const Statement& statement, const DefinitionContext& context) {
   HW_TRY(check_column_definitions(statement));
-  if (statement.kind == StatementKind::alter_source) return altered(statement, context.catalog);
+  if (statement.kind == StatementKind::alter_source) return altered(statement, context);
   HW_ASSIGN(const WithClause with, WithClause::read(statement));
   SourceBuilder builder(statement, with, context);
   return statement.query ? builder.derived() : builder.declared();

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "common/foundation/base/whole_number.h"
+#include "sql/engine/captured_types.h"
 #include "sql/engine/compatibility.h"
 #include "sql/engine/definitions.h"
 #include "sql/engine/function_definition.h"
@@ -447,6 +448,7 @@ SqlResult<Applied> Engine::define_source(const Statement& statement, const Comma
   } else if (const PersistentQuery* writer = query_of(source->name)) {
     return invalid(fmt::format("Query {} defines this source. Use CREATE OR REPLACE ... AS SELECT.", writer->id));
   }
+  if (source->has_envelope) applied.warnings = captured_table_warnings(*source);
   next_sources_.erase(source->name);
   (command.rebuilds ? next_sources_ : catalog_.sources)[source->name] = source;
   source_owners_.emplace(source->name, command.user);
@@ -490,6 +492,7 @@ SqlResult<Applied> Engine::start_query(const Statement& statement, const Command
     HW_ASSIGN(query.plan, with_lookups(*query.plan, command));
   }
   Applied applied{.message = "Created query with ID " + command.query_id, .warnings = query.plan->warnings()};
+  for (std::string& warning : captured_input_warnings(*query.plan)) applied.warnings.push_back(std::move(warning));
   const auto running = queries_.find(query.id);
   if (running == queries_.end() && command.rebuilds) return invalid(fmt::format("Unknown query id {}.", query.id));
   if (running != queries_.end() && !command.rebuilds) {

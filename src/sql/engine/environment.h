@@ -50,6 +50,8 @@ class Environment {
   virtual KeyPlacement key_placement(const Source&) { return KeyPlacement::consistent; }
   // By how much the event times of a source's records precede their timestamps; 0 if that is unknown.
   virtual std::int64_t event_time_delay_ms(const Source&) { return 0; }
+  // The columns of a captured table with the database types of its latest event. Nothing if its topic has no record.
+  virtual SqlResult<std::optional<Columns>> captured_columns(const Source&) { return std::nullopt; }
   // Null if no registry is configured.
   virtual RegistryPtr registry() = 0;
 };

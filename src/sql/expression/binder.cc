@@ -7,6 +7,7 @@
 
 #include "common/foundation/base/whole_number.h"
 #include "serde/datetime/calendar.h"
+#include "sql/expression/database_operands.h"
 #include "sql/expression/operators.h"
 #include "sql/functions/exact_sums.h"
 #include "sql/functions/registry.h"
@@ -151,7 +152,7 @@ class Binder {
     auto node = expr.kind == ExprKind::call ? bind_scalar_call(expr) : bind_operator(expr);
     if (!node && node.error().position.line == 0) node.error().position = expr.position;
     if (node) HW_TRY((*node)->type().check_limits(expr.position));
-    return node;
+    return node ? without_database_type(*node) : node;
   }
 
   SqlResult<Nodes> bind_all(std::span<const ExprPtr> expressions) {
@@ -167,6 +168,7 @@ class Binder {
       return bind_function(*make_call(
           call.text, {call.args[0], call.args[1], make_literal(ExprKind::string_literal, " ")}, call.position));
     HW_ASSIGN(Nodes operands, bind_all(call.args));
+    adapt_database_operands(call, operands);
     if (scope_.is_standard && (call.text == "CONCAT" || call.text == "CONCAT_WS")) convert_concatenated(operands, call);
     if (call.text == "DATE_PART" && operands.size() == 2) HW_TRY(check_interval_part(call, operands));
     HW_ASSIGN(ResolvedFunction resolved, resolve_and_coerce(call, operands));
@@ -242,6 +244,7 @@ class Binder {
     if (has_subject) variables_.emplace_back();
     HW_ASSIGN(Nodes operands, bind_all(expr.args));
     if (has_subject) variables_.pop_back();
+    adapt_database_operands(expr, operands);
     if (expr.kind == ExprKind::comparison || expr.kind == ExprKind::between) HW_TRY(read_time_literals(expr, operands));
     if (scope_.follows_postgres &&
         (expr.kind == ExprKind::comparison || expr.kind == ExprKind::between || expr.kind == ExprKind::arithmetic))

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "serde/cdc/column_types.h"
 #include "serde/cdc/headers.h"
 #include "serde/cdc/placeholder.h"
 #include "serde/cdc/types.h"
@@ -12,6 +13,7 @@
 #include "serde/plain/field_index.h"
 #include "sql/formats/model.h"
 #include "sql/formats/schema_header.h"
+#include "sql/types/database_type.h"
 
 namespace highwater::sql {
 namespace {
@@ -126,12 +128,21 @@ std::optional<std::size_t> captured_member(const serde::TypedValue& row, std::st
   return found;
 }
 
+// As captured_member().
+DatabaseType stated_type(std::span<const cdc::ColumnType> stated, std::string_view column) {
+  auto found = std::ranges::find(stated, column, &cdc::ColumnType::field);
+  if (found == stated.end())
+    found = std::ranges::find_if(stated, [&](const auto& it) { return serde::equal_ignoring_case(it.field, column); });
+  return found == stated.end() ? DatabaseType() : parse_database_type(found->type);
+}
+
 class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
  public:
   ChangeEventCodec(const Source& source, RecordPart part, const Columns& columns, const RegistryPtr& registry)
       : reader_(source, part, registry), part_(part), unwraps_(source.has_envelope), was_present_(columns.size()) {
     for (const Column& column : source.columns) declared_.push_back(column.name);
     for (const Column& column : columns) fields_.push_back({column.name, to_schema(column.type)});
+    for (const Column& column : columns) paddings_.push_back({column.type.database_type().kind});
   }
 
   std::unique_ptr<Codec> clone() const override { return std::make_unique<ChangeEventCodec>(*this); }
@@ -150,11 +161,40 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
     if (record->value.is_null()) return false;
     if (!cdc::has_members(record->value, record->schema)) return bad_record("expected a struct");
     problem_.clear();
+    if (unwraps_) read_stated_types(find_header(headers, cdc::column_types_header).value_or(""));
     Row& row = *static_cast<Row*>(object);
     return part_ == RecordPart::key ? read_key(*record, row) : read_event(*record, headers, row);
   }
 
  private:
+  struct Padding {
+    DatabaseType::Kind declared = DatabaseType::Kind::none;
+    bool is_stated = false;  // by the current event
+  };
+
+  void read_stated_types(std::string_view header) {
+    if (header == stated_types_) return;
+    stated_types_ = header;
+    const std::vector<cdc::ColumnType> stated = cdc::parse_column_types(header);
+    for (std::size_t i = 0; i < fields_.size(); ++i)
+      paddings_[i].is_stated = stated_type(stated, fields_[i].name).kind == DatabaseType::Kind::padded;
+  }
+
+  // The definition decides, since older events may lack the header, and one key must not have two forms.
+  void remove_padding(std::size_t column, Value& value) {
+    using Kind = DatabaseType::Kind;
+    const auto [declared, is_stated] = paddings_[column];
+    if (declared != Kind::padded && !is_stated) return;
+    Value unpadded = canonical_value(value, {Kind::padded});
+    if (declared == Kind::padded || declared == Kind::unknown) {
+      value = std::move(unpadded);
+    } else if (part_ == RecordPart::value && unpadded != value) {
+      problem_ =
+          fmt::format("column {}: it is a char(n), whose padding counts until you replace the table and its views",
+                      fields_[column].name);
+    }
+  }
+
   // With other columns than the events' own, different rows would have one key.
   streams::Result<bool> read_key(const serde::TypedValue& key, Row& row) {
     const auto is_there = [&](const serde::Field& field) { return captured_member(key, field.name).has_value(); };
@@ -214,6 +254,7 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
               : convert_member(cdc::member_of(written.value, written.schema, *index), fields[i].schema);
       if (!value) problem_ = fmt::format("column {}: {}", fields[i].name, value.error().text);
       row[i] = std::move(value).value_or(Value());
+      if (unwraps_) remove_padding(i, row[i]);
     }
     return row;
   }
@@ -252,6 +293,8 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
   bool unwraps_;
   std::vector<serde::Field> fields_;
   std::vector<bool> was_present_;      // for each of them
+  std::vector<Padding> paddings_;      // the same
+  std::string stated_types_;           // the last header
   std::vector<std::string> declared_;  // also the columns that are not read
   cdc::Placeholders placeholders_;
   const streams::HeaderSpan* headers_ = nullptr;  // of the record that is being decoded
@@ -267,6 +310,22 @@ streams::Format change_event_format(const Source& source, const RegistryPtr& reg
   return {source.has_envelope ? codec(RecordPart::key, source.columns_of(RecordPart::key))
                               : topic_format(source, registry).key,
           codec(RecordPart::value, decoded)};
+}
+
+std::optional<Columns> columns_as_captured(const Source& source, const RegistryPtr& registry, std::string_view value,
+                                           streams::HeaderSpan headers) {
+  const auto event = WrittenRecordReader(source, RecordPart::value, registry).read(value, headers);
+  if (!event || !cdc::is_envelope(*event)) return std::nullopt;
+  const Value connector = cdc::member_named(cdc::member_named(*event, "source"), "connector").value;
+  const bool is_mysql = connector == Value::string("mysql") || connector == Value::string("mariadb");
+  const auto stated = cdc::parse_column_types(find_header(headers, cdc::column_types_header).value_or(""));
+  Columns columns = source.columns;
+  for (Column& column : columns) {
+    DatabaseType type = stated_type(stated, column.name);
+    if (is_mysql && column.type.is(TypeKind::string)) type = {DatabaseType::Kind::mysql_text};
+    column.type = column.type.with_database_type(type);
+  }
+  return columns;
 }
 
 ChangeFacts ChangeFacts::of(const void* value) {

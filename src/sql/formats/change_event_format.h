@@ -13,6 +13,10 @@ namespace highwater::sql {
 // has_envelope, and otherwise those of the event. It cannot encode.
 streams::Format change_event_format(const Source& source, const RegistryPtr& registry, const Columns& decoded);
 
+// The source's columns with the database types that the event shows. Nothing if it is no change event.
+std::optional<Columns> columns_as_captured(const Source& source, const RegistryPtr& registry, std::string_view value,
+                                           std::span<const streams::Header> headers);
+
 struct ChangeFacts {
   cdc::Operation operation = cdc::Operation::remove;
   serde::Value key_change;  // bytes that only the delete and the create of one update of a key share; else null

@@ -9,6 +9,7 @@
 #include "sql/plan/layout.h"
 #include "sql/plan/standard_relations.h"
 #include "sql/types/conversion.h"
+#include "sql/types/database_type.h"
 
 namespace highwater::sql {
 namespace {
@@ -34,7 +35,7 @@ Value as_key_value(const Expr& expr, const Type& key) {
   const std::optional<BoundExpr> bound = bind_constant(expr);
   if (!bound || bound->constant()->is_null()) return {};
   const Type& type = bound->type();
-  const Value& value = *bound->constant();
+  const Value value = canonical_value(*bound->constant(), key.database_type());
   const bool is_rounded =
       type.is(TypeKind::float64) && (key.is(TypeKind::decimal) || std::abs(value.as_double()) > max_exact_double);
   const bool is_unique = common_type(key, type) == key || (key.is_numeric() && type.is_numeric() && !is_rounded) ||

@@ -11,6 +11,7 @@
 #include "common/io/linux/wait.h"
 #include "common/protocol/api/error_code.h"
 #include "service/host/cluster_user.h"
+#include "sql/runtime/capture_sample.h"
 #include "sql/runtime/event_time.h"
 
 namespace highwater::sql {
@@ -220,6 +221,12 @@ SqlResult<void> ClusterEnvironment::create_topic(const std::string& name, const 
     return cluster_error(fmt::format("Cannot create topic '{}'", name), created.error());
   wait_until(name, Presence::present);
   return {};
+}
+
+SqlResult<std::optional<Columns>> ClusterEnvironment::captured_columns(const Source& source) {
+  HW_ASSIGN(const std::optional<TopicExtent> extent, describe_extent(source.topic, 0));
+  if (!extent || extent->starts == extent->ends) return std::nullopt;
+  return sample_captured_columns(clients_, source, *extent, registry_);
 }
 
 KeyPlacement ClusterEnvironment::key_placement(const Source& source) {

@@ -123,11 +123,17 @@ class ExpressionParser {
     return is_all ? node(ExprKind::logical_not, at, {}, {any}) : any;
   }
 
+  // Unlike the function, the operator sees the padding of a char(n).
+  ExprPtr operator_call(const char* written, const char* function, std::vector<ExprPtr> args, Position at) {
+    return finish(
+        {.kind = ExprKind::call, .text = function, .args = std::move(args), .names = {written}, .position = at});
+  }
+
   ExprPtr regex_match(const ExprPtr& text, Position at) {
     const std::string_view op = in_.take().text;
     const ExprPtr flags = node(ExprKind::string_literal, at, op.ends_with('*') ? "(?si)" : "(?s)");
     const ExprPtr pattern = node(ExprKind::arithmetic, at, "+", {flags, concatenation()});
-    ExprPtr match = node(ExprKind::call, at, "REGEXP_LIKE", {text, pattern});
+    ExprPtr match = operator_call("~", "REGEXP_LIKE", {text, pattern}, at);
     return op.starts_with('!') ? node(ExprKind::logical_not, at, {}, {match}) : match;
   }
 
@@ -183,7 +189,7 @@ class ExpressionParser {
   ExprPtr like_in_any_case(const ExprPtr& text, Position at) {
     in_.take();
     std::vector<ExprPtr> args{text, concatenation()};
-    for (ExprPtr& arg : args) arg = node(ExprKind::call, at, "LCASE", {arg});
+    args = {operator_call("ILIKE", "LCASE", {args[0]}, at), node(ExprKind::call, at, "LCASE", {args[1]})};
     return like(std::move(args), at);
   }
 
@@ -191,7 +197,7 @@ class ExpressionParser {
     const std::string pattern = in_.string();
     const ExprPtr regex =
         node(ExprKind::string_literal, at, similar_regex(pattern, in_.accept("ESCAPE") ? in_.string() : "\\"));
-    return node(ExprKind::call, at, "REGEXP_LIKE", {text, regex});
+    return operator_call("SIMILAR", "REGEXP_LIKE", {text, regex}, at);
   }
 
   ExprPtr concatenation() {

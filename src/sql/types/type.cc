@@ -80,6 +80,12 @@ Type Type::array(const Type& element) { return {TypeKind::array, {{"", element}}
 Type Type::map(const Type& key, const Type& value) { return {TypeKind::map, {{"", key}, {"", value}}}; }
 Type Type::structure(std::vector<Field> fields) { return {TypeKind::structure, std::move(fields)}; }
 
+Type Type::with_database_type(DatabaseType type) const {
+  Type copy = *this;
+  copy.database_type_ = type;
+  return copy;
+}
+
 bool Type::contains(TypeKind kind) const {
   return is(kind) || std::ranges::any_of(fields(), [&](const Field& field) { return field.type.contains(kind); });
 }
@@ -167,7 +173,8 @@ SqlResult<Type> resolve_type(const TypeName& name, const CustomTypes& custom) {
 
 std::optional<Type> common_type(const Type& left, const Type& right) {
   if (left.is(TypeKind::null)) return right;
-  if (right.is(TypeKind::null) || left == right) return left;
+  if (right.is(TypeKind::null)) return left;
+  if (left == right) return left.database_type() == right.database_type() ? left : left.with_database_type({});
   if (left.is_numeric() && right.is_numeric()) {
     const TypeKind wider = std::max(left.kind(), right.kind());
     if (wider != TypeKind::decimal) return Type(wider);

@@ -43,6 +43,27 @@ enum class TypeKind : std::uint8_t {
   structure
 };
 
+// How the database of a captured column compares its values, where that differs from the column's SQL type.
+struct DatabaseType {
+  enum class Kind : std::uint8_t {
+    none,
+    unknown,  // the topic had no event, so each event decides about padding
+    padded,   // PostgreSQL's char(n). Rows hold it without the trailing spaces
+    uuid,
+    caseless,
+    enumeration,
+    money,
+    interval,
+    opaque,  // the database compares what the text means
+    mysql_text,
+  };
+
+  Kind kind = Kind::none;
+  std::uint32_t length = 0;  // if padded, in characters; 0 if it has no limit
+
+  bool operator==(const DatabaseType&) const = default;
+};
+
 class Type {
  public:
   struct Field;
@@ -73,6 +94,10 @@ class Type {
   std::span<const Field> fields() const;
   std::optional<std::size_t> field_index(std::string_view name) const;
 
+  // Of a captured column, and of the columns that select it unchanged. Neither text() nor == depends on it.
+  DatabaseType database_type() const { return database_type_; }
+  Type with_database_type(DatabaseType type) const;
+
   // As ksqlDB prints it: "STRUCT<`A` DECIMAL(4, 2)>".
   std::string text() const;
   bool operator==(const Type& other) const;
@@ -84,6 +109,7 @@ class Type {
   TypeKind kind_ = TypeKind::null;
   int precision_ = 0;
   int scale_ = 0;
+  DatabaseType database_type_;
   std::shared_ptr<const Children> children_;
 };
 

@@ -75,7 +75,7 @@ def parsed(record):
     headers = record.get("headers", [])
     # Debezium also adds __debezium.context.* headers, which name its task. Ours marks the changes of rows without a key.
     return {"key": record["key"] and json.loads(record["key"]), "value": record["payload"] and json.loads(record["payload"]),
-            "headers": {name: text for name, text in zip(headers[::2], headers[1::2]) if ".context." not in name and name != "__highwater.op"}}
+            "headers": {name: text for name, text in zip(headers[::2], headers[1::2]) if ".context." not in name and name not in ("__highwater.op", "__highwater.types")}}
 
 
 def comparable(record):

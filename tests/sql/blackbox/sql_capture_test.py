@@ -89,9 +89,60 @@ class Capture(ResultsTest):
         self.ksql(view.format("WITH (kafka_topic='means2')", "MAX(customer)"))
 
 
+@unittest.skipUnless(PROGRAMS, "PostgreSQL is not installed")
+class DatabaseTypes(ResultsTest):
+    TOKEN = "A0EEBC99-9C0B-4EF8-BB6D-6BB9BD380A11"
+    JOINED = ("SELECT a.country, COUNT(*) AS n, MAX(LENGTH(a.country)) AS size, MAX(b.code || '|') AS partner "
+              "FROM {0} a JOIN {0} b ON a.country = b.code WHERE a.country = 'DE' OR a.code = 'FR' GROUP BY a.country")
+    TERMS = ("country = 'DE '", "'DE  ' >= country", "country IN ('DE ', 'é')", "country BETWEEN 'DE ' AND 'DE'", "country = name",
+             "CASE country WHEN 'DE ' THEN 'a ' ELSE 'b ' END", "country LIKE 'DE'", "country LIKE 'é__'", "country ILIKE 'de_'",
+             "country ~ 'E$'", "LOWER(country) LIKE 'de'", "CAST(country AS VARCHAR) LIKE 'DE'", "CONCAT(country, name, '|')",
+             "OCTET_LENGTH(country)", "NULLIF(country, 'DE ') IS NULL", "codes[1] = 'x'", f"token = '{TOKEN}'")
+
+    def test_char_columns_compare_as_in_the_database_and_other_differences_are_named(self):
+        database = self.enterContext(Postgres())
+        database.run("CREATE EXTENSION citext; CREATE TYPE mood AS ENUM ('sad', 'glad'); CREATE DOMAIN iso AS char(3);"
+                     "CREATE COLLATION loose (provider = icu, locale = 'und-u-ks-level2', deterministic = false);"
+                     "CREATE TABLE t (code char(5) PRIMARY KEY, country iso, name text, codes char(2)[], token uuid, mail citext, nick text COLLATE loose, mood mood);"
+                     f"INSERT INTO t VALUES ('DE', 'DE', 'DE', '{{x}}', '{self.TOKEN}'), ('BY', 'DE', 'DE ', NULL, NULL), ('FR', 'é', '', NULL, NULL)")
+        registry, worker = self.platform.start("registry"), self.platform.start("connect", cluster_settings("types"))
+        self.start({"ksql.schema.registry.url": registry.url})
+        formats = {"avro": "avro.Avro", "protobuf": "protobuf.Protobuf", "json_sr": "json.JsonSchema", "json": None, "bare": None}
+        for name, converter in formats.items():
+            config = database.source(name, "public.t")
+            if header := {"json": "json.Json", "bare": "converters.ByteArray"}.get(name):
+                config["header.converter"] = f"org.apache.kafka.connect.{header}Converter"
+            for part in ("key.converter", "value.converter"):
+                config |= ({part: f"io.confluent.connect.{converter}Converter", f"{part}.schema.registry.url": registry.url} if converter else
+                           {part: "org.apache.kafka.connect.json.JsonConverter", f"{part}.schemas.enable": str(name == "json").lower()})
+            self.assertEqual(worker.put(f"/connectors/{name}/config", config).status, 201)
+        for name, converter in formats.items():
+            self.platform.tool("console-consumer", "--topic", f"{name}.public.t", "--from-beginning", "--max-messages", "1",
+                               "--formatter-property", "print.value=false")
+            columns = "" if converter else "(code STRING PRIMARY KEY, country STRING, mail STRING, nick STRING, mood STRING)"
+            created = self.ksql(f"CREATE TABLE {name} {columns} WITH (kafka_topic='{name}.public.t', format='{name if converter else 'json'}', "
+                                f"envelope='DEBEZIUM'); CREATE MATERIALIZED VIEW {name}_v AS {self.JOINED.format(name)};")
+            self.assert_rows(f"SELECT n FROM {name}_v WHERE country = 'DE ';", [[2]])
+            self.assertRegex(str(created[0]["warnings"]), "MAIL, NICK of .* ignores case.*MOOD of .* enum.*collation")
+            self.assertNotIn("database", str(created[1]["warnings"]))
+        self.assertIn("ignores case", str(self.ksql("CREATE MATERIALIZED VIEW whole AS SELECT * FROM avro;")[0]["warnings"]))
+        terms = ", ".join(f"{term} AS c{number}" for number, term in enumerate(self.TERMS))
+        self.ksql(f"CREATE MATERIALIZED VIEW terms AS SELECT code, {terms} FROM (SELECT * FROM avro) a;")
+        database.run("INSERT INTO t VALUES ('é', 'DE', 'x'), ('NO', NULL, ''), ('IT', 'DE', ''); DELETE FROM t WHERE code = 'IT'")
+
+        def answer(query):
+            return [[first.rstrip(), *rest] for first, *rest in (row.values() for row in database.rows(query))]
+
+        for name in formats:
+            self.assert_rows(f"SELECT * FROM {name}_v;", answer(self.JOINED.format("t")))
+        database.run("UPDATE t SET code = 'HH' WHERE code = 'BY'")  # ByteArrayConverter cannot write the headers of a new key
+        for query in ("SELECT * FROM terms;", f"SELECT code, {terms} FROM whole;"):
+            self.assert_rows(query, answer(f"SELECT code, {terms} FROM t"))
+
+
 class Events(ResultsTest):
-    def send(self, topic, partition, key, op, row=None, **headers):
-        event = {"op": op, "after": row, "source": {"lsn": 7}}
+    def send(self, topic, partition, key, op, row=None, connector="postgresql", **headers):
+        event = {"op": op, "after": row, "source": {"lsn": 7, "connector": connector}}
         record = Record(key and json.dumps({"id": key}).encode(), json.dumps(event).encode(), 1_700_000_000_000)
         batch = batch_of([record], [(name.encode(), value.encode()) for name, value in headers.items()])
         with Connection(self.platform.node.port) as broker:
@@ -119,6 +170,28 @@ class Events(ResultsTest):
         self.send("race", 1, 5, "d", **{"__highwater.repair": "delete:a-sink"})
         self.send("race", 1, 6, "c", {})
         self.assert_rows("SELECT id FROM race_copy;", [[5], [6]])
+
+    def test_events_from_before_the_type_header_keep_one_row_per_key(self):
+        self.start()
+        stated = {"__highwater.types": "types: id=char(3) note=char(3)"}
+        table = ("CREATE OR REPLACE TABLE {0} (id STRING PRIMARY KEY, note STRING) WITH (kafka_topic='{1}', format='JSON', partitions=1, envelope='debezium');"
+                 "CREATE OR REPLACE MATERIALIZED VIEW {0}_v AS SELECT * FROM {0};")
+        self.assertIn("no event has shown", str(self.ksql(table.format("early", "early"))[0]["warnings"]))
+        self.send("early", 0, "a  ", "c", {"note": "x  "}, **stated)
+        self.assert_rows("SELECT * FROM early_v;", [["a", "x"]])
+        self.platform.tool("topics", "--create", "--topic", "mixed")
+        for key in ("a  ", "b  "):
+            self.send("mixed", 0, key, "c", {"note": "x  "})
+        declared, view = self.ksql(table.format("mixed", "mixed"))
+        self.assertIn("RTRIM", str(declared["warnings"]))
+        self.send("mixed", 0, "a  ", "u", {"note": "y  "}, **stated)
+        self.assert_rows("SELECT * FROM mixed_v;", [["a  ", "y  "], ["b  ", "x  "]])
+        self.assertIn("padding", self.explain(view["commandStatus"]["queryId"])["lastRecordError"]["message"])
+        self.ksql(table.format("mixed", "mixed"))
+        self.assert_rows("SELECT * FROM mixed_v;", [["a", "y"], ["b", "x"]])
+        self.send("mixed", 0, "c", "c", {}, connector="mysql")
+        for result in self.ksql(table.format("other", "mixed")):
+            self.assertIn("ID, NOTE of OTHER: MySQL", str(result["warnings"]))
 
     def test_mistakes_are_named(self):
         query = self.declare("bad")

@@ -10,6 +10,7 @@
 #include "common/foundation/base/utf8.h"
 #include "connect/api/change_headers.h"
 #include "connect/connectors/capture/gaps.h"
+#include "serde/cdc/column_types.h"
 #include "serde/cdc/headers.h"
 
 namespace highwater::connect::capture {
@@ -59,6 +60,7 @@ Result<Table> Table::create(std::string name, std::span<const ColumnInfo> column
   Table made(std::move(name), std::move(source_schema), options);
   std::map<int, Column> keys;
   std::set<std::string> field_names;
+  std::vector<cdc::ColumnType> stated;
   for (std::size_t cell = 0; cell < columns.size(); ++cell) {
     const ColumnInfo& info = columns[cell];
     const bool is_included = options.columns.admits(made.name_ + "." + info.name);
@@ -77,11 +79,13 @@ Result<Table> Table::create(std::string name, std::span<const ColumnInfo> column
                                  made.name_, column.field.name));
     if (info.key_position)
       keys.emplace(*info.key_position, column).first->second.field.schema = info.key_schema.value_or(*info.schema);
+    if (!info.stated_type.empty()) stated.push_back({column.field.name, info.stated_type});
     made.shorten(column, info, log);
     if (options.is_copy && options.has_copy_setting) column.field.schema = keeping_null(column.field.schema);
     if (is_included) made.value_columns_.push_back(std::move(column));
   }
   for (auto& [position, column] : keys) made.key_columns_.push_back(std::move(column));
+  if (!stated.empty()) made.stated_types_ = {Type::string, Value::string(cdc::column_types_text(stated))};
   made.make_schemas();
   return made;
 }
@@ -149,6 +153,7 @@ void Table::truncate(Value& value, std::size_t length) {
 void Table::append_record(std::vector<Record>& records, Value key, Value value, std::vector<Header> headers) const {
   const bool is_tombstone = value.is_null();
   if (is_tombstone && !options_->writes_tombstones) return;
+  if (!stated_types_.value.is_null()) headers.push_back({std::string(cdc::column_types_header), stated_types_});
   records.push_back({.topic = topic_,
                      .key = {key.is_null() ? Schema() : key_schema_, std::move(key)},
                      .value = {is_tombstone ? Schema() : envelope_schema_, std::move(value)},

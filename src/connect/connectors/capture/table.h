@@ -29,6 +29,7 @@ struct ColumnInfo {
   std::optional<int> key_position;
   bool is_plain = false;                  // one string of characters, or of bytes, that may be truncated
   std::optional<Schema> key_schema = {};  // if it differs in the key
+  std::string stated_type = {};           // for cdc::column_types_header; empty for most types
 };
 
 struct Column {
@@ -132,6 +133,7 @@ class Table {
   Schema source_schema_;
   std::vector<Column> key_columns_;
   std::vector<Column> value_columns_;
+  TypedValue stated_types_;  // the header of each record; null if it would be empty
   // These three follow from the columns' fields.
   std::vector<std::size_t> required_cells_;
   Schema key_schema_;

@@ -4,6 +4,7 @@
 
 #include "common/http/message.h"
 #include "connect/api/change_headers.h"
+#include "serde/cdc/column_types.h"
 #include "serde/cdc/event.h"
 
 namespace highwater::connect {
@@ -59,6 +60,7 @@ Result<void, RecordError> Pipeline::decode(const kafka::Received& received, Reco
   record.timestamp = received.timestamp >= 0 ? std::optional(received.timestamp) : std::nullopt;
   record.headers.clear();
   for (const kafka::Header& header : received.headers) {
+    if (header.key == cdc::column_types_header) continue;  // no sink needs it, and its converter may not read it
     auto decoded = header_->decode(header.value, received);
     if (!decoded) return blame(ConverterRole::header, decoded.error());
     record.headers.push_back({std::string(header.key), std::move(*decoded)});
@@ -118,7 +120,10 @@ Result<void, RecordError> Pipeline::encode_headers(const Record& record) {
   headers_.clear();
   header_values_.resize(record.headers.size());
   for (std::size_t i = 0; i < record.headers.size(); ++i) {
-    const auto bytes = header_->encode(record.topic, record.headers[i].value);
+    auto bytes = header_->encode(record.topic, record.headers[i].value);
+    // Nobody has chosen the converter for this header.
+    if (!bytes && record.headers[i].key == cdc::column_types_header)
+      bytes = NullableBytes(record.headers[i].value.value.as_string());
     if (!bytes) return blame(ConverterRole::header, bytes.error());
     header_values_[i] = bytes->value_or("");
     headers_.push_back({record.headers[i].key, *bytes ? NullableBytes(header_values_[i]) : std::nullopt});

@@ -21,7 +21,8 @@ key AS (
 SELECT attnum, attname, atttypid, atttypmod, attnotnull, attgenerated <> '', attidentity <> '',
        CASE WHEN attgenerated = '' THEN pg_get_expr(adbin, adrelid) END, (SELECT array_position(numbers, attnum) FROM key),
        (SELECT array_position(i.numbers, attnum) FROM indexes i, key WHERE indisprimary AND i.indimmediate AND i.numbers <@ key.numbers),
-       (SELECT NOT indimmediate FROM key)
+       (SELECT NOT indimmediate FROM key),
+       EXISTS (SELECT FROM pg_collation coll WHERE coll.oid = attcollation AND to_jsonb(coll) ->> 'collisdeterministic' = 'false')
 FROM pg_attribute LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum
 WHERE attrelid = {0} AND attnum > 0 AND NOT attisdropped ORDER BY attnum)";
 
@@ -109,7 +110,8 @@ TaskResult<std::vector<Column>> read_columns(postgres::Connection& connection, c
                   .default_expression = rows.text(row, 7),
                   .key_position = position_in(rows, row, 8),
                   .primary_position = position_in(rows, row, 9),
-                  .has_deferrable_key = rows.flag(row, 10)};
+                  .has_deferrable_key = rows.flag(row, 10),
+                  .ignores_spelling = rows.flag(row, 11)};
   });
 }
 

@@ -46,6 +46,7 @@ struct Column {
   std::optional<int> key_position;
   std::optional<int> primary_position;  // in the primary key, if that is a part of that index
   bool has_deferrable_key = false;
+  bool ignores_spelling = false;  // its collation is not deterministic
 };
 
 TaskResult<std::vector<Column>> read_columns(postgres::Connection& connection, const TableId& table);

@@ -126,7 +126,8 @@ TaskResult<Attributes> list_attributes(postgres::Connection& connection, const R
                           .key_position = column.key_position,
                           .primary_position = column.primary_position,
                           .has_deferrable_key = column.has_deferrable_key,
-                          .default_expression = column.default_expression});
+                          .default_expression = column.default_expression,
+                          .ignores_spelling = column.ignores_spelling});
   return attributes;
 }
 
@@ -156,6 +157,7 @@ TaskResult<Table> describe_table(postgres::Connection& connection, const Relatio
     columns[cell].is_required = attribute->is_required;
     columns[cell].key_position = attribute->key_position;
     columns[cell].default_expression = attribute->default_expression;
+    columns[cell].ignores_spelling = attribute->ignores_spelling;
   }
   HW_TRY(check_generated_columns(relation, attributes, options, log));
   const bool has_own_key = key_from_options(relation, options, columns, log);

@@ -20,6 +20,7 @@ struct Attribute {
   std::optional<int> primary_position;
   bool has_deferrable_key = false;
   std::string default_expression;
+  bool ignores_spelling = false;
 };
 using Attributes = std::vector<Attribute>;
 

@@ -55,6 +55,17 @@ std::size_t padded_length_of(const TypeInfo& type) {
   return is_padded ? static_cast<std::size_t>(type.modifier - header_bytes) : 0;
 }
 
+std::string stated_type_of(const ColumnInfo& info) {
+  constexpr std::string_view others[] = {"citext",    "uuid",      "money",    "interval",  "timetz",  "inet",
+                                         "cidr",      "macaddr",   "macaddr8", "jsonb",     "hstore",  "ltree",
+                                         "int4range", "int8range", "numrange", "daterange", "tsrange", "tstzrange"};
+  const TypeInfo& type = info.type;
+  if (info.ignores_spelling) return "nondeterministic";
+  if (type.is_enum) return "enum";
+  if (type.name == "bpchar") return fmt::format("char({})", padded_length_of(type));
+  return std::ranges::count(others, type.name) > 0 ? type.name : "";
+}
+
 std::string padded_to(std::string text, std::size_t length) {
   const auto characters =
       static_cast<std::size_t>(std::ranges::count_if(text, [](char byte) { return (byte & 0xc0) != 0x80; }));
@@ -82,7 +93,8 @@ Result<Table> Table::create(const std::string& schema, const std::string& name, 
     fields.push_back({.name = info.name,
                       .type_name = info.type.name,
                       .key_position = info.key_position,
-                      .is_plain = type && type->is_plain()});
+                      .is_plain = type && type->is_plain(),
+                      .stated_type = stated_type_of(info)});
     if (type) set_schemas(full_name, info, *type, format, options, fields.back());
   }
   const Schema block_schema = source_schema();

@@ -20,7 +20,8 @@ struct ColumnInfo {
   bool is_required = false;
   std::optional<int> key_position;
   std::string default_expression;
-  bool is_identity = false;  // a part of the replica identity
+  bool is_identity = false;       // a part of the replica identity
+  bool ignores_spelling = false;  // by its collation
 };
 
 // Where a change happened.

@@ -1,0 +1,24 @@
+// The database types of those columns whose values in a change event do not compare as they do in the database. A
+// header carries them, so that keys, values and schemas stay Debezium's; see docs/formats/connectors.md.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace highwater::cdc {
+
+inline constexpr std::string_view column_types_header = "__highwater.types";
+
+struct ColumnType {
+  std::string field;
+  std::string type;  // such as "char(3)" or "citext"; of the elements for an array
+
+  bool operator==(const ColumnType&) const = default;
+};
+
+std::string column_types_text(const std::vector<ColumnType>& columns);
+// Also finds the text within JSON, as a header converter may have written it. Skips what is malformed.
+std::vector<ColumnType> parse_column_types(std::string_view text);
+
+}  // namespace highwater::cdc

@@ -1,0 +1,114 @@
+#include "sql/engine/captured_types.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <iterator>
+#include <map>
+
+#include "sql/engine/compatibility.h"
+#include "sql/plan/change_events.h"
+
+namespace highwater::sql {
+namespace {
+
+// Empty if the answers are the database's.
+std::string_view difference_of(DatabaseType::Kind kind) {
+  using enum DatabaseType::Kind;
+  switch (kind) {
+    case none:
+    case padded:
+    case uuid:
+      break;
+    case unknown:
+      return "no event has shown the database's type yet, so comparisons may differ. Once the topic has one, declare "
+             "the table again with CREATE OR REPLACE.";
+    case caseless:
+      return "the database ignores case or accents, but comparisons, joins and groups here do not. Use LOWER() on both "
+             "sides.";
+    case enumeration:
+      return "the database orders an enum as it was declared, but here it is ordered as text. Order by a CASE.";
+    case money:
+      return "the database rounds products and quotients of money to cents. Use ROUND() here.";
+    case interval:
+      return "here an interval is its microseconds or its text, so months compare differently.";
+    case opaque:
+      return "the database compares what the values mean, but here their text is compared.";
+    case mysql_text:
+      return "MySQL's usual collations ignore case, accents and often trailing spaces, and order an ENUM as it was "
+             "declared. Comparisons, joins and groups here do not. Use LOWER(RTRIM()) on both sides.";
+  }
+  return {};
+}
+
+std::vector<std::string> column_warnings(const Source& table, const Columns& columns) {
+  std::map<std::string_view, std::string> names;
+  for (const Column& column : columns) {
+    const std::string_view difference = difference_of(column.type.database_type().kind);
+    if (!difference.empty()) names[difference] += ", " + quote_identifier(column.name);
+  }
+  std::vector<std::string> warnings;
+  for (const auto& [difference, list] : names)
+    warnings.push_back(fmt::format("{} of {}: {}", list.substr(2), quote_identifier(table.name), difference));
+  return warnings;
+}
+
+}  // namespace
+
+SqlResult<void> add_database_types(Source& table, const Source* existing, Environment& environment) {
+  for (Column& column : table.columns)
+    if (const Column* before = existing != nullptr ? existing->find(column.name) : nullptr)
+      column.type = column.type.with_database_type(before->type.database_type());
+  HW_ASSIGN(const std::optional<Columns> sampled, environment.captured_columns(table));
+  table.columns = sampled.value_or(table.columns);
+  for (Column& column : table.columns)
+    if (!sampled && column.type.contains(TypeKind::string) &&
+        (existing == nullptr || existing->find(column.name) == nullptr))
+      column.type = column.type.with_database_type({DatabaseType::Kind::unknown});
+  return {};
+}
+
+std::vector<std::string> captured_table_warnings(const Source& table) {
+  using Kind = DatabaseType::Kind;
+  std::vector<std::string> warnings = column_warnings(table, table.columns);
+  const auto has_type = [&](TypeKind kind) {
+    return std::ranges::any_of(table.columns, [&](const Column& column) { return column.type.contains(kind); });
+  };
+  const auto count = [&](Kind kind) {
+    return std::ranges::count(table.columns, kind, [](const Column& it) { return it.type.database_type().kind; });
+  };
+  if (has_type(TypeKind::string)) {
+    warnings.emplace_back(
+        "Strings are ordered by their UTF-16 codes, so <, MIN, MAX and ORDER BY may differ from the database's "
+        "collation.");
+    if (count(Kind::padded) > 0)
+      warnings.back() += " A char(n) is returned and joined as if it were cast to text, without its padding.";
+    if (count(Kind::none) == std::ssize(table.columns))
+      warnings.back() +=
+          " If Debezium or an earlier release wrote the last event, a char(n) keeps its padding: use RTRIM().";
+  }
+  if (has_type(TypeKind::bytes))
+    warnings.emplace_back(
+        "BYTES are ordered as signed numbers. For the database's order, use FROM_BYTES(column, 'hex').");
+  if (has_type(TypeKind::timestamp) || has_type(TypeKind::time))
+    warnings.emplace_back("Times are rounded down to milliseconds, so those within one millisecond are equal.");
+  return warnings;
+}
+
+std::vector<std::string> captured_input_warnings(const Plan& plan) {
+  std::vector<std::string> warnings;
+  for (const auto& [alias, source] : plan.analysis.sources) {
+    const Columns read = columns_read(plan, source->name);
+    Columns columns = source->columns;
+    std::erase_if(columns, [&](const Column& it) { return std::ranges::count(read, it.name, &Column::name) == 0; });
+    std::ranges::move(column_warnings(*source, columns), std::back_inserter(warnings));
+    if (!source->has_envelope && reads_change_events(plan, *source))
+      warnings.push_back(
+          fmt::format("{} has the events' own types, so the padding of a char(n) counts. For the database's, declare "
+                      "it with ENVELOPE='DEBEZIUM'.",
+                      quote_identifier(source->name)));
+  }
+  return warnings;
+}
+
+}  // namespace highwater::sql

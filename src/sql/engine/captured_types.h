@@ -1,0 +1,19 @@
+// The database types of a captured table's columns, and the warnings for those that SQL compares differently.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "sql/engine/environment.h"
+#include "sql/plan/plan.h"
+
+namespace highwater::sql {
+
+// Without an event in the topic, the columns keep the types of `existing`, which may be null.
+SqlResult<void> add_database_types(Source& table, const Source* existing, Environment& environment);
+
+std::vector<std::string> captured_table_warnings(const Source& table);
+// For the columns that the query reads.
+std::vector<std::string> captured_input_warnings(const Plan& plan);
+
+}  // namespace highwater::sql

@@ -1,0 +1,50 @@
+#include "sql/expression/database_operands.h"
+
+#include "sql/types/database_type.h"
+
+namespace highwater::sql {
+namespace {
+
+// How many of the first operands keep their padding. All other operations take text, and a cast to text removes it.
+std::size_t count_padded_operands(const Expr& expr) {
+  if (expr.kind == ExprKind::like) return 1;
+  if (expr.kind != ExprKind::call) return 0;
+  // A call has a name if it was written as an operator: ILIKE, ~, SIMILAR TO or ||.
+  if (!expr.names.empty()) return expr.text == "LCASE" || expr.text == "REGEXP_LIKE" ? 1 : 0;
+  return expr.text == "CONCAT" || expr.text == "CONCAT_WS" || expr.text == "OCTET_LENGTH" ? expr.args.size() : 0;
+}
+
+bool is_compared_with_first(const Expr& expr, std::size_t index) {
+  if (expr.kind == ExprKind::simple_case) return index % 2 == 1 && index + 1 < expr.args.size();
+  return expr.kind == ExprKind::comparison || expr.kind == ExprKind::is_distinct || expr.kind == ExprKind::between ||
+         expr.kind == ExprKind::in_list || (expr.kind == ExprKind::call && expr.text == "NULLIF");
+}
+
+}  // namespace
+
+void adapt_database_operands(const Expr& expr, Nodes& operands) {
+  const auto adapt = [&](std::size_t literal, std::size_t column) {
+    const DatabaseType type = operands[column]->type().database_type();
+    if (type != DatabaseType() && expr.args[literal]->kind == ExprKind::string_literal)
+      operands[literal] =
+          make_constant(TypeKind::string, canonical_value(Value::string(expr.args[literal]->text), type));
+  };
+  for (std::size_t i = 0; i < operands.size(); ++i) {
+    if (i > 0 && is_compared_with_first(expr, i)) {
+      adapt(i, 0);
+      adapt(0, i);
+    }
+    const DatabaseType type = operands[i]->type().database_type();
+    if (type.length == 0 || !operands[i]->type().is(TypeKind::string) || i >= count_padded_operands(expr)) continue;
+    operands[i] = make_node(TypeKind::string, [type, operand = operands[i]](EvalFrame& frame) {
+      return frame.charge(padded_value(operand->evaluate(frame), type));
+    });
+  }
+}
+
+NodePtr without_database_type(const NodePtr& node) {
+  if (node->type().database_type() == DatabaseType()) return node;
+  return make_node(node->type().with_database_type({}), [node](EvalFrame& frame) { return node->evaluate(frame); });
+}
+
+}  // namespace highwater::sql

@@ -1,0 +1,14 @@
+// PostgreSQL's rules for the operands of captured char(n) and uuid columns. Private to this module.
+#pragma once
+
+#include "sql/expression/node.h"
+
+namespace highwater::sql {
+
+// Gives the literals that such a column is compared with its form, and restores the padding where PostgreSQL sees it.
+void adapt_database_operands(const Expr& expr, Nodes& operands);
+
+// For a computed value, which is plain text whatever its operands were.
+NodePtr without_database_type(const NodePtr& node);
+
+}  // namespace highwater::sql
