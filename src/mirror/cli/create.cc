@@ -1,5 +1,6 @@
 // `create` and `failback`: builds a connector's configuration, and waits until its task has accepted the topics.
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <chrono>
@@ -225,16 +226,26 @@ Json settled_report(const Mirror& mirror) {
   return std::move(settled).value_or(std::nullopt).value_or(std::move(view)).report;
 }
 
+// A script that only renews a login must neither fail nor make promoted topics read-only.
+Result<bool> decide_restart(const Arguments& arguments, const Json& earlier) {
+  if (earlier["state"].text() != "promoted" || arguments.command() != "create") return has_ended(earlier);
+  if (!arguments.has("--yes") && isatty(STDIN_FILENO) != 1) {
+    print_warnings(
+        {"The mirror stays promoted, and copies nothing. Add --yes to restart it, which makes its topics read-only."});
+    return false;
+  }
+  HW_TRY(services::confirm(arguments, "The mirror is promoted. It will go on, and make its topics read-only again."));
+  return true;
+}
+
 Result<int> start(const Invocation& call, const Arguments& worker_options, Properties config) {
   Mirror mirror(call.worker, call.name);
   const Result<Mirror> existing = Mirror::open(call.worker, call.name);
   if (existing && !call.arguments.has("--replace"))
     return failure(fmt::format("Mirror '{}' already exists. Use --replace to change it.", call.name));
   const Json earlier = existing ? settled_report(*existing) : Json();
-  if (earlier["state"].text() == "promoted" && call.arguments.command() == "create")
-    HW_TRY(services::confirm(call.arguments,
-                             "The mirror is promoted. It will go on, and make its topics read-only again."));
-  if (has_ended(earlier)) {
+  HW_ASSIGN(const bool restarts, decide_restart(call.arguments, earlier));
+  if (restarts) {
     config["mirror.restart"] = new_token();
     // A failback knows later ends.
     if (call.arguments.command() == "create") config["mirror.continue.at"] = recorded_ends(earlier).dump();
@@ -272,7 +283,7 @@ Result<int> start(const Invocation& call, const Arguments& worker_options, Prope
     }
   }
   tell_set_aside(earlier, *report);
-  const char* const changed = has_ended(earlier) ? "Restarted" : "Updated";
+  const char* const changed = restarts ? "Restarted" : "Updated";
   const int status = tell_done(call, existing ? changed : "Created", " with " + counted(accepted, "topic"));
   tell_left_out(mirror, worker_options);
   if (!refusals.empty()) return failure(refusals);

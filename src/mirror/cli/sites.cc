@@ -12,6 +12,7 @@
 #include "common/foundation/base/try.h"
 #include "connect/api/secrets.h"
 #include "mirror/cli/source_file.h"
+#include "mirror/clusters/clusters.h"
 
 namespace highwater::mirror_cli {
 namespace {
@@ -87,7 +88,8 @@ Result<Site> Site::open(std::string_view name, const tools::Connection& connecti
 }
 
 std::unexpected<Failure> Site::failed(const kafka::Error& error) const {
-  return failure(fmt::format("On the {}: {}", name, error.text));
+  return std::unexpected(Failure{.text = fmt::format("On the {}: {}", name, error.text),
+                                 .code = connect::mirroring::is_denied(error) ? no_access_code : 0});
 }
 
 Result<kafka::Offsets> Site::offsets(const kafka::Partitions& partitions, std::int64_t end) {

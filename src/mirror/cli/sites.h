@@ -17,6 +17,9 @@ Result<tools::Connection> target_connection(const tools::Arguments& arguments, c
 // configuration must not make this machine send its files or tickets anywhere.
 bool is_self_contained(const Properties& login);
 
+// Failure::code if the command lacks a right, a login or an address that the worker has.
+inline constexpr int no_access_code = 403;
+
 struct Site {
   std::string_view name;  // "source" or "target"
   kafka::Config settings;

@@ -10,6 +10,7 @@
 #include "common/foundation/base/try.h"
 #include "common/protocol/api/error_code.h"
 #include "common/protocol/api/mirror.h"
+#include "mirror/cli/output.h"
 #include "mirror/clusters/topics.h"
 #include "mirror/inventory/acl_plan.h"
 #include "mirror/inventory/connector_plan.h"
@@ -59,7 +60,18 @@ class ObjectVerification {
           part.add(Verdict::different, fmt::format("{} was not copied: {}", item_name, item.reason));
       }
     }
-    if (const Result<void> compared = compare(part); !compared) part.add(Verdict::unknown, compared.error().text);
+    const Result<void> compared = compare(part);
+    // Access to the records is enough to run the command. The other kinds depend on the topics' settings.
+    // A registry that also fails for the worker is no matter of access.
+    const ItemKind first = *kinds.begin();
+    const bool is_required =
+        first == ItemKind::setting || (first == ItemKind::subject && !verified_.report["schemas"]["error"].is_null());
+    if (!compared && compared.error().code == no_access_code && !is_required) {
+      print_warnings({fmt::format("The {} were not compared: {}", part.name, compared.error().text)});
+      if (part.findings.empty()) return;
+    } else if (!compared) {
+      part.add(Verdict::unknown, compared.error().text);
+    }
     if (part.checked > 0 || !part.findings.empty()) parts_.push_back(std::move(part));
   }
 
@@ -249,7 +261,9 @@ class ObjectVerification {
       return {};
     const std::string& own_topic = verified_.report["target_offsets_topic"].text();
     const bool has_items = !items_of(verified_.inventory, ItemKind::connector).empty();
-    if (own_topic.empty() && has_items) return failure("the offsets of a standalone worker cannot be read");
+    if (own_topic.empty() && has_items)
+      return std::unexpected(
+          Failure{.text = "the offsets of a standalone worker cannot be read", .code = no_access_code});
     mirroring::SourceConnectors copies;
     if (has_items) {
       HW_ASSIGN(copies, read_connectors(target_, {.offsets = own_topic}));

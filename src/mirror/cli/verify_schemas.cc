@@ -61,10 +61,16 @@ Result<Registry> registry_of_mirror(const Mirror& mirror, std::string_view side,
   Properties all = properties_of(mirror.config());
   const Properties keys = connect::take_prefix(all, fmt::format("{}.schema.registry.", side));
   if (!is_self_contained(keys) || auth::bearer_source(auth::bearer_settings(keys, "")) == auth::inherited_bearer_source)
-    return failure(fmt::format(
-        "the mirror's login to the {}'s registry is hidden from you, or depends on the worker's machine. {}", side,
-        advice));
+    return std::unexpected(Failure{
+        .text = fmt::format(
+            "the mirror's login to the {}'s registry is hidden from you, or depends on the worker's machine. {}", side,
+            advice),
+        .code = no_access_code});
   HW_ASSIGN(Endpoint endpoint, registry_endpoint(keys, {}));
+  // The address is the worker's, which may be on another network.
+  if (const auto reached = endpoint.client.send({.url = endpoint.url + "/"}); !reached)
+    return std::unexpected(Failure{.text = fmt::format("the {}'s registry: {}. {}", side, reached.error().text, advice),
+                                   .code = no_access_code});
   return Registry{side, advice, std::move(endpoint)};
 }
 

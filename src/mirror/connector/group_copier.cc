@@ -31,6 +31,16 @@ TaskError group_failure(const std::string& name, Side side, const kafka::Error& 
   return cause;
 }
 
+bool is_sink_group(const std::string& name) { return name.starts_with("connect-"); }
+
+// The mirror has never written this group, so its offsets in a copy are those of a consumer on the target.
+bool has_read_copy(const MirrorState& state, const std::string& group, const GroupOffsets& of_target) {
+  return !state.groups.contains(group) && std::ranges::any_of(of_target, [&](const auto& entry) {
+    const auto topic = state.topics.find(entry.first.topic);
+    return topic != state.topics.end() && topic->second.phase == Phase::mirroring && !topic->second.is_continued;
+  });
+}
+
 void append_sentence(std::string& text, const std::string& sentence) {
   text += (text.empty() || sentence.empty() ? "" : ". ") + sentence;
 }
@@ -266,6 +276,9 @@ void GroupCopier::apply(Group& group, const GroupOffsets& offsets, const CopiedR
   if (applied == group.applied) return;
   auto outcome = write(group, offsets, ranges);
   group.write_failure.reset();
+  // Mirrors of 1.0.0 left out the groups of sinks, and so needed no right on them.
+  if (!outcome && mirroring::is_denied(outcome.error()) && is_sink_group(group.name.id))
+    outcome = Item{ItemState::left_out, "The worker's user needs the right READ on the group"};
   if (!outcome) {
     group.write_failure = group_failure(group.name.id, Side::target, outcome.error());
     return;
@@ -287,6 +300,9 @@ kafka::Result<Item> GroupCopier::write(const Group& group, const GroupOffsets& o
                   {},
                   std::string(own_sink)};
   if (group.outcome && group.outcome->version == own_sink && !evidence.target.empty()) return sink;
+  const bool was_written =
+      group.outcome && (group.outcome->state == ItemState::copied || group.outcome->state == ItemState::conflict);
+  if (is_sink_group(name) && !was_written && has_read_copy(*state_, name, evidence.target)) return sink;
   const mirroring::OffsetChecksums found = mirroring::checksums_of(evidence.target);
   const bool has_own_offsets = !found.empty() && found != evidence.given;
   // What a group has in such a topic is left from the time before this mirror.
@@ -297,20 +313,26 @@ kafka::Result<Item> GroupCopier::write(const Group& group, const GroupOffsets& o
   if (mirroring::is_share_group(group.name) && !group.applied)
     for (auto& entry : evidence.target) entry.second.metadata = "unknown";
   mirroring::GroupPlan plan = mirroring::plan_group(evidence, ranges);
-  HW_ASSIGN(const GroupOutcome committed, mirroring::commit_positions(target, group.name, plan.commits));
+  const auto committed = mirroring::commit_positions(target, group.name, plan.commits);
+  if (!committed) {
+    // It may have been applied, and must not look like the work of a sink on the target.
+    if (is_sink_group(name) && committed.error().is_transient()) state_->groups.try_emplace(name, plan.given);
+    return std::unexpected(committed.error());
+  }
+  bool lacks_delete_right = false;
   bool has_members = committed == GroupOutcome::has_members;
   if (!has_members) {
     const auto removed = mirroring::remove_positions(target, group.name, plan.removals);
     if (!removed && !mirroring::is_denied(removed.error())) return std::unexpected(removed.error());
     has_members = removed == GroupOutcome::has_members;
     if (!removed) {
-      plan.conflict = "The source has deleted offsets of it. To follow, the worker's user needs the right DELETE on it";
+      lacks_delete_right = true;
       HW_ASSIGN(const GroupOffsets left, mirroring::read_positions(target, group.name));
       for (const kafka::Partition& partition : plan.removals)
         plan.given[partition.topic] = mirroring::checksums_of(left)[partition.topic];
     }
   }
-  if (!has_members && !plan.conflict.empty()) {
+  if (!has_members && (lacks_delete_right || !plan.conflict.empty())) {
     HW_ASSIGN(const mirroring::GroupMembers members,
               mirroring::find_members(target, {{.id = name, .protocol = group.name.protocol}}));
     has_members = !members.empty();
@@ -325,10 +347,15 @@ kafka::Result<Item> GroupCopier::write(const Group& group, const GroupOffsets& o
                 "killed stays until its session ends. To keep those offsets, add the group to groups.exclude",
                 {},
                 mirroring::awaits_members};
-  if (has_members && has_own_offsets && name.starts_with("connect-")) return sink;
+  if (has_members && has_own_offsets && is_sink_group(name)) return sink;
   if (has_members) return Item{ItemState::left_out, "It has members on the target", {}, "{}"};
   state_->groups[name] = plan.given;
   if (plan.given.empty()) state_->groups.erase(name);
+  if (lacks_delete_right && plan.conflict.empty())
+    return Item{ItemState::left_out,
+                "The source has deleted offsets of it. To follow, the worker's user needs the right DELETE on it",
+                {},
+                mirroring::checksums_text(plan.given)};
   return Item{plan.conflict.empty() ? ItemState::copied : ItemState::conflict,
               plan.conflict,
               {},

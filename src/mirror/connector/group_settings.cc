@@ -40,7 +40,7 @@ TaskResult<> copy_group_settings(kafka::Admin& target, const std::string& group,
       if (original) items[name].version = *original;
     } else if (mirroring::is_denied(changed.error())) {
       items[name] = {
-          ItemState::conflict, "The worker's user needs the right ALTER_CONFIGS on the group", {}, copy.value_or("")};
+          ItemState::left_out, "The worker's user needs the right ALTER_CONFIGS on the group", {}, copy.value_or("")};
     } else if (changed.error().kind == kafka::Error::Kind::refused && !mirroring::may_pass(changed.error())) {
       items[name] = {
           ItemState::left_out, "The target does not accept it. " + changed.error().text, {}, copy.value_or("")};
@@ -89,6 +89,8 @@ TaskResult<Items> sync_group_settings(mirroring::Clusters& clusters, const mirro
                                 : mirroring::cluster_error(Side::source, original.error()).error().text};
     } else if (copy) {
       HW_TRY(copy_group_settings(clusters.target, name, *original, *copy, known, items));
+    } else if (!original->empty() && mirroring::is_denied(copy.error())) {
+      items[name + " *"] = {ItemState::left_out, "The worker's user needs the right DESCRIBE_CONFIGS on the group"};
     } else if (!original->empty()) {
       items[name + " *"] = {ItemState::conflict, mirroring::cluster_error(Side::target, copy.error()).error().text};
     }

@@ -33,8 +33,9 @@ std::optional<std::string> mode_text(const std::string& mode) {
 // A refusal concerns only this setting.
 TaskResult<Item> outcome_of_setting(RegistryClient& registry, const TaskResult<http::Response>& response) {
   if (!response && response.error().is_retriable()) return std::unexpected(response.error());
-  if (response && (response->ok() || response->status == 404)) return Item();
-  return Item{ItemState::conflict, response ? registry.describe(*response) : response.error().text};
+  if (!response) return Item{ItemState::left_out, response.error().text};  // a right is missing
+  if (response->ok() || response->status == 404) return Item();
+  return Item{ItemState::conflict, registry.describe(*response)};
 }
 
 }  // namespace

@@ -207,6 +207,18 @@ TEST_CASE("references are imported first, also if they are excluded, and a moved
   CHECK(both.plan().subjects.at("x").state == ItemState::left_out);
 }
 
+TEST_CASE("a deletion that the target refuses is left out, and new versions still follow") {
+  Registries both;
+  both.source = both.target = {{{"s", 1}, Registries::version(1, "a")}};
+  both.source.at({"s", 1}).is_deleted = true;
+  both.deletions[{"s", 1}] = {SchemaAttempt::Outcome::refused, both.target.at({"s", 1}).hash, "denied"};
+  both.earlier = both.plan().subjects;
+  CHECK(both.earlier.at("s").state == ItemState::left_out);
+  both.source.emplace(VersionKey{"s", 2}, Registries::version(2, "b"));
+  CHECK(both.plan().imports == std::vector<VersionKey>{{"s", 2}});
+  CHECK(both.plan().subjects.at("s").state == ItemState::pending);
+}
+
 TEST_CASE("deletions follow, but only of versions that were copied") {
   Registries both;
   both.source = both.target = {{{"s", 1}, Registries::version(1, "a")}, {{"s", 2}, Registries::version(2, "b")}};

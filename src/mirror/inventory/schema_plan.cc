@@ -120,13 +120,14 @@ class SchemaPlanner {
       item.state = state;
       item.reason = reason;
     };
+    std::string kept;
     const auto remove = [&](const VersionKey& key, const SchemaVersion& copy) {
       if (copy.is_deleted) return;
       const SchemaAttempt* attempt = attempt_of(evidence_.deletions, key, copy);
       if (attempt == nullptr) return plan_.deletions.push_back(key);
+      // Every record stays readable, so a missing right to delete does not prevent a promotion.
       if (attempt->outcome != SchemaAttempt::Outcome::accepted)
-        note(ItemState::conflict,
-             fmt::format("Version {} is deleted only on the source. {}", key.second, attempt->text));
+        kept = fmt::format("Version {} is deleted only on the source. {}", key.second, attempt->text);
     };
     const std::int64_t given = whole_number<std::int64_t>(item.version).value_or(0);
     std::int64_t highest = given;
@@ -154,6 +155,7 @@ class SchemaPlanner {
         highest = std::min(highest, key.second - 1);
       }
     }
+    if (!kept.empty() && item.state == ItemState::copied) note(ItemState::left_out, kept);
     if (highest > 0) item.version = std::to_string(highest);
   }
 

@@ -252,7 +252,6 @@ class TwoSites(unittest.TestCase):
         self.start("kept", "--acls", "--set=mirror.follow.deletions=true", "--set=replication.factor=1",
                    f"--set=source.schema.registry.url={theirs.url}", f"--set=target.schema.registry.url={ours.url}")
         self.command(self.b, "promote", "kept")
-        self.assertIn("Add --yes", self.create("kept", "--replace", status=1))
         grant(self.b, "granted")
         self.b.succeed(DELETE_ACLS, 3, {"Filters": [access_control.ANY_ACL | {"HostFilter": host} for host in ("revoked", "provisioned")]})
         schema = schema_registry.ok(schema_registry.register(ours, "kept-value", '"int"'))["id"]

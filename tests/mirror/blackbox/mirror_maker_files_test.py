@@ -45,6 +45,15 @@ class Files(unittest.TestCase):
             self.assertRegex(process.output, f"WARN.*{key.removeprefix('A.').removeprefix('B.')}")
         self.assertIn("Did you mean topics.exclude?", process.output)
 
+    def test_the_bare_key_enabled_starts_no_flow_that_would_copy_back(self):
+        self.a.create("once")
+        self.a.write("once", numbered(0, 5))
+        process = self.start("bare", {"enabled": "true", "topics": "once", "replication.policy.class": IDENTITY})
+        self.b.wait_for("once", numbered(0, 5))
+        self.assertRegex(process.output, "WARN.*enabled=true has no effect on B->bare")
+        self.assertEqual(process.stop(), 0)
+        self.assertEqual(self.a.values("once"), numbered(0, 5))
+
     def test_a_worker_takes_overrides_that_have_no_effect_but_no_misspelled_one(self):
         self.a.create("clicks")
         self.a.write("clicks", numbered(0, 5))

@@ -18,7 +18,7 @@ from tests.harness.paths import BINARY
 from tests.harness.services import Platform, Service, write_properties
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire import access_control
-from tests.harness.wire.access_control import CREATE_ACLS, DELETE_ACLS, Kind, Op, Right, fields
+from tests.harness.wire.access_control import CREATE_ACLS, DELETE_ACLS, DENY, Kind, Op, Right, fields
 from tests.harness.wire.group_client import ClassicMember, Speaker, gather
 from tests.harness.wire.share_session import ACCEPT, ShareSession
 from tests.harness.wire.txn_client import Producer
@@ -285,6 +285,64 @@ class MoveTest(unittest.TestCase):
         self.mirror("promote", "again")
         self.assertEqual(self.target.offsets("again-group"), {0: 1})
 
+    def deny(self, site: Site, kind: Kind, name: str, operation: Op) -> None:
+        site.succeed(CREATE_ACLS, 3, {"Creations": [Right(Op.ALL, kind, name).acl("*"), Right(operation, kind, name).acl("*", DENY)]})
+        own = access_control.ANY_ACL | {"ResourceNameFilter": name}
+        self.addCleanup(site.succeed, DELETE_ACLS, 3, {"Filters": [own]})
+        until(PATIENCE, "the denial", lambda: DENY in fields(site.call(29, 3, own), "PermissionType"))
+
+    def test_what_needs_more_rights_than_records_and_offsets_is_left_out(self) -> None:
+        self.source.create("few")
+        self.source.write("few", *"abc")
+        denials = {"few-deleted": Op.DELETE, "few-fixed": Op.ALTER_CONFIGS, "few-hidden": Op.DESCRIBE_CONFIGS, "connect-few": Op.READ}
+        for group, operation in denials.items():
+            self.source.commit(group, "few", {0: 1})
+            self.deny(self.target, Kind.GROUP, group, operation)
+        for group in "few-fixed", "few-hidden":
+            configure_group(self.source, group, "consumer.session.timeout.ms", "50000")
+        self.create("few")
+        self.wait_for_item("few", "group", "few-deleted")
+        self.source.succeed(42, 2, {"GroupsNames": ["few-deleted"]})
+        until(PATIENCE, "the refused deletion", lambda: "right DELETE" in self.mirror("status", "few"))
+        for words in ("status", "--wait"), ("verify",), ("promote", "--dry-run"):
+            self.mirror(words[0], "few", *words[1:])
+        promoted = self.mirror("promote", "few")
+        for group, operation in denials.items():
+            self.assertRegex(promoted, f"{group}.* is not copied: .*needs the right {operation.name} on")
+        self.assertEqual(self.target.offsets("few-fixed"), {0: 1})
+
+    def test_verify_warns_of_what_it_cannot_access(self) -> None:
+        registries = self.registries("blind")
+        self.source.create("blind")
+        self.source.commit("blind-group", "blind", {0: 0})
+        self.create("blind", registries=registries)
+        self.mirror("promote", "blind")
+        self.deny(self.target, Kind.GROUP, "blind-group", Op.DESCRIBE)
+        registries[1].kill()
+        self.assertRegex(self.mirror("verify", "blind"), "(?s)groups were not compared.*schemas were not compared")
+        self.mirror("verify", "blind", "--target-registry", registries[1].url, status=1)
+
+    def test_a_stopped_sink_of_the_target_keeps_its_offsets(self) -> None:
+        self.source.create("twin")
+        self.source.write("twin", *"abc")
+        self.source.commit("connect-twin", "twin", {0: 3})
+        self.create("twin", "--set=groups.exclude=connect-.*")
+        self.mirror("status", "twin", "--wait")
+        self.target.commit("connect-twin", "twin", {0: 1})
+        self.create("twin", "--replace")
+        promoted = self.mirror("promote", "twin")
+        self.assertEqual(self.target.offsets("connect-twin"), {0: 1})
+        self.assertIn("A sink of this name has run on the target", promoted)
+
+    def test_a_script_restarts_a_promoted_mirror_only_with_yes(self) -> None:
+        self.source.create("done")
+        self.source.write("done", "a")
+        self.create("done")
+        self.mirror("promote", "done")
+        self.assertRegex(self.create("done", "--replace"), "(?s)Updated mirror.*stays promoted")
+        self.assertEqual(json.loads(self.mirror("status", "done", "-o", "json"))["state"], "promoted")
+        self.assertIn("Restarted mirror", self.create("done", "--replace", "--yes"))
+
     def test_the_dry_run_names_a_resting_group_that_has_moved_on_the_target(self) -> None:
         self.source.create("tried")
         self.source.write("tried", *"abc")
@@ -396,6 +454,7 @@ class MoveTest(unittest.TestCase):
         theirs.kill()
         self.source.write("step-two", "b")
         until(PATIENCE, "the registry's error", lambda: "The source's registry" in self.run_mirror("status", "step").stdout)
+        self.assertIn("the source's registry", self.findings("step")["schemas"][0])
         self.assertEqual(self.target.range("step-two"), (0, 1))
         self.create("step", "--replace", "--set=sync.schemas.before.records=false", registries=registries)
         until(PATIENCE, "the record", lambda: self.target.range("step-two") == (0, 2))

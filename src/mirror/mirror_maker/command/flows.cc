@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "common/auth/providers/config_providers.h"
@@ -90,6 +91,9 @@ class Planner {
 
   Result<FlowPlan> run(std::span<const std::string> targets) {
     HW_TRY(read_clusters());
+    for (const std::string& target : clusters_)
+      for (const std::string& source : clusters_)
+        if (source != target) review_implied_flow({source, target});
     for (const std::string& target : targets)
       if (std::ranges::count(clusters_, target) == 0) warn(fmt::format("The file has no cluster {}", target));
     for (const std::string& target : clusters_)
@@ -148,7 +152,22 @@ class Planner {
 
   // In Apache's, the bare key reaches only the flows that exist for their heartbeats.
   bool is_enabled(const std::string& flow) {
-    return read_flag(flow + ".enabled", read_flag("enabled", false) && has_heartbeats(flow));
+    return read_flag(flow + ".enabled",
+                     read_flag("enabled", false) && has_heartbeats(flow) && !looping_.contains(flow));
+  }
+
+  // 1.0.0 ignored the bare key, so a file that names only the opposite flow may not mean this one.
+  void review_implied_flow(const Flow& flow) {
+    const Flow back{flow.target, flow.source};
+    const std::string name = flow.name();
+    if (file_.values.contains(name + ".enabled") || !file_.values.contains(back.name() + ".enabled") ||
+        !is_enabled(name) || !is_enabled(back.name()))
+      return;
+    if (check_loop(flow) && check_loop(back))
+      return warn(
+          fmt::format("The setting enabled=true also enables {0}. To prevent that, set {0}.enabled=false", name));
+    looping_.insert(name);
+    warn(fmt::format("The setting enabled=true has no effect on {}, which would copy records back and forth", name));
   }
 
   // Whether a client of the cluster has a protocol that reads this key of a connection.
@@ -340,6 +359,7 @@ class Planner {
 
   const MirrorFile& file_;
   std::vector<std::string> clusters_;
+  std::set<std::string> looping_;  // flows that the bare key enabled does not reach
   bool has_enabled_flow_ = false;
   Properties bad_flags_;  // a sentence for each key
   FlowPlan plan_;
