@@ -103,7 +103,8 @@ std::string_view advice_for(const http::ClientError& error, std::string_view url
 }
 
 Result<void> check_local_service(const Endpoint& local, const tools::ServiceKind& service,
-                                 const tools::ClusterChoice& choice, std::string_view option) {
+                                 const tools::ClusterChoice& choice, const tools::Arguments& arguments,
+                                 std::string_view option) {
   const std::string where =
       choice.profile.empty() ? "the file of --command-config" : "profile '" + choice.profile + "'";
   const std::string remedy =
@@ -112,11 +113,21 @@ Result<void> check_local_service(const Endpoint& local, const tools::ServiceKind
     return failure(fmt::format("Cannot tell whether the {} at {} serves {}: {}\n{}", service.title, local.url,
                                choice.servers, why, remedy));
   };
+  // A script may have access to the service alone. Profiles have always needed the check.
+  const auto unconfirmed = [&](std::string_view why) -> Result<void> {
+    if (!choice.profile.empty()) return unknown(why);
+    const auto agreed =
+        tools::ask_or_warn(arguments, fmt::format("Cannot tell whether the {} at {} serves {} ({}). {}", service.title,
+                                                  local.url, choice.servers, why, remedy));
+    if (!agreed) return failure(agreed.error().text);
+    return {};
+  };
   // Without TLS, the login is sent only if the service requires one. It is never a profile's.
   const Endpoint anonymous = anonymous_local_endpoint(service);
   const bool is_plain = local.url == anonymous.url;
   Result<std::string> served = served_cluster_id(is_plain ? anonymous : local, service);
   if (is_plain && !served && served.error().code != 0) served = served_cluster_id(local, service);
+  if (!served && served.error().code == 403) return unconfirmed(served.error().text);
   if (!served) return unknown(served.error().text);
   if (served->empty()) {
     const Failure doubt = unknown("it does not state its cluster.").error();
@@ -125,7 +136,7 @@ Result<void> check_local_service(const Endpoint& local, const tools::ServiceKind
     return {};
   }
   const Result<std::string> chosen = chosen_cluster_id(choice);
-  if (!chosen) return unknown(chosen.error().text);
+  if (!chosen) return unconfirmed(chosen.error().text);
   if (*chosen == *served) return {};
   return failure(
       fmt::format("The {} at {} serves another cluster than {}. {}", service.title, local.url, choice.servers, remedy));
@@ -176,7 +187,7 @@ Result<Endpoint> Endpoint::open(const tools::Arguments& arguments, const tools::
             open_at(arguments, urls.empty() ? std::string(service.local_address) : urls.front(), option));
   if (choice.servers.empty() || arguments.has(option)) return endpoint;
   if (urls.empty()) {
-    HW_TRY(check_local_service(endpoint, service, choice, option));
+    HW_TRY(check_local_service(endpoint, service, choice, arguments, option));
   } else if (!choice.client.has_url(urls.front())) {
     HW_TRY(check_variable(endpoint, service, choice, arguments));
   }

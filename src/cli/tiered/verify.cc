@@ -20,6 +20,7 @@
 #include "cli/commands/remedy.h"
 #include "cli/commands/target.h"
 #include "cli/comparison/report.h"
+#include "cli/framework/console.h"
 #include "cli/tiered/abort_checker.h"
 #include "cli/tiered/commands.h"
 #include "cli/tiered/first_epochs.h"
@@ -31,6 +32,7 @@
 #include "cli/tiered/segment_content.h"
 #include "client/admin/nodes.h"
 #include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8.h"
 #include "common/foundation/crypto/crc32c.h"
 
 namespace highwater::tools::tiered {
@@ -93,6 +95,10 @@ Result<std::vector<tiering::NamedPartition>> find_absent_topics(const Command& c
             as_result(command.session.call("describeCluster", admin::describe_cluster(command.session.admin()))));
   for (const Uuid& id : ids) {
     const auto saved = command.session.wait(read_saved_partition(bucket, bucket.prefix(), {id, 0}));
+    if (!saved && saved.error().cause == io::ObjectError::Cause::denied) {
+      complain("Warning: topics that only the store has were not checked: {}\n", printable(saved.error().text));
+      break;
+    }
     if (!saved && !engine::is_lost(saved.error())) return failure(saved.error().text);
     if (saved && saved->has_value() && (*saved)->cluster_id == cluster.id) absent.push_back({(*saved)->topic, {id, 0}});
   }
@@ -272,8 +278,18 @@ class Verification {
   io::Task<Result<void>> check_key(Examined& partition, const tiering::RemoteSegment& segment) {
     const auto checked = co_await bucket_.storage().check_key(key_of(partition.name, segment));
     if (!checked && checked.error().kind == io::ObjectError::Kind::unavailable) co_return failure(checked.error().text);
-    if (!checked) partition.findings.push_back(finding_of(segment.id, checked.error()));
+    if (!checked) note_unopened(partition, segment.id, checked.error());
     co_return Result<void>();
+  }
+
+  // The command may run without the brokers' key pairs and permissions, which says nothing about the copy.
+  void note_unopened(Examined& partition, const Uuid& segment, const io::ObjectError& error) {
+    using Cause = io::ObjectError::Cause;
+    if (error.cause != Cause::denied && (error.cause != Cause::no_key || !bucket_.format().key_pairs.empty())) {
+      partition.findings.push_back(finding_of(segment, error));
+    } else if (!std::exchange(has_skipped_keys_, true)) {
+      complain("Warning: the segments' keys were not checked: {}\n", printable(error.text));
+    }
   }
 
   Result<std::optional<SegmentFinding>> examine_segment(const tiering::NamedPartition& name,
@@ -463,6 +479,7 @@ class Verification {
   RecordedSegments recorded_;
   std::optional<comparison::RateLimit> rate_;  // with --content
   bool is_for_apache_;
+  bool has_skipped_keys_ = false;
   bool is_reading_log_ = false;                    // stays set if check_content() fails there
   std::map<TopicPartition, std::string> lacking_;  // with their topics' names
   Progress progress_{session_.reactor()};

@@ -48,8 +48,10 @@ Result<Report> ask_service(const ServiceAddress& address, const std::string& onl
   if (response->status == 404)
     return failure(Failure::Cause::not_found,
                    "it does not report on topics, so it is an older release or another program");
-  if (response->status == 401) return failure("it did not accept the login");
-  if (!response->ok()) return failure(without_period(services::error_message(*response)));
+  if (response->status == 401) return std::unexpected(Failure{.text = "it did not accept the login", .code = 401});
+  if (!response->ok())
+    return std::unexpected(
+        Failure{.text = without_period(services::error_message(*response)), .code = response->status});
   return parse_report(Json::parse(response->body).value_or(Json()));
 }
 

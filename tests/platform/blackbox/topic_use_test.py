@@ -8,6 +8,7 @@ import unittest
 
 from tests.harness.cases.page_runner import PageTest, commands_of
 from tests.harness.connect.connect_api import cluster_settings, create, wait_for_states
+from tests.harness.connect.connector_mocks import Mock
 from tests.harness.paths import BINARY
 from tests.harness.schema_registry import ok
 from tests.harness.services import Platform, write_properties
@@ -118,6 +119,18 @@ class Teams(unittest.TestCase):
 
 
 class WithoutLogin(unittest.TestCase):
+    def test_a_service_that_is_too_old_or_refuses_the_caller_is_not_checked(self):
+        platform = self.enterContext(Platform(BINARY, BROKER))
+        create_topics(platform, "kept")
+        routes = {"/": {"version": "4.3.0", "commit": "highwater-1.0.0", "kafka_cluster_id": json.loads(run(platform, "status", "-o", "json").stdout)["cluster_id"]},
+                  "/connectors": {}}
+        for code, status in (404, 0), (401, 0), (403, 0), (500, 2):
+            with self.subTest(code), Mock(lambda request, code=code: (200, json.dumps(routes[request.path])) if request.path in routes else (code, "{}"), []) as old:
+                named = "--connect", old.url, "--sql", old.url
+                done = run(platform, "status", *named)
+                self.assertEqual((done.returncode, done.stdout.count("Not checked: ")), (status, 0 if status else 2), done)
+                self.assertEqual(run(platform, "topic", "delete", "kept", "--if-unused", *named).returncode, 1)
+
     def test_stopped_work_schemas_and_mirrors_are_shown_and_deleting_tells_of_them(self):
         platform, far = (self.enterContext(Platform(BINARY, BROKER)) for _ in range(2))
         worker = platform.start("connect", cluster_settings("connect") | {"highwater.file.allowed.paths": platform.folder})

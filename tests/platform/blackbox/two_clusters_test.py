@@ -160,6 +160,7 @@ class TwoClusters(DocTest):
         self.assertIn("serves another cluster", self.shell(f"{variable} list --command-config bare.properties"))
         self.other.broker.kill()
         self.assertIn("Cannot tell", self.shell("highwater connector delete sink --profile bare", 1))
+        self.assertIn("Warning: Cannot tell", self.shell("highwater connector show sink --command-config bare.properties"))
         self.assertEqual(self.shell("highwater export"), before)
         self.shell("highwater profile create own -b 127.0.0.1:9092; highwater profile use own; highwater produce orders --schema <<< '{}'")
         self.assertIn("sink", self.shell("highwater connector list; highwater sql owners"))

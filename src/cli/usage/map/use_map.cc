@@ -78,6 +78,11 @@ std::string removal_of(const Dependent& group) {
 
 Json text_or_null(const std::string& text) { return text.empty() ? Json() : Json(text); }
 
+// One that is too old to report, or that refuses this caller, may work well.
+bool is_service_failure(const Failure& error) {
+  return error.cause != Failure::Cause::not_found && error.code != 401 && error.code != 403;
+}
+
 }  // namespace
 
 std::string text_of(const Use& use) {
@@ -132,7 +137,7 @@ void UseMap::add_reports(Evidence& evidence) {
         if (answer.is_configured)
           add_gap(fmt::format("{} did not answer: {}. Check {}", title_of(service), answer.report.error().text,
                               evidence.settings[service]),
-                  true);
+                  is_service_failure(answer.report.error()));
         continue;
       }
       Report& report = *answer.report;

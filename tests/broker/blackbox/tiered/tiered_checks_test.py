@@ -50,6 +50,8 @@ class CloudBucket(Bucket):
                               "</StorageClass></Contents>" for name, size in found[:1000])
             token = f"<NextContinuationToken>{found[999][0]}</NextContinuationToken>" if len(found) > 1000 else ""
             return 200, f"<ListBucketResult>{entries}{token}</ListBucketResult>"
+        if "Credential=lister/" in request.headers["Authorization"]:
+            return s3_error(403, "AccessDenied")
         if request.method == "GET" and key in self.archived:
             return s3_error(403, "InvalidObjectState")
         if request.method in ("PUT", "DELETE") and self.is_locked and key in self.files:
@@ -93,6 +95,15 @@ class InCloud(GuardTest):
         self.bucket.archived = set()
         self.wait_status(0, set())
         self.assertEqual(tiered(self.node, "verify").returncode, 0)
+
+    def test_verify_works_with_the_permission_to_list(self) -> None:
+        self.fill()
+        self.node.add_settings({"rsm.config.storage.aws.access.key.id": "lister"})  # only the command reads the file again
+        done = tiered(self.node, "verify")
+        self.assertEqual((done.returncode, done.stderr.count("keys were not checked")), (0, 1), done)
+        self.assertEqual(tiered(self.node, "verify", "--content").returncode, 1)
+        del self.bucket.files[self.bucket.keys(".log")[1]]
+        self.assertIn(".log is missing", tiered(self.node, "verify").stdout)
 
     def test_a_locked_bucket_gets_the_saved_state_and_loses_expired_objects_later(self) -> None:
         self.bucket.is_locked = True
@@ -276,6 +287,10 @@ class WithOwnKeys(GuardTest):
         self.assertEqual([self.log.offset(LOCAL_START), tiered(leader, "verify").returncode], [18, 0])
         (row,) = json.loads(tiered(follower, "verify", "-o", "json").stdout)
         self.assertIn("does not decrypt its data key", row["findings"][0])
+        keyless = Path(self.folder, "keyless.properties")
+        keyless.write_text("\n".join(line for line in Path(leader.config).read_text().splitlines() if ".encryption." not in line))
+        done = run("tiered", "verify", "-c", str(keyless), "-b", leader.bootstrap)
+        self.assertEqual((done.returncode, "keys were not checked" in done.stderr), (0, True), done)
         first = Path(follower.data, f"{TOPIC}-0", f"{0:020}.log")
         self.assertTrue(first.exists())
         self.assertEqual(follower.stop(), 0)
