@@ -1,6 +1,7 @@
 // The command lines of `highwater apply` and `highwater export`.
 #include <fmt/format.h>
 #include <highwater/maintenance.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cstdio>
@@ -170,7 +171,8 @@ Result<void> confirm_losses(const tools::Arguments& arguments, const declared::P
 }
 
 Result<void> apply_file(const tools::Arguments& arguments) {
-  HW_ASSIGN(const declared::PlanOptions options, read_options(arguments));
+  HW_ASSIGN(declared::PlanOptions options, read_options(arguments));
+  options.can_confirm = arguments.has("--yes") || arguments.has("--dry-run") || isatty(STDIN_FILENO) == 1;
   HW_ASSIGN(const declared::Scope limit, read_scope(arguments));
   Findings findings;
   const declared::State wanted = declared::read_state(arguments.values("file"), limit, findings);

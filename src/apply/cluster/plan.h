@@ -44,6 +44,7 @@ struct PlanOptions {
   std::set<std::string> prune = {};  // the sections whose undeclared objects are deleted
   bool resets_secrets = false;       // also sets those that cannot be compared
   std::int64_t throttle = 0;         // for new replicas, in bytes per second and broker
+  bool can_confirm = true;           // false in a script without --yes
 };
 
 // What the plan will do, for later steps that ask the cluster as it is now.

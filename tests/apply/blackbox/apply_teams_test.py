@@ -42,9 +42,11 @@ class Teams(unittest.TestCase):
     def test_a_declared_user_loses_what_the_files_lack_within_their_scope(self) -> None:
         site = self.site()
         site.apply(kafka_user("ann", "orders", "salaries"))
-        refused = site.apply(kafka_user("ann", "orders", "new"), status=1)
-        self.assertEqual(signs(refused), ["- ACL allow User:ann Read on topic salaries", "+ ACL allow User:ann Read on topic new"])
-        self.assertIn("Add --yes", refused)
+        planned = site.apply(kafka_user("ann", "orders", "new"), "--dry-run")
+        self.assertEqual(signs(planned), ["- ACL allow User:ann Read on topic salaries", "+ ACL allow User:ann Read on topic new"])
+        unconfirmed = site.apply(kafka_user("ann", "orders", "new"))
+        self.assertEqual(signs(unconfirmed), ["+ ACL allow User:ann Read on topic new"])
+        self.assertIn("--yes revokes them: allow User:ann Read on topic salaries", unconfirmed)
         site.apply(kafka_user("ann", "orders"), "--yes")
         self.assertNotIn("salaries", site.export())
 
