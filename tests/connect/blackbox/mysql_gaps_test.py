@@ -120,6 +120,13 @@ class Gaps(CaptureTest):
         self.database.sql("DROP TABLE shard1")
         self.fails("shard", "shop.shard1 was dropped", "highwater.merged.tables", ACCEPT)
 
+    def test_a_source_that_only_asks_for_truncate_events_starts_with_a_cascading_key(self):
+        self.database.sql("""CREATE TABLE shelf (id int PRIMARY KEY); INSERT INTO shelf VALUES (1), (2);
+                             CREATE TABLE jar (id int PRIMARY KEY, FOREIGN KEY (id) REFERENCES shelf (id) ON DELETE CASCADE); INSERT INTO jar VALUES (1), (2)""")
+        self.stream("jar", config=TRUNCATES)
+        self.database.sql("DELETE FROM shelf WHERE id = 1")
+        self.assertEqual(self.rows("jar", 4)[2:], [("t", None), ("r", {"id": 2})])
+
     def test_a_change_of_a_parent_counts_only_if_a_foreign_key_can_pass_it_on(self):
         self.database.sql("""CREATE TABLE land (id int PRIMARY KEY, n int); INSERT INTO land VALUES (1, 0), (2, 0), (3, 0), (4, 0);
                              CREATE TABLE town (id int PRIMARY KEY, land int, n int, FOREIGN KEY (land) REFERENCES land (id) ON DELETE CASCADE);

@@ -98,6 +98,8 @@ void Gaps::set_lasting(TableEvent cause, std::vector<TableGap> gaps) {
 
 void Gaps::add_to(Json& offset) const {
   if (!entries_.empty()) offset.add("gaps", stored_);
+  // For connect/runtime/config/merged_tables.h.
+  if (options_.merges_topics && !options_.has_copy_setting) offset.add("merged", true);
 }
 
 // The first reason stays, since it tells from when on a copy is incomplete.

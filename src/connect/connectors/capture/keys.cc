@@ -39,9 +39,9 @@ Keys selection_keys() {
       {"highwater.snapshot.altered.tables", list, unset,
        "Patterns of the tables that are read again when ALTER TABLE may have changed their values. By default, all "
        "tables of a copy."},
-      {"highwater.merged.tables", boolean, "false",
+      {"highwater.merged.tables", boolean, unset,
        "A consumer applies a truncate event to the rows of several tables, so the source sends only those of "
-       "TRUNCATE."},
+       "TRUNCATE. False by default for a new connector."},
       {"snapshot.mode", string, "initial", "When to read the existing rows.",
        "initial,initial_only,no_data,always,when_needed,never,schema_only,exported"},
       {"snapshot.include.collection.list", list, unset, "Patterns of the tables' full names that a snapshot reads."},

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <set>
 
+#include "connect/runtime/config/merged_tables.h"
+
 namespace highwater::connect {
 namespace {
 
@@ -42,6 +44,10 @@ void add_copy_risks(const TaskEnvironment& environment, ConnectorConfig& parsed)
         "value.converter",
         "Unless its subjects have the compatibility NONE, the registry refuses some changes of a table, such as a new "
         "NOT NULL column without a default. The source then fails until you set that and restart it.");
+  if (may_merge_tables(parsed))
+    parsed.warnings.emplace("highwater.merged.tables",
+                            "The transforms may merge tables. If another product's sink keeps their copy, set "
+                            "highwater.merged.tables=true, or a truncate event for one table would empty it.");
   std::string risks;
   for (const TransformConfig& step : parsed.transforms)
     if (const std::string_view name = step.transform.type->name;

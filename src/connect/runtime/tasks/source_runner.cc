@@ -17,6 +17,7 @@
 #include "connect/api/capture_task.h"
 #include "connect/api/kafka_source.h"
 #include "connect/api/value_text.h"
+#include "connect/runtime/config/merged_tables.h"
 #include "connect/runtime/tasks/source_commits.h"
 #include "connect/runtime/tasks/source_offsets.h"
 #include "connect/runtime/tasks/task_runner.h"
@@ -205,7 +206,8 @@ class SourceRunner final : public TaskRunner, public KafkaSourceContext {
     auto offsets = store_->read(spec_.id.connector);
     if (!offsets) return store_error("Reading the offsets", offsets.error());
     start_offsets_ = std::move(*offsets);
-    HW_ASSIGN(task_, config().type->start_source(config().own, *this));
+    const std::optional<Config> inherited = with_inherited_merging(config(), *this);
+    HW_ASSIGN(task_, config().type->start_source(inherited ? *inherited : config().own, *this));
     for (const auto& [id, aborting] : aborting_records_)
       copying_task()->hold_back(aborting.partition, aborting.record, time_until(aborting.retry_at_ms));
     commit_at_ms_ = monotonic_ms() + commit_interval_ms();

@@ -35,7 +35,8 @@ class ObstacleSearch {
           hidden && !options_.incomplete_tables.matches(hidden->table))
         found_.obstacles.push_back(hidden->reason);
     for (const TableId& id : tables) HW_TRY(note(check_table(id)));
-    add(found_.obstacles, cascading_,
+    // The source can read those tables again, so only an explicit highwater.copy is refused.
+    add(options_.has_copy_setting ? found_.obstacles : found_.risks, cascading_,
         "A foreign key changes rows of {} when a parent row is deleted, and the server does not write those changes to "
         "the binlog; remove the action, use MySQL 9.6, or add the tables to highwater.incomplete.tables");
     if (!options_.is_copy) return std::move(found_);
