@@ -1,7 +1,7 @@
 """`make soak`: the whole platform under one steady pipeline and seeded faults, with days that last a minute.
 
-It needs PostgreSQL, kcat, npm and micromamba. With HIGHWATER_EARLIER, it starts on that release and upgrades under load. It passes if nothing needs a
-manual step, every copy is equal, no process crashes, a fault explains every error, and all series are level in the second half (see level.py).
+It needs PostgreSQL, kcat, npm and micromamba. With HIGHWATER_EARLIER, it starts on that release and upgrades under load, and at the end one node goes back.
+It passes if nothing needs a manual step, every copy is equal, no process crashes, a fault explains every error, and all series are level in the second half (see level.py).
 The report, plots, samples and logs are in the output folder; after a failure, also the nodes' data."""
 
 import argparse
@@ -23,7 +23,7 @@ from tests.harness.security.openid_provider import OpenIdProvider
 from tests.harness.storage.targets import Minio
 from tests.harness.waiting import PATIENCE, until
 from tests.platform.soak import accounts, report, schedule, settings, verification
-from tests.platform.soak.actions import Actions
+from tests.platform.soak.actions import EARLIER, Actions
 from tests.platform.soak.findings import Findings
 from tests.platform.soak.load import Load, Repeated
 from tests.platform.soak.pipeline import Pipeline
@@ -32,7 +32,6 @@ from tests.platform.soak.samples import MIB, Samples, disk_mib
 from tests.platform.soak.schedule import Step
 from tests.platform.soak.sites import Site, run
 
-EARLIER = os.environ.get("HIGHWATER_EARLIER") and os.path.abspath(os.environ["HIGHWATER_EARLIER"])
 STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 SAMPLE_SECONDS = 5
 
@@ -133,6 +132,13 @@ class Soak:
         self.half = half - self.findings.begun
         self.take_until(half + seconds / 2, schedule.steps(seed, self.kinds, is_late=True))
 
+    def roll_back(self):
+        """Last, so that the earlier release opens all that this one has written, and every copy is verified with it."""
+        node = self.kinds["node"][0]
+        self.take(Step("roll back", node))
+        self.take(Step("change guests"))
+        self.verified.append(f"{node} went back to {version_of(EARLIER)} and leads partitions")
+
     def check(self, check, *arguments):
         with self.findings.attempt(check.__name__):
             for line in check(self.pipeline, *arguments):
@@ -172,6 +178,9 @@ class Soak:
         with self.findings.attempt("the schedule has ended early"):
             self.live()
         self.end_sampling()
+        if EARLIER:
+            with self.findings.attempt("the rollback"):
+                self.roll_back()
         self.verify()
         self.shut_down()
 

@@ -1,6 +1,7 @@
 """Carries out the steps of the schedule. After a fault it only waits: nothing restarts a task or a query, and nothing repairs."""
 
 import itertools
+import os
 import re
 import signal
 import time
@@ -9,7 +10,9 @@ from tests.harness.paths import BINARY
 from tests.harness.waiting import PATIENCE, until
 from tests.platform.soak import verification
 from tests.platform.soak.guests import BATCH, Guest
+from tests.platform.soak.pipeline import PACKAGES
 
+EARLIER = os.environ.get("HIGHWATER_EARLIER") and os.path.abspath(os.environ["HIGHWATER_EARLIER"])
 RESIDENT_GUESTS = 2
 RECOVERY_SECONDS = 2 * PATIENCE  # less than the retention
 
@@ -96,17 +99,30 @@ class Actions:
             self.wait_healthy([site])
             leader = int(re.search(r"LeaderId:\s+(\d+)", site.tool("metadata-quorum", "describe", "--status").stdout)[1])
             for member in *sorted(site.nodes, key=lambda member: member.node.number == leader), *site.services:
-                self.stop(member)
-                member.use(BINARY)
-                member.start()
-                self.wait_healthy([site])
+                self.restart_with(BINARY, member, site)
+
+    def restart_with(self, binary, member, site):
+        self.stop(member)
+        member.use(binary)
+        member.start()
+        self.wait_healthy([site])
 
     def upgrade(self, step):
         assert not any(member.runs(BINARY) for member in self.members.values()), "a process runs this build before the upgrade"
         self.rolling_restart(step)
         assert all(member.runs(BINARY) for member in self.members.values()), "a process was not upgraded"
-        for site in self.sites:
-            site.tool("features", "upgrade", "--release-version", "4.4")
+
+    def roll_back(self, step):
+        """The node stays on the earlier release, and leads its share of the partitions."""
+        site, member = self.pipeline.source, self.members[step.member]
+        self.restart_with(EARLIER, member, site)
+        assert member.runs(EARLIER), f"{member.name} does not run the earlier release"
+
+        def leads():
+            site.tool("leader-election", "--election-type", "preferred", "--all-topic-partitions", check=False)
+            return re.search(rf"Leader: {member.node.number}\b", site.tool("topics", "--describe", "--topic", PACKAGES).stdout)
+
+        until(PATIENCE, f"{member.name} leading a partition of {PACKAGES}", leads)
 
     def renew_certificates(self):
         for site in self.sites:

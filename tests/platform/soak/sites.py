@@ -130,8 +130,6 @@ class Site:
         return all(member.binary == BINARY for member in self.services)
 
     def status(self):
-        if not self.has_this_build():  # services of 1.0.0 do not report their work
-            return self.tool("status", check=False)
         sql = ["--sql", self.http("sql-server").url] if self.instances("sql-server") else []
         return self.tool("status", "--connect", self.http("connect").url, *sql, check=False)
 
