@@ -65,6 +65,7 @@ int replay_commands_of(const std::string& release) {
 TEST_CASE("the commands of each release replay to the same steps, stores and topics") {
   CHECK(replay_commands_of("1.0.0") == 0);
   CHECK(replay_commands_of("1.1.0") > 0);
+  CHECK(replay_commands_of("1.2.0") > 0);
 }
 
 }  // namespace highwater::sql

@@ -4,9 +4,9 @@ import json
 import unittest
 from pathlib import Path
 
-from tests.fixtures.record import connectors, left_topic, sink_progress
+from tests.fixtures.record import connectors, left_topic, migration, sink_progress
 from tests.harness.cases.node_case import NodeTest
-from tests.harness.connect.connect_api import path_of, status
+from tests.harness.connect.connect_api import offsets, path_of, status
 from tests.harness.connect.connector_fixture import Lab, worker_settings
 from tests.harness.databases.postgres import PROGRAMS, Postgres
 from tests.harness.node import Node
@@ -61,6 +61,23 @@ class Release110(FirstRelease):
         lab, postgres = self.start_worker("left_topic"), self.enterContext(Postgres())
         self.resume(lab, "copied", left_topic.sink(postgres, "a"))
         lab.wait_for_trouble("copied", "after the sink had left topic pg.public.a")
+
+
+class Migrations(NodeTest):
+    def test_a_move_of_1_2_0_is_finished_and_undone(self) -> None:
+        unpack("1.2.0", "migration", self.folder)
+        node = Node(self.folder, BINARY, connectors.BROKER)
+        self.addCleanup(node.kill)
+        node.start()
+        move = self.enterContext(migration.start_workers(self.enterContext(Platform(BINARY, bootstrap=node.bootstrap))))
+        self.assertEqual([status(move.new, name)["migration"] for name in migration.NAMES], ["moved", "stopping"])
+        stored = [offsets(move.old, name) for name in migration.NAMES]
+        self.assertTrue(all(stored))
+        move.run("--execute")
+        self.assertEqual([offsets(move.new, name) for name in migration.NAMES], stored)
+        move.run("--execute", "--back")
+        self.assertEqual(move.new.get("/connectors").json(), [])
+        self.assertEqual([status(move.old, name)["connector"]["state"] for name in migration.NAMES], ["PAUSED"] * 2)
 
 
 if __name__ == "__main__":

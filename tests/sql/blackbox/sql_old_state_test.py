@@ -4,7 +4,7 @@ import shutil
 import unittest
 from pathlib import Path
 
-from tests.fixtures.record import position_log, queries
+from tests.fixtures.record import position_log, queries, views
 from tests.harness.cases.node_case import NodeTest, run
 from tests.harness.node import Node
 from tests.harness.paths import BINARY
@@ -33,9 +33,21 @@ class OldState(NodeTest):
         node.kill()
 
     def test_from_their_databases_and_then_from_their_changelogs(self) -> None:
-        for release in RELEASES:
+        for release in *RELEASES, "1.2.0":
             with self.subTest(release):
                 self.continue_queries(release)
+
+    def test_replaced_routed_and_captured_views_continue(self) -> None:
+        unpack("1.2.0", "views", self.folder)
+        node = Node(self.folder, BINARY, queries.BROKER)
+        self.addCleanup(node.kill)
+        node.start()
+        with Platform(BINARY, bootstrap=node.bootstrap) as platform:
+            for turn in 3, 4:
+                server = queries.start_server(platform, self.folder)
+                views.advance(node.port, server, turn)
+                self.assertEqual(server.stop(), 0)
+                shutil.rmtree(Path(self.folder, "state"))
 
     def test_a_query_continues_in_a_restored_topic_at_its_logged_position(self) -> None:
         for release in RELEASES[1:]:
