@@ -96,14 +96,21 @@ io::Task<Result<ReplayedSegment>> write_entries(io::File& file, std::string path
       replayed.hole = fmt::format("{} ends at byte {}, although {} bytes were synced", path, *size, position);
     const auto found = co_await file.read(position, end_of(run.back()) - position);
     if (!found.has_value() && found.error() != io::IoError::media) co_return failed(path, found.error());
-    if (!found.has_value()) {
+    // The journal may have the only copy of unreadable bytes, and writing a bad block usually repairs it.
+    const bool may_write =
+        found.has_value() || std::ranges::none_of(run, [](const LiveEntry& live) { return live.batches.empty(); });
+    const ReplayedSegment before = replayed;
+    std::vector<Slice> slices = plan_run(run, found.value_or(Slice()), path, replayed);
+    if (slices.empty()) break;
+    io::IoStatus written = std::unexpected(io::IoError::media);
+    if (may_write) written = co_await file.write(position, std::move(slices));
+    if (!written.has_value() && (found.has_value() || written.error() != io::IoError::media))
+      co_return failed(path, written.error());
+    if (!written.has_value()) {
+      replayed = before;
       replayed.conflict = fmt::format("{} cannot be read at byte {}, where the journal has entries", path, position);
       break;
     }
-    std::vector<Slice> slices = plan_run(run, *found, path, replayed);
-    if (slices.empty()) break;
-    const auto written = co_await file.write(position, std::move(slices));
-    if (!written.has_value()) co_return failed(path, written.error());
     *size = std::max(*size, end_of(run.back()));
   }
   const auto synced = co_await file.sync(io::SyncKind::data);
