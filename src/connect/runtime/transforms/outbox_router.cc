@@ -8,6 +8,7 @@
 #include "connect/runtime/transforms/change_event.h"
 #include "connect/runtime/transforms/json_expansion.h"
 #include "connect/runtime/transforms/rewriter.h"
+#include "serde/cdc/column_types.h"
 #include "serde/datetime/calendar.h"
 
 namespace highwater::connect {
@@ -77,6 +78,8 @@ class EventRouter final : public FieldTransform {
     if (route.value.type() != Type::string) return failure("the column of route.by.field is null or not text");
     HW_ASSIGN(const auto topic, topics_.rewrite(route.value.as_string()));
     HW_ASSIGN(TypedValue id, column(row, "table.field.event.id"));
+    // It describes the columns of the outbox table, not the message.
+    std::erase_if(record.headers, [](const auto& header) { return header.key == cdc::column_types_header; });
     record.headers.push_back({"id", std::move(id)});
     HW_ASSIGN(record.key, column(row, "table.field.event.key"));
     HW_ASSIGN(record.timestamp, time_of(record.value, row));
