@@ -115,20 +115,27 @@ class TieredMetadata(NodeTest):
         self.start()
         until(PATIENCE, "the collection", lambda: set(objects_in(self.root, TOPIC)) == {foreign, unrecorded})
 
-    def test_disabling_deletes_the_objects_and_enabling_uploads_again(self) -> None:
+    def disable_and_write(self) -> None:
         self.log.configure({"remote.storage.enable": "false", "remote.log.delete.on.disable": "true"})
         until(PATIENCE, "an empty store", lambda: not self.starts())
         self.assertEqual(self.log.offset(EARLIEST), 18)
         self.write(6)
+
+    def enable_and_check(self) -> None:
         self.log.configure({"remote.storage.enable": "true"})
         self.log.wait_tiered(23)
         self.assertEqual(self.starts(), [18])
         self.assertEqual(self.log.values(18), self.written[18:])
 
+    def test_disabling_deletes_the_objects_and_enabling_uploads_again(self) -> None:
+        self.disable_and_write()
+        self.enable_and_check()
+
     def test_the_first_upload_after_enabling_again_does_not_delay_local_retention(self) -> None:
-        self.assertEqual(self.node.stop(), 0)
+        self.disable_and_write()
+        self.assertEqual(self.node.stop(), 0)  # seals the rolled segment, which the first check must find
         self.start("remote.log.manager.task.interval.ms=3600000")  # the upload ends before the next periodic check
-        self.test_disabling_deletes_the_objects_and_enabling_uploads_again()
+        self.enable_and_check()
 
     def test_without_copies_remote_segments_are_read_and_expire(self) -> None:
         self.log.configure({"remote.log.copy.disable": "true", "local.retention.bytes": -2})
