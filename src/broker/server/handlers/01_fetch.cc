@@ -261,10 +261,11 @@ void prepare_pipelined(const FetchRequest& request, const FetchSession& session,
   const std::optional<std::size_t> left = replica::window_left(size_of(request.max_bytes), in_flight);
   options.is_window_full = !left.has_value();
   options.max_bytes = std::min(options.max_bytes, left.value_or(SIZE_MAX));
-  context.peer.recall_fetch = [&doors = context.doors, id = session.id(), epoch = request.session_epoch] {
-    FetchSession* const waiting = doors.fetch_sessions->find(id, FetchSessions::epoch_after(epoch));
+  const auto recall = [](const Doors& doors, const Peer::WaitingFetch& fetch) {
+    FetchSession* const waiting = doors.fetch_sessions->find(fetch.session_id, FetchSessions::epoch_after(fetch.epoch));
     if (waiting != nullptr) doors.partitions->recall(waiting->reads());
   };
+  context.peer.waiting_fetch = {recall, session.id(), request.session_epoch};
 }
 
 // Which parts name a negative number of bytes; empty when none does. That of the request counts for its first part
@@ -498,7 +499,7 @@ io::Task<FetchResponse> fetch(const FetchRequest& request, RequestContext& conte
       const std::vector<engine::CoreIndex>& cores = session->reads().cores;
       context.peer.affinity.note(cores.size() == 1 ? std::optional(cores.front()) : std::nullopt);
       outcomes = co_await std::move(reading);
-      context.peer.recall_fetch = nullptr;
+      context.peer.waiting_fetch.reset();
     } else if (negative.empty()) {
       context.peer.affinity.note(router.owner_of_all(work.parts));
       outcomes = co_await router.read(std::move(work.parts), options);

@@ -222,7 +222,7 @@ bool Connection::lacks_request_memory() const {
 
 bool Connection::memory_allows() const {
   // Writes wait for the report that follows a pipelined fetch.
-  const bool is_occupied = (in_flight_ > 0 && !peer_.recall_fetch) || next_waiting_ < waiting_.size();
+  const bool is_occupied = (in_flight_ > 0 && !peer_.waiting_fetch) || next_waiting_ < waiting_.size();
   if (room_.memory.requests_full() && is_occupied) return false;
   if (!lacks_request_memory() || room_.finishing == this) return true;
   return room_.finishing == nullptr && frames_.frame_begun();
@@ -371,7 +371,10 @@ void Connection::start_what_may_start() {
     }
     if (peer_.quotas) peer_.quotas->stop_timer(room_.reactor.now());  // the request has finished or waits
   }
-  if (peer_.recall_fetch && next_waiting_ < waiting_.size()) std::exchange(peer_.recall_fetch, nullptr)();
+  if (peer_.waiting_fetch && next_waiting_ < waiting_.size()) {
+    const Peer::WaitingFetch fetch = *std::exchange(peer_.waiting_fetch, std::nullopt);
+    fetch.recall(room_.doors, fetch);
+  }
   next_waiting_ -= drop_front(waiting_, next_waiting_);
   starting_ = false;
   close_when_sent();

@@ -4,7 +4,6 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -61,8 +60,13 @@ struct Peer {
   std::shared_ptr<const void> badge;
   std::shared_ptr<PeerQuotas> quotas;  // null while the cluster has none
   Instant muted_until;                 // no request starts earlier
-  // Set while a pipelined fetch waits. The connection calls it once, when another request is queued behind that fetch.
-  std::function<void()> recall_fetch;
+  // Set while a pipelined fetch waits. The connection recalls it once, when another request is queued behind it.
+  struct WaitingFetch {
+    void (*recall)(const Doors&, const WaitingFetch&);
+    std::int32_t session_id;
+    std::int32_t epoch;
+  };
+  std::optional<WaitingFetch> waiting_fetch;
 };
 
 enum class AnswerKind : std::uint8_t {

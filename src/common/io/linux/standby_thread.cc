@@ -2,6 +2,7 @@
 
 #include <chrono>
 
+#include "common/io/linux/clock.h"
 #include "common/io/linux/start_thread.h"
 
 namespace highwater::io {
@@ -9,8 +10,12 @@ namespace highwater::io {
 namespace {
 
 // A call that blocks pauses the loop for a time between these two.
-constexpr std::chrono::milliseconds blocked_call_min(25);
-constexpr std::chrono::milliseconds standby_interval(50);
+constexpr Duration blocked_call_min = Duration::from_ms(25);
+constexpr Duration standby_interval = Duration::from_ms(50);
+
+auto steady_time_in(Duration time) {
+  return std::chrono::steady_clock::now() + std::chrono::nanoseconds(time.nanoseconds);
+}
 
 }  // namespace
 
@@ -38,7 +43,7 @@ bool StandbyThread::begin_call() {
   MutexLock lock(mutex_);
   if (state_ != State::in_loop) return false;
   state_ = State::in_call;
-  last_call_at_ = std::chrono::steady_clock::now();
+  last_call_at_ = read_monotonic();
   const bool was_asleep = std::exchange(is_asleep_, false);
   lock.unlock();
   if (was_asleep) changed_.notify_all();
@@ -67,15 +72,15 @@ void* StandbyThread::enter(void* self) {
 bool StandbyThread::take_over() {
   MutexLock lock(mutex_);
   while (state_ != State::stopping) {
-    const auto now = std::chrono::steady_clock::now();
+    const auto now = read_monotonic();
     if (state_ == State::in_call) {
       if (now >= last_call_at_ + blocked_call_min) {
         state_ = State::taken_over;
         return true;
       }
-      lock.wait_until(changed_, last_call_at_ + blocked_call_min);
+      lock.wait_until(changed_, steady_time_in(last_call_at_ + blocked_call_min - now));
     } else if (now < last_call_at_ + standby_interval) {
-      lock.wait_until(changed_, now + standby_interval);
+      lock.wait_until(changed_, steady_time_in(standby_interval));
     } else {
       is_asleep_ = true;
       while (is_asleep_ && state_ != State::stopping) lock.wait(changed_);

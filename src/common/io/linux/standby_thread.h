@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "common/foundation/base/mutex.h"
+#include "common/foundation/base/time.h"
 #include "common/io/linux/background.h"
 #include "common/io/linux/inbox.h"
 
@@ -51,7 +52,7 @@ class StandbyThread {
   Mutex mutex_;
   std::condition_variable changed_;
   State state_ HW_GUARDED_BY(mutex_) = State::in_loop;
-  std::chrono::steady_clock::time_point last_call_at_ HW_GUARDED_BY(mutex_);
+  Instant last_call_at_ HW_GUARDED_BY(mutex_);
   bool is_asleep_ HW_GUARDED_BY(mutex_) = false;  // without a timeout, so that an idle loop costs nothing
 };
 

@@ -490,10 +490,11 @@ io::Task<bool> CompactionPass::write_full_steps(Output& output) {
   std::vector<Slice> steps = work_->steps.take_full();
   const std::size_t per_write = pacer_.prefers_small_writes() ? 1 : steps_per_write_max;
   std::vector<Slice> slices;
-  for (Slice& step : steps) {
-    slices.push_back(std::move(step));
-    if (slices.size() < per_write && &step != &steps.back()) continue;
-    const bool goes_on = co_await start_write(output, std::exchange(slices, {}));
+  for (std::size_t i = 0; i < steps.size(); ++i) {
+    slices.push_back(std::move(steps[i]));
+    if (slices.size() < per_write && i + 1 < steps.size()) continue;
+    const bool goes_on = co_await start_write(output, slices);
+    slices.clear();
     if (!goes_on) co_return false;
   }
   co_return true;

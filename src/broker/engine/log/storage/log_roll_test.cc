@@ -132,7 +132,8 @@ TEST_CASE("an unsealed segment holds back the recovery point, uploads, compactio
     co_await roll_without_sealing(p);
     CHECK(p.store.claim_recovery_point() < 5);
     CHECK_FALSE(p.store.closed_segment_at(0).has_value());
-    const auto closed = co_await p.store.find_closed({}, 0);
+    const log::CompactionRules rules;
+    const auto closed = co_await p.store.find_closed(rules, 0);
     CHECK(closed->segments.empty());
     REQUIRE(p.store.move_start(5).has_value());
     CHECK_FALSE(p.store.has_segments_below_start());

@@ -36,7 +36,8 @@ io::Task<void> LeaderLoop::fetch_pipelined() {
       if (!is_idle_ && !in_flight.empty() && in_flight.front().answer.has_value())
         co_await reactor_.sleep_until(reactor_.now());
     } else {
-      co_await sleep_until(std::min(due, first_rest_end()));
+      const Instant next = std::min(due, first_rest_end());
+      co_await sleep_until(next);
     }
   }
   session_.restart();

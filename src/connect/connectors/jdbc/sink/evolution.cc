@@ -42,9 +42,9 @@ std::string own_comment(std::string_view type) { return fmt::format("JDBC sink: 
 
 std::string own_required_comment(std::string_view type) { return own_comment(type) + " NOT NULL"; }
 
-std::string new_column_comment(const Column& column, std::string_view type, bool is_required) {
+std::string new_column_comment(const Column& column, std::string_view type, ColumnConstraints constraints) {
   if (column.schema.name() == untyped_name) return std::string(untyped_comment);
-  return is_required ? own_required_comment(type) : own_comment(type);
+  return constraints.is_required ? own_required_comment(type) : own_comment(type);
 }
 
 Alterations plan_alterations(const Statement& statement, std::span<const StoredColumn> columns, const TypeRules& rules,

@@ -30,8 +30,11 @@ struct StoredColumn {
 // The sink has chosen the type; and also NOT NULL, for a column that is no key.
 std::string own_comment(std::string_view type);
 std::string own_required_comment(std::string_view type);
+struct ColumnConstraints {
+  bool is_required = false;
+};
 // One of those, or one that leaves the type to the first value.
-std::string new_column_comment(const Column& column, std::string_view type, bool is_required = false);
+std::string new_column_comment(const Column& column, std::string_view type, ColumnConstraints constraints = {});
 
 struct Alteration {
   const StoredColumn* column = nullptr;

@@ -144,7 +144,7 @@ std::string value_definition(const Column& column, bool is_nullable, const mysql
                              const Options& options) {
   const std::string type = new_column_type(column.schema, server, options);
   return typed_name(column.name, type, is_nullable) + default_clause(column, type, server, options) +
-         comment_clause(new_column_comment(column, type, !is_nullable));
+         comment_clause(new_column_comment(column, type, {.is_required = !is_nullable}));
 }
 
 }  // namespace

@@ -160,8 +160,9 @@ std::string create_table_sql(const Statement& statement, const Options& options,
     const bool is_required = !column.schema.is_optional();
     parts += fmt::format("{}{} {}{}{}", parts.empty() ? "" : ", ", quote_name(column.name), type,
                          default_clause(column, type, options), is_required ? " NOT NULL" : "");
-    comments += comment_sql(statement, column.name,
-                            new_column_comment(column, type, index++ >= statement.key_count && is_required));
+    comments +=
+        comment_sql(statement, column.name,
+                    new_column_comment(column, type, {.is_required = index++ >= statement.key_count && is_required}));
   }
   if (statement.key_count > 0) parts += fmt::format(", PRIMARY KEY ({})", joined(Roles(statement, {}).keys, "{0}"));
   return fmt::format("CREATE TABLE {} ({}){}", statement.table, parts, comments);
