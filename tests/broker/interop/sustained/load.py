@@ -13,10 +13,10 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing
+from pathlib import Path
 
 from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 
-from tests.broker.blackbox.limits.resource_usage_test import rss_mib
 from tests.broker.interop.power_cuts import check_no_alarm, cut_power, read_index, require
 from tests.harness.apache.interop_node import run_alone
 from tests.harness.clusters import Cluster
@@ -70,20 +70,34 @@ class Load:
             due += 0.05
         producer.poll(0)
 
+    def read_as_group(self, group):
+        """Up to the offsets that are acknowledged now: under constant writes, a reader may never see an end."""
+        ends = {place: max(offsets.copy()) for place, offsets in self.acknowledged.copy().items()}
+        command = ["timeout", str(PATIENCE), "kcat", "-b", self.servers, "-G", group, "-X", "auto.offset.reset=earliest", "-qf", r"%t %p %o %k\n"]
+        missing = {each.key for each in self.index}
+        with subprocess.Popen([*command, *TOPICS], stdout=subprocess.PIPE) as kcat, ExitStack() as stack:
+            stack.callback(kcat.communicate)
+            stack.callback(kcat.terminate)
+            for topic, partition, offset, key in map(bytes.split, kcat.stdout):
+                place = topic.decode(), int(partition)
+                number = self.acknowledged[place].get(int(offset))
+                require(number is None or key == self.key(number), f"{group} read {key} at {place} {offset}")
+                if place[0] == TABLE:
+                    missing.discard(key)
+                if place in ends and int(offset) >= ends[place]:
+                    del ends[place]
+                if not ends and not missing:
+                    return
+        raise RuntimeError(f"{group} has not reached {ends}, and lacks {len(missing)} keys")
+
     def drain(self, stop):
         """Returns how many groups have read both topics to their ends."""
         groups = 0
         while not stop.wait(DRAIN_SECONDS):
             groups += 1
-            command = ["kcat", "-b", self.servers, "-G", f"drain-{groups}", "-X", "auto.offset.reset=earliest", "-eqf", r"%t %p %o %k\n"]
-            lines = subprocess.run([*command, *TOPICS], check=True, capture_output=True, timeout=PATIENCE).stdout.splitlines()
-            keys = set()
-            for topic, partition, offset, key in map(bytes.split, lines):
-                number = self.acknowledged[topic.decode(), int(partition)].get(int(offset))
-                require(number is None or key == self.key(number), f"group {groups} read {key} at {topic} {partition} {offset}")
-                if topic.decode() == TABLE:
-                    keys.add(key)
-            require(keys == {each.key for each in self.index}, f"group {groups} read only {len(keys)} keys")
+            began = time.monotonic()
+            self.read_as_group(f"drain-{groups}")
+            print(f"group {groups} read both topics in {time.monotonic() - began:.0f} s", flush=True)
         return groups
 
     def read(self, topic, partition):
@@ -123,6 +137,11 @@ def wait_for_watermark(cluster, topic, partition, offset):
     until(PATIENCE, f"offset {offset} of {topic}-{partition}", lambda: any(map(is_served_by, cluster.nodes.values())))
 
 
+def anonymous_mib(pid):
+    """The resident size also counts the program's and the segments' mapped pages, which come and go with the page cache."""
+    return int(Path(f"/proc/{pid}/status").read_text().split("RssAnon:")[1].split()[0]) / 1024
+
+
 def observe(nodes, seconds):
     """MiB of each node's disk and memory, once a second."""
     samples = collections.defaultdict(list)
@@ -130,7 +149,7 @@ def observe(nodes, seconds):
         time.sleep(1)
         for node in nodes:
             samples[f"disk {node.number}"].append(shutil.disk_usage(node.data).used / (1 << 20))
-            samples[f"memory {node.number}"].append(rss_mib(node.process.process.pid))
+            samples[f"memory {node.number}"].append(anonymous_mib(node.process.process.pid))
     return samples
 
 
@@ -158,8 +177,9 @@ def run(given, apache, folder):
         cut_power(nodes, disks)
         end_writes()
         quarter = given.seconds // 4
-        levels = {name: (statistics.mean(each[-2 * quarter:-quarter]), statistics.mean(each[-quarter:])) for name, each in samples.items()}
-        print("MiB in the last two quarters: " + "; ".join(f"{name}: {a:.0f}, {b:.0f}" for name, (a, b) in levels.items()), flush=True)
+        levels = {name: [statistics.mean(each[i * quarter:(i + 1) * quarter]) for i in range(4)] for name, each in samples.items()}
+        for name, means in levels.items():
+            print(f"{name}, MiB in each quarter:", *map(round, means), flush=True)
         cluster.start()
         load.check_served(cluster)
         check_no_alarm(nodes)
@@ -174,7 +194,7 @@ def run(given, apache, folder):
             node.kind = "apache"
         cluster.start()
         load.check_served(cluster)
-    for name, (before, after) in levels.items():
+    for name, (_, _, before, after) in levels.items():
         require(after <= before * GROWTH_MAX, f"{name} grew from {before:.0f} to {after:.0f} MiB")
     return f"{load.count()} records in {given.seconds} s beside {groups} new groups; two power cuts lost none, and Apache Kafka serves them"
 
