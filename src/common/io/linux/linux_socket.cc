@@ -141,6 +141,8 @@ IoResult<std::size_t> LinuxSocket::try_send(std::span<const ByteView> head, cons
     result = ::sendfile(fd_.get(), file, &offset, part.length);
   } while (result < 0 && errno == EINTR);
   if (result == 0 && part.length > 0) return std::unexpected(IoError::other);  // the file was cut meanwhile
+  // sendfile may stop early although the socket has room, and then no event follows. Only EAGAIN promises one.
+  if (result > 0) return before + static_cast<std::size_t>(result);
   const IoResult<std::size_t> gone = sent(result, part.length);
   if (!gone) return gone;
   return before + *gone;
