@@ -8,7 +8,7 @@ import subprocess
 import unittest
 
 from tests.harness.cases.node_case import NodeTest
-from tests.harness.clusters import Cluster, placements_of
+from tests.harness.clusters import Cluster, placements_of, placements_on
 from tests.harness.paths import BINARY, built_program
 from tests.harness.servers import free_port, free_ports
 from tests.harness.waiting import PATIENCE, until
@@ -176,6 +176,7 @@ class BrokerDown(ToolTest):
         cluster.create_topic("__consumer_offsets", [[1]] * 50)
         cluster.create_topic("split", [[1], [2], [1]])
         cluster.create_topic("mirrored", [[1, 2]])
+        until(PATIENCE, "the topics on both brokers", lambda: all(placements_on(node, "mirrored") for node in cluster.brokers()))
         self.write("split", [b"x"] * 4)
         self.groups("--reset-offsets", "--group", "g", "--topic", "split:0,1", "--to-earliest", "--execute")
         cluster.nodes[2].kill()

@@ -5,9 +5,9 @@ import subprocess
 import unittest
 
 from tests.harness.cases.node_case import NodeTest, run
-from tests.harness.clusters import Cluster
+from tests.harness.clusters import Cluster, placements_on
 from tests.harness.paths import BINARY, built_program
-from tests.harness.waiting import PATIENCE
+from tests.harness.waiting import PATIENCE, until
 
 ROUND_ROBIN = "partitioner.class=org.apache.kafka.clients.producer.RoundRobinPartitioner"
 
@@ -94,6 +94,7 @@ class Racks(NodeTest):
         for rack, expected in ("west", [False, True, True]), ("north", [True, True, True]), ("", [False, False, False]):
             topic = f"from-{rack}"
             cluster.create_topic(topic, [[1], [2], [2]])
+            until(PATIENCE, "the topic on both brokers", lambda topic=topic: all(placements_on(node, topic) for node in cluster.brokers()))
             done = run("producer-perf-test", *target, topic, "--num-records", "200", "--record-size", "100", "--throughput", "-1",
                        "--command-property", "batch.size=1", "partitioner.rack.aware=true", *([f"client.rack={rack}"] if rack else []))
             self.assertEqual("needs client.rack" in done.stderr, not rack, done.stderr)

@@ -147,6 +147,7 @@ class Alone(NodeTest):
             done = subprocess.run(["unshare", "--user", "--map-root-user", "--pid", "--fork", "--mount-proc", "bash", "-c",
                                    lines.replace("WORDS", words)], capture_output=True, text=True, timeout=PATIENCE)
             self.assertEqual(done.stdout.split("\n")[:3], ["first 0", "second 0", "third 143"], done.stderr)
+            os.remove(f"{self.folder}/out")  # or the next grep may find this run's line
 
 
     def test_words_that_it_does_not_know_stop_nothing(self):

@@ -1,5 +1,6 @@
 """`highwater status` names what stops or delays applications, and the remedies work as they are printed."""
 
+import glob
 import json
 import os
 import re
@@ -9,7 +10,7 @@ import unittest
 from contextlib import closing
 
 from tests.harness.cases.node_case import NodeTest, run
-from tests.harness.clusters import Cluster
+from tests.harness.clusters import Cluster, placements_on
 from tests.harness.faults import damage, power_cut, small_disks
 from tests.harness.faults.faulty_disk import FaultyDisk
 from tests.harness.monitoring import Scrape, wait_ready
@@ -74,6 +75,10 @@ class RemediesTest(NodeTest):
                               env=os.environ | {"PATH": f"{os.path.dirname(os.path.abspath(BINARY))}:{os.environ['PATH']}"})
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         return done.stdout
+
+    def wait_known(self, topic):
+        """Each command may ask another broker."""
+        until(PATIENCE, f"{topic} on all brokers", lambda: all(placements_on(node, topic) for node in self.cluster.brokers()))
 
     def speaker(self):
         return self.enterContext(closing(Speaker(self.node.port)))
@@ -148,6 +153,7 @@ class RemediesTest(NodeTest):
         self.start()
         for topic in ("__consumer_offsets", "orders"):
             self.cluster.create_topic(topic, [[1]])
+            self.wait_known(topic)
         found = self.wait_for({"internal_topics_unreplicated", "controllers_not_voting"})
         self.assertIn("node_loss_stops_quorum", self.findings("--production"))
         self.apply(found["internal_topics_unreplicated"])
@@ -158,6 +164,7 @@ class RemediesTest(NodeTest):
 
         settings = ("--config", "min.insync.replicas=1", "--config", "unclean.leader.election.enable=true")
         self.assertEqual(run("topic", "create", "lax", "-b", self.node.bootstrap, *settings).returncode, 0)
+        self.wait_known("lax")
         found = self.wait_for({"min_isr_one", "unclean_election"}, "--production")
         self.apply(found["min_isr_one"], "--production")
         self.apply(found["unclean_election"], "--production")
@@ -194,6 +201,7 @@ class RemediesTest(NodeTest):
         self.assertEqual(run("backup", "-c", self.node.config, f"{mount}/monday").returncode, 0)
         with self.node.process.connect() as connection:
             self.assertEqual(connection.delete_topic("old"), 0)
+        until(PATIENCE, "the removal of its folder", lambda: not glob.glob(f"{mount}/data/old-0*"))
         self.cluster.create_topic("t", [[1]])
         small_disks.fill(self.cluster.nodes, "t", 1, [batch])
         full = self.findings()["disks_almost_full"]

@@ -57,7 +57,7 @@ class StatusTest(NodeTest):
         self.cluster.create_topic("kept", [[1]])
         for index in range(12):
             damage.write(self.cluster, "lost", index, [BATCH])
-        self.assertEqual(self.findings(), (0, {}))
+        self.wait_for(0, {})
         self.cluster.end(1)
         for index in range(12):
             shutil.rmtree(os.path.join(self.node.data, f"lost-{index}"))
