@@ -6,14 +6,18 @@ import re
 import subprocess
 from collections import Counter
 from collections.abc import Callable, Iterable
+from contextlib import closing
 
 from tests.broker.maintenance.applications import APPLICATIONS, FEED
 from tests.broker.maintenance.cluster import MaintainedCluster
 from tests.harness.node import OTHER, Node
 from tests.harness.security.certificates import connect_tls
 from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.access_control import succeed
+from tests.harness.wire.group_client import Speaker
 
 Settle = Callable[[], None]
+CREATE_TOPICS = 19
 COORDINATORS = {"__consumer_offsets": "group", "__transaction_state": "transaction", "__share_group_state": "share"}
 # Where `features` starts. Share groups and draining need a recent metadata.version.
 LOW_LEVELS = ("--release-version", "4.3", "--feature", "transaction.version=0", "--feature", "eligible.leader.replicas.version=0")
@@ -117,6 +121,13 @@ def balance(cluster: MaintainedCluster, _: Settle) -> str:
     return describe_moves(name for name in before if before[name].leader != after[name].leader)
 
 
+def await_uncordoned(node: Node) -> None:
+    """The controller accepts replicas for a broker only after that has applied the change and reported it in a heartbeat."""
+    topic = {"Name": "uncordoned", "NumPartitions": -1, "ReplicationFactor": -1, "Assignments": [{"PartitionIndex": 0, "BrokerIds": [node.number]}]}
+    with closing(Speaker(node.port)) as speaker:
+        succeed(speaker, CREATE_TOPICS, 7, {"Topics": [topic], "timeoutMs": 60_000, "validateOnly": True})
+
+
 def drain(cluster: MaintainedCluster, settle: Settle) -> str:
     """One broker after another, until every coordinator has been on a broker that lost its replica."""
     cluster.extra_broker()
@@ -128,6 +139,7 @@ def drain(cluster: MaintainedCluster, settle: Settle) -> str:
         cluster.tool("balance", "--drain", number, "--execute", "--sample-seconds", 0)
         cluster.await_placements(f"broker {number} being empty", lambda _, each: number not in each.replicas)
         cluster.tool("configs", "--alter", "--broker", number, "--delete-config", "cordoned.log.dirs")
+        await_uncordoned(cluster.nodes[number])
         settle()
     return f"drained brokers {drained}; {describe_moves(moved)}"
 

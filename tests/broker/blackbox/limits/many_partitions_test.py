@@ -23,6 +23,14 @@ def write_to_all(client, partitions):
     return {answer.take("ihqq")[1:3] for _ in range(answer.take("i"))}
 
 
+def are_all_open(client):
+    """Asks for the earliest offsets. The latest, which `status` asks for, are known without opening a cleanly closed log."""
+    parts = b"".join(struct.pack(">iq", index, -2) for index in range(PARTITIONS))
+    answer = client.call(2, 1, struct.pack(">ii", -1, 1) + string("many") + struct.pack(">i", PARTITIONS) + parts)
+    answer.take("i"), answer.string()
+    return {answer.take("ihqq")[1] for _ in range(answer.take("i"))} == {0}
+
+
 class ManyPartitions(NodeTest):
     def wait_led(self, node):
         with node.connect() as client:
@@ -64,6 +72,7 @@ class ManyPartitions(NodeTest):
                 if offset == 0:
                     self.assertEqual(client.create_topic("many", PARTITIONS), 0)
                 until(PATIENCE, "all partitions being led", lambda node=node: run("status", "-b", node.bootstrap).returncode == 0)
+                until(PATIENCE, "all logs being open", lambda client=client: are_all_open(client))
                 self.assertEqual(write_to_all(client, PARTITIONS), {(0, offset)})
             self.stop(node)
 

@@ -59,7 +59,7 @@ class ClientActivity(NodeTest):
         return found
 
     def test_traffic_is_exact_while_connections_move_between_cores(self):
-        self.start()
+        self.start(log_durability="page-cache")  # 200 syncs on a busy disk could outlast the minute that is reported
         self.create("one", "two")
         writer = self.speaker("writer", "127.0.0.7")
         writer.call(API_VERSIONS, 3, {"ClientSoftwareName": "tool", "ClientSoftwareVersion": "1.2"})
