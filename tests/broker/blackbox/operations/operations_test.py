@@ -25,8 +25,8 @@ class Operations(DocTest):
 
         def wait_for_healthy(*roles):
             def healthy():
-                output = self.shell(health)
-                return "orders" not in output and roles_in(output) == sorted(roles)
+                output = self.shell(health.replace(status, f"{status} || echo NOT YET"))
+                return "NOT YET" not in output and "orders" not in output and roles_in(output) == sorted(roles)
 
             until(PATIENCE, f"a healthy cluster of {roles}", healthy)
 
@@ -36,6 +36,8 @@ class Operations(DocTest):
         self.assertEqual(cluster.stop(), 0)
 
         self.shell(set_up)
+        # On a busy machine, adding a voter can take more than two seconds, and a pause would replace node 1 as the controller.
+        self.shell("printf '%s\\n' controller.quorum.request.timeout.ms=30000 highwater.node.silence.min.ms=0 | tee -a node-?.properties")
         nodes = [self.serve(line) for line in servers.splitlines()]
         for node in nodes:
             node.wait_ready()
