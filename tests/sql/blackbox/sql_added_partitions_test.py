@@ -52,6 +52,7 @@ class OutdatedMetadata(GrowthTest):
 
     def test_a_sum_is_not_split_while_only_an_unreachable_broker_knows_the_new_partitions(self):
         settings = BROKER | {"broker.session.timeout.ms": 10_000 * PATIENCE, "offsets.topic.replication.factor": 1,
+                             "highwater.lost.connection.grace.ms": 1000 * PATIENCE,  # a fenced broker would get no new partition
                              "transaction.state.log.replication.factor": 1, "transaction.state.log.min.isr": 1}
         cluster = self.enterContext(closing(Cluster(self.folder, BINARY, None, dict.fromkeys((1, 2), "highwater"), settings, roles={1: "broker"})))
         outdated, current = cluster.nodes.values()

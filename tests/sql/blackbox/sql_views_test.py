@@ -66,7 +66,7 @@ class Views(TopicsTest):
         query = self.sum_expired("old")
         self.ksql(view("old", "SUM(v) * 2 AS twice, SUM(v) AS total"))
         self.assertEqual(self.rows("SELECT * FROM old_v;"), [["a", 20, 10]])
-        eventually("the new row in the topic", lambda: self.written("OLD_V")[-1] == {"TWICE": 20, "TOTAL": 10})
+        eventually("the new row in the topic", lambda: self.written("OLD_V")[-1:] == [{"TWICE": 20, "TOTAL": 10}])
         self.assertEqual(self.explain(query)["queryWarnings"], [])
         counting = view("old", "SUM(v) AS total, COUNT(*) AS n")
         self.assertIn("would lose what has expired", self.refusal(counting, streamsProperties=EARLIEST))
