@@ -92,7 +92,7 @@ class OnAWorker(unittest.TestCase):
         create(self.worker, "clicks", self.config | {
             "topics": "clicks", "source.consumer.auto.offset.reset": "latest", "transforms": "route", "transforms.route.regex": r"A\.(.*)",
             "transforms.route.type": "org.apache.kafka.connect.transforms.RegexRouter", "transforms.route.replacement": "from-a.$1"})
-        eventually("the start", lambda: self.worker.get(path_of("clicks", "offsets")).json()["offsets"])
+        eventually("the start", lambda: any(one["partition"]["topic"] == "clicks" for one in self.worker.get(path_of("clicks", "offsets")).json()["offsets"]))
         produce(self.source.bootstrap, "clicks", ["new"], "-H", "a=b")
         self.wait_for_copy("from-a.clicks", [b"new"])
 
