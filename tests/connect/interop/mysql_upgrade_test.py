@@ -1,4 +1,4 @@
-"""MySQL sources of release 1.0 continue from their offsets, also where that release has stopped, and can go back to it.
+"""MySQL sources of an earlier release continue from their offsets, also where 1.0.0 has failed, and can go back to it.
 
 HIGHWATER_EARLIER names the `highwater` of that release, with `highwater-services` beside it.
 """
@@ -12,6 +12,7 @@ from tests.harness.connect.connector_fixture import Lab, worker_settings
 from tests.harness.databases.mysql import MySql
 from tests.harness.paths import BINARY
 from tests.harness.services import Platform
+from tests.platform.interop.earlier_release import is_first_release
 
 EARLIER = os.environ.get("HIGHWATER_EARLIER")
 
@@ -22,12 +23,14 @@ class Upgrade(unittest.TestCase):
         events = (json.loads(record["payload"])["payload"] for record in self.lab.wait_for_records(f"{name}.shop.{table}", count))
         return [(event["op"], *(event["after"] or {}).values()) for event in events]
 
-    def switch(self, platform):
-        """When the running connectors have committed all."""
+    def wait_for_offsets(self):
         end = self.database.position()
         for name in self.lab.names:
             self.lab.wait(f"the offset of {name}", lambda name=name: any(
                 (offset["file"], offset["pos"]) >= end and "snapshot_queue" not in offset for offset in offsets(self.lab.worker, name)))
+
+    def switch(self, platform):
+        self.wait_for_offsets()
         self.lab.worker.stop()
         self.lab.worker = platform.start("connect", self.settings)
 
@@ -45,9 +48,15 @@ class Upgrade(unittest.TestCase):
         for name, config in configs.items():
             self.lab.create(name, config)
         self.events("plain", "t", 1), self.events("stopped", "t", 1), self.events("linked", "child", 2)
-        self.database.sql("ALTER TABLE t RENAME COLUMN a TO b; INSERT INTO t VALUES (2, 2)")
-        self.assertIn("gtid_mode=ON", self.lab.wait_for_failure("stopped"))
-        self.lab.remove("stopped")
+        change = "ALTER TABLE t RENAME COLUMN a TO b; INSERT INTO t VALUES (2, 2)"
+        if is_first_release(EARLIER):
+            self.database.sql(change)
+            self.assertIn("gtid_mode=ON", self.lab.wait_for_failure("stopped"))
+            self.lab.remove("stopped")
+        else:  # it would handle the change, and leave nothing to this build
+            self.wait_for_offsets()
+            self.lab.remove("stopped")
+            self.database.sql(change)
         self.switch(new)
         self.lab.create("stopped", configs["stopped"])
         self.assertEqual(self.events("stopped", "t", 4), [("r", 1, 1), ("c", 2, 2), ("r", 1, 1), ("r", 2, 2)])

@@ -1,4 +1,4 @@
-"""PostgreSQL sources of release 1.0 continue from their offsets, also where that release has stopped, and can go back to it.
+"""PostgreSQL sources of an earlier release continue from their offsets, also where 1.0.0 has failed, and can go back to it.
 
 HIGHWATER_EARLIER names the `highwater` of that release, with `highwater-services` beside it.
 """
@@ -12,6 +12,7 @@ from tests.harness.connect.connector_fixture import Lab, worker_settings
 from tests.harness.databases.postgres import Postgres
 from tests.harness.paths import BINARY
 from tests.harness.services import Platform
+from tests.platform.interop.earlier_release import is_first_release
 
 EARLIER = os.environ.get("HIGHWATER_EARLIER")
 
@@ -40,18 +41,28 @@ class Upgrade(unittest.TestCase):
         old = self.enterContext(Platform(EARLIER, bootstrap=new.bootstrap))
         self.settings = worker_settings("upgrade") | {"offset.flush.interval.ms": 100}
         self.lab = Lab(new.bootstrap, old.start("connect", self.settings))
-        self.database.run("""CREATE TABLE t (id int PRIMARY KEY, a int); INSERT INTO t VALUES (1, 1); CREATE PUBLICATION archive FOR TABLE t WITH (publish = 'insert');
+        self.database.run("""CREATE TABLE t (id int PRIMARY KEY, a int); INSERT INTO t VALUES (1, 1); CREATE PUBLICATION archive FOR TABLE t;
                              CREATE TABLE whole (id int PRIMARY KEY) PARTITION BY LIST (id); CREATE TABLE part PARTITION OF whole FOR VALUES IN (1);
                              CREATE TABLE rest PARTITION OF whole DEFAULT; INSERT INTO whole VALUES (1), (2)""")
         copy = {"skipped.operations": "none"}
         configs = {"plain": ("t", {}), "copied": ("t", copy), "archive": ("t", copy), "stopped": ("whole", copy | {"publish.via.partition.root": "true"})}
         configs = {name: self.database.source(name, f"public.{table}") | more | {"status.update.interval.ms": 100} for name, (table, more) in configs.items()}
+        is_first, only_inserts = is_first_release(EARLIER), "ALTER PUBLICATION archive SET (publish = 'insert')"
+        if is_first:  # later releases refuse a new copy of such a publication
+            self.database.run(only_inserts)
         for name, config in configs.items():
             self.lab.create(name, config)
         self.wait_for_offsets()
-        self.database.run("DROP TABLE part")
-        self.assertIn("has lost a partition", self.lab.wait_for_failure("stopped"))
-        self.lab.remove("stopped")
+        if is_first:
+            self.database.run("DROP TABLE part")
+            self.assertIn("has lost a partition", self.lab.wait_for_failure("stopped"))
+            self.lab.remove("stopped")
+        else:  # it would handle the lost partition, and leave nothing to this build
+            self.database.run(only_inserts)
+            self.lab.wait_for_trouble("archive", "leaves out updates and deletes")
+            self.wait_for_offsets()
+            self.lab.remove("stopped")
+            self.database.run("DROP TABLE part")
         self.switch(new, "INSERT INTO t VALUES (2, 2); ALTER TABLE t RENAME a TO b")
         self.lab.create("stopped", configs["stopped"])
         self.assertEqual(self.events("stopped", "whole", 4), [("r", 1), ("r", 2), ("t",), ("r", 2)])

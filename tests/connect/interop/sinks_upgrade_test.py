@@ -1,4 +1,4 @@
-"""The JDBC and Iceberg sinks continue the copies of an earlier release, which knew no origins, and that release continues them again.
+"""The JDBC and Iceberg sinks continue the copies of an earlier release, and that release continues them again. Those of 1.0.0 have no origins.
 
 HIGHWATER_EARLIER names the `highwater` of that release, with `highwater-services` beside it.
 """

@@ -1,6 +1,6 @@
 """Builds before 1.0.0 left three kinds of wrong copies while their tasks were RUNNING. After an upgrade, `connector verify` must find and repair each.
 
-HIGHWATER_EARLIER names the `highwater` of 1.0.0, with `highwater-services` beside it. It lacks those faults, so each case leads it to write the same events.
+HIGHWATER_EARLIER names the `highwater` of a release, with `highwater-services` beside it. It lacks those faults, so each case leads it to write the same events.
 """
 
 import json

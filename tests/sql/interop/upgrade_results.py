@@ -1,5 +1,5 @@
-"""Release 1.0.0 starts a query of every kind, those of tests/fixtures/sql/commands-1.0.0.jsonl, and processes half of the input. This
-release continues with its state. The results must equal those of a run in which 1.0.0 continues, also for NULL groups and overflows."""
+"""An earlier release starts a query of every kind, those of tests/fixtures/sql/commands-1.0.0.jsonl, and processes half of the input. This
+release continues with its state. The results must equal those of a run in which the earlier one continues, also for NULL groups and overflows."""
 
 import argparse
 import collections
@@ -14,6 +14,7 @@ from pathlib import Path
 from tests.harness.paths import BINARY
 from tests.harness.services import Platform, Service, services_program
 from tests.harness.wire.keyed_records import Record, murmur2
+from tests.platform.interop.earlier_release import is_first_release
 from tests.sql.oracle.deployment import BROKER, await_none
 from tests.sql.oracle.topics import Topics
 
@@ -88,12 +89,19 @@ def execute(server: Service, text: str) -> list[dict]:
 
 
 def run(old: str, continuing: str, rows: list[Input]) -> dict[str, object]:
+    statements = [command["statement"] for command in COMMANDS]
+    steps = [(old, rows[: ROWS // 2], -1), (continuing, rows[ROWS // 2 :], CLOSED)]
+    if not is_first_release(old):
+        statements = [text.replace("lower(", "less(") for text in statements]  # a new function cannot have a built-in name
+        # A count keeps no order and skips versions, so it must commit before the records that only close windows arrive.
+        closing = sum(record.timestamp < END for _, _, record in rows)
+        steps[1:] = (continuing, rows[ROWS // 2 : closing], -1), (continuing, rows[closing:], CLOSED)
     with Platform(old, BROKER) as platform:
         topics, state = Topics(platform.node.port), Path(platform.folder, "state")
         server = platform.start("sql-server", {"ksql.streams.state.dir": state, "ksql.streams.commit.interval.ms": 200})
-        ids = {execute(server, command["statement"])[0]["commandStatus"]["queryId"] for command in COMMANDS} - {None}
+        ids = {execute(server, text)[0]["commandStatus"]["queryId"] for text in statements} - {None}
         groups = [execute(server, f"EXPLAIN {query};")[0]["queryDescription"]["consumerGroupId"] for query in ids]
-        for binary, part, until_time in ((old, rows[: ROWS // 2], -1), (continuing, rows[ROWS // 2 :], CLOSED)):
+        for number, (binary, part, until_time) in enumerate(steps):
             assert server.stop() == 0, server.output
             databases = {path: path.read_text() for path in state.glob("*/*/IDENTITY")}
             for topic, partition, record in part:
@@ -101,16 +109,18 @@ def run(old: str, continuing: str, rows: list[Input]) -> dict[str, object]:
             server.command[0] = services_program(binary, "sql-server")
             server = server.start().wait_ready()
             assert not (left := await_none(functools.partial(unfinished, topics, groups, until_time))), left
-        assert databases and all(path.read_text() == identity for path, identity in databases.items()), "a store was rebuilt"
-        for query in ids:
-            description = execute(server, f"EXPLAIN {query};")[0]["queryDescription"]
-            assert not description["queryErrors"] and not description["queryWarnings"], description
+            if number == 0:
+                continue
+            assert databases and all(path.read_text() == identity for path, identity in databases.items()), "a store was rebuilt"
+            for query in ids:
+                description = execute(server, f"EXPLAIN {query};")[0]["queryDescription"]
+                assert not description["queryErrors"] and not description["queryWarnings"], description
         return results(topics)
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("old", type=Path, help="the folder with highwater and highwater-services of 1.0.0")
+    parser.add_argument("old", type=Path, help="the folder with the earlier release's highwater and highwater-services")
     parser.add_argument("--binary", default=BINARY)
     parser.add_argument("--seed", type=int, default=0)
     options = parser.parse_args()

@@ -1,4 +1,4 @@
-"""Work passes between this build and HIGHWATER_EARLIER, a release in which no group owns work."""
+"""Work passes between this build and HIGHWATER_EARLIER. In 1.0.0, no group owns work."""
 
 import os
 import unittest
@@ -8,6 +8,7 @@ from tests.harness.paths import BINARY
 from tests.harness.security.ldap_platform import Company, directory_entries, installed_packages
 from tests.harness.services import services_program
 from tests.platform.blackbox.ldap_services_test import LOGIN, QUICK
+from tests.platform.interop.earlier_release import is_first_release
 from tests.platform.support.ldap_scenarios import PEOPLE, TEAMS, Departure, eventually
 
 EARLIER = os.environ.get("HIGHWATER_EARLIER")
@@ -30,8 +31,8 @@ class EarlierOwners(Departure):
         packages = installed_packages()[:90]
         self.start_pipeline(packages[:30])
         self.restart_services(BINARY)
-        # The earlier broker does not tell that the group is in team-a.
-        self.assertEqual([code for code, _ in self.hand_over("ann", "--to", "Group:analysts")], [1, 1])
+        # A broker of 1.0.0 does not tell that the group is in team-a.
+        self.assertEqual([code for code, _ in self.hand_over("ann", "--to", "Group:analysts")], [1, 1] if is_first_release(EARLIER) else [0, 0])
         self.assertEqual([code for code, _ in self.hand_over("ann", "--to", "Group:team-a")], [0, 0])
 
         company.broker.stop()

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Queries that 1.0.0 has started go on in this build. HIGHWATER_EARLIER names its `highwater`, with `highwater-services` beside it.
+# Queries that an earlier release has started go on in this build. HIGHWATER_EARLIER names its `highwater`, with `highwater-services` beside it.
 set -euo pipefail
 if [ -z "${HIGHWATER_EARLIER:-}" ]; then
   echo "NOT RUN: the upgrades of SQL servers, which need HIGHWATER_EARLIER"
@@ -10,6 +10,10 @@ cd "$(dirname "$0")/../../../.."
 source tests/harness/steps.sh
 [ -n "${HIGHWATER:-}" ] || build_support/build.sh release highwater highwater-services
 step python3 -m tests.sql.interop.upgrade_results "$earlier"
+if [[ $("$earlier/highwater" --version) == *1.1.0* ]]; then
+  step python3 -m tests.sql.interop.mixed_pulls "$earlier"
+  step python3 -m tests.sql.interop.old_join_state "$earlier"
+fi
 if compgen -G '/usr/lib/postgresql/*/bin/postgres' > /dev/null; then
   step python3 -m tests.sql.interop.upgrade "$earlier"
   step python3 -m tests.sql.interop.rolling_upgrade "$earlier"
