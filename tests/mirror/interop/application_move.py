@@ -122,7 +122,8 @@ class Location:
             until(PATIENCE / 2, "a safe switch", lambda: self.try_mirror("promote", name, "--dry-run").returncode == 0)
         self.mirror("promote", name, "--dry-run")
         self.mirror("promote", name)
-        self.mirror("verify", name, "-b", self.site.bootstrap)
+        verified = self.mirror("verify", name, "-b", self.site.bootstrap)
+        assert "were not compared" not in verified, verified
         status = json.loads(self.mirror("status", name, "-o", "json"))
         copied = {item["name"] for item in status["inventory"] if item["state"] == "copied"}
         assert status["state"] == "promoted" and copied >= {*GROUPS, "reader"}, status["inventory"]

@@ -144,7 +144,7 @@ def promote(sites: Sites, mirror: Mirror) -> None:
     mirror.copy = content(sites.target, mirror.topics)
     mirror.assert_copy_of(mirror.original())
     verified = sites.mirror("verify", mirror.name, "-b", sites.target.nodes[1].bootstrap)
-    assert verified.returncode == 0, verified.stdout + verified.stderr
+    assert verified.returncode == 0 and "were not compared" not in verified.stderr, verified.stdout + verified.stderr
     say(f"{mirror.name}: promoted; {len(mirror.copy)} records have the source's offsets, times, keys, headers and values")
 
 

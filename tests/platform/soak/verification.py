@@ -2,6 +2,7 @@
 
 import collections
 import json
+import re
 import shutil
 import time
 
@@ -68,6 +69,11 @@ def events(pipeline, load, readers):
         (section, start): count for section, start, count in select(server, f"SELECT section, WINDOWSTART, n FROM recent WHERE WINDOWSTART >= {since};")})
 
 
+def assert_nothing_skipped(done):
+    """A `verify` that lacks a right only warns."""
+    assert not re.search(r"were not (checked|compared)", done.stderr), done.stderr
+
+
 def connector(pipeline):
     pipeline.source.connect_tool("connector", "verify", SINK, user=OWNER)
     yield "connector verify"
@@ -75,12 +81,13 @@ def connector(pipeline):
 
 def mirror(pipeline):
     pipeline.target.connect_tool("mirror", "status", MIRROR, "--wait", "--timeout", PATIENCE)
-    pipeline.target.connect_tool("mirror", "verify", MIRROR, "--source", pipeline.source_file, "--target-registry", pipeline.target.registry_urls())
+    done = pipeline.target.connect_tool("mirror", "verify", MIRROR, "--source", pipeline.source_file, "--target-registry", pipeline.target.registry_urls())
+    assert_nothing_skipped(done)
     yield "mirror verify"
 
 
 def tiered(pipeline):
-    pipeline.source.tool("tiered", "verify", "--content", "-c", pipeline.source.nodes[0].node.config)
+    assert_nothing_skipped(pipeline.source.tool("tiered", "verify", "--content", "-c", pipeline.source.nodes[0].node.config))
     yield "tiered verify --content"
 
 
