@@ -66,6 +66,7 @@ DELAYED(int, io_uring_submit_and_wait, (struct io_uring * ring, unsigned count),
 DELAYED(int, fdatasync, (int fd), (fd))
 DELAYED(int, fsync, (int fd), (fd))
 DELAYED(int, rename, (const char* from, const char* to), (from, to))
+DELAYED(int, listen, (int fd, int backlog), (fd, backlog))
 DELAYED(int, shutdown, (int fd, int how), (fd, how))
 
 // Python signals while it holds the mutex of its interpreter lock. A pause there stops all its threads, so that three

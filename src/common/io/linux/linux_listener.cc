@@ -33,9 +33,9 @@ IoResult<Descriptor> open_listening_socket(const SocketAddress& address, const L
                                            PortSharing sharing, DualStack dual_stack) {
   if (sharing == PortSharing::first) {
     // SO_REUSEPORT would let a second server of the same user take half of our connections: ask without it first.
+    // Binding is enough. If this socket listened, closing it would reset the clients that it had taken.
     IoResult<Descriptor> alone = bind_to(address, false, dual_stack);
     if (!alone) return alone;
-    if (::listen(alone->get(), 1) != 0) return std::unexpected(io_error_of(errno));
   }
   IoResult<Descriptor> fd = bind_to(address, sharing != PortSharing::alone, dual_stack);
   if (!fd) return fd;
