@@ -188,6 +188,9 @@ class Repairer::Impl final : public DamageListener {
 
     SegmentRepair repair(reactor_, targets_, peers_, target);
     const DamagedRange last = damage->back();
+    // Read errors may be transient, and a reader that is told of corruption may seek past the records.
+    const bool may_recover =
+        has_other_copies || std::ranges::count(*damage, Fault::unreadable, &DamagedRange::fault) > 0;
     RepairResult result = co_await repair.run(std::move(*damage));
     const bool copies_log = result.outcome == RepairResult::Outcome::compacted_differently;
     if (copies_log) {
@@ -207,7 +210,7 @@ class Repairer::Impl final : public DamageListener {
       case RepairResult::Outcome::no_good_copy:
         // Of a sole replica that failed to open, everything has been said.
         if (!has_other_copies && !target.is_open()) job.has_no_good_copy = true;
-        if (!has_other_copies || job.attempts >= patient_attempts) note_no_good_copy(target, result.problem, job);
+        if (!may_recover || job.attempts >= patient_attempts) note_no_good_copy(target, result.problem, job);
         break;
       case RepairResult::Outcome::postponed:
         if (job.attempts >= patient_attempts && !std::exchange(job.has_warned, true))
