@@ -41,7 +41,7 @@ class Asker(threading.Thread):
             name = f"{self.prefix}-{len(self.made)}"
             try:
                 with Connection(self.member.port, timeout=30) as client:
-                    while client.create_topic(name, 1, 10_000) not in (NO_ERROR, TOPIC_EXISTS):
+                    while client.create_topic(name, 1, 10_000, wait=False) not in (NO_ERROR, TOPIC_EXISTS):
                         time.sleep(0.005)
                 self.first = self.first or time.monotonic()
                 self.made.append(name)

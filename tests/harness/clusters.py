@@ -81,7 +81,10 @@ class Cluster:
             list(pool.map(lambda node: node.format(self.cluster_id, *options), self.nodes.values()))
 
     def start(self, numbers: Iterable[int] | None = None) -> None:
-        """Starts these nodes, or all, and returns when they listen. Controllers start together, since they need a majority."""
+        """Starts these nodes, or all, and returns when they listen. Controllers start together, since they need a majority.
+
+        A new broker listens before it has registered, so the first start of all nodes also waits until ours are unfenced."""
+        is_first = self.cluster_id is None and numbers is None
         if self.cluster_id is None:
             self.format()
         nodes = [self.nodes[number] for number in (self.nodes if numbers is None else numbers)]
@@ -90,6 +93,9 @@ class Cluster:
                 node.launch()
             for node in group:
                 node.wait_listening()
+        for node in self.brokers():
+            if is_first and node.kind == "highwater" and node.process is not None:
+                node.process.wait_for("Kafka Server started")
 
     def end(self, number: int, how: int = signal.SIGTERM) -> None:
         """Like Node.stop, but raises if a shutdown after SIGTERM fails."""
@@ -144,11 +150,12 @@ class Cluster:
 
         return int(until(PATIENCE, "an active controller", look).number)
 
-    def create_topic(self, topic: str, assignment: list[list[int]]) -> None:
+    def create_topic(self, topic: str, assignment: list[list[int]], settings: Mapping[str, str] | None = None) -> None:
         """Each partition with its brokers."""
         parts = b"".join(struct.pack(">ii", index, len(brokers)) + struct.pack(f">{len(brokers)}i", *brokers)
                          for index, brokers in enumerate(assignment))
-        body = struct.pack(">i", 1) + string(topic) + struct.pack(">ihi", -1, -1, len(assignment)) + parts + struct.pack(">iib", 0, 60_000, 0)
+        configs = struct.pack(">i", len(settings or {})) + b"".join(string(key) + string(value) for key, value in (settings or {}).items())
+        body = struct.pack(">i", 1) + string(topic) + struct.pack(">ihi", -1, -1, len(assignment)) + parts + configs + struct.pack(">ib", 60_000, 0)
 
         def is_made() -> bool:
             with Connection(self.brokers()[0].port) as connection:

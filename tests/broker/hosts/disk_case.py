@@ -51,7 +51,7 @@ class DiskCase(unittest.TestCase):
         self.check_sound_disk_works()
         found = wait_for_status(self.node.bootstrap, lambda found: code in found)
         self.assertEqual([self.disk.path in name for name in found[code]], [True], found)
-        self.assertLessEqual(set(found), {code, "unwritable_partitions", "offline_partitions", "under_replicated"}, found)
+        self.assertLessEqual(set(found), {code, "unwritable_partitions", "offline_partitions", "under_replicated", "slow_disks"}, found)
         self.check_sound_disk_works()
 
     def check_sound_disk_works(self):

@@ -11,7 +11,6 @@ from dataclasses import dataclass
 from tests.harness.clusters import placements_of
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire import txn_client
-from tests.harness.wire.config_requests import SET, TOPIC, incremental_alter
 from tests.harness.wire.group_client import Speaker
 from tests.harness.wire.kafka_wire import Connection, crc32c, varint
 
@@ -144,10 +143,7 @@ def wait_in_sync(cluster, topic):
 
 
 def create(cluster, topic, assignment, settings=None):
-    cluster.create_topic(topic, assignment)
-    changes = [(key, SET, value) for key, value in {"internal.segment.bytes": "3000", "retention.ms": "-1", **(settings or {})}.items()]
-    with Connection(cluster.brokers()[0].port) as connection:
-        until(PATIENCE, f"the settings of {topic}", lambda: incremental_alter(connection, [(TOPIC, topic, changes)])[0][2] == 0)
+    cluster.create_topic(topic, assignment, {"internal.segment.bytes": "3000", "retention.ms": "-1", **(settings or {})})
     wait_in_sync(cluster, topic)
 
 

@@ -167,12 +167,16 @@ class Connection:
             found[name] = (error, partitions)
         return brokers, found
 
-    def create_topic(self, topic, partitions, timeout_ms=60_000):
-        """The error code; one replica of each partition."""
+    def create_topic(self, topic, partitions, timeout_ms=60_000, wait=True):
+        """The error code; one replica of each partition. A broker may pass the controller's response on before it has
+        the topic itself, so this waits for that too."""
         body = struct.pack(">i", 1) + string(topic) + struct.pack(">ihii", partitions, 1, 0, 0)
         answer = self.call(19, 2, body + struct.pack(">ib", timeout_ms, 0))
         answer.take("ii"), answer.string()
-        return answer.take("h")
+        error = answer.take("h")
+        if error == 0 and wait:
+            until(PATIENCE, f"the broker knowing {topic}", lambda: self.metadata([topic], create=False)[1][topic][0] != UNKNOWN_TOPIC)
+        return error
 
     def delete_topic(self, topic, timeout_ms=60_000):
         """The error code."""
@@ -256,11 +260,11 @@ def settle(connection, topic="settled"):
 
 
 def produce_when_led(connection, topic, partition, values, seconds=PATIENCE):
-    """Produces as clients do: NOT_LEADER_OR_FOLLOWER, which a partition answers until it is open, is tried again."""
+    """Produces as clients do: it tries again until the broker knows the topic and has opened the partition."""
 
     def attempt():
         answer = connection.produce(topic, partition, values)
-        return None if answer[0] == NOT_LEADER else answer
+        return None if answer[0] in (UNKNOWN_TOPIC, NOT_LEADER) else answer
 
     return until(seconds, f"{topic}-{partition} taking records", attempt)
 
@@ -270,6 +274,6 @@ def fetch_when_led(connection, topic, partition, offset, seconds=PATIENCE):
 
     def attempt():
         answer = connection.fetch(topic, partition, offset)
-        return None if answer[0] == NOT_LEADER else answer
+        return None if answer[0] in (UNKNOWN_TOPIC, NOT_LEADER) else answer
 
     return until(seconds, f"{topic}-{partition} giving records", attempt)

@@ -56,7 +56,7 @@ class TopicMaker(threading.Thread):
                 with Connection(running[count % len(running)].port, timeout=30) as client:
                     while not self.ending.is_set():
                         count += 1
-                        if client.create_topic(f"t{count}", 1, 10_000) == 0:
+                        if client.create_topic(f"t{count}", 1, 10_000, wait=False) == 0:
                             self.made.append((f"t{count}", time.monotonic()))
             except OSError:
                 time.sleep(0.005)

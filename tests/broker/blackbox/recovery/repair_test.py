@@ -21,6 +21,7 @@ from tests.harness.paths import BINARY
 from tests.harness.servers import free_port
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire import group_client, txn_client
+from tests.harness.wire.config_requests import SET, TOPIC, incremental_alter
 from tests.harness.wire.kafka_wire import Connection, crc32c, record_batch
 
 CORRUPT_MESSAGE = 2
@@ -198,7 +199,7 @@ class RepairTest(unittest.TestCase):
         damaged = log_bytes(self.nodes[1], "table-0")
         self.configure(2, "log.cleaner.enable=false")
         with Connection(self.nodes[1].port) as connection:
-            damage.incremental_alter(connection, [(damage.TOPIC, "table", [("cleanup.policy", damage.SET, "compact")])])
+            incremental_alter(connection, [(TOPIC, "table", [("cleanup.policy", SET, "compact")])])
         until(PATIENCE, "the damage being given up", lambda: self.metric("log_unrepairable_segments", 1) == 1)
         self.assertEqual(log_bytes(self.nodes[1], "table-0"), damaged)
         self.nodes[1].stop()
