@@ -1,5 +1,7 @@
 #include "sql/server/result_writer.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <array>
 #include <utility>
@@ -7,6 +9,7 @@
 #include "common/foundation/crypto/base64.h"
 #include "common/io/linux/wait.h"
 #include "sql/formats/model.h"
+#include "sql/pgwire/message.h"
 #include "sql/runtime/pull_query.h"
 #include "sql/server/errors.h"
 #include "sql/types/json_value.h"
@@ -28,6 +31,18 @@ Json plain_header(const std::string& id, const Columns& columns) {
     types.push(column.type.text());
   }
   return Json::object({{"queryId", id}, {"columnNames", names}, {"columnTypes", types}});
+}
+
+// Appends nothing unless the query has skipped records. ksqlDB's clients know no such item, so HTTP clients must ask.
+void append_skip_notice(std::string& out, const OpenQuery& open, const ResultFormat& format) {
+  const RecordErrors errors = open.status.record_errors().get();
+  if (errors.unreadable == 0) return;
+  const std::string text = fmt::format("The query skipped {} unreadable record{}. The last error: {}",
+                                       errors.unreadable, errors.unreadable == 1 ? "" : "s", errors.last_text);
+  if (format.encoder) return pg::append_report(out, pg::Severity::warning, {pg::sqlstate::warning, text});
+  if (format.items == Items::wrapped && !format.is_array &&
+      open.exchange->request().header("Highwater-Accept-Notices") == "true")
+    out += Json::object({{"notice", text}}).dump() + '\n';
 }
 
 }  // namespace
@@ -147,7 +162,10 @@ bool ResultWriter::add_line(std::string_view line) {
 bool ResultWriter::tick() {
   if (buffer_.empty() && io::has_passed(keep_alive_)) {
     if (format_.items == Items::internal) append_forwarded_row(buffer_, {});
-    if (is_streamed_ && is_wrapped()) buffer_ += '\n';
+    if (is_streamed_ && is_wrapped()) {
+      append_skip_notice(buffer_, open_, format_);  // a client that disconnects never sees the end
+      buffer_ += '\n';
+    }
   }
   const bool flushes = is_streamed_ || (format_.items == Items::internal && io::has_passed(keep_alive_));
   return (!flushes || buffer_.empty() || flush()) && continues() && !open_.exchange->is_closed();
@@ -175,6 +193,7 @@ void ResultWriter::finish(const SqlResult<void>& result) {
   // Without a final message, the client could not tell a closed result from a complete one.
   if (!error_ && open_.is_closed && (!is_streamed_ || format_.encoder))
     error_ = invalid("The query was closed.").error();
+  append_skip_notice(buffer_, open_, format_);
   if (format_.encoder) format_.encoder->end(buffer_, std::exchange(error_, std::nullopt));
   if (error_ && !has_begun_) return exchange.respond(statement_error(*error_, open_.query.statement));
   if (error_ && format_.items == Items::text) exchange.write(buffer_ + "Error: " + error_->message() + '\n');

@@ -11,6 +11,16 @@
 namespace highwater::sql {
 namespace {
 
+// Not part of problem_json(), because the query works. The cause is left out, since it may quote a record.
+std::optional<usage::Trouble> skipped_records_of(const PersistentQuery& query, const QueryStatus& status) {
+  const RecordErrors& errors = status.record_errors;
+  if (status.state != "RUNNING" || errors.unreadable + errors.unwritable == 0) return std::nullopt;
+  return usage::Trouble{
+      "incomplete",
+      fmt::format("It has skipped records ({} unreadable, {} unwritable)", errors.unreadable, errors.unwritable),
+      fmt::format("For the last cause, run: EXPLAIN {};", query.id)};
+}
+
 usage::Dependent use_of_server(const ServerSettings& settings) {
   usage::Dependent server{.kind = usage::Kind::service,
                           .name = "SQL",
@@ -75,6 +85,7 @@ SqlResult<Json> report_uses(Backend& backend, const http::ExchangePtr& exchange)
     const QueryStatus status = statuses.of(query);
     dependent.state = lower_case(status.state);
     dependent.trouble = usage::parse_trouble(problem_json(query, status));
+    if (!dependent.trouble) dependent.trouble = skipped_records_of(query, status);
   }
   usage::restrict_to(describable, dependents);
   return usage::to_json(report);

@@ -66,6 +66,10 @@ void ResultPrinter::add_item(const Json& item) {
   if (item.contains("header")) return add_header(item["header"]["schema"].text());
   if (item.contains("row")) return add_row(item["row"]);
   if (item.contains("finalMessage")) return;
+  if (item.contains("notice")) {
+    skip_notice_ = item["notice"].text();
+    return;
+  }
   error_ = item.contains("errorMessage") ? item["errorMessage"]["message"].text() : "The server sent an unknown item.";
 }
 
@@ -127,6 +131,7 @@ Result<void> ResultPrinter::finish() {
   if (table_) print_text(fmt::format("({} row{})\n", rows_, rows_ == 1 ? "" : "s"));
   std::fflush(stdout);
   if (!notice_.empty()) fmt::print(stderr, "Note: {}\n", printable(notice_));
+  if (!skip_notice_.empty()) fmt::print(stderr, "Warning: {}\n", printable(skip_notice_));
   return {};
 }
 

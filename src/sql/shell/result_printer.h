@@ -45,7 +45,8 @@ class ResultPrinter {
   std::string frame_;
   std::int64_t rows_ = 0;
   std::string error_;
-  std::string notice_;  // of the server, about the result
+  std::string notice_;       // of the server, about the result
+  std::string skip_notice_;  // the latest count of skipped records
   Instant flushed_;
 };
 

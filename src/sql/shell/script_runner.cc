@@ -162,7 +162,8 @@ Result<void> ScriptRunner::run_query(std::string_view statement) {
   const auto start = io::read_monotonic();
   ResultPrinter printer(options_.output);
   const http::Headers headers = {{"Content-Type", "application/json"},
-                                 {"Accept", "application/vnd.ksqlapi.delimited.v1"}};
+                                 {"Accept", "application/vnd.ksqlapi.delimited.v1"},
+                                 {"Highwater-Accept-Notices", "true"}};
   http::ClientRequest call{"POST", endpoint_.url + "/query", headers, body, Duration{}};
   call.on_headers = [&](const http::Response& head) { printer.begin(head); };
   call.on_data = [&](std::string_view bytes) { return printer.add(bytes); };

@@ -14,7 +14,7 @@ from tests.harness.databases.postgres import PROGRAMS, Postgres
 from tests.harness.paths import BINARY
 from tests.harness.services import Platform, unsigned_token, write_properties
 from tests.harness.waiting import PATIENCE
-from tests.sql.blackbox.sql_server_test import BROKER, SqlTest, eventually, stream
+from tests.sql.blackbox.sql_server_test import BROKER, EARLIEST, SqlTest, eventually, stream
 
 needs_psql = unittest.skipUnless(PROGRAMS, "needs Debian's postgresql")
 OURS = "FROM pg_class c JOIN pg_attribute a ON attrelid = c.oid AND attnum > 0 WHERE relname LIKE 'listed%'"
@@ -98,6 +98,34 @@ class Statements(PostgresTest):
         self.assertEqual(line.index("vv"), caret.index("^"))
         self.assertRegex(self.psql("CREATE VIEW v AS SELECT 1", "REFRESH MATERIALIZED VIEW v"), "(?s)CREATE MATERIALIZED.*needs no REFRESH")
         self.assertIn("CODED", self.psql("SHOW STREAMS"))
+
+    def create_misread_stream(self, name):
+        """Two of its three records are unreadable."""
+        self.ksql(stream(name, 1) + f"CREATE STREAM texts (k STRING KEY, v STRING) WITH (KAFKA_TOPIC='{name}', VALUE_FORMAT='KAFKA');")
+        self.insert("texts", [("a", "no JSON"), ("b", "no JSON"), ("c", '{"V": 7}')])
+
+    def test_a_select_warns_of_skipped_records(self):
+        self.start()
+        self.create_misread_stream("misread")
+        warning = r"The query skipped 2 unreadable records\. The last error: .*misread-0, offset 1"
+        self.assertRegex(self.psql("SELECT v FROM misread"), rf"WARNING:  01000: {warning}.*\n7$")
+        self.assertNotIn("WARNING", self.psql("SELECT v FROM texts"))
+        self.assertRegex(self.shell(f"highwater sql --url {self.sql.url} -e 'SELECT v FROM misread;' > rows"), f"^Warning: {warning}")
+        self.assertRegex(self.shell("cat rows"), r"7\s+\(1 row\)\n$")
+        headers = {"Accept": "application/vnd.ksqlapi.delimited.v1"}
+        lines = self.sql.post("/query", {"ksql": "SELECT v FROM misread;"}, headers=headers).text.splitlines()
+        self.assertEqual([list(json.loads(line)) for line in lines if line], [["header"], ["row"], ["finalMessage"]])
+        endless = {"ksql": "SELECT v FROM misread EMIT CHANGES;", "streamsProperties": EARLIEST}
+        with self.sql.open("POST", "/query", endless, headers=headers | {"Highwater-Accept-Notices": "true"}) as response:
+            eventually("a notice before the end", lambda: re.search(warning, response.readline().decode()))
+
+    def test_status_notes_skipped_records_and_stays_healthy(self):
+        self.start()
+        self.create_misread_stream("lossy")
+        self.ksql("CREATE STREAM lossy_copy AS SELECT * FROM lossy;", streamsProperties=EARLIEST)
+        eventually("the count", lambda: (self.ksql("SHOW QUERIES;")[0]["queries"][0]["droppedRecords"] or {}).get("unreadable") == 2)
+        status = f"highwater status -b {self.platform.bootstrap} --sql {self.sql.url}"
+        eventually("the note", lambda: re.search(r"LOSSY_COPY.* is incomplete: .*2 unreadable.*EXPLAIN", self.shell(status)))
 
     def test_the_catalog_answers_as_postgresql_does(self):
         self.start()
