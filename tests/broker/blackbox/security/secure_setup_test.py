@@ -47,7 +47,7 @@ class SecureSetup(DocTest):
     def test_the_recipe_for_three_nodes_works_and_status_notices_a_missing_step(self):
         port = free_ports(6)
         page = re.sub(r"\b909\d\b", lambda found: str(port + int(found[0]) - 9092), (DOCS / "guide/secure-cluster.md").read_text(encoding="utf-8"))
-        set_up, servers, add_voters, use = re.findall(r"(?s)```sh\n(.*?)```", page)
+        set_up, servers, add_voters, use, use_kcat = re.findall(r"(?s)```sh\n(.*?)```", page)
 
         def status():
             return self.shell(f"highwater status -b localhost:{port} --command-config admin.properties || true")
@@ -62,6 +62,7 @@ class SecureSetup(DocTest):
         output = self.shell(use)
         self.assertEqual(sorted(re.findall(r"\b(Leader|Follower|Observer)\b", output)), ["Follower", "Follower", "Leader"])
         self.assertIn("\nhello\n", output)
+        self.assertIn("hello\n", self.shell(use_kcat))
         until(PATIENCE, "a healthy cluster", lambda: "healthy" in status())
 
     def test_tools_name_the_cause_of_common_mistakes(self):
