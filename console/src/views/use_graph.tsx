@@ -87,7 +87,7 @@ export function UseGraph({ topic, map }: { topic: string; map: UseMap }) {
       {[...troubled].slice(0, FIRST_USES).map(([key, use]) => (
         <Notice key={key} tone="warn">
           <strong>
-            The {use.kind} <UseName use={use} /> {use.trouble?.condition === "held" ? "is" : "has"}{" "}
+            The {use.kind} <UseName use={use} /> {use.trouble?.condition === "failed" ? "has" : "is"}{" "}
             {use.trouble?.condition}.
           </strong>
           <div>{use.trouble?.reason}</div>
