@@ -41,7 +41,10 @@ class Upgrade(unittest.TestCase):
         self.settings = worker_settings("upgrade") | {"offset.flush.interval.ms": 100}
         self.lab = Lab(new.bootstrap, old.start("connect", self.settings))
         self.database.sql("""CREATE TABLE t (id int PRIMARY KEY, a int); INSERT INTO t VALUES (1, 1); CREATE TABLE up (id int PRIMARY KEY); INSERT INTO up VALUES (1), (2);
-                             CREATE TABLE child (id int PRIMARY KEY, FOREIGN KEY (id) REFERENCES up (id) ON DELETE CASCADE); INSERT INTO child VALUES (1), (2)""")
+                             CREATE TABLE child (id int PRIMARY KEY); INSERT INTO child VALUES (1), (2)""")
+        cascade = "ALTER TABLE child ADD FOREIGN KEY (id) REFERENCES up (id) ON DELETE CASCADE"
+        if is_first_release(EARLIER):  # later ones refuse a new copy of such a table
+            self.database.sql(cascade)
         copy = {"skipped.operations": "none"}
         configs = {"plain": self.database.source("plain", "shop.t"), "linked": self.database.source("linked", "shop.child") | copy,
                    "stopped": self.database.source("stopped", "shop.t") | copy}
@@ -54,6 +57,7 @@ class Upgrade(unittest.TestCase):
             self.assertIn("gtid_mode=ON", self.lab.wait_for_failure("stopped"))
             self.lab.remove("stopped")
         else:  # it would handle the change, and leave nothing to this build
+            self.database.sql(cascade)
             self.wait_for_offsets()
             self.lab.remove("stopped")
             self.database.sql(change)

@@ -52,11 +52,22 @@ def generate(seed: int) -> list[Input]:
     return rows
 
 
-def results(topics: Topics) -> dict[str, object]:
+def is_early_outer_row(result: Record, rows: list[Input]) -> bool:
+    """Q15 has no grace period, so a record that arrives before its match first gets a row with NULLs. Repartitioning varies that order."""
+    row = json.loads(result.value)
+    near = [(topic, json.loads(each.value)) for topic, _, each in rows if topic in "bc" and abs(each.timestamp - result.timestamp) <= HOUR]
+    if row["B_K"] is None:
+        return any(topic == "b" and value["v"] == row["C_V"] + 1 for topic, value in near)
+    return row["C_K"] is None and any(topic == "c" and value + 1 == row["B_V"] for topic, value in near)
+
+
+def results(topics: Topics, rows: list[Input]) -> dict[str, object]:
     ends = topics.ends(dict.fromkeys(RESULTS, PARTITIONS), is_committed=True)
     found: dict[str, object] = {}
     for topic, kind in RESULTS.items():
         records = [each for index in range(PARTITIONS) for each in topics.read(topic, index, ends[topic, index]) if each.timestamp < END]
+        if topic == "Q15":
+            records = [each for each in records if not is_early_outer_row(each, rows)]
         latest = {record.key: record.value for record in records}
         found[topic] = collections.Counter(records) if kind == "STREAM" else {key: value for key, value in latest.items() if value}
     return found
@@ -115,7 +126,7 @@ def run(old: str, continuing: str, rows: list[Input]) -> dict[str, object]:
             for query in ids:
                 description = execute(server, f"EXPLAIN {query};")[0]["queryDescription"]
                 assert not description["queryErrors"] and not description["queryWarnings"], description
-        return results(topics)
+        return results(topics, rows)
 
 
 def main() -> int:
