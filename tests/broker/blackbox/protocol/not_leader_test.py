@@ -33,7 +33,6 @@ class NotLeader(NodeTest):
         with Cluster(self.folder, BINARY, None, {1: "highwater", 2: "highwater"}) as cluster, SaslConnection(cluster.nodes[1].port) as former:
             cluster.create_topic("orders", [[1]])
             cluster.create_topic("__consumer_offsets", [[1]])
-            until(PATIENCE, "the registration of broker 2", lambda: 2 in former.metadata([])[0])
             former.request("AlterPartitionReassignments", 0, Topics=[{"Name": "__consumer_offsets", "Partitions": [{"Replicas": [2]}]}])
             until(PATIENCE, "the move", lambda: [each.replicas for each in placements_on(cluster.nodes[1], "__consumer_offsets")] == [[2]])
 

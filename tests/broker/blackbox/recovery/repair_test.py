@@ -309,7 +309,6 @@ class RepairTest(unittest.TestCase):
     def test_a_replica_that_was_away_while_a_tombstone_was_removed_does_not_keep_the_key(self):
         self.start(scrub=False, brokers=2, log_cleaner_backoff_ms="50")
         away, leader = self.nodes[1], self.nodes[2]
-        leader.process.wait_for("has been unfenced")  # a fenced broker would not become the leader
         damage.create(self.cluster, "table", [[2, 1]], {"cleanup.policy": "compact", "delete.retention.ms": "1", "min.cleanable.dirty.ratio": "0.01"})
         damage.write(self.cluster, "table", 0, [damage.keyed_batch([(b"key", b"deleted")]), *keyed(15)])
         damage.wait_checkpointed(away, "table-0")

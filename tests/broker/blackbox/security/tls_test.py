@@ -16,7 +16,7 @@ from datetime import datetime
 from contextlib import closing
 from pathlib import Path
 
-from tests.harness.cases.node_case import STARTED, NodeTest, run
+from tests.harness.cases.node_case import NodeTest, run
 from tests.harness.clusters import Cluster
 from tests.harness.paths import BINARY, FIXTURES
 from tests.harness.security.certificates import Authority, connect_tls, write_properties
@@ -113,7 +113,6 @@ class Traffic(TlsTest):
                     "transaction.state.log.num.partitions": "1", "min.insync.replicas": "3"}
         with Cluster(self.folder, BINARY, None, dict.fromkeys((1, 2, 3), "highwater"), settings, roles={3: "broker"}) as quorum:
             self.port = quorum.nodes[3].port
-            quorum.nodes[3].process.wait_for(STARTED)  # its port is open earlier, and kcat waits only 5 s
             until(PATIENCE, "three brokers", lambda: "3 brokers" in self.kcat("-L"))
             done = self.tool(own, "topics", "--create", "--topic", "t", "--replica-assignment", "1:2:3,2:3:1,3:1:2")
             self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
@@ -229,7 +228,6 @@ class Reload(TlsTest):
         with closing(Cluster(self.folder, BINARY, None, dict.fromkeys(roles, "highwater"), settings, roles=roles)) as quorum:
             quorum.nodes[2].add_settings({"ssl.keystore.location": own})
             quorum.start()
-            quorum.nodes[3].process.wait_for(STARTED)  # its port is open earlier, and status waits only 5 s
             until(PATIENCE, "a healthy cluster", lambda: status(*login) == (0, []))
             os.truncate(own, 500)
             quorum.nodes[2].process.wait_for("Listener CONTROLLER keeps its previous TLS configuration")
