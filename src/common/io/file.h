@@ -99,9 +99,9 @@ class File {
   // its failure.
   virtual void start_write_back(std::uint64_t end) = 0;
   // Direct writes go past the page cache, which suits large files that nobody is about to read. Until they end, the
-  // offset, and the length and the address in memory of each slice, must be multiples of direct_unit, and nothing may
-  // be read through this File. Begin and end them only while no operation is under way. False: the file system does not
-  // offer them, and writes go on as before.
+  // offset, and the length and the address in memory of each slice, must be multiples of direct_unit. So must the
+  // offset and length of a read, which is direct too. Begin and end them only while no operation is under way. False:
+  // the file system does not offer them, and writes go on as before.
   virtual bool begin_direct_writes() = 0;
   virtual void end_direct_writes() = 0;
   // Covers all writes whose futures were ready when it was called.
