@@ -36,9 +36,10 @@ Json plain_header(const std::string& id, const Columns& columns) {
 // Appends nothing unless the query has skipped records. ksqlDB's clients know no such item, so HTTP clients must ask.
 void append_skip_notice(std::string& out, const OpenQuery& open, const ResultFormat& format) {
   const RecordErrors errors = open.status.record_errors().get();
-  if (errors.unreadable == 0) return;
-  const std::string text = fmt::format("The query skipped {} unreadable record{}. The last error: {}",
-                                       errors.unreadable, errors.unreadable == 1 ? "" : "s", errors.last_text);
+  const std::uint64_t skipped = errors.unreadable + errors.invalid_time;
+  if (skipped == 0) return;
+  const std::string text = fmt::format("The query skipped {} unreadable record{}. The last error: {}", skipped,
+                                       skipped == 1 ? "" : "s", errors.last_text);
   if (format.encoder) return pg::append_report(out, pg::Severity::warning, {pg::sqlstate::warning, text});
   if (format.items == Items::wrapped && !format.is_array &&
       open.exchange->request().header("Highwater-Accept-Notices") == "true")

@@ -127,6 +127,15 @@ class Statements(PostgresTest):
         status = f"highwater status -b {self.platform.bootstrap} --sql {self.sql.url}"
         eventually("the note", lambda: re.search(r"LOSSY_COPY.* is incomplete: .*2 unreadable.*EXPLAIN", self.shell(status)))
 
+    def test_records_without_a_valid_time_are_reported_too(self):
+        self.start()
+        self.ksql(stream("untimed", 1) + "CREATE STREAM timed (k STRING KEY, v BIGINT) WITH (KAFKA_TOPIC='untimed', VALUE_FORMAT='JSON', TIMESTAMP='v');")
+        self.insert("untimed", [("a", -5), ("b", 7)])
+        self.assertRegex(self.shell(f"highwater sql --url {self.sql.url} -e 'SELECT v FROM timed;' > rows"), "skipped 1 .*before 1970")
+        self.ksql("CREATE STREAM timed_copy AS SELECT * FROM timed;", streamsProperties=EARLIEST)
+        status = f"highwater status -b {self.platform.bootstrap} --sql {self.sql.url}"
+        eventually("the note", lambda: re.search(r"TIMED_COPY.* is incomplete: .*1 without a valid time", self.shell(status)))
+
     def test_the_catalog_answers_as_postgresql_does(self):
         self.start()
         view = "CREATE MATERIALIZED VIEW listed_counts AS SELECT k, COUNT(*) AS n FROM listed GROUP BY k"
