@@ -8,6 +8,7 @@
 #include "cli/balance/balance.h"
 #include "cli/commands/target.h"
 #include "cli/framework/console.h"
+#include "cli/framework/voters.h"
 #include "cli/grow/growth_plan.h"
 #include "client/admin/configs.h"
 #include "client/balance/execution.h"
@@ -123,8 +124,7 @@ Outcome<void> add_voters(Session& session, const GrowthPlan& plan) {
     HW_TRY(session.check("updateFeatures", session.wait(admin::update_features(session.admin(), update))));
   }
   for (const GrowthPlan::Voter& voter : plan.voters) {
-    const Outcome<void> added =
-        session.call("addRaftVoter", admin::add_voter(session.admin(), voter.id, voter.directory, voter.endpoints));
+    const Outcome<void> added = add_voter_with_retries(session, voter.id, voter.directory, voter.endpoints);
     // It may have joined by itself, or through an attempt whose response was lost.
     if (added || added.error().code == api::ErrorCode::duplicate_voter) continue;
     return terse(fmt::format("Node {} did not become a voter: {}", voter.id, added.error().text));

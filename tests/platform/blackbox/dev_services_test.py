@@ -63,8 +63,7 @@ class DevServices(DocTest):
     def test_everything_serves_when_the_addresses_appear_also_after_growing(self):
         path, security = Path(self.folder, "addresses.json"), Path(self.data + "-security")
         for count in (1, 3):
-            node = self.begin("dev", "--secure", "--data", self.data, "--port", "0", "--nodes", str(count), "--addresses-file", str(path),
-                              "--override=controller.quorum.request.timeout.ms=30000", services=True)  # for adding voters on a busy disk
+            node = self.begin("dev", "--secure", "--data", self.data, "--port", "0", "--nodes", str(count), "--addresses-file", str(path), services=True)
             until(PATIENCE, "the addresses", path.exists)
             found = json.loads(path.read_text())
             login = ("admin", (security / "admin.password").read_text().strip())

@@ -12,6 +12,7 @@
 #include "cli/framework/properties_file.h"
 #include "cli/framework/session.h"
 #include "cli/framework/table.h"
+#include "cli/framework/voters.h"
 #include "cli/kafka/metadata_quorum/new_controller.h"
 #include "client/admin/nodes.h"
 
@@ -146,8 +147,7 @@ Outcome<void> add_controller(Session& session, const Arguments& arguments, const
   }
   const bool dry = arguments.has("--dry-run");
   if (!dry) {
-    const auto added = session.call(
-        "addRaftVoter", admin::add_voter(session.admin(), controller->id, controller->directory, listeners));
+    const auto added = add_voter_with_retries(session, controller->id, controller->directory, listeners);
     if (!added) return std::unexpected(in_execution(added.error()));
   }
   say("{} controller {} with directory id {} and endpoints: {}\n", dry ? "DRY RUN of adding" : "Added", controller->id,

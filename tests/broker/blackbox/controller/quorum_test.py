@@ -138,6 +138,18 @@ class ControllersTakeOver(NodeTest):
             maker.join()
         self.knows_all(quorum, maker)
 
+    def test_add_controller_waits_for_a_node_that_starts_late(self) -> None:
+        quorum = self.quorum(dynamic=True, guests=(2, 3))
+        quorum.start([1, 2])
+        quorum.end(2, signal.SIGTERM)
+        command = ("metadata-quorum", "--bootstrap-server", quorum.nodes[1].bootstrap, "--command-config", quorum.nodes[2].config, "add-controller")
+        tool = self.begin(*command)
+        tool.wait_for("Waiting for node 2 to become a voter")
+        quorum.start([2])
+        self.assertEqual(tool.process.wait(PATIENCE), 0, tool.output)
+        until(PATIENCE, "node 2 voting", lambda: voters(quorum) == {1, 2})
+        self.assertEqual(run(*command).returncode, 1)
+
     def test_controllers_join_by_themselves_when_they_may(self) -> None:
         quorum = self.quorum({"controller.quorum.auto.join.enable": "true"}, dynamic=True, guests=(2, 3))
         quorum.start()
