@@ -4,7 +4,7 @@ import shutil
 import unittest
 from pathlib import Path
 
-from tests.fixtures.record import position_log, queries, views
+from tests.fixtures.record import join_queue, position_log, queries, views
 from tests.harness.cases.node_case import NodeTest, run
 from tests.harness.node import Node
 from tests.harness.paths import BINARY
@@ -48,6 +48,15 @@ class OldState(NodeTest):
                 views.advance(node.port, server, turn)
                 self.assertEqual(server.stop(), 0)
                 shutil.rmtree(Path(self.folder, "state"))
+
+    def test_a_join_finishes_the_work_that_it_had_queued(self) -> None:
+        unpack("1.2.0", "join_queue", self.folder)
+        node = Node(self.folder, BINARY, queries.BROKER)
+        self.addCleanup(node.kill)
+        node.start()
+        with Platform(BINARY, bootstrap=node.bootstrap) as platform:
+            server = queries.start_server(platform, self.folder)
+            views.wait_for_rows(server, "n, total FROM sums", [[join_queue.ORDERS, join_queue.ORDERS * join_queue.RATE]])
 
     def test_a_query_continues_in_a_restored_topic_at_its_logged_position(self) -> None:
         for release in RELEASES[1:]:
