@@ -14,12 +14,14 @@ namespace {
 // Not part of problem_json(), because the query works. The cause is left out, since it may quote a record.
 std::optional<usage::Trouble> skipped_records_of(const PersistentQuery& query, const QueryStatus& status) {
   const RecordErrors& errors = status.record_errors;
-  const std::uint64_t invalid_time = status.counts.drops.invalid_time;
-  if (status.state != "RUNNING" || errors.unreadable + invalid_time + errors.unwritable == 0) return std::nullopt;
-  return usage::Trouble{"incomplete",
-                        fmt::format("It has skipped records ({} unreadable, {} without a valid time, {} unwritable)",
-                                    errors.unreadable, invalid_time, errors.unwritable),
-                        fmt::format("For the last cause, run: EXPLAIN {};", query.id)};
+  const streams::Drops& drops = status.counts.drops;
+  if (status.state != "RUNNING" || errors.unreadable + drops.null_key + drops.invalid_time + errors.unwritable == 0)
+    return std::nullopt;
+  return usage::Trouble{
+      "incomplete",
+      fmt::format("It has skipped records ({} unreadable, {} without a key, {} without a valid time, {} unwritable)",
+                  errors.unreadable, drops.null_key, drops.invalid_time, errors.unwritable),
+      fmt::format("For details, run: EXPLAIN {};", query.id)};
 }
 
 usage::Dependent use_of_server(const ServerSettings& settings) {

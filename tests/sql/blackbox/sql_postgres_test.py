@@ -136,6 +136,14 @@ class Statements(PostgresTest):
         status = f"highwater status -b {self.platform.bootstrap} --sql {self.sql.url}"
         eventually("the note", lambda: re.search(r"TIMED_COPY.* is incomplete: .*1 without a valid time", self.shell(status)))
 
+    def test_status_notes_a_query_that_groups_by_a_misspelled_column(self):
+        self.start()
+        self.ksql(stream("spelled", 1) + "CREATE STREAM misspelled (w INT) WITH (KAFKA_TOPIC='spelled', VALUE_FORMAT='JSON');")
+        self.insert("spelled", [("a", 5), ("b", 7)])
+        self.ksql("CREATE TABLE keyless AS SELECT w, COUNT(*) AS n FROM misspelled GROUP BY w;", streamsProperties=EARLIEST)
+        status = f"highwater status -b {self.platform.bootstrap} --sql {self.sql.url}"
+        eventually("the note", lambda: re.search(r"KEYLESS.* is incomplete: .*2 without a key", self.shell(status)))
+
     def test_the_catalog_answers_as_postgresql_does(self):
         self.start()
         view = "CREATE MATERIALIZED VIEW listed_counts AS SELECT k, COUNT(*) AS n FROM listed GROUP BY k"
