@@ -21,7 +21,6 @@ struct ProcessingError {
   std::string_view topic;
   std::optional<std::string_view> record;  // reset it unless ksql.logging.processing.rows.include is set
   bool is_of_value = false;                // the record goes on, with NULL for an expression or a column
-  bool is_of_timestamp = false;            // the record is skipped, because its TIMESTAMP column is invalid
   bool is_fatal = false;                   // the query fails, and skips nothing
 
   Json to_json(std::string_view query_id, std::int64_t time_ms) const;

@@ -51,7 +51,6 @@ void log_record_error(const streams::RecordError& error, streams::ErrorAction ac
     entry.target = of_key ? "key" : "value";
     if (decoding && error.record != nullptr) entry.record = of_key ? error.record->key : error.record->value;
   }
-  entry.is_of_timestamp = error.stage == Stage::timestamp;
   entry.is_fatal = action == streams::ErrorAction::fail;
   log(entry);
 }

@@ -14,7 +14,6 @@ namespace highwater::sql {
 
 struct RecordErrors {
   std::uint64_t unreadable = 0;     // input records that were skipped
-  std::uint64_t invalid_time = 0;   // likewise, for their TIMESTAMP column. The status has these among its drops
   std::uint64_t unwritable = 0;     // results that were skipped
   std::uint64_t failed_values = 0;  // that became NULL
   std::string last_text;
@@ -41,7 +40,6 @@ class RecordErrorCounter {
       const MutexLock lock(mutex);
       if (error.kind == Kind::deserialization) ++errors.unreadable;
       if (error.kind == Kind::production || error.kind == Kind::serialization) ++errors.unwritable;
-      if (error.is_of_timestamp) ++errors.invalid_time;
       if (error.is_of_value) ++errors.failed_values;
       errors.last_text = error.text.substr(0, max_text_bytes);
       errors.last_time_ms = io::read_wall().ms;

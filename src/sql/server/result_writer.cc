@@ -36,10 +36,18 @@ Json plain_header(const std::string& id, const Columns& columns) {
 // Appends nothing unless the query has skipped records. ksqlDB's clients know no such item, so HTTP clients must ask.
 void append_skip_notice(std::string& out, const OpenQuery& open, const ResultFormat& format) {
   const RecordErrors errors = open.status.record_errors().get();
-  const std::uint64_t skipped = errors.unreadable + errors.invalid_time;
-  if (skipped == 0) return;
-  const std::string text = fmt::format("The query skipped {} unreadable record{}. The last error: {}", skipped,
-                                       skipped == 1 ? "" : "s", errors.last_text);
+  const streams::Drops drops = open.status.get().counts.drops;
+  std::string text;
+  const auto add = [&](std::uint64_t count, std::string_view noun, std::string_view cause) {
+    if (count == 0) return;
+    text += text.empty() ? "The query skipped " : ", and ";
+    text += fmt::format("{} {}{}{}", count, noun, count == 1 ? "" : "s", cause);
+  };
+  add(errors.unreadable, "unreadable record", "");
+  add(drops.null_key, "record", " without a key");
+  add(drops.invalid_time, "record", " without a valid time");
+  if (text.empty()) return;
+  text += errors.last_text.empty() ? "." : ". The last error: " + errors.last_text;
   if (format.encoder) return pg::append_report(out, pg::Severity::warning, {pg::sqlstate::warning, text});
   if (format.items == Items::wrapped && !format.is_array &&
       open.exchange->request().header("Highwater-Accept-Notices") == "true")

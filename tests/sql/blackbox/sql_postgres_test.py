@@ -136,10 +136,14 @@ class Statements(PostgresTest):
         status = f"highwater status -b {self.platform.bootstrap} --sql {self.sql.url}"
         eventually("the note", lambda: re.search(r"TIMED_COPY.* is incomplete: .*1 without a valid time", self.shell(status)))
 
-    def test_status_notes_a_query_that_groups_by_a_misspelled_column(self):
+    def test_grouping_by_a_misspelled_column_is_reported(self):
         self.start()
         self.ksql(stream("spelled", 1) + "CREATE STREAM misspelled (w INT) WITH (KAFKA_TOPIC='spelled', VALUE_FORMAT='JSON');")
         self.insert("spelled", [("a", 5), ("b", 7)])
+        endless = {"ksql": "SELECT w, COUNT(*) FROM misspelled GROUP BY w EMIT CHANGES;", "streamsProperties": EARLIEST}
+        headers = {"Accept": "application/vnd.ksqlapi.delimited.v1", "Highwater-Accept-Notices": "true"}
+        with self.sql.open("POST", "/query", endless, headers=headers) as response:
+            eventually("a notice", lambda: b"skipped 2 records without a key" in response.readline())
         self.ksql("CREATE TABLE keyless AS SELECT w, COUNT(*) AS n FROM misspelled GROUP BY w;", streamsProperties=EARLIEST)
         status = f"highwater status -b {self.platform.bootstrap} --sql {self.sql.url}"
         eventually("the note", lambda: re.search(r"KEYLESS.* is incomplete: .*2 without a key", self.shell(status)))
