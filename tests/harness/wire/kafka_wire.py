@@ -210,6 +210,14 @@ class Connection:
             raise AssertionError(f"InitProducerId answered {error}")
         return tuple(given)
 
+    def epoch_end(self, topic, partition, epoch):
+        """The error and the offset at which a leader epoch ends."""
+        answer = self.call(23, 2, struct.pack(">i", 1) + string(topic) + struct.pack(">iiii", 1, partition, -1, epoch))
+        answer.take("ii")
+        answer.string()
+        _, error, _, _, end = answer.take("ihiiq")
+        return error, end
+
     def fetch(self, topic, partition, offset, max_wait_ms=500, max_bytes=1 << 24):
         """(error, high watermark, bytes of batches)."""
         body = struct.pack(">iiiibi", -1, max_wait_ms, 1, 1 << 24, 0, 1) + string(topic)

@@ -174,14 +174,25 @@ class Releases(unittest.TestCase):
         self.stop()
         self.serve(BINARY)
 
-    def check_leader_epochs(self) -> None:
+    def check_leader_epochs(self, server: str, allows_bare: bool) -> None:
         """A server that has not noticed their absence would truncate wrongly after the next election."""
+        ends_in_bare_logs = {}
         for topic, index in self.history.sent:
             if topic in (PACKAGES, IDEMPOTENT):
                 folder = os.path.join(self.node.data, f"{topic}-{index}")
+                checkpoint, end = os.path.join(folder, "leader-epoch-checkpoint"), log_files.log_end(folder)
                 starts = {int.from_bytes(batch[12:16]): int.from_bytes(batch[:8]) for batch in reversed(log_files.batches(folder))}
-                stored = log_files.epoch_entries(os.path.join(folder, "leader-epoch-checkpoint"), log_files.log_end(folder))
-                self.assertEqual(stored, sorted(starts.items()), folder)
+                if allows_bare and not os.path.exists(checkpoint):
+                    for epoch, start in starts.items():
+                        ends_in_bare_logs[topic, index, epoch] = min((later for later in starts.values() if later > start), default=end)
+                else:
+                    self.assertEqual(log_files.epoch_entries(checkpoint, end), sorted(starts.items()), folder)
+        if ends_in_bare_logs:
+            self.serve(server)
+            with Connection(self.node.port) as connection:
+                for asked, end in ends_in_bare_logs.items():
+                    self.assertEqual(connection.epoch_end(*asked), (0, end), asked)
+            self.stop()
 
     def hand_over_after_lazy_start(self, server: str) -> None:
         """The logs that a start has not opened must be as complete for another server as those that it has closed."""
@@ -203,9 +214,10 @@ class Releases(unittest.TestCase):
             until(PATIENCE, "the commit", lambda: txn_client.read(producer.speaker, UNDECIDED)["values"] == [b"value"])
         self.write()
         self.stop()
-        self.check_leader_epochs()
+        knows_manifest = LAZY_START in self.output()  # neither Apache Kafka nor 1.0.0 does
+        self.check_leader_epochs(server, allows_bare=knows_manifest)
         self.serve(BINARY)
-        self.assertNotIn(LAZY_START, self.output())
+        self.assertEqual(LAZY_START in self.output(), knows_manifest)
 
     def test_logs_that_are_opened_lazily_survive_a_power_cut(self) -> None:
         self.prepare(BINARY, partitions=MANY_PARTITIONS)
