@@ -153,6 +153,11 @@ def observe(nodes, seconds):
     return samples
 
 
+def level_of(name, samples):
+    """The tail cache fills and empties, so mean memory varies with the machine's load. Its budget bounds the peak, which a leak raises."""
+    return max(samples) if name.startswith("memory") else statistics.mean(samples)
+
+
 def run(given, apache, folder):
     require(is_available(), "power cuts need root and loop devices")
     with ExitStack() as stack:
@@ -177,9 +182,9 @@ def run(given, apache, folder):
         cut_power(nodes, disks)
         end_writes()
         quarter = given.seconds // 4
-        levels = {name: [statistics.mean(each[i * quarter:(i + 1) * quarter]) for i in range(4)] for name, each in samples.items()}
-        for name, means in levels.items():
-            print(f"{name}, MiB in each quarter:", *map(round, means), flush=True)
+        levels = {name: [level_of(name, each[i * quarter:(i + 1) * quarter]) for i in range(4)] for name, each in samples.items()}
+        for name, quarters in levels.items():
+            print(f"{name}, MiB in each quarter:", *map(round, quarters), flush=True)
         cluster.start()
         load.check_served(cluster)
         check_no_alarm(nodes)
