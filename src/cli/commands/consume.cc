@@ -265,6 +265,10 @@ class Reader final : private client::RecordSink {
                      .error();
       return false;
     }
+    if (plan_.codec != nullptr && fetched.record.value.present && !decoded->value &&
+        !std::exchange(has_warned_of_no_schema_, true))
+      complain("Warning: the value in {}-{} at offset {} has no schema. Such values are printed unchanged.\n",
+               source.topic, source.partition, fetched.record.offset);
     if (++printed_ == 1 && plan_.codec == nullptr && has_schema_id(fetched.record.value) && isatty(STDOUT_FILENO) == 1)
       complain("These values seem to have a schema: --schema prints them as JSON.\n");
     write_out(plan_.output == Output::json ? json({source.topic, source.partition}, fetched.record, *decoded)
@@ -312,6 +316,7 @@ class Reader final : private client::RecordSink {
   std::map<client::GroupPartition, Unfinished> unfinished_;  // with --end
   std::vector<std::string> left_out_;
   bool has_missed_records_ = false;
+  bool has_warned_of_no_schema_ = false;
   Instant next_lookup_;
   Instant next_group_check_;
   Offset source_end_ = INT64_MAX;

@@ -43,6 +43,12 @@ class RestPage(PageTest):
         self.shell(f"printf '\\0\\0\\0\\1\\1x' | highwater produce broken -b localhost:{self.node.port}")
         self.refused(self.tool("consume", "broken", "-s", "-e"), 1, "broken-0 at offset 0", "257")
 
+        self.assertEqual(self.tool("consume", "people", "-s", "-e").stderr, "")  # a tombstone needs no schema
+        self.shell(f"printf '{{}}\\n{{broken\\n' | highwater produce people {server}")
+        mixed = self.tool("consume", "people", "-s", "-e")
+        self.assertEqual((mixed.returncode, mixed.stdout.splitlines()[2:]), (0, ["{}", "{broken"]))
+        self.assertRegex(mixed.stderr, r"\AWarning: .*people-0 at offset 2 has no schema.*\n\Z")
+
     def test_the_main_program_links_no_protobuf(self):
         self.assertNotIn("protobuf", subprocess.check_output(["ldd", BINARY], text=True))
 
