@@ -85,8 +85,10 @@ records::TopicRules rules_of(const configs::TopicSettings& settings, std::uint64
 
 ErrorCode Partition::check_append(const AppendJob& job) const {
   if (resigned_ || end_check_ == EndCheck::resuming) return ErrorCode::not_leader_or_follower;
-  if (!online_ || is_suspect || !store_.ready()) return ErrorCode::kafka_storage_error;
+  if (!online_ || (is_suspect && following_.leader == no_node)) return ErrorCode::kafka_storage_error;
+  // Before the state of the log: a former leader is not ready while it truncates, and its disk is sound.
   if (!leader_.has_value()) return ErrorCode::not_leader_or_follower;
+  if (is_suspect || !store_.ready()) return ErrorCode::kafka_storage_error;
   if (!may_write(job, store_.settings().mirror)) return ErrorCode::policy_violation;
   if (lacks_space(*this, job) || end_check_ == EndCheck::blocked) return ErrorCode::kafka_storage_error;
   if (job.options.acks == Acks::all && !leader_->enough_in_sync()) return ErrorCode::not_enough_replicas;

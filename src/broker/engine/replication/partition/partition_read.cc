@@ -200,7 +200,9 @@ io::Task<OffsetResult> Partition::find_offset(OffsetQuery query, Isolation isola
     found = co_await store_.find_by_time(query.timestamp, limit);
   }
   if (!found.has_value()) {
-    answer.error = ErrorCode::kafka_storage_error;
+    // A leader that was replaced meanwhile may be truncating its log.
+    answer.error = check_lookup(query);
+    if (answer.error == ErrorCode::none) answer.error = ErrorCode::kafka_storage_error;
   } else if (found->has_value() && (*found)->offset < limit) {
     answer.timestamp = (*found)->timestamp;
     answer.offset = (*found)->offset;

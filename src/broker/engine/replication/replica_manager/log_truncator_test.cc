@@ -75,6 +75,24 @@ TEST_CASE("a follower gives up what was committed, and its log is opened again a
   rig.run(read_what_is_left);
 }
 
+io::Task<void> use_while_truncating(TestNode& node) {
+  co_await follow_with_ten_records(node);
+  auto cut = truncate(node, 4);
+  const Partition& partition = *node.host().find(test_partition());
+  while (partition.store().ready()) co_await pause(node, Duration::from_us(10));
+  const auto append = co_await node.append(one_record("late"));
+  CHECK(append.error == ErrorCode::not_leader_or_follower);
+  const auto read = co_await node.read(0);
+  CHECK(read.error == ErrorCode::not_leader_or_follower);
+  const auto lookup = co_await node.find(1000);
+  CHECK(lookup.error == ErrorCode::not_leader_or_follower);
+  CHECK_FALSE(partition.store().ready());
+  const ErrorCode error = co_await std::move(cut);
+  CHECK(error == ErrorCode::none);
+}
+
+TEST_CASE("a former leader that truncates its log reports no disk error") { Rig().run(use_while_truncating); }
+
 io::Task<void> write_checkpoints_for_ever(TestNode& node) {
   for (;;) {
     co_await write_checkpoints(node);

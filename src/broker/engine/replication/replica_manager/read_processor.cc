@@ -374,18 +374,25 @@ io::Task<std::vector<ReadOutcome>> ReadProcessor::read_parts(std::vector<ReadPar
       continue;
     }
     hosted.users.begin();
+    const std::uint64_t version = partition.store().version();
     CheckedRead checked(reactor_, files_, partitions_, hosted);
     auto found = co_await checked.read(limits, options.replica, options.isolation);
     hosted.users.end();
     // Local retention has removed the segment meanwhile, and its aborted transactions with it.
-    if (limits.from < partition.store().local_start() && partition.store().start() < partition.store().local_start()) {
+    const bool is_remote =
+        limits.from < partition.store().local_start() && partition.store().start() < partition.store().local_start();
+    // A truncation or a compaction that interrupts a read is no disk error.
+    const bool is_interrupted = !found.has_value() && partition.store().version() != version;
+    if (is_remote || is_interrupted) {
       outcome = {};
       --next;
       continue;
     }
     if (!found.has_value()) {
       outcome = {};
-      outcome.error = found.error();
+      // A leader that was replaced meanwhile may be truncating its log.
+      outcome.error = partition.check_reader(part.current_leader_epoch, options);
+      if (outcome.error == ErrorCode::none) outcome.error = found.error();
       continue;
     }
     outcome.readable = readable_of(*found, limits);
