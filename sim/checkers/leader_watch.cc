@@ -58,26 +58,27 @@ void LeaderWatch::check_replaced(const NodeHost& silent) {
   }
 }
 
-void LeaderWatch::expect_no_change(Instant end) {
+void LeaderWatch::expect_no_change(Checker checker, Instant end) {
   if (world_->now() >= end) {
-    if (last_image_ == nullptr) history_->violation(Checker::steady, "the nodes never served together");
+    if (last_image_ == nullptr) history_->violation(checker, "the nodes never served together");
     return;
   }
-  world_->at(world_->now() + comparison_interval, [this, end] { expect_no_change(end); });
+  world_->at(world_->now() + comparison_interval, [this, checker, end] { expect_no_change(checker, end); });
   if (!all_serve()) return;
   const NodeHost& first = *nodes_->front();
   const metadata::ImageHandle image = image_on(first);
   const Epoch epoch = first.node()->components().quorum->leader_epoch();
-  if (last_image_ != nullptr && epoch != quorum_epoch_)
-    history_->violation(Checker::steady, fmt::format("the quorum went on to epoch {}", epoch));
-  if (last_image_ != nullptr && last_image_ != image) compare(*last_image_, *image);
+  if (checker == Checker::steady && last_image_ != nullptr && epoch != quorum_epoch_)
+    history_->violation(checker, fmt::format("the quorum went on to epoch {}", epoch));
+  if (last_image_ != nullptr && last_image_ != image) compare(checker, *last_image_, *image);
   last_image_ = image;
   quorum_epoch_ = epoch;
 }
 
-void LeaderWatch::compare(const metadata::MetadataImage& before, const metadata::MetadataImage& after) {
+void LeaderWatch::compare(Checker checker, const metadata::MetadataImage& before,
+                          const metadata::MetadataImage& after) {
   const auto complain = [&](const std::string& what) {
-    history_->violation(Checker::steady, fmt::format("at {} ms {}", (world_->now() - Instant{}).ms(), what));
+    history_->violation(checker, fmt::format("at {} ms {}", (world_->now() - Instant{}).ms(), what));
   };
   for (const auto& [id, broker] : after.brokers()) {
     const metadata::BrokerImage* was = before.find_broker(id);
@@ -88,7 +89,8 @@ void LeaderWatch::compare(const metadata::MetadataImage& before, const metadata:
       const metadata::PartitionImage* was = before.find_partition({id, index});
       if (was == nullptr) continue;
       if (was->leader != partition.leader) complain(fmt::format("{}-{} changed its leader", topic.name, index));
-      if (was->isr.size() > partition.isr.size()) complain(fmt::format("the ISR of {}-{} shrank", topic.name, index));
+      if (checker == Checker::steady && was->isr.size() > partition.isr.size())
+        complain(fmt::format("the ISR of {}-{} shrank", topic.name, index));
     }
   }
 }

@@ -1,4 +1,5 @@
-// Watches the metadata that the nodes of one cluster hold, for the checkers `failover` and `steady`.
+// Watches the metadata that the nodes of one cluster hold, for the checkers `failover`, `steady` and
+// `same_leaders`.
 #pragma once
 
 #include <memory>
@@ -19,14 +20,14 @@ class LeaderWatch {
 
   // `failover`: the node is paused or isolated from now on, for `lasts`. No other fault may overlap.
   void expect_failover(NodeHost& silent, Duration lasts);
-  // `steady`: from the moment that all nodes serve until `end`, no leader changes and nobody is fenced or leaves an
-  // ISR.
-  void expect_no_change(Instant end);
+  // From the moment that all nodes serve until `end`, no partition changes its leader and nobody is fenced. With
+  // `steady`, the active controller stays too, and nobody leaves an ISR.
+  void expect_no_change(Checker checker, Instant end);
 
  private:
   bool all_serve() const;
   void check_replaced(const NodeHost& silent);
-  void compare(const metadata::MetadataImage& before, const metadata::MetadataImage& after);
+  void compare(Checker checker, const metadata::MetadataImage& before, const metadata::MetadataImage& after);
 
   io::sim::World* world_;
   const Nodes* nodes_;

@@ -283,6 +283,9 @@ void Run::draw_replication(ClusterRun& cluster, configs::ConfigMap& changes, Ran
   changes.try_emplace("broker.session.timeout.ms", fmt::format("{}", session_ms));
   changes.try_emplace("broker.heartbeat.interval.ms", fmt::format("{}", session_ms / draws.between(3, 6)));
   changes.try_emplace("replica.lag.time.max.ms", fmt::format("{}", draws.between(1'000, 10'000)));
+  // A third of the clusters replace silent brokers early, unless the scenario is about the default.
+  if (!scenario_->checks(Checker::same_leaders) && session_ms % 3 == 0)
+    changes.try_emplace("highwater.node.silence.min.ms", "-1");
 }
 
 void Run::add_store(ClusterRun& cluster, configs::ConfigMap& changes, std::uint64_t index) {
@@ -634,8 +637,9 @@ RunResult Run::execute() {
     NodeHost& victim = *clusters_[static_cast<std::size_t>(options_.only_kill)]->nodes[0];
     world_.at(Instant{end.nanoseconds / 2}, [&victim] { victim.kill(Duration::from_seconds(1)); });
   }
-  if (scenario_->checks(Checker::steady))
-    for (auto& cluster : clusters_) cluster->leaders->expect_no_change(end);
+  for (const Checker checker : {Checker::steady, Checker::same_leaders})
+    if (scenario_->checks(checker))
+      for (auto& cluster : clusters_) cluster->leaders->expect_no_change(checker, end);
   if (scenario_->checks(Checker::synced))
     for (auto& cluster : clusters_) expect_synced_replicas(world_, cluster->nodes, cluster->history, end);
   world_.run_until(end);

@@ -26,9 +26,9 @@ constexpr std::array<std::string_view, fault_kind_count> fault_names = {
     "second_writer", "late_metadata",   "foreign_claim",
     "restart"};
 constexpr std::array<std::string_view, checker_count> checker_names = {
-    "acked",  "dense",       "order",   "duplicates", "refused",   "metadata",     "answered",
-    "files",  "groups",      "epochs",  "replicas",   "survivors", "transactions", "failover",
-    "steady", "leader_acks", "resumes", "sound",      "remote",    "synced",       "no_errors"};
+    "acked",   "dense",  "order",    "duplicates", "refused",      "metadata",    "answered", "files",
+    "groups",  "epochs", "replicas", "survivors",  "transactions", "failover",    "steady",   "leader_acks",
+    "resumes", "sound",  "remote",   "synced",     "no_errors",    "same_leaders"};
 
 std::vector<std::string_view> words_of(std::string_view line) {
   std::vector<std::string_view> words;

@@ -94,8 +94,9 @@ enum class Checker : std::uint8_t {
   remote,        // the store holds exactly the readable segments, and brokers keep little
   synced,        // in-sync replicas have synced everything below the high watermark
   no_errors,     // in planned operations, no client gets a final error and no transaction is aborted for it
+  same_leaders,  // no partition changes its leader, and nobody is fenced
 };
-inline constexpr std::size_t checker_count = 21;
+inline constexpr std::size_t checker_count = 22;
 
 struct Scenario {
   std::string name;

@@ -22,15 +22,17 @@ struct CoreHealth {
 struct HealthExchange {
   engine::ReplicaManager* host;
   engine::DiskMonitor* monitor;
-  Instant lease_end;
-  std::vector<Uuid> protected_topics;
   replica::DiskState own_disks;
   replica::PeerDisks peer_disks;
+  std::optional<Instant> lease_end = std::nullopt;  // empty: nothing restricts the leaders
+  std::vector<Uuid> protected_topics = {};
 
   void operator()(engine::Reply<CoreHealth> reply) {
     host->set_disk_state(own_disks);
     monitor->set_peer_disks(std::move(peer_disks));
-    reply.complete({host->lease().renew(lease_end, protected_topics), monitor->state()});
+    std::vector<Uuid> acks_one_topics;
+    if (lease_end.has_value()) acks_one_topics = host->lease().renew(*lease_end, protected_topics);
+    reply.complete({std::move(acks_one_topics), monitor->state()});
   }
 };
 
@@ -38,15 +40,18 @@ struct HealthExchange {
 
 io::Task<void> HealthFeed::run(engine::CoreIndex core, engine::ReplicaManager* host, engine::DiskMonitor* monitor) {
   io::Reactor& reactor = cores_.reactor(0);
-  lease_.begin(reactor.now());
+  if (lease_.has_value()) lease_->begin(reactor.now());
   for (;;) {
-    HealthExchange exchange{
-        host, monitor, lease_.end(), lease_.protected_topics(core, reactor.now()), std::ranges::max(disks_), peers_};
+    HealthExchange exchange{host, monitor, std::ranges::max(disks_), peers_};
+    if (lease_.has_value()) {
+      exchange.lease_end = lease_->end();
+      exchange.protected_topics = lease_->protected_topics(core, reactor.now());
+    }
     auto asked = cores_.call<CoreHealth>(0, core, std::move(exchange));
     CoreHealth health = co_await std::move(asked);
-    lease_.set_topics(core, std::move(health.acks_one_topics), reactor.now());
+    if (lease_.has_value()) lease_->set_topics(core, std::move(health.acks_one_topics), reactor.now());
     disks_[core] = health.disks;
-    const bool is_alone = peers_.empty() && lease_.end() == Instant::never();
+    const bool is_alone = peers_.empty() && (!lease_.has_value() || lease_->end() == Instant::never());
     const Duration interval = is_alone ? idle_health_interval : health_interval;
     co_await reactor.next_tick(interval);
   }

@@ -2,6 +2,7 @@
 // Every core is asked on its own, so that a busy one does not cost the others their lease. Lives on core 0.
 #pragma once
 
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -19,10 +20,11 @@ namespace highwater::node {
 
 class HealthFeed {
  public:
-  HealthFeed(engine::Cores& cores, liveness::Lease::Times times)
-      : cores_(cores), lease_(times), disks_(cores.count(), replica::DiskState::unchecked) {}
+  HealthFeed(engine::Cores& cores, std::optional<liveness::Lease::Times> lease)
+      : cores_(cores), lease_(lease), disks_(cores.count(), replica::DiskState::unchecked) {}
 
-  liveness::Lease& lease() { return lease_; }
+  // Null if this node needs none.
+  liveness::Lease* lease() { return lease_.has_value() ? &*lease_ : nullptr; }
   void set_peer_disks(replica::PeerDisks peers) { peers_ = std::move(peers); }
 
   // Never returns; destroy its frame before `host` and `monitor`, which belong to that core.
@@ -30,7 +32,7 @@ class HealthFeed {
 
  private:
   engine::Cores& cores_;
-  liveness::Lease lease_;
+  std::optional<liveness::Lease> lease_;
   replica::PeerDisks peers_;
   std::vector<replica::DiskState> disks_;  // by core
 };

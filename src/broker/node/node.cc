@@ -366,7 +366,7 @@ void Node::Body::make_quorum() {
   options.liveness.broker_security = security->inter_broker();
   options.liveness.on_probe_results = [this](const replica::ProbeResults& results) { publish_probe_results(results); };
   options.liveness.on_peer_disks = [this](const replica::PeerDisks& disks) { health.set_peer_disks(disks); };
-  if (settings.is_broker) options.liveness.lease = &health.lease();
+  options.liveness.lease = health.lease();
   if (settings.is_broker && reserves) options.liveness.is_full = [this] { return is_full(); };
   std::vector<engine::MetadataPublisher*> publishers;
   for (const auto& core_rooms : rooms) publishers.push_back(&core_rooms->publisher());
@@ -543,9 +543,9 @@ io::Task<Result<void>> Node::Body::start_broker() {
   tasks->spawn(watch_directories());
   tasks->spawn(rooms[0]->probe_remote_storage());
   const engine::ProducerIdOwner owner{settings.node_id, *epoch};
-  const bool has_leases = liveness_options(settings).floor > Duration{};
+  const bool has_probes = liveness_options(settings).floor > Duration{};
   for (engine::CoreIndex core = 0; core < cores.count(); ++core) {
-    if (has_leases) tasks->spawn(health.run(core, &rooms[core]->host(), &rooms[core]->disk_monitor()));
+    if (has_probes) tasks->spawn(health.run(core, &rooms[core]->host(), &rooms[core]->disk_monitor()));
     auto serving = on_core(core, [owner](std::unique_ptr<CoreRooms>& here) {
       here->serve(owner);
       here->host().open_deferred();

@@ -25,13 +25,15 @@ Duration divided(Duration time, std::int64_t parts) { return {time.nanoseconds /
 
 Duration shortest_lease(Duration floor) { return std::max(floor, lease_length_min); }
 
+FailureDetector::FailureDetector(Duration floor) : FailureDetector(floor, floor * floor_factor_max) {}
+
 Duration FailureDetector::probe_interval() const {
   return std::clamp(divided(floor_, 5), probe_interval_min, probe_interval_max);
 }
 
 Duration FailureDetector::measured_tolerance(const Peer& peer) const {
-  const Duration delay = std::max(peer.delay, peer.earlier_delay);
-  return std::min(std::max(delay * delay_factor, peer.round_trip * round_trip_factor), floor_ * floor_factor_max);
+  const Duration for_delays = std::min(std::max(peer.delay, peer.earlier_delay) * delay_factor, delay_tolerance_max_);
+  return std::min(std::max(for_delays, peer.round_trip * round_trip_factor), floor_ * floor_factor_max);
 }
 
 Duration FailureDetector::limit_of(const Peer& peer) const {

@@ -27,7 +27,10 @@ class FailureDetector {
   static constexpr Duration tick_interval = Duration::from_ms(50);
 
   // `floor` is the shortest pause that makes a peer silent. It must be positive.
-  explicit FailureDetector(Duration floor) : floor_(floor) {}
+  explicit FailureDetector(Duration floor);
+  // Recent delays raise the tolerated pause to at most `delay_tolerance_max`, instead of eight times the floor.
+  FailureDetector(Duration floor, Duration delay_tolerance_max)
+      : floor_(floor), delay_tolerance_max_(delay_tolerance_max) {}
 
   Duration probe_interval() const;
 
@@ -70,6 +73,7 @@ class FailureDetector {
   void excuse(Peer& peer, Duration stall, Instant now) const;
 
   Duration floor_;
+  Duration delay_tolerance_max_;
   std::optional<Instant> last_tick_;
   std::map<NodeId, Peer> peers_;
 };

@@ -63,6 +63,17 @@ TEST_CASE("the limit grows with the round trip time, up to eight times the floor
   CHECK(observer.detector.limit(2).ms() == 8'200);
 }
 
+TEST_CASE("repeated pauses raise the limit no further than the given maximum") {
+  Observer observer;
+  observer.detector = FailureDetector(second, Duration::from_ms(1'250));
+  observer.detector.watch(2, at(observer.now));
+  for (int i = 0; i < 5; ++i) {
+    CHECK(observer.pause(1'900));
+    observer.hear_for(5'000);
+    CHECK(observer.detector.limit(2).ms() == 1'450);
+  }
+}
+
 TEST_CASE("a peer that pauses again and again is silent only once, and its limit returns") {
   Observer observer;
   CHECK(observer.pause(1'500));

@@ -6,9 +6,10 @@ namespace highwater::replica {
 
 namespace {
 
-// Silence that ended sooner than so many times the limit was a pause. A broker that pauses gets more time, and never
-// more than that, until it was on time for a while: who freezes for longer is always noticed.
+// Silence that ends within this multiple of the limit was a short pause.
 constexpr std::int64_t pause_factor = 4;
+// The limit after a short pause, until the broker has been on time for a while. Writes wait that long for it.
+constexpr std::int64_t patience_factor = 2;
 // For a broker that runs but does not fetch, as when its disk hangs.
 constexpr std::int64_t responding_factor = 16;
 constexpr Duration patience_lasts = Duration::from_seconds(60);
@@ -20,7 +21,7 @@ void Pulse::on_fetch(NodeId id, Instant now) {
   Broker& broker = at->second;
   if (is_new) broker.silence_max = silence_max_;
   if (broker.silent && now - broker.answered_at < silence_max_ * pause_factor) {
-    broker.silence_max = std::min(broker.silence_max * 2, silence_max_ * pause_factor);
+    broker.silence_max = silence_max_ * patience_factor;
     broker.last_false_alarm = now;
   } else if (broker.silence_max > silence_max_ && now - broker.last_false_alarm > patience_lasts) {
     broker.silence_max = silence_max_;

@@ -63,16 +63,14 @@ TEST_CASE("who freezes time and again is still noticed soon") {
   }
 }
 
-TEST_CASE("who is slow time and again has four times the limit at most") {
+TEST_CASE("who is slow time and again has twice the limit at most") {
   Pulse pulse(Duration::from_ms(500));
   std::int64_t ms = 0;
   for (int i = 0; i < 10; ++i, ms += 1'900) {
     pulse.on_fetch(2, at(ms));
     pulse.on_answer(2, at(ms));
-    silent_from(pulse, ms, ms + 1'850);
+    CHECK(silent_from(pulse, ms, ms + 1'850) == ms + (i == 0 ? 550 : 1'050));
   }
-  CHECK(silent_from(pulse, ms, ms + 5'000) <= ms + 150);  // two seconds after its last answer
-  CHECK(pulse.is_silent(2));
 }
 
 TEST_CASE("a broker that responds to probes has sixteen times the limit, and no more once it stops") {

@@ -95,8 +95,8 @@ void serve_probe(RequestContext& context, ApiVersionsResponse& response) {
   if (context.peer.quotas &&
       context.allows(Operation::cluster_action, Resource::cluster, cluster_resource, Audit::quiet))
     context.exempt_from_request_quota();
-  if (configs::ConfigReader(configs::Scope::broker, context.doors.settings->text).integer(liveness::floor_key) == 0)
-    return;
+  const configs::ConfigReader config(configs::Scope::broker, context.doors.settings->text);
+  if (configs::parse_integer(config.text(liveness::floor_key)) == 0) return;
   auto& feature = response.finalized_features.emplace_back();
   feature.name = liveness::probe_feature;
   feature.min_version_level = feature.max_version_level = 1;

@@ -64,10 +64,11 @@ constexpr ConfigKey own_rows[] = {
      "broker.session.timeout.ms is the maximum, and applies if all brokers disconnect."},
     {"highwater.max.decompressed.batch.bytes", int64, "2147483648", "1..", medium, read_only, built,
      "Largest size to which one compressed batch may unfold."},
-    {"highwater.node.silence.min.ms", int32, "-1", "-1..", medium, read_only, built,
-     "Shortest silence after which a frozen or unreachable Highwater node is replaced as broker or controller, if "
-     "several nodes agree. It grows up to eightfold with measured delays. 0 leaves such nodes to Kafka's timeouts. -1 "
-     "is 1000, or more if broker.session.timeout.ms or controller.quorum.fetch.timeout.ms is above its default."},
+    {"highwater.node.silence.min.ms", int32, nullptr, "-1..", medium, read_only, built,
+     "If set, a frozen or unreachable broker is replaced after this silence instead of broker.session.timeout.ms, "
+     "when several nodes agree. The time grows up to eightfold with measured delays. -1 is 1000, or more if "
+     "broker.session.timeout.ms or controller.quorum.fetch.timeout.ms is above its default. 0 turns off the probes "
+     "between nodes."},
     {"highwater.oauthbearer.groups.claim.name", string, "", "", medium, read_only, built,
      "The claim of an OAuth token that lists the user's groups. Dots select a nested claim. Empty: tokens give no "
      "groups."},

@@ -34,7 +34,10 @@ std::optional<replica::DiskState> disk_state_in(const messages::ApiVersionsRespo
 }  // namespace
 
 BrokerWatch::BrokerWatch(io::Reactor& reactor, const LivenessOptions& options, Logger log)
-    : reactor_(reactor), options_(options), log_(std::move(log)), detector_(options.floor) {}
+    : reactor_(reactor),
+      options_(options),
+      log_(std::move(log)),
+      detector_(options.floor, options.delay_tolerance_max()) {}
 
 void BrokerWatch::set_brokers(const metadata::MetadataImage& image, NodeId self) {
   for (auto place = watched_.begin(); place != watched_.end();) {

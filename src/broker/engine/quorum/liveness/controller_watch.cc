@@ -6,9 +6,14 @@
 
 namespace highwater::engine {
 
-ControllerWatch::ControllerWatch(io::Reactor& reactor, ControllerLink& link, const RaftDriver& driver, Duration floor,
-                                 Logger log)
-    : reactor_(reactor), link_(link), driver_(driver), log_(std::move(log)), detector_(floor) {}
+ControllerWatch::ControllerWatch(io::Reactor& reactor, ControllerLink& link, const RaftDriver& driver,
+                                 const LivenessOptions& options, Logger log)
+    : reactor_(reactor),
+      link_(link),
+      driver_(driver),
+      log_(std::move(log)),
+      replaces_brokers_(options.replaces_brokers),
+      detector_(options.floor, options.delay_tolerance_max()) {}
 
 void ControllerWatch::set_report(liveness::Report report) {
   if (report == report_) return;
@@ -44,7 +49,8 @@ void ControllerWatch::tick() {
     ++silences_;
     log_.warn("The active controller, node {}, has not responded for {} ms", leader.node,
               detector_.limit(leader.node).ms());
-    link_.avoid({leader.node, leader.address});
+    // The only voter has no successor. Heartbeats should be waiting for it when its pause ends.
+    if (replaces_brokers_ || driver_.raft().voters().size() != 1) link_.avoid({leader.node, leader.address});
   } else if (is_silent_ && detector_.state(leader.node) == liveness::PeerState::responsive) {
     is_silent_ = false;
     log_.info("Controller {} is no longer silent", leader.node);

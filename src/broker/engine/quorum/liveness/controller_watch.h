@@ -17,7 +17,8 @@ class RaftDriver;
 
 class ControllerWatch {
  public:
-  ControllerWatch(io::Reactor& reactor, ControllerLink& link, const RaftDriver& driver, Duration floor, Logger log);
+  ControllerWatch(io::Reactor& reactor, ControllerLink& link, const RaftDriver& driver, const LivenessOptions& options,
+                  Logger log);
 
   // A report that differs from the last one is sent at once.
   void set_report(liveness::Report report);
@@ -35,6 +36,7 @@ class ControllerWatch {
   ControllerLink& link_;
   const RaftDriver& driver_;
   Logger log_;
+  bool replaces_brokers_;
   liveness::FailureDetector detector_;
   liveness::Report report_;
   Epoch epoch_ = no_epoch;  // in which the probed node leads

@@ -19,7 +19,7 @@ LivenessMonitor::LivenessMonitor(Deps deps, LivenessOptions options)
     : deps_(std::move(deps)),
       options_(std::move(options)),
       brokers_(deps_.reactor, options_, deps_.log),
-      controller_(deps_.reactor, deps_.link, deps_.driver, options_.floor, deps_.log),
+      controller_(deps_.reactor, deps_.link, deps_.driver, options_, deps_.log),
       grants_(options_.floor),
       task_(deps_.reactor.ready()) {
   if (options_.lease != nullptr)
@@ -85,7 +85,7 @@ void LivenessMonitor::follow_role() {
   const Epoch epoch = deps_.driver.raft().epoch();
   if (std::exchange(led_epoch_, epoch) == epoch) return;
   fencer_.emplace(SilenceFencer::Deps{deps_.reactor, deps_.events, fenced_count_, deps_.log, grants_, epoch},
-                  deps_.node.node, options_.floor);
+                  deps_.node.node, options_);
   fencer_->set_brokers(*deps_.images.image());
   full_brokers_.emplace(deps_.reactor, deps_.events, deps_.log);
   if (const auto former = controller_.stop()) fencer_->agreement().presume_silent(*former, deps_.reactor.now());

@@ -1,5 +1,5 @@
-// Detects frozen and unreachable nodes long before Kafka's timeouts do (docs/decisions/0012). Runs the probes of this
-// node, the leases and, on the active controller, the fencing. Used on core 0.
+// Detects frozen and unreachable nodes (docs/decisions/0012). Runs the probes of this node and, if silent brokers are
+// to be replaced early, the leases and the fencing. Used on core 0.
 #pragma once
 
 #include <cstdint>
@@ -55,7 +55,7 @@ class LivenessMonitor final : public ReportListener {
   BrokerWatch brokers_;
   ControllerWatch controller_;
   liveness::LeaseGrants grants_;
-  std::optional<LeaseRenewer> renewer_;      // on a broker
+  std::optional<LeaseRenewer> renewer_;      // if this node needs a lease
   std::optional<SilenceFencer> fencer_;      // while this node leads the quorum
   std::optional<FullBrokers> full_brokers_;  // likewise
   io::TaskGroup task_;                       // last, so that the coroutine is destroyed before the members it uses

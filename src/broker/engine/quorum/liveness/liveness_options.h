@@ -19,14 +19,20 @@ class Lease;
 namespace highwater::engine {
 
 struct LivenessOptions {
-  Duration floor;               // highwater.node.silence.min.ms; zero turns detection off
+  Duration floor;  // the shortest pause that makes a peer silent; zero turns detection off
+  // Whether silent brokers are replaced before their session ends, which needs leases.
+  bool replaces_brokers = false;
   std::string broker_listener;  // the inter-broker listener; empty on a node that is no broker
   link::Security broker_security = {};
   // Called on core 0 when the results of a broker's probes have changed.
   std::function<void(const replica::ProbeResults&)> on_probe_results = {};
   std::function<void(const replica::PeerDisks&)> on_peer_disks = {};  // likewise
-  liveness::Lease* lease = nullptr;                                   // to be renewed; null on a node that is no broker
+  liveness::Lease* lease = nullptr;                                   // to be renewed; null if this node needs none
   std::function<bool()> is_full = {};                                 // for liveness::Report::is_full; called on core 0
+
+  // How far earlier delays may raise a peer's limit. Writes wait for a silent follower, so it must leave the ISR
+  // promptly even if it pauses often. Only the replacement of a broker is worth more caution.
+  Duration delay_tolerance_max() const { return replaces_brokers ? floor * 8 : Duration{floor.nanoseconds * 5 / 4}; }
 };
 
 struct LivenessMetrics {

@@ -85,8 +85,12 @@ class UnreachableEvent final : public ControllerEvent {
 
 }  // namespace
 
-SilenceFencer::SilenceFencer(Deps deps, NodeId self, Duration floor)
-    : deps_(std::move(deps)), floor_(floor), agreement_(self, floor), tasks_(deps_.reactor.ready()) {}
+SilenceFencer::SilenceFencer(Deps deps, NodeId self, const LivenessOptions& options)
+    : deps_(std::move(deps)),
+      floor_(options.floor),
+      replaces_brokers_(options.replaces_brokers),
+      agreement_(self, floor_),
+      tasks_(deps_.reactor.ready()) {}
 
 void SilenceFencer::set_brokers(const metadata::MetadataImage& image) {
   std::vector<liveness::SilenceAgreement::Registration> brokers;
@@ -96,15 +100,15 @@ void SilenceFencer::set_brokers(const metadata::MetadataImage& image) {
 
 void SilenceFencer::tick() {
   for (auto& verdict : agreement_.tick(deps_.reactor.now()))
-    if (in_progress_.insert(verdict.broker.node).second) tasks_.spawn(fence(std::move(verdict)));
+    if (replaces_brokers_ && in_progress_.insert(verdict.broker.node).second) tasks_.spawn(fence(std::move(verdict)));
   std::vector<NodeId> unreachable = agreement_.unreachable();
   // Repeated, because new partitions and other elections may give such a broker leaderships again.
   const bool is_due = unreachable != unreachable_ || (!unreachable.empty() && deps_.reactor.now() >= next_demotion_);
   if (is_due && !std::exchange(is_demoting_, true)) tasks_.spawn(demote(std::move(unreachable)));
 }
 
-// Returns the topics that keep their leaders: those with acks=1 writes, for as long as a session would last
-// from the beginning of the silence. Makes the next demotion due when that time ends.
+// Returns the topics that keep their leaders for as long as a session would last from the beginning of the silence:
+// all of them, or with early replacement those with acks=1 writes. Makes the next demotion due when that time ends.
 std::vector<Uuid> SilenceFencer::begin_demoting(const std::vector<NodeId>& unreachable) {
   const Instant now = deps_.reactor.now();
   std::erase_if(unreachable_since_,
@@ -119,6 +123,7 @@ std::vector<Uuid> SilenceFencer::begin_demoting(const std::vector<NodeId>& unrea
     const Instant kept_until = since + (deps_.events.settings().session_timeout - silent_before);
     if (now >= kept_until) continue;
     kept.insert(topics.ids.begin(), topics.ids.end());
+    if (!replaces_brokers_) kept.insert(liveness::AcksOneTopics::all);
     next_demotion_ = std::min(next_demotion_, kept_until);
   }
   return {kept.begin(), kept.end()};
@@ -137,8 +142,9 @@ io::Task<void> SilenceFencer::demote(std::vector<NodeId> unreachable) {
   for (const NodeId broker : affected) {
     if (!std::ranges::binary_search(unreachable_, broker)) {
       deps_.log.warn(
-          "Broker {} runs, but all other brokers find its listener silent: in-sync replicas take its leaderships. "
-          "Check the network and the firewall in front of it",
+          "Broker {} runs, but all other brokers find its listener silent: in-sync replicas take its leaderships "
+          "within "
+          "broker.session.timeout.ms. Check the network and the firewall in front of it",
           broker);
     } else if (!std::ranges::binary_search(unreachable, broker)) {
       deps_.log.info("Broker {} is no longer taken for unreachable, and may lead again", broker);

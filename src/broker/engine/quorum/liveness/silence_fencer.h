@@ -1,5 +1,5 @@
-// Collects the reports of brokers during one term of the active controller, fences the brokers that
-// machines/liveness finds silent, and moves the leaderships of those that it finds unreachable. Used on core 0.
+// Collects the reports of brokers during one term of the active controller, and moves the leaderships of those that
+// machines/liveness finds unreachable. With early replacement, also fences those that it finds silent. Used on core 0.
 #pragma once
 
 #include <cstdint>
@@ -7,6 +7,7 @@
 #include <set>
 #include <vector>
 
+#include "broker/engine/quorum/liveness/liveness_options.h"
 #include "broker/machines/liveness/lease_grants.h"
 #include "broker/machines/liveness/silence_agreement.h"
 #include "common/foundation/base/log.h"
@@ -27,7 +28,7 @@ class SilenceFencer {
     liveness::LeaseGrants& leases;
     Epoch epoch;  // of this term
   };
-  SilenceFencer(Deps deps, NodeId self, Duration floor);
+  SilenceFencer(Deps deps, NodeId self, const LivenessOptions& options);
 
   void set_brokers(const metadata::MetadataImage& image);
   liveness::SilenceAgreement& agreement() { return agreement_; }
@@ -40,6 +41,7 @@ class SilenceFencer {
 
   Deps deps_;
   Duration floor_;
+  bool replaces_brokers_;
   liveness::SilenceAgreement agreement_;
   std::set<NodeId> in_progress_;
   std::vector<NodeId> unreachable_;  // as the controller knows them

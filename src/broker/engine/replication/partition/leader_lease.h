@@ -1,5 +1,5 @@
 // One core's copy of the broker's lease (machines/liveness/lease.h), and the topics that take acks=0 or acks=1 writes
-// on this core. Until the first renew(), as on a node without failure detection, it restricts nothing.
+// on this core. Until the first renew(), as on a node without early replacement, it restricts nothing.
 #pragma once
 
 #include <map>
