@@ -15,7 +15,9 @@ io::Task<BrokerRegistrationResponse> broker_registration(const BrokerRegistratio
                                                          RequestContext& context) {
   auto handed = hand_on<BrokerRegistrationResponse>(request, context, controller_caller(context));
   auto response = co_await std::move(handed);
-  if (response.error_code == 0) note_broker(context, request.broker_id);
+  if (response.error_code != 0) co_return response;
+  context.doors.broker_connections->on_registration(request.broker_id);
+  note_broker(context, request.broker_id);
   co_return response;
 }
 

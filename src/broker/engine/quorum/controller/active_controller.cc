@@ -66,7 +66,7 @@ ActiveController::ActiveController(Deps deps, Duration idle_interval)
       log_(std::move(deps.log)),
       idle_interval_(idle_interval),
       tick_due_(reactor_),
-      brokers_(tick_due_),
+      brokers_(tick_due_, options_.node),
       tasks_(reactor_.ready()) {}
 
 Result<void> ActiveController::on_elected() {
@@ -86,7 +86,7 @@ Result<void> ActiveController::on_elected() {
   HW_CHECK(publication.has_value());
   events_.machine().activate(publication->image, reactor_.now());
   leader_.activate(std::move(*publication));
-  brokers_.take_changes();
+  brokers_.on_elected();
   // If the former leader was also a broker, that broker is probably dead. A live one reconnects at once.
   if (const auto former = driver_.take_disconnected_leader()) brokers_.presume_lost(*former);
   register_self();

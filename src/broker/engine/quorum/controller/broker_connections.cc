@@ -26,6 +26,18 @@ BrokerConnections::Handle BrokerConnections::track(NodeId broker, Duration setup
   return std::make_shared<const Presence>(*this, broker);
 }
 
+bool BrokerConnections::is_brokers_fetch(NodeId broker, const Uuid& directory) {
+  if (broker == self_) return false;
+  if (directory.is_zero()) return true;
+  if (directories_.size() > reported_max) directories_.clear();
+  return directories_.try_emplace(broker, directory).first->second == directory;
+}
+
+void BrokerConnections::on_elected() {
+  directories_.clear();
+  take_changes();
+}
+
 void BrokerConnections::leave(NodeId broker) {
   const auto place = open_.find(broker);
   if (--place->second.count > 0) return;

@@ -11,6 +11,7 @@
 
 #include "common/foundation/base/ids.h"
 #include "common/foundation/base/time.h"
+#include "common/foundation/base/uuid.h"
 
 namespace highwater::liveness {
 struct LeaseRequest;
@@ -32,13 +33,20 @@ class ReportListener {
 
 class BrokerConnections {
  public:
-  // `notifier` is notified when has_changes() becomes true.
-  explicit BrokerConnections(Notifier& notifier) : notifier_(notifier) {}
+  // `notifier` is notified when has_changes() becomes true. The broker with the id `self` runs in this process.
+  BrokerConnections(Notifier& notifier, NodeId self) : notifier_(notifier), self_(self) {}
 
   // A connection holds its handle until it closes.
   using Handle = std::shared_ptr<const void>;
   // `setup_time` runs from accepting the connection to the request that identified the broker.
   Handle track(NodeId broker, Duration setup_time = {});
+  // Whether a metadata fetch comes from the broker's process, and not from another node with the same id. A fetch has
+  // no broker epoch, so the first directory since the broker's registration identifies it. Zero is an unknown
+  // directory.
+  bool is_brokers_fetch(NodeId broker, const Uuid& directory);
+  void on_registration(NodeId broker) { directories_.erase(broker); }
+  // Call when this controller becomes active: it has not seen the registrations before.
+  void on_elected();
   // Reports the broker as lost unless it has a connection to this controller.
   void presume_lost(NodeId broker);
 
@@ -65,10 +73,12 @@ class BrokerConnections {
   void leave(NodeId broker);
 
   Notifier& notifier_;
+  NodeId self_;
   ReportListener* report_listener_ = nullptr;
   std::map<NodeId, Connected> open_;
   std::map<NodeId, Duration> changed_;  // since take_changes(), with their setup times
   std::set<NodeId> reported_lost_;
+  std::map<NodeId, Uuid> directories_;  // of the brokers' metadata logs
 };
 
 }  // namespace highwater::engine

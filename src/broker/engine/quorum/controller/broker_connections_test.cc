@@ -18,7 +18,7 @@ struct Stage {
   io::sim::Machine& machine = world.add_machine({.name = "controller"});
   io::sim::Process& process = machine.start({}, [](io::sim::Process&) { return std::make_unique<io::sim::Program>(); });
   Notifier notifier{process.reactor(0)};
-  BrokerConnections connections{notifier};
+  BrokerConnections connections{notifier, 9};
 };
 
 }  // namespace
@@ -56,6 +56,21 @@ TEST_CASE("a broker that is presumed lost gets the setup time of the nearest oth
   const auto nearby = stage.connections.track(3, Duration::from_ms(100));
   stage.connections.presume_lost(1);
   CHECK(stage.connections.take_changes().setup_times.at(1).ms() == 100);
+}
+
+TEST_CASE("the fetches of another node with a broker's id do not count as that broker's") {
+  Stage stage;
+  const Uuid own = Uuid::from_halves(1, 1);
+  const Uuid other = Uuid::from_halves(2, 2);
+  CHECK_FALSE(stage.connections.is_brokers_fetch(9, other));
+  CHECK(stage.connections.is_brokers_fetch(2, own));
+  CHECK_FALSE(stage.connections.is_brokers_fetch(2, other));
+  CHECK(stage.connections.is_brokers_fetch(2, own));
+  CHECK(stage.connections.is_brokers_fetch(2, {}));
+  stage.connections.on_registration(2);
+  CHECK(stage.connections.is_brokers_fetch(2, other));
+  stage.connections.on_elected();
+  CHECK(stage.connections.is_brokers_fetch(2, own));
 }
 
 TEST_CASE("a lost broker is back with its next connection") {

@@ -236,8 +236,9 @@ io::Task<void> BrokerLifecycle::State::register_broker() {
       co_return finish_registration(failure(fmt::format("broker {} could not register with the controller: {} ({})",
                                                         identity.id, api::error_name(why), api::error_text(why))));
     if (std::exchange(logged, why) != why)
-      log.warn("The controller does not register broker {} yet: {}; trying on for {} ms", identity.id,
-               api::error_name(why), (deadline - reactor.now()).ms());
+      log.warn("The controller does not register broker {} yet: {}; trying on for {} ms{}", identity.id,
+               api::error_name(why), (deadline - reactor.now()).ms(),
+               why == ErrorCode::duplicate_broker_registration ? ". Check that no other node has this node.id" : "");
     co_await reactor.sleep_until(reactor.now() + retry.next_delay());
   }
 }

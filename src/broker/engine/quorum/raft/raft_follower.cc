@@ -34,6 +34,14 @@ const messages::FetchResponse::PartitionData* metadata_part(const messages::Fetc
   return &response.responses[0].partitions[0];
 }
 
+// Other voters name the leader too, even a dead one, but with other errors. The leader refuses a fetch with its own id.
+bool is_from_leader(const messages::FetchResponse& response, NodeId leader) {
+  const auto* part = metadata_part(response);
+  if (part == nullptr || part->current_leader.leader_id != leader) return false;
+  const ErrorCode error = api::error_from_wire(part->error_code);
+  return error == ErrorCode::none || error == ErrorCode::unknown_server_error;
+}
+
 }  // namespace
 
 RaftFollower::RaftFollower(Deps deps, std::function<void()> on_applied)
@@ -228,6 +236,15 @@ io::Task<bool> RaftFollower::fetch_once() {
         "the controller at {} belongs to another cluster than this node, whose cluster.id is {}: correct "
         "controller.quorum.voters or controller.quorum.bootstrap.servers, or format a new node for that cluster",
         link_.addresses(), options_.cluster_id);
+    if (!status_.catching_up()) log_error_once(why);
+    status_.end_catch_up(failure(why));
+    co_return false;
+  }
+  if (is_from_leader(response->value, options_.node)) {
+    const std::string why = fmt::format(
+        "node.id {} is in use by the active controller at {}:{}: give this node an id of its own, and format its "
+        "directories again",
+        options_.node, channel->address().host, channel->address().port);
     if (!status_.catching_up()) log_error_once(why);
     status_.end_catch_up(failure(why));
     co_return false;
