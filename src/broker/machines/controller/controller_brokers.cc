@@ -121,12 +121,14 @@ void Controller::on_image(metadata::ImageHandle image, const metadata::MetadataD
   if (!delta.configs().empty() && !index_.leaderless().empty()) next_rescue_ = {};
 }
 
-// A process locks its log directories, so whoever has them now has outlived the process that had them before. Once the
-// former process has sent this controller a heartbeat, the same directories mean that somebody has copied the disks.
+// A process locks its log directories, so whoever has them now has outlived the process that had them before. While the
+// former process stays connected after a heartbeat, the same directories mean that somebody has copied the disks.
 bool Controller::is_successor(const messages::BrokerRegistrationRequest& request,
                               const metadata::BrokerImage& existing) const {
   if (request.broker_id == settings_.node) return true;
-  return heartbeats_.is_presumed_alive(request.broker_id) && !request.log_dirs.empty() &&
+  const bool may_have_ended =
+      heartbeats_.is_presumed_alive(request.broker_id) || heartbeats_.was_disconnected(request.broker_id);
+  return may_have_ended && !request.log_dirs.empty() &&
          std::ranges::is_permutation(request.log_dirs, existing.directories);
 }
 

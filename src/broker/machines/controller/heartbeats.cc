@@ -31,6 +31,7 @@ void BrokerHeartbeats::hear(NodeId broker, BrokerEpoch epoch, Instant now) {
   if (found == brokers_.end() || found->second.epoch != epoch) return;
   found->second.heard = now;
   found->second.is_presumed = false;
+  found->second.was_disconnected = false;
   found->second.lost.reset();
   found->second.reprieved_until.reset();
 }
@@ -43,6 +44,11 @@ void BrokerHeartbeats::presume_alive(NodeId broker, BrokerEpoch epoch, Instant n
 bool BrokerHeartbeats::is_presumed_alive(NodeId broker) const {
   const auto found = brokers_.find(broker);
   return found != brokers_.end() && found->second.is_presumed;
+}
+
+bool BrokerHeartbeats::was_disconnected(NodeId broker) const {
+  const auto found = brokers_.find(broker);
+  return found != brokers_.end() && found->second.was_disconnected;
 }
 
 bool BrokerHeartbeats::is_disconnected(NodeId broker) const {
@@ -60,6 +66,7 @@ void BrokerHeartbeats::lose_connection(NodeId broker, BrokerEpoch epoch, Instant
   if (found == brokers_.end() || found->second.epoch != epoch || found->second.lost.has_value()) return;
   const Duration reconnect_time = std::min(setup_time * setups_per_reconnect, reconnect_time_max);
   found->second.lost = Loss{now, std::max(patience_.lost_connection, reconnect_time), Outage::one_broker};
+  found->second.was_disconnected = true;
   classify_losses(now);
 }
 

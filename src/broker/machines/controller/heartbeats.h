@@ -50,6 +50,8 @@ class BrokerHeartbeats {
   // A new controller has heard nothing of the broker yet, and grants it a whole session.
   void presume_alive(NodeId broker, BrokerEpoch epoch, Instant now);
   bool is_presumed_alive(NodeId broker) const;
+  // Whether all its connections have closed since its last heartbeat. A new one may be that of its next process.
+  bool was_disconnected(NodeId broker) const;
   // The broker was heard of. Before its first sign of life a registered broker has no session that could run out.
   void hear(NodeId broker, BrokerEpoch epoch, Instant now);
   // Whether somebody else may not take its id: no longer when its connections are closed or it was allowed to stop.
@@ -94,6 +96,7 @@ class BrokerHeartbeats {
     BrokerEpoch epoch = -1;
     std::optional<Instant> heard;
     bool is_presumed = false;  // nothing was heard in truth
+    bool was_disconnected = false;
     std::optional<Loss> lost;  // its connections are closed
     std::optional<Instant> reprieved_until;
     Fencing fencing = Fencing::fenced;

@@ -1,4 +1,4 @@
-"""A new node is started with the node.id of a running one."""
+"""A new node is started with the node.id of a running one, or of one that has just been killed."""
 
 import glob
 import re
@@ -55,6 +55,13 @@ class DuplicateId(NodeTest):
         self.assertEqual(self.fenced_brokers(cluster), [])
         cluster.kill(2)
         until(PATIENCE, "the new leader", lambda: placement_of(cluster, "orders", not_through=2).leader == 1)
+
+    def test_a_killed_broker_that_restarts_within_the_grace_period_is_registered(self):
+        # Both outlast the test, so the new process connects before the former one is fenced.
+        cluster = self.start_cluster({"broker.session.timeout.ms": "3600000", "highwater.lost.connection.grace.ms": "3600000"})
+        cluster.kill(2)
+        restarted = cluster.nodes[2].launch()
+        until(PATIENCE, "the second start", lambda: restarted.output.count("Kafka Server started") == 2)
 
 
 if __name__ == "__main__":
