@@ -16,7 +16,12 @@ Slice allocate_large_block(std::size_t bytes) {
   const Slice range = Slice::allocate(2 * bytes);
   const std::size_t beyond = reinterpret_cast<std::uintptr_t>(range.data()) % bytes;
   Slice block = range.part(bytes - beyond, bytes);
-  (void)::madvise(block.writable().data(), bytes, MADV_HUGEPAGE);
+  // The advice holds only for this page fault. The allocator reuses the range for small objects, and each of them would
+  // keep a huge page resident.
+  std::uint8_t* const page = block.writable().data();
+  (void)::madvise(page, bytes, MADV_HUGEPAGE);
+  *page = 0;
+  (void)::madvise(page, bytes, MADV_NOHUGEPAGE);
   return block;
 }
 
