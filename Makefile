@@ -13,7 +13,7 @@ export CCACHE_NOHASHDIR := 1
 export CTEST_OUTPUT_ON_FAILURE := 1
 export HIGHWATER_PROFILE := none
 
-.PHONY: help setup-build setup setup-lint setup-sanitizers build run demo test test-full test-delays test-hosts test-parsers test-links lint lint-workflows dev asan tsan tidy python sim fuzz differential golden reference docs bench bench-table hostile damage-matrix maintenance soak interop interop-smoke install uninstall deb dist image image-test package-build kubernetes-test portability-test package-test clean
+.PHONY: help setup-build setup setup-lint setup-sanitizers build run demo test test-full test-delays test-hosts test-parsers test-links lint lint-workflows dev asan tsan tidy python sim fuzz differential golden reference docs bench bench-table hostile memory-limit damage-matrix maintenance soak interop interop-smoke install uninstall deb dist image image-test package-build kubernetes-test portability-test package-test clean
 
 help:
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' Makefile
@@ -129,6 +129,10 @@ bench-table: setup ## print the broker's tables of docs/performance.md; OPTIONS=
 hostile: setup ## bad input at 50,000/s for SECONDS=600, and what others feel of it
 	@build_support/build.sh release highwater flood
 	@python3 -B -m tests.broker.hostile.flood_test build/release/bin/highwater build/release/bin/flood --strict --seconds "$(if $(filter command line,$(origin SECONDS)),$(SECONDS),600)"
+
+memory-limit: setup ## starts and bursts of requests in a cgroup of 512 MiB; needs root; OPTIONS=--help
+	@build_support/build.sh release highwater
+	@python3 -B -m tests.broker.hosts.memory_limit $(OPTIONS)
 
 damage-matrix: setup ## each kind of damage to each kind of file, on three nodes
 	@build_support/build.sh release highwater

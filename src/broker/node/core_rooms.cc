@@ -10,6 +10,7 @@
 #include "broker/node/hidden_settings.h"
 #include "broker/node/listening.h"
 #include "broker/node/liveness_settings.h"
+#include "broker/node/memory_budget.h"
 #include "broker/node/registry_client.h"
 #include "common/machines/configs/values.h"
 #include "common/protocol/api/internal_topics.h"
@@ -28,8 +29,10 @@ engine::ReplicaManagerOptions host_options(const CoreDeps& deps) {
   options.retention_check_interval = settings.log.retention_check_interval;
   options.producer_expiration_ms = settings.log.producer_id_expiration.ms();
   options.max_decompressed_batch_bytes = static_cast<std::uint64_t>(settings.own.max_decompressed_batch_bytes);
-  options.tail_bytes = static_cast<std::size_t>(settings.own.tail_bytes);
-  options.index_bytes = static_cast<std::size_t>(settings.own.index_bytes);
+  const MemoryBudget budget = core_memory_budget(settings, deps.cores.count());
+  options.tail_bytes = budget.tails;
+  options.index_bytes = budget.indexes;
+  options.scan_bytes = budget.scans;
   const configs::ConfigReader config(configs::Scope::broker, settings.text);
   options.large_write_bytes = static_cast<std::uint64_t>(config.integer("highwater.large.write.bytes"));
   options.journal_bytes = static_cast<std::uint64_t>(config.integer("highwater.journal.bytes"));

@@ -2,17 +2,19 @@
 
 #include <algorithm>
 
+#include "broker/node/memory_budget.h"
+
 namespace highwater::node {
 namespace {
 
 // Each core has an equal share.
-server::RequestMemoryLimits request_memory(const configs::NetworkSettings& network, std::size_t cores) {
-  server::RequestMemoryLimits limits;
-  if (network.queued_max_request_bytes > 0) limits.bytes = static_cast<std::size_t>(network.queued_max_request_bytes);
-  limits.bytes /= cores;
-  limits.answer_bytes = static_cast<std::size_t>(network.queued_max_response_bytes) / cores;
-  limits.waiting_requests = std::max<std::size_t>(1, static_cast<std::size_t>(network.queued_max_requests) / cores);
-  return limits;
+server::RequestMemoryLimits request_memory(const configs::BrokerSettings& settings, std::size_t cores) {
+  const MemoryBudget budget = core_memory_budget(settings, cores);
+  const auto requests = static_cast<std::size_t>(settings.network.queued_max_requests);
+  return {.bytes = budget.requests,
+          .waiting_requests = std::max<std::size_t>(1, requests / cores),
+          .answer_bytes = budget.responses,
+          .listing_bytes = budget.listings};
 }
 
 server::ListenerKind kind_of(const configs::BrokerSettings& settings, const configs::Endpoint& endpoint) {
@@ -45,7 +47,7 @@ server::ServerOptions server_options(const configs::BrokerSettings& settings, co
   }
   const configs::NetworkSettings& network = settings.network;
   options.sockets = {network.listen_backlog, network.send_buffer_bytes, network.receive_buffer_bytes};
-  options.limits.memory = request_memory(network, cores);
+  options.limits.memory = request_memory(settings, cores);
   options.limits.frame_bytes_max = static_cast<std::size_t>(network.request_max_bytes);
   options.limits.frame_time_max = settings.own.request_read_timeout;
   options.limits.write_time_max = settings.own.response_write_timeout;

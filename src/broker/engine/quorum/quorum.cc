@@ -239,6 +239,7 @@ QuorumMetrics Quorum::metrics() const {
           .epoch = raft.epoch(),
           .high_watermark = high_watermark(),
           .log_end = impl_->metadata_log.next_offset(),
+          .tail_bytes = impl_->metadata_log.tail_memory(),
           .appended_records = impl_->leader.appended_records(),
           .fetched_records = impl_->follower.fetched_records(),
           .last_election = impl_->driver.last_election(),

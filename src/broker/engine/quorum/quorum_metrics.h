@@ -19,6 +19,7 @@ struct QuorumMetrics {
   Epoch epoch = no_epoch;
   Offset high_watermark = no_offset;
   Offset log_end = no_offset;
+  std::size_t tail_bytes = 0;  // of the metadata log
   std::int64_t appended_records = 0;
   std::int64_t fetched_records = 0;
   std::optional<Duration> last_election;

@@ -87,8 +87,22 @@ void add_cleaner(const CoreComponents& core, CleanerSample& out) {
   for (const auto& directory : core.replicas->directories()) out.uncleanable.try_emplace(directory.path);
 }
 
+void add_memory(const CoreComponents& core, Snapshot& out) {
+  for (const server::Server* each : core.servers) {
+    out.memory["requests"] += each->request_memory();
+    out.memory["responses"] += each->response_memory();
+    out.memory["listings"] += each->listing_memory();
+  }
+  if (core.replicas == nullptr) return;
+  const engine::ReplicaManagerCounters counters = core.replicas->counters();
+  out.memory["scans"] += counters.scans;
+  out.memory["tails"] += counters.tails;
+  out.memory["indexes"] += counters.indexes;
+}
+
 void add_core_counters(const CoreComponents& core, Snapshot& out) {
   out.core_cpu_seconds.push_back(metrics::cpu_seconds(RUSAGE_THREAD));
+  add_memory(core, out);
   for (const server::Server* each : core.servers)
     if (each->metrics() != nullptr) add_server_counters(*each->metrics(), out);
   if (core.replicas == nullptr) return;
@@ -146,6 +160,8 @@ std::size_t add_replica(const TopicPartition& id, const engine::HostedPartition&
   out.replicas.push_back({id, partition.leads(), hosted.settings.min_insync_replicas, store.start(),
                           partition.high_watermark(), store.end(), store.size_bytes(), store.segment_count(),
                           partition.last_stable_offset(), producers.size(), producers.oldest_open_txn_timestamp()});
+  const engine::Segment& active = *store.segment_at(store.end());
+  out.memory["active_indexes"].bytes += active.offsets.memory() + active.times.memory();
   out.follower_lag_max = std::max(out.follower_lag_max, partition.follower_lag());
   return 1 + store.segment_count() / 8;
 }
@@ -229,6 +245,7 @@ std::optional<Snapshot> Collector::collect() {
 void Collector::copy_node(Snapshot& out) const {
   out.image = node_.publisher->image();
   out.quorum = node_.quorum->metrics();
+  out.memory["metadata_tail"].bytes = out.quorum.tail_bytes;
   out.changes = changes_;
   out.late_transaction_before =
       node_.cores.front().reactor->wall_now().ms - settings_.transaction_max_timeout_ms - late_transaction_margin_ms;

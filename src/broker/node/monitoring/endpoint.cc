@@ -15,6 +15,7 @@
 #include "common/http/server/server.h"
 #include "common/io/address_text.h"
 #include "common/io/linux/clock.h"
+#include "common/io/linux/resource_limits.h"
 
 namespace highwater::node::monitoring {
 namespace {
@@ -189,6 +190,7 @@ class HttpEndpoint final : public Endpoint {
   void write_snapshot(const Snapshot& snapshot, Report& out) {
     out.gauge("highwater_cluster_info", "The id of the cluster.").add({{"cluster_id", collector_->cluster_id()}}, 1);
     write_network_metrics(snapshot, out);
+    write_memory_metrics(snapshot, memory_limit_, out);
     write_raft_metrics(snapshot.quorum, out);
     if (settings_.is_controller) write_controller_metrics(snapshot, io::read_wall(), out);
     if (settings_.is_broker) {
@@ -207,6 +209,7 @@ class HttpEndpoint final : public Endpoint {
   const std::shared_ptr<const NodeSecurity> security_;
   const Instant started_ = io::read_monotonic();
   const WallTime started_wall_ = io::read_wall();
+  const std::uint64_t memory_limit_ = io::usable_memory_bytes();
   std::vector<std::string> urls_;
   std::atomic<NodeState> state_ = NodeState::starting;
   std::unique_ptr<Collector> collector_;  // set before the state becomes running

@@ -14,6 +14,7 @@ inline bool has_preferred_leader(const metadata::PartitionImage& partition) {
 
 // Every node.
 void write_network_metrics(const Snapshot& node, Report& out);
+void write_memory_metrics(const Snapshot& node, std::uint64_t limit, Report& out);
 void write_raft_metrics(const engine::QuorumMetrics& quorum, Report& out);
 
 void write_controller_metrics(const Snapshot& node, WallTime now, Report& out);

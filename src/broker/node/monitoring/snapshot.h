@@ -15,6 +15,7 @@
 #include "broker/node/disk_reserves.h"
 #include "broker/recovery/repair/options.h"
 #include "broker/server/network/server_metrics.h"
+#include "common/io/memory_pool.h"
 
 namespace highwater::node::monitoring {
 
@@ -106,6 +107,7 @@ struct Snapshot {
   PartitionChanges changes;
   std::vector<double> core_cpu_seconds;
   std::uint64_t core_messages = 0;
+  std::map<std::string, io::MemoryUse> memory;  // by part
 
   std::map<server::RequestKind, server::RequestTimes> requests;
   std::map<std::pair<std::int16_t, api::ErrorCode>, std::uint64_t> errors;

@@ -1,5 +1,5 @@
-// The defaults of a node's memory budgets under a memory limit. Together they take at most half of it, which leaves the
-// rest to metadata, connections and the page cache.
+// Fits the parts of a node's memory budget (broker/node/memory_budget.h) and the cleaner's buffer to the memory that it
+// may use. Together they take at most 9/16 of it, which leaves the rest to metadata, connections and the page cache.
 #pragma once
 
 #include <cstddef>

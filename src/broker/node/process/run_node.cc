@@ -329,7 +329,8 @@ ExitStatus run(LoadedConfig& config, const program::LogOptions& log_options, con
               file_engine_name((*cores)->reactor(0), *volumes));
   const io::CgroupLimits limits = io::read_cgroup_limits();
   scale_limits_to_cores(config.settings, reactors);
-  fit_memory_budgets(config.settings, limits, (*cores)->size());
+  const auto memory_bytes = static_cast<std::int64_t>(io::usable_memory_bytes());
+  fit_memory_budgets(config.settings, {.cpus = limits.cpus, .memory_bytes = memory_bytes}, (*cores)->size());
   if (limits.memory_bytes)
     logger.info("The default memory budgets follow the cgroup's limit of {} MiB", *limits.memory_bytes >> 20);
   const auto by_default = manner.formats_empty == FormatsEmpty::any ? MonitoringDefault::on : MonitoringDefault::off;

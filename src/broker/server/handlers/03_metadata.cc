@@ -4,6 +4,7 @@
 #include <absl/container/flat_hash_set.h>
 
 #include <algorithm>
+#include <span>
 
 #include "broker/engine/quorum/metadata_log/metadata_publisher.h"
 #include "broker/server/handlers/cluster_view.h"
@@ -40,6 +41,31 @@ Topic failed_topic(ErrorCode error, std::optional<std::string_view> name, const 
   return topic;
 }
 
+bool asks_for_all(const MetadataRequest& request, std::int16_t version) {
+  return !request.topics || (request.topics->empty() && api::metadata_empty_list_means_all(version));
+}
+
+// The topics and partitions of the response. Of many topics it counts the first and extrapolates, because a burst of
+// requests must not stall the loop (rule L1). Such a response is a listing, however small the first topics are.
+std::size_t expected_items(const MetadataRequest& request, const RequestContext& context) {
+  constexpr std::size_t counted_max = 128;
+  const metadata::MetadataImage& image = *context.image;
+  const bool is_all = asks_for_all(request, context.version());
+  const std::size_t topics = is_all ? image.topic_count() : request.topics->size();
+  const std::size_t counted = std::min(topics, counted_max);
+  std::size_t items = counted;
+  const auto add = [&](const metadata::TopicImage* topic) { items += topic != nullptr ? topic->partitions.size() : 0; };
+  if (is_all) {
+    auto at = image.topic_names().begin();
+    for (std::size_t i = 0; i < counted; ++i, ++at) add(image.find_topic(at->second));
+  } else {
+    for (const auto& asked : std::span(*request.topics).first(counted))
+      add(asked.name && asked.topic_id.is_zero() ? image.find_topic(asked.name->view())
+                                                 : image.find_topic(asked.topic_id));
+  }
+  return counted == topics ? items : std::max(items * topics / counted, listing_items_min);
+}
+
 class Answering {
  public:
   Answering(const MetadataRequest& request, RequestContext& context)
@@ -52,7 +78,7 @@ class Answering {
   // Looks at the topics that are wanted.
   io::Task<void> look() {
     if (asks_amiss() != ErrorCode::none) co_return;
-    if (all_topics()) {
+    if (asks_for_all(request_, context_.version())) {
       for (auto at = image_.topic_names().begin(); at != std::default_sentinel; ++at) {
         const std::size_t items = add_existing(*image_.find_topic(at->second));
         if (pace_.ends_turn(items)) co_await pace_.next_turn();
@@ -111,10 +137,6 @@ class Answering {
     }
     response_.error_code = api::wire_code(asks_amiss());
     return std::move(response_);
-  }
-
-  bool all_topics() const {
-    return !request_.topics || (request_.topics->empty() && api::metadata_empty_list_means_all(context_.version()));
   }
 
   // These give how many topics and partitions they looked at.
@@ -258,6 +280,8 @@ MetadataResponse too_many_topics() {
 
 io::Task<MetadataResponse> metadata_of(const MetadataRequest& request, RequestContext& context) {
   if (request.topics && request.topics->size() > named_topics_max) co_return too_many_topics();
+  if (const std::size_t items = expected_items(request, context); items >= listing_items_min)
+    co_await context.reserve_listing(items);
   Answering first(request, context);
   co_await first.look();
   if (first.to_create().empty()) co_return co_await first.answer();

@@ -129,6 +129,18 @@ void complete_all(AnsweredGroup& group, const RequestContext& context) {
   });
 }
 
+// A group that is asked for all its offsets may have any number.
+std::size_t expected_partitions(const std::vector<Asked>& all) {
+  std::size_t named = 0;
+  bool is_unknown = false;
+  for (const Asked& asked : all) {
+    is_unknown = is_unknown || !asked.group.topics;
+    if (!asked.group.topics) continue;
+    for (const AskedTopic& topic : *asked.group.topics) named += topic.partition_indexes.size();
+  }
+  return is_unknown ? std::max(named, listing_items_min) : named;
+}
+
 OffsetFetchResponse response_of(std::vector<AnsweredGroup> groups, std::int16_t version) {
   OffsetFetchResponse response;
   if (api::offset_fetch_names_groups(version)) {
@@ -153,6 +165,8 @@ io::Task<OffsetFetchResponse> offset_fetch(const OffsetFetchRequest& request, Re
   const Wanted wanted = request.require_stable ? Wanted::stable : Wanted::newest;
   std::vector<Asked> all;
   for (AskedGroup& group : groups_of(request, context.version())) all.emplace_back().group = std::move(group);
+  if (const std::size_t expected = expected_partitions(all); expected >= listing_items_min)
+    co_await context.reserve_listing(expected);
   for (Asked& asked : all) ask_coordinator(asked, wanted, context);
 
   std::vector<AnsweredGroup> groups;

@@ -58,6 +58,19 @@ bool asks_only_for_lineage(const Asked& resource) {
   return keys.has_value() && keys->size() == 1 && keys->front().view() == api::lineage_key;
 }
 
+std::size_t expected_entries(const DescribeConfigsRequest& request) {
+  constexpr std::size_t keys_of_topic = 40;
+  constexpr std::size_t keys_of_broker = 400;
+  std::size_t entries = 0;
+  for (const Asked& resource : request.resources) {
+    const auto& keys = resource.configuration_keys;
+    const std::size_t all =
+        static_cast<ResourceType>(resource.resource_type) == ResourceType::broker ? keys_of_broker : keys_of_topic;
+    entries += keys.has_value() && !keys->empty() ? std::min(keys->size(), all) : all;
+  }
+  return std::min(entries, entries_max);
+}
+
 class Describing {
  public:
   Describing(const DescribeConfigsRequest& request, RequestContext& context)
@@ -211,6 +224,8 @@ class Describing {
 }  // namespace
 
 io::Task<DescribeConfigsResponse> describe_configs(const DescribeConfigsRequest& request, RequestContext& context) {
+  if (const std::size_t entries = expected_entries(request); entries >= listing_items_min)
+    co_await context.reserve_listing(entries);
   DescribeConfigsResponse response;
   Describing describing(request, context);
   // One resource of a type that nobody knows spoils the whole request.

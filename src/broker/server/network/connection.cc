@@ -150,6 +150,7 @@ void Connection::close() {
   ++room_.counters.closed;
   if (usage_ != nullptr) flush_usage();
   socket_->close();
+  unsent_listings_.clear();
   account();
   if (room_made_.pending()) room_made_.complete({});
 }
@@ -168,6 +169,12 @@ void Connection::shed(std::string_view why) {
 bool Connection::is_stalled(Instant now) const {
   if (!sending_rest_ || write_blocked_ == Instant::never()) return false;
   return now - write_blocked_ > stall_time || now - sending_since_ > response_time_max;
+}
+
+std::size_t Connection::listing_memory() const {
+  std::size_t bytes = 0;
+  for (const UnsentListing& listing : unsent_listings_) bytes += listing.memory.bytes();
+  return bytes;
 }
 
 void Connection::check_deadlines(Instant now) {
@@ -232,7 +239,8 @@ bool Connection::memory_allows() const {
 void Connection::account() {
   RequestMemory::Held now;
   if (!closed_) {
-    now = {frames_.memory() + waiting_bytes_ + in_flight_bytes_, waiting_.size() - next_waiting_, unsent_memory_};
+    now = {frames_.memory() + waiting_bytes_ + in_flight_bytes_, waiting_.size() - next_waiting_,
+           unsent_memory_ - std::min(unsent_memory_, listing_memory())};
     if (last_started_ == nullptr || !is_produce(*last_started_)) now.other_bytes = now.bytes;
     if (last_started_ == nullptr || !is_fetch(*last_started_) || peer_.is_follower)
       now.other_answer_bytes = now.answer_bytes;
@@ -479,7 +487,8 @@ RequestContext Connection::context_of(Waiting request) {
           .batch = std::move(request.batch),
           .fetch_bytes_max = std::max(room_.memory.fetch_bytes_max(), fetch_bytes_min),
           .usage = usage_.get(),
-          .record = slots_.back().record.get()};
+          .record = slots_.back().record.get(),
+          .listings = &room_.listings};
 }
 
 io::Task<void> Connection::serve_one(Waiting request, std::size_t slot) {
@@ -493,6 +502,13 @@ io::Task<void> Connection::serve_one(Waiting request, std::size_t slot) {
     context.first_error = api::ErrorCode::unsupported_version;
   } else {
     answer = co_await handler->serve(context);
+  }
+  if (context.listing.bytes() != 0) {
+    std::size_t bytes = 0;
+    for (const Piece& piece : answer.pieces) bytes += piece.size();
+    room_.listings.note_encoded(handler->key, bytes);
+    context.listing.resize(bytes);
+    slots_[slot - slot_base_].listing = std::move(context.listing);
   }
   if (usage_ != nullptr) note_served(slot, context, answer);
   answered(slot, std::move(answer));
@@ -593,6 +609,7 @@ void Connection::let_out(Slot& slot) {
   if (slot.answer.kind == AnswerKind::hang_up) hang_up(slot.answer.reason);
   const std::size_t before = unsent_bytes_;
   for (Piece& piece : slot.answer.pieces) queue(std::move(piece));
+  if (slot.listing.bytes() != 0) unsent_listings_.push_back({std::move(slot.listing), sent_bytes_ + unsent_bytes_});
   count_released(slot, unsent_bytes_ - before);
 }
 
@@ -643,6 +660,7 @@ void Connection::sent(std::size_t bytes) {
   room_.counters.bytes_out += bytes;
   if (trace_) trace_sent(bytes);
   sent_bytes_ += bytes;
+  std::erase_if(unsent_listings_, [this](const UnsentListing& listing) { return listing.end <= sent_bytes_; });
   if (!unsent_records_.empty()) finish_records();
   if (bytes > 0) {
     write_blocked_ = Instant::never();

@@ -66,6 +66,7 @@ struct ConnectionRoom {
   NetworkCounters counters;
   Slice scratch;
   RequestMemory memory;
+  ListingMemory listings;
   engine::CoreIndex core = 0;
   bool moves_connections = false;                // to the cores of their partitions
   io::TurnEndHook* when_room_is_made = nullptr;  // lets those read that could not
@@ -100,6 +101,7 @@ class Connection final : private io::TurnEndHook, private DirectOwner {
   // Whether the peer has stopped reading its responses, or is slower than any client's timeout allows.
   bool is_stalled(Instant now) const;
   std::size_t response_memory() const { return unsent_memory_; }
+  std::size_t listing_memory() const;  // the part of it that ListingMemory counts
   std::size_t incomplete_request_memory() const { return frames_.memory(); }
 
   Instant last_active() const { return last_active_; }
@@ -127,6 +129,7 @@ class Connection final : private io::TurnEndHook, private DirectOwner {
   };
   struct Slot {
     Answer answer;
+    io::MemoryPool::Lease listing;
     std::unique_ptr<DirectRequest> direct;
     std::size_t request_bytes = 0;
     Instant received;
@@ -142,6 +145,10 @@ class Connection final : private io::TurnEndHook, private DirectOwner {
     ClientUsage* usage = nullptr;
     std::size_t slot = 0;
     std::uint64_t end = 0;  // sent_bytes_ once its response is sent
+  };
+  struct UnsentListing {
+    io::MemoryPool::Lease memory;
+    std::uint64_t end = 0;  // sent_bytes_ once it is sent
   };
   struct FormerUsage {
     std::unique_ptr<ClientUsage> usage;
@@ -249,6 +256,7 @@ class Connection final : private io::TurnEndHook, private DirectOwner {
   std::size_t first_unsent_ = 0;
   std::size_t unsent_bytes_ = 0;
   std::size_t unsent_memory_ = 0;  // the part of unsent_bytes_ that is not in files
+  std::vector<UnsentListing> unsent_listings_;
 
   Instant last_active_;
   Instant frame_begun_ = Instant::never();

@@ -279,4 +279,52 @@ TEST_CASE("answers that nobody takes are bounded in all, and the largest are giv
   CHECK(stage.program->server->counters().shed < 6);
 }
 
+TEST_CASE("listings wait for memory in the order of arrival, while other requests are served") {
+  ConnectionLimits limits;
+  limits.memory.listing_bytes = 1000;  // less than any listing
+  Stage stage(limits);
+  std::array<Client, 4> clients;
+  for (std::size_t i = 0; i < clients.size(); ++i)
+    stage.connect(clients[i], list_groups(1, "hold-" + std::to_string(i)));
+  Client member;
+  stage.connect(member, offset_commit(1, "a") + fetch(2, "b") + produce(3, "c"));
+  CHECK(member.correlations() == Correlations{1, 2, 3});
+  CHECK(stage.doors().held.size() == 1);
+  CHECK(stage.program->server->listing_memory().waits == 3);
+
+  clients[1].socket->close();
+  stage.run();
+  stage.release("hold-0");
+  CHECK(stage.doors().held.contains("hold-2"));
+  CHECK(stage.doors().held.size() == 2);
+  stage.release("hold-2");
+  stage.release("hold-3");
+  for (const std::size_t i : {0U, 2U, 3U}) CHECK(clients[i].correlations() == Correlations{1});
+  CHECK(stage.program->server->listing_memory().bytes == 0);
+}
+
+TEST_CASE("a listing that is not read delays only other listings, and is given up only for them") {
+  ConnectionLimits limits;
+  limits.memory.answer_bytes = 1 << 20;
+  limits.memory.listing_bytes = 1 << 20;
+  Stage stage(limits);
+  Client paused;
+  stage.clients->spawn(send_only(stage.client_process->reactor(0), paused, list_groups(1, "large")));
+  stage.client_process->reactor(0).kick();
+  stage.run(Duration::from_seconds(1));
+  CHECK(stage.program->server->listing_memory().bytes > 8 << 20);
+  Client member;
+  stage.connect(member, offset_commit(1, "a") + fetch(2, "b"));
+  CHECK(member.correlations() == Correlations{1, 2});
+  stage.run(Duration::from_seconds(10));
+  CHECK(stage.program->server->counters().shed == 0);
+
+  Client next;
+  stage.connect(next, list_groups(1, "a"));
+  stage.run(Duration::from_seconds(2));
+  CHECK(next.correlations() == Correlations{1});
+  CHECK(stage.program->server->counters().shed == 1);
+  CHECK(stage.program->server->listing_memory().bytes == 0);
+}
+
 }  // namespace highwater::server

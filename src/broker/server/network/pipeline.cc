@@ -128,6 +128,7 @@ io::Task<Answer> run(std::unique_ptr<ExchangeBase> owned, RequestContext& contex
     if (!exchange.reader.over_budget() || !exchange.respond_oversized())
       co_return refuse(context, exchange.reader.error());
   } else if (const Admission admission = authorize(context, rule); admission == Admission::admitted) {
+    if (context.listings != nullptr && is_always_listing(context.header.api->key)) co_await context.reserve_listing();
     co_await HandlerCall(exchange, context);
     if (context.answer != AnswerKind::send) co_return Answer{context.answer, {}, {}};
   } else if (admission == Admission::not_ready) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/engine/quorum/metadata_log/metadata_publisher.h"
 #include "broker/server/network/authorizer.h"
 #include "broker/server/network/core_activity.h"
 #include "broker/server/network/server_metrics.h"
@@ -31,6 +32,12 @@ void RequestContext::throttle_for(Duration pause) {
   doors.activity->reached_quotas.warn(*usage, now, [&] {
     return fmt::format("a {} request exceeded a quota, and is throttled for {} ms", header.api->name, pause.ms());
   });
+}
+
+io::Task<void> RequestContext::reserve_listing(std::size_t items) {
+  if (listings == nullptr) co_return;
+  listing = co_await listings->reserve(header.api->key, items);
+  image = doors.metadata->image();
 }
 
 void RequestContext::count_error(std::int16_t code) {

@@ -14,10 +14,12 @@
 #include "broker/server/network/client_quotas.h"
 #include "broker/server/network/core_affinity.h"
 #include "broker/server/network/doors.h"
+#include "broker/server/network/listing_memory.h"
 #include "broker/server/network/request_header.h"
 #include "broker/server/network/telemetry_clients.h"
 #include "common/foundation/base/slice.h"
 #include "common/foundation/base/time.h"
+#include "common/io/task.h"
 #include "common/machines/metadata/image.h"
 #include "common/protocol/api/error_code.h"
 
@@ -99,6 +101,8 @@ struct RequestContext {
   RequestRecord* record = nullptr;                       // set if it may be logged
   Duration requested_wait = {};                          // such as a long poll, which does not make it slow
   api::ErrorCode first_error = api::ErrorCode::none;
+  ListingMemory* listings = nullptr;  // null: nothing waits for memory
+  io::MemoryPool::Lease listing = {};
 
   std::int16_t version() const { return header.version; }
   std::string_view client_id() const { return header.client_id.value_or(std::string_view()); }
@@ -115,6 +119,10 @@ struct RequestContext {
   // Reports the pause in the response and mutes the connection for it. The longest pause of a request holds.
   void throttle_for(Duration pause);
   void exempt_from_request_quota();
+
+  // Waits for memory for a response of about `items` items, and then takes the newest image. Call it at most once,
+  // before the response is built.
+  io::Task<void> reserve_listing(std::size_t items = 0);
 
   // For each error code in the response.
   void count_error(std::int16_t code);

@@ -16,6 +16,7 @@ struct RequestMemoryLimits {
   std::size_t bytes = std::size_t{1} << 30;
   std::size_t waiting_requests = 500;  // read, and not yet started because of those before them
   std::size_t answer_bytes = std::size_t{1} << 30;
+  std::size_t listing_bytes = std::size_t{256} << 20;  // ListingMemory
 };
 
 class RequestMemory {
@@ -23,7 +24,7 @@ class RequestMemory {
   struct Held {
     std::size_t bytes = 0;
     std::size_t waiting_requests = 0;
-    std::size_t answer_bytes = 0;        // without parts of files
+    std::size_t answer_bytes = 0;        // without parts of files, and without listings
     std::size_t other_bytes = 0;         // the part of `bytes` on connections that do not produce
     std::size_t other_answer_bytes = 0;  // the part of `answer_bytes` that is not for consumers' fetches
   };

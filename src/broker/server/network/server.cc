@@ -47,7 +47,8 @@ Server::Server(const HandlerTable& handlers, Doors& doors, ServerOptions options
             log_.named("org.apache.kafka.server.quota.ClientQuotaManager$ThrottledChannelReaper"),
             {},
             {},
-            RequestMemory(options_.limits.memory)},
+            RequestMemory(options_.limits.memory),
+            ListingMemory(doors.reactor->ready(), options_.limits.memory.listing_bytes)},
       background_(doors.reactor->ready()),
       serving_(doors.reactor->ready()) {
   room_.scratch = Slice::allocate(scratch_bytes);
@@ -255,6 +256,7 @@ io::Task<void> Server::watch_deadlines() {
     for (const Seat& seat : seats_) seat.connection->check_deadlines(now);
     if (room_.memory.bytes_full()) shed_begun_requests();
     if (room_.memory.answers_full()) shed_stuck_answers();
+    if (room_.listings.pool().has_waiters()) shed_stuck_listings();
   }
 }
 
@@ -289,6 +291,15 @@ void Server::shed_stuck_answers() {
     // Closing a reader of files would free next to nothing.
     if (connection->response_memory() < written_first_bytes) return;
     connection->shed("answers take too much memory and this one is not taken");
+  }
+}
+
+// Clients that do not read must not keep the listings of others waiting.
+void Server::shed_stuck_listings() {
+  for (const Seat& seat : seats_) {
+    if (!room_.listings.pool().has_waiters()) return;
+    if (seat.connection->listing_memory() != 0 && seat.connection->is_stalled(reactor_.now()))
+      seat.connection->shed("other clients wait for the memory of a response that is not read");
   }
 }
 

@@ -74,6 +74,11 @@ class Server final : private RoomMaker, private ConnectionTaker, private io::Tur
   const NetworkCounters& counters() const { return room_.counters; }
   // What requests of all connections hold: begun, waiting, being served.
   std::size_t request_bytes() const { return room_.memory.used().bytes; }
+  io::MemoryUse request_memory() const { return {request_bytes(), options_.limits.memory.bytes}; }
+  io::MemoryUse response_memory() const {
+    return {room_.memory.used().answer_bytes, options_.limits.memory.answer_bytes};
+  }
+  io::MemoryUse listing_memory() const { return room_.listings.pool().use(); }
 
  private:
   struct Listening {
@@ -110,6 +115,7 @@ class Server final : private RoomMaker, private ConnectionTaker, private io::Tur
   void at_turn_end() override;
   void shed_begun_requests();
   void shed_stuck_answers();
+  void shed_stuck_listings();
   io::Task<void> watch_deadlines();
   io::Task<void> close_late(Instant deadline);
   void leave(const std::string& address, const Seat& seat);

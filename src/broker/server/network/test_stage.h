@@ -40,6 +40,7 @@ inline Task<Answer> scripted(RequestContext& context) {
   doors.events.push_back("start " + name);
   if (name.starts_with("at-")) context.peer.affinity.note(static_cast<engine::CoreIndex>(name[3] - '0'));
   if (name == "hold-poll") context.requested_wait = Duration::from_seconds(2);
+  if (context.header.api->key == api::ApiKey::list_groups) co_await context.reserve_listing();
   if (name.starts_with("hold")) {
     auto [promise, future] = doors.reactor->make_future<io::Done>();
     doors.held.insert_or_assign(name, std::move(promise));
@@ -86,6 +87,7 @@ inline std::unique_ptr<DirectRequest> scripted_direct(RequestContext&& context, 
 inline constexpr Handler scripted_handlers[] = {
     {api::ApiKey::produce, 3, 13, nullptr, ListenerReach::brokers, scripted_direct},
     {api::ApiKey::fetch, 4, 18, scripted},
+    {api::ApiKey::list_groups, 0, 2, scripted},
     {api::ApiKey::offset_commit, 2, 10, scripted},
     {api::ApiKey::api_versions, 0, 4, scripted},
 };
@@ -110,6 +112,11 @@ inline std::string offset_commit(std::int32_t correlation, std::string_view clie
 }
 inline std::string fetch(std::int32_t correlation, std::string_view client) {
   return request(1, 4, correlation, client);
+}
+
+// Its response is a listing.
+inline std::string list_groups(std::int32_t correlation, std::string_view client) {
+  return request(16, 1, correlation, client);
 }
 
 // A client that keeps what it receives; the correlation ids in order are what the tests ask about.

@@ -1,4 +1,4 @@
-"""Slow consumers and waiting writes fill a node's memory budgets without disturbing any client."""
+"""Slow consumers, waiting writes, large batches and long responses fill a node's memory budgets without disturbing any client."""
 
 import signal
 import socket
@@ -7,13 +7,16 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from tests.broker.support.memory_loads import ask_for_all_metadata, create_topics, peak_mib, start_on_large_batches, write_large_batches
 from tests.harness.cases.node_case import NodeTest
 from tests.harness.clusters import Cluster
 from tests.harness.faults import damage
 from tests.harness.faults.memory_limit import in_full_cgroup
 from tests.harness.faults.power_cut import is_available
+from tests.harness.monitoring import Scrape
 from tests.harness.node import Node
 from tests.harness.paths import BINARY
+from tests.harness.servers import free_port
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.kafka_wire import Connection, record_batch, string
 
@@ -22,14 +25,24 @@ BATCH = record_batch([b"v" * 50_000])
 
 
 class MemoryPressure(NodeTest):
-    def read_slowly(self, partitions):
-        """Twelve consumers ask for 5 MB each, with 16 MiB for responses. None reads until all responses have begun. Returns their sizes."""
-        node = Node(self.folder, BINARY, {"highwater.cores": 1, "highwater.tail.bytes": MIB, "socket.send.buffer.bytes": 65536,
-                                          "log.durability": "page-cache"})
+    def limited_node(self, settings):
+        """With one core, and a stated limit of 128 MiB."""
+        self.http = free_port()
+        node = Node(self.folder, BINARY, {"highwater.cores": 1, "highwater.http.listeners": f"http://127.0.0.1:{self.http}", **settings})
         self.addCleanup(node.kill)
         node.format()
         node.command = [*in_full_cgroup(Path(self.folder, "cgroups"), 128 * MIB), *node.command]
-        client = self.enterContext(node.start().connect())
+        node.start()
+        return node
+
+    def assert_within_limit(self, node):
+        if "libjemalloc" in Path(f"/proc/{node.process.process.pid}/maps").read_text():  # a sanitizer keeps what was freed
+            self.assertLess(peak_mib(node), 128)
+
+    def read_slowly(self, partitions):
+        """Twelve consumers ask for 5 MB each, with 16 MiB for responses. None reads until all responses have begun. Returns their sizes."""
+        node = self.limited_node({"highwater.tail.bytes": MIB, "socket.send.buffer.bytes": 65536, "log.durability": "page-cache"})
+        client = self.enterContext(Connection(node.port))
         self.assertEqual(client.create_topic("replay", partitions), 0)
         for number in range(100):
             until(PATIENCE, "a write", lambda number=number: client.produce_batch("replay", number % partitions, BATCH)[0] == 0)
@@ -50,6 +63,27 @@ class MemoryPressure(NodeTest):
         sizes = self.read_slowly(partitions=100)  # reads below 64 KiB are copied
         self.assertGreater(min(sizes), len(BATCH))
         self.assertLess(sizes[-1], sizes[0] / 2)
+
+    @unittest.skipUnless(is_available(), "needs root and loop devices")
+    def test_a_start_does_not_hold_a_batch_of_each_log_at_once(self):
+        node = self.limited_node({"message.max.bytes": 6 * MIB})
+        write_large_batches(node, 40, 5 * MIB)
+        for stop in (node.kill, node.stop):
+            stop()
+            start_on_large_batches(node, 40)
+            self.assert_within_limit(node)
+
+    @unittest.skipUnless(is_available(), "needs root and loop devices")
+    def test_a_burst_of_requests_for_all_metadata_waits_for_memory(self):
+        node = self.limited_node({})
+        create_topics(node.port, [f"topic-{number}" for number in range(200)], 10)
+        sizes, _ = ask_for_all_metadata(node.port, 800)
+        self.assertEqual((len(sizes), len(set(sizes))), (800, 1))
+        self.assert_within_limit(node)
+        metrics = Scrape(self.http)
+        self.assertEqual(metrics.sum("highwater_memory_limit_bytes"), 128 * MIB)
+        self.assertEqual(metrics.sum("highwater_memory_budget_bytes", part="listings"), 2 * 4 * MIB)  # the broker's and the controller's
+        self.assertEqual(metrics.sum("highwater_memory_used_bytes", part="listings"), 0)
 
     def test_writes_that_fill_the_memory_while_a_follower_pauses_are_acknowledged(self):
         settings = {"highwater.cores": 1, "socket.request.max.bytes": MIB, "queued.max.request.bytes": MIB, "min.insync.replicas": 2,

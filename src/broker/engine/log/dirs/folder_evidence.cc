@@ -39,7 +39,8 @@ enum class Extent : std::uint8_t { first_batch, whole };
 
 class FolderReader {
  public:
-  FolderReader(io::Reactor& reactor, std::string folder) : reactor_(reactor), folder_(std::move(folder)) {}
+  FolderReader(io::Reactor& reactor, std::string folder, ScanMemory* scans)
+      : reactor_(reactor), folder_(std::move(folder)), scans_(scans) {}
 
   io::Task<io::IoStatus> run(AcceptedNotes accepted, recovery::FolderEvidence& evidence) {
     const auto listed = co_await reactor_.files().list(folder_);
@@ -82,7 +83,7 @@ class FolderReader {
 
   io::Task<ScannedSegment> scan(Offset base, Extent extent) {
     ScannedSegment found;
-    OpenFiles files(reactor_, 1);
+    OpenFiles files(reactor_, 1, scans_);
     PooledFile segment(files, join_path(folder_, offset_file_name(base, suffix::log)));
     const auto size = co_await size_of(segment, io::OpenMode::read);
     if (!is_read(size)) co_return found;
@@ -99,6 +100,7 @@ class FolderReader {
 
   io::Reactor& reactor_;
   std::string folder_;
+  ScanMemory* scans_;
   io::IoStatus status_;
 };
 
@@ -109,8 +111,8 @@ io::NewFile replay_note(const std::string& folder, const Uuid& directory) {
 }
 
 io::Task<io::IoStatus> read_last_run(io::Reactor& reactor, std::string folder, AcceptedNotes accepted,
-                                     recovery::FolderEvidence& evidence) {
-  FolderReader reader(reactor, std::move(folder));
+                                     recovery::FolderEvidence& evidence, ScanMemory* scans) {
+  FolderReader reader(reactor, std::move(folder), scans);
   auto read = co_await reader.run(accepted, evidence);
   co_return read;
 }

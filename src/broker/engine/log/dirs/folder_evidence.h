@@ -13,6 +13,8 @@
 
 namespace highwater::engine {
 
+class ScanMemory;
+
 // Says that the folder no longer depends on the journal of the log directory with that id. Loading the log removes it.
 io::NewFile replay_note(const std::string& folder, const Uuid& directory);
 // What the folders of a backup have in that file.
@@ -29,6 +31,6 @@ struct AcceptedNotes {
 // Fills in what FolderEvidence::needs_last_run() asks for, and reads the whole last segment for that. It fails only for
 // want of file descriptors; otherwise what cannot be read shows nothing.
 io::Task<io::IoStatus> read_last_run(io::Reactor& reactor, std::string folder, AcceptedNotes accepted,
-                                     recovery::FolderEvidence& evidence);
+                                     recovery::FolderEvidence& evidence, ScanMemory* scans = nullptr);
 
 }  // namespace highwater::engine

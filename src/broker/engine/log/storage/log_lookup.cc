@@ -20,8 +20,9 @@ io::Task<Result<MaybeFound, StoreError>> TimeLookup::find_in(Segment& segment, O
   if (!place.has_value()) co_return std::unexpected(StoreError::unreadable);
   SegmentScanner scanner(store_.reactor(), segment.log, place->position, segment.written);
   const Offset limit = store_.limit_of(segment);
+  io::MemoryPool::Lease memory;
   for (Offset next = segment.base;;) {
-    auto more = co_await scanner.load();
+    auto more = co_await scanner.load(&memory);
     if (!more.has_value()) co_return std::unexpected(StoreError::unreadable);
     if (!*more && scanner.end() != records::ScanEnd::clean) co_return std::unexpected(StoreError::unreadable);
     if (!*more) co_return MaybeFound{};

@@ -129,9 +129,10 @@ io::Task<Loaded<recovery::SegmentEvidence>> LogLoader::scan_segment(Segment& seg
 
 io::Task<Loaded<bool>> LogLoader::may_be_torn(Segment& segment, recovery::SegmentEvidence found) {
   const std::uint64_t position = found.valid_bytes;
+  const std::size_t length = std::min<std::uint64_t>(InvalidRest::bytes_max, segment.written - position);
+  const auto memory = co_await segment.log.reserve_buffer(length);
   auto file = co_await segment.log.use();
   if (!file.has_value()) co_return std::unexpected(broken(segment, file.error()));
-  const std::size_t length = std::min<std::uint64_t>(InvalidRest::bytes_max, segment.written - position);
   auto bytes = co_await (*file)->read(position, length);
   if (!bytes.has_value()) co_return std::unexpected(broken(segment, bytes.error()));
   co_return may_be_torn_write({bytes->view(), position, found.certain_end()});
@@ -177,6 +178,7 @@ io::Task<Loaded<void>> LogLoader::write_again(Segment& segment) {
   }
   std::uint64_t position = 0;
   if (segment.base < plan().recovery_point) position = segment.offsets.lookup(plan().recovery_point).position;
+  const auto memory = co_await segment.log.reserve_buffer(std::min(copied_bytes_max, segment.written - position));
   auto file = co_await segment.log.use();
   if (!file.has_value()) co_return std::unexpected(broken(segment, file.error()));
   const auto wrote = co_await copy_range(**file, position, segment.written, **file, position);
@@ -186,6 +188,7 @@ io::Task<Loaded<void>> LogLoader::write_again(Segment& segment) {
 
 // Replaces the file by a copy, so that a backup with a link to it stays as it is.
 io::Task<Loaded<void>> LogLoader::make_writable(Segment& segment) {
+  const auto memory = co_await segment.log.reserve_buffer(std::min(copied_bytes_max, segment.written));
   auto file = co_await segment.log.use();
   if (!file.has_value()) co_return std::unexpected(broken(segment, file.error()));
   const auto copied = co_await truncate_segment(store_.reactor_, segment.log, *file, segment.written);

@@ -59,13 +59,16 @@ namespace highwater::engine {
 
 // What the logs of one core share. Outlives them.
 struct StoreShared {
-  StoreShared(io::Reactor& reactor, std::size_t open_files, std::size_t tail_bytes, std::size_t index_bytes)
-      : files(reactor, open_files),
+  StoreShared(io::Reactor& reactor, std::size_t open_files, std::size_t tail_bytes, std::size_t index_bytes,
+              std::size_t scan_bytes_per_directory = SIZE_MAX)
+      : scans(reactor.ready(), scan_bytes_per_directory),
+        files(reactor, open_files, &scans),
         files_per_directory(open_files),
         leaving(reactor),
         tails(tail_bytes, std::size_t{1} << 20),
         indexes(index_bytes) {}
 
+  ScanMemory scans;
   OpenFiles files;
   std::size_t files_per_directory;
   std::map<const DiskActivity*, CommitSlots> commits;  // a directory that hangs keeps only its own slots

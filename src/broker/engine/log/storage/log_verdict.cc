@@ -96,6 +96,7 @@ std::string LogLoader::set_aside_path(Offset from) const {
 }
 
 io::Task<Loaded<void>> LogLoader::set_aside(Segment& segment, const recovery::Verdict& verdict) {
+  const auto memory = co_await segment.log.reserve_buffer(segment.size - verdict.position);
   io::IoResult<Slice> batches;
   {
     auto file = co_await segment.log.use();

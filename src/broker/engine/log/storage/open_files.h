@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/engine/log/storage/scan_memory.h"
 #include "common/io/file.h"
 #include "common/io/reactor.h"
 #include "common/io/task.h"
@@ -21,8 +22,9 @@ class PooledFile;
 
 class OpenFiles {
  public:
-  // `limit` may be exceeded only by files that are all in use at the same time.
-  OpenFiles(io::Reactor& reactor, std::size_t limit) : reactor_(reactor), files_(reactor.files()), limit_(limit) {}
+  // `limit` may be exceeded only by files that are all in use at the same time. Without `scans`, no scan waits.
+  OpenFiles(io::Reactor& reactor, std::size_t limit, ScanMemory* scans = nullptr)
+      : reactor_(reactor), files_(reactor.files()), limit_(limit), scans_(scans) {}
   ~OpenFiles();
   OpenFiles(const OpenFiles&) = delete;
   OpenFiles& operator=(const OpenFiles&) = delete;
@@ -74,6 +76,7 @@ class OpenFiles {
   io::Reactor& reactor_;
   io::FileSystem& files_;
   std::size_t limit_;
+  ScanMemory* scans_;
   std::size_t open_ = 0;
   std::size_t open_direct_ = 0;  // second descriptors of open files
   CloseListener* close_listener_ = nullptr;
@@ -118,6 +121,12 @@ class PooledFile {
   // Opens a second descriptor, for direct writes, if the file system offers them and a descriptor is free. It is closed
   // with the first. Only for the one writer, while it holds a Use.
   io::Task<void> open_direct();
+
+  // For a buffer that is filled from this file. Reserve before use(), and hold no other lease.
+  io::Future<io::MemoryPool::Lease> reserve_buffer(std::size_t bytes) {
+    if (pool_.scans_ == nullptr) return io::Future<io::MemoryPool::Lease>::ready({});
+    return pool_.scans_->reserve(path_, bytes);
+  }
 
   const std::string& path() const { return path_; }
   bool in_use() const { return uses_ != 0; }

@@ -28,6 +28,8 @@ class IndexMemory {
  public:
   explicit IndexMemory(std::size_t limit) : limit_(limit) {}
 
+  std::size_t used() const { return used_; }
+
  private:
   friend class Segment;
   void loaded(Segment& segment);

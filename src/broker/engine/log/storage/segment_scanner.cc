@@ -20,14 +20,21 @@ std::uint64_t SegmentScanner::wanted_here() const {
   return std::min(wanted, left);
 }
 
-io::Task<io::IoResult<bool>> SegmentScanner::load() {
+io::Task<io::IoResult<bool>> SegmentScanner::load(io::MemoryPool::Lease* memory) {
   for (;;) {
     if (position_ >= end_) {
       ended_ = records::ScanEnd::clean;
       co_return false;
     }
     const std::uint64_t wanted = wanted_here();
-    if (!window_.empty()) co_await source_.yield();
+    const bool is_first = window_.empty();
+    if (memory != nullptr) {
+      window_ = {};
+      seek(position_);
+      *memory = {};
+    }
+    if (!is_first) co_await source_.yield();
+    if (memory != nullptr) *memory = co_await source_.reserve(wanted);
     HW_CO_ASSIGN(PartlyRead read, co_await source_.read(position_, wanted));
     window_ = std::move(read.bytes);
     window_start_ = position_;
@@ -70,8 +77,9 @@ void SegmentScanner::seek(std::uint64_t position) {
 }
 
 io::Task<io::IoStatus> SegmentScanner::for_each(std::function<bool(const records::RawBatch&)> visit) {
+  io::MemoryPool::Lease memory;
   for (bool has_more = true; has_more;) {
-    HW_CO_ASSIGN(has_more, co_await load());
+    HW_CO_ASSIGN(has_more, co_await load(&memory));
     while (const auto batch = next())
       if (!visit(*batch)) co_return io::IoStatus{};
   }
@@ -80,8 +88,9 @@ io::Task<io::IoStatus> SegmentScanner::for_each(std::function<bool(const records
 
 io::Task<io::IoResult<ValidPrefix>> SegmentScanner::check(BatchRules rules, Visitor visit) {
   ValidPrefix valid{rules.base, position_};
+  io::MemoryPool::Lease memory;
   for (bool has_more = true; has_more;) {
-    HW_CO_ASSIGN(has_more, co_await load());
+    HW_CO_ASSIGN(has_more, co_await load(&memory));
     while (const auto batch = next()) {
       if (const auto fault = fault_of(*batch, valid.end, rules))
         co_return ValidPrefix{valid.end, valid.bytes, fault, check_batch(*batch, valid.end, rules.limit)};

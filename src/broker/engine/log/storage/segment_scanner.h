@@ -1,4 +1,5 @@
 // Splits any copy of a segment into batches, from some position on. Memory: one window, or the largest batch.
+// check() and for_each() wait for it in the core's ScanMemory.
 #pragma once
 
 #include <cstdint>
@@ -46,8 +47,9 @@ class SegmentScanner {
   void seek(std::uint64_t position);
 
   // True when next() may have something; false at the end or where no whole batch follows. Gives the loop a chance
-  // between two windows (rule L1).
-  io::Task<io::IoResult<bool>> load();
+  // between two windows (rule L1). With `memory`, it waits for room, and leaves the window's lease there; the caller
+  // must then begin no other scan while it holds that.
+  io::Task<io::IoResult<bool>> load(io::MemoryPool::Lease* memory = nullptr);
   // Batches of this window; their bytes live until the following load().
   std::optional<records::RawBatch> next();
   // Keeps them alive for longer.

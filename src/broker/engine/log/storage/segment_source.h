@@ -26,6 +26,10 @@ class SegmentSource {
   virtual ~SegmentSource() = default;
   // Fewer bytes only if the rest is missing.
   virtual io::Task<io::IoResult<PartlyRead>> read(std::uint64_t position, std::size_t length) = 0;
+  // Memory for a read of that length.
+  virtual io::Future<io::MemoryPool::Lease> reserve(std::size_t /*length*/) {
+    return io::Future<io::MemoryPool::Lease>::ready({});
+  }
   // Between two windows (rule L1).
   virtual io::Task<void> yield() { co_return; }
 };
@@ -38,6 +42,7 @@ class FileSource final : public SegmentSource {
 
   FileSource(io::Reactor& reactor, PooledFile& file, Reader reader) : reactor_(reactor), file_(file), reader_(reader) {}
   io::Task<io::IoResult<PartlyRead>> read(std::uint64_t position, std::size_t length) override;
+  io::Future<io::MemoryPool::Lease> reserve(std::size_t length) override { return file_.reserve_buffer(length); }
   io::Task<void> yield() override { co_await reactor_.sleep_until(reactor_.now()); }
 
  private:

@@ -9,8 +9,6 @@ namespace highwater::engine {
 
 namespace {
 
-constexpr std::uint64_t copied_bytes_max = std::uint64_t{1} << 20;
-
 io::Task<io::IoStatus> copy_part(OpenFiles& files, const SegmentPart& part, io::File& to, std::uint64_t at) {
   const auto from = co_await files.open(part.path, io::OpenMode::read);
   if (!part.may_be_damaged && !from.has_value()) co_return std::unexpected(from.error());

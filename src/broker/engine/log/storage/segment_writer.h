@@ -16,6 +16,8 @@
 
 namespace highwater::engine {
 
+inline constexpr std::uint64_t copied_bytes_max = std::uint64_t{1} << 20;  // at a time
+
 // Writes the bytes [begin, end) of `from` at position `at`. Fails if the file is shorter.
 io::Task<io::IoStatus> copy_range(io::File& from, std::uint64_t begin, std::uint64_t end, io::File& to,
                                   std::uint64_t at);

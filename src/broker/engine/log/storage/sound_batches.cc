@@ -57,10 +57,11 @@ io::Task<io::IoResult<SoundBatches>> search_parts(io::Reactor& reactor, std::vec
     std::uint64_t needed = records::batch_header_size;
     for (std::uint64_t position = part.begin; position + needed <= part.end;) {
       co_await reactor.sleep_until(reactor.now());  // rule L1
-      const auto file = co_await part.file->use();
-      if (!file.has_value()) co_return std::unexpected(file.error());
       const std::size_t length =
           std::min(std::max<std::uint64_t>(needed, SegmentScanner::window_bytes), part.end - position);
+      const auto memory = co_await part.file->reserve_buffer(length);
+      const auto file = co_await part.file->use();
+      if (!file.has_value()) co_return std::unexpected(file.error());
       const auto window = co_await (*file)->read(position, length);
       if (!window.has_value()) co_return std::unexpected(window.error());
       if (window->size() < needed) break;

@@ -30,6 +30,8 @@ std::size_t large_block_bytes_for(std::size_t limit) {
 TailMemory::TailMemory(std::size_t limit, std::size_t per_log)
     : limit_(limit), per_log_(per_log), block_bytes_(large_block_bytes_for(limit)) {}
 
+std::size_t TailMemory::held() const { return used_ + spare_.size() * largest_chunk; }
+
 Slice TailMemory::take(std::size_t capacity) {
   used_ += capacity;
   if (capacity == largest_chunk && !spare_.empty()) {

@@ -32,6 +32,8 @@ class TailMemory {
   TailMemory(std::size_t limit, std::size_t per_log);
 
   std::size_t used() const { return used_; }
+  // With the chunks that it keeps for reuse.
+  std::size_t held() const;
 
  private:
   friend class Tail;

@@ -60,6 +60,7 @@ class MetadataLog final : private StoreListener {
   VoterCheckpoint& voter_checkpoint() { return voter_checkpoint_; }
   // Valid after open(). Use the methods below to change the end of the log.
   LogStore& store() { return *store_; }
+  std::size_t tail_memory() const { return shared_.tails.held(); }
 
   // The end of the snapshot that was loaded or fetched last. Records below it are never replayed.
   Offset replay_start() const { return replay_start_; }

@@ -253,7 +253,8 @@ io::Task<io::IoResult<recovery::LogEvidence>> LogOpener::examine_folder(HostedPa
   folder.leader_epoch = takes_any_stop ? no_epoch : assignment.leader_epoch;
   folder.is_leaderless = assignment.leader == no_node && !is_reported_lost;
   const AcceptedNotes accepted{former, current, is_replaced || is_reported_lost};
-  const auto read = co_await read_last_run(partition_deps_.reactor, log.path, accepted, folder);
+  const auto read =
+      co_await read_last_run(partition_deps_.reactor, log.path, accepted, folder, &partition_deps_.shared.scans);
   if (!read.has_value()) co_return std::unexpected(read.error());
   co_return evidence;
 }

@@ -181,7 +181,8 @@ struct ReplicaManager::Impl final : PartitionEvents, ReplicaRemover::Listener {
   LogDirHealth health{options.directories, logger};
   PartitionCounters partition_counters;
   StoreCounters store_counters;
-  StoreShared store{reactor, options.open_files, options.tail_bytes, options.index_bytes};
+  StoreShared store{reactor, options.open_files, options.tail_bytes, options.index_bytes,
+                    options.scan_bytes / std::max<std::size_t>(options.directories.size(), 1)};
   FileReads file_reads;
   replica::Brokers brokers;
   quota::ReplicationThrottle follower_throttle;
@@ -438,6 +439,8 @@ io::Future<Result<void>> ReplicaManager::note_compacted(const Partition& partiti
 ReplicaManagerCounters ReplicaManager::counters() const {
   JournalCounters journals;
   for (const auto& [path, journal] : impl_->store.journals) journals += journal.counters();
+  io::MemoryUse scans = impl_->store.scans.use();
+  scans.limit = impl_->options.scan_bytes;
   return {.partitions = impl_->partition_counters,
           .store = impl_->store_counters,
           .journal = journals,
@@ -449,7 +452,10 @@ ReplicaManagerCounters ReplicaManager::counters() const {
           .compactions = impl_->cleaner.compactions(),
           .set_asides = impl_->set_aside.counters().truncations,
           .set_aside_failures = impl_->set_aside.counters().failures,
-          .open_files = impl_->store.files.open_count()};
+          .open_files = impl_->store.files.open_count(),
+          .scans = scans,
+          .tails = {impl_->store.tails.held(), impl_->options.tail_bytes},
+          .indexes = {impl_->store.indexes.used(), impl_->options.index_bytes}};
 }
 
 Partition* ReplicaManager::find(const TopicPartition& partition) {

@@ -24,6 +24,7 @@
 #include "broker/machines/replica/disk_health.h"
 #include "broker/machines/replica/pulse.h"
 #include "common/foundation/base/log.h"
+#include "common/io/memory_pool.h"
 #include "common/io/task.h"
 #include "common/machines/configs/topic_settings.h"
 
@@ -38,6 +39,7 @@ struct ReplicaManagerOptions {
   std::vector<LogDirs::Directory> directories;      // same order as in LogDirs
   std::size_t tail_bytes = std::size_t{32} << 20;   // memory for the newest bytes of all logs of this core
   std::size_t index_bytes = std::size_t{32} << 20;  // memory for indexes of inactive segments
+  std::size_t scan_bytes = std::size_t{64} << 20;   // memory for scans of segments, divided among the directories
   std::size_t open_files = 4096;
   std::uint64_t large_write_bytes = 128 << 10;  // highwater.large.write.bytes
   std::uint64_t journal_bytes = 0;              // highwater.journal.bytes
@@ -71,6 +73,9 @@ struct ReplicaManagerCounters {
   std::uint64_t set_asides = 0;
   std::uint64_t set_aside_failures = 0;
   std::size_t open_files = 0;  // of segments, now
+  io::MemoryUse scans;
+  io::MemoryUse tails;
+  io::MemoryUse indexes;
 };
 
 // Observes leadership changes on one core. Coordinators use it for the partitions of internal topics.

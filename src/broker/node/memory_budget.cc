@@ -1,0 +1,22 @@
+#include "broker/node/memory_budget.h"
+
+#include "broker/server/network/request_memory.h"
+
+namespace highwater::node {
+
+MemoryBudget core_memory_budget(const configs::BrokerSettings& settings, std::size_t cores) {
+  const configs::NetworkSettings& network = settings.network;
+  const std::size_t requests = network.queued_max_request_bytes > 0
+                                   ? static_cast<std::size_t>(network.queued_max_request_bytes)
+                                   : server::RequestMemoryLimits{}.bytes;
+  // The parts without a key follow the limit alone.
+  const std::size_t responses = static_cast<std::size_t>(network.queued_max_response_bytes) / cores;
+  return {.requests = requests / cores,
+          .responses = responses,
+          .listings = responses / 4,
+          .scans = responses / 4,
+          .tails = static_cast<std::size_t>(settings.own.tail_bytes),
+          .indexes = static_cast<std::size_t>(settings.own.index_bytes)};
+}
+
+}  // namespace highwater::node

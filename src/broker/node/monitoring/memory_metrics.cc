@@ -1,0 +1,40 @@
+#include <cstdint>
+
+#include "broker/node/monitoring/node_metrics.h"
+
+// jemalloc's; null in a program with another allocator.
+extern "C" [[gnu::weak]] int mallctl(const char* name, void* old, std::size_t* old_size, void* value, std::size_t size);
+
+namespace highwater::node::monitoring {
+namespace {
+
+void write_allocator(Report& out) {
+  std::uint64_t epoch = 1;  // writing it refreshes the statistics
+  if (mallctl == nullptr || mallctl("epoch", nullptr, nullptr, &epoch, sizeof epoch) != 0) return;
+  const auto write = [&](const char* statistic, const char* name, const char* help) {
+    std::size_t bytes = 0;
+    std::size_t size = sizeof bytes;
+    if (mallctl(statistic, &bytes, &size, nullptr, 0) == 0) out.gauge(name, help).add(bytes);
+  };
+  write("stats.allocated", "highwater_allocator_allocated_bytes", "Memory that the process has allocated.");
+  write("stats.resident", "highwater_allocator_resident_bytes",
+        "The allocator's pages, with those that it keeps for reuse; an upper bound.");
+}
+
+}  // namespace
+
+void write_memory_metrics(const Snapshot& node, std::uint64_t limit, Report& out) {
+  out.gauge("highwater_memory_limit_bytes", "Memory of the cgroup or the machine, from which the budget follows.")
+      .add(limit);
+  for (const auto& [part, use] : node.memory) {
+    const metrics::Labels labels{{"part", part}};
+    out.gauge("highwater_memory_used_bytes", "Memory that a part holds or has reserved.").add(labels, use.bytes);
+    if (use.limit != 0)
+      out.gauge("highwater_memory_budget_bytes", "A part's share of the memory budget.").add(labels, use.limit);
+    if (part == "listings" || part == "scans")
+      out.counter("highwater_memory_waits_total", "Listings and scans that waited for memory.").add(labels, use.waits);
+  }
+  write_allocator(out);
+}
+
+}  // namespace highwater::node::monitoring
