@@ -194,16 +194,25 @@ std::string delay_text(Delays delays) {
 void find_slow_phases(const Report& report, Findings& findings) {
   std::map<NodeId, Delays> disks, followers, brokers;
   std::map<ClientKey, Delays> links;
+  const auto is_throttled = [&](NodeId node) {
+    return std::ranges::count(report.throttled_brokers, node, &ThrottledBroker::node) > 0;
+  };
   for (const SlowRequest& slow : report.slow_requests) {
     const Duration longest = std::max({slow.disk, slow.replication, slow.processing, slow.network, slow_phase_min});
     if (longest == slow.disk) disks[slow.node].push_back(longest);
     if (longest == slow.replication && slow.follower != no_node) followers[slow.follower].push_back(longest);
-    if (longest == slow.network) links[slow.client].push_back(longest);
+    if (longest == slow.network && !is_throttled(slow.node)) links[slow.client].push_back(longest);
     if (longest == slow.processing && slow.api == "Produce") brokers[slow.node].push_back(longest);
   }
   const auto is_rare = [](const auto& entry) { return entry.second.size() < slow_requests_min; };
   for (auto* const delays : {&disks, &followers, &brokers}) std::erase_if(*delays, is_rare);
   std::erase_if(links, is_rare);
+  for (const auto& [node, percent] : report.throttled_brokers) {
+    for (auto* const delays : {&disks, &followers, &brokers}) delays->erase(node);  // they include the throttled time
+    findings.push_back({"cpu limit",
+                        fmt::format("the CPU quota of broker {} stops it for up to {} % of the time.", node, percent),
+                        "Raise the CPU limit of its container or service, or reduce its load."});
+  }
   for (const auto& [node, delays] : disks) {
     followers.erase(node);  // for the same cause
     findings.push_back({"slow disk", fmt::format("writes wait {} for the disk of broker {}.", delay_text(delays), node),

@@ -109,6 +109,16 @@ TEST_CASE_FIXTURE(Workload, "a slow disk is not also reported as a slow follower
   expect("slow disk", "broker 3");
 }
 
+TEST_CASE_FIXTURE(Workload, "a broker that its CPU quota throttles is named instead of its disk") {
+  constexpr Duration second = Duration::from_seconds(1);
+  auto& slow = report.slow_requests;
+  slow.insert(slow.end(), 3, {.node = 3, .disk = second});
+  slow.insert(slow.end(), 3, {.node = 3, .network = second});
+  slow.insert(slow.end(), 3, {.node = 1, .replication = second, .follower = 3});
+  report.throttled_brokers.push_back({3, 90});
+  expect("cpu limit", "broker 3 stops it for up to 90 %");
+}
+
 TEST_CASE_FIXTURE(Workload, "a hot partition is named with its writer, unless the others were only cut from the list") {
   std::erase_if(report.partitions, [](const auto& entry) { return entry.first.index != 4; });
   CHECK(findings().empty());

@@ -31,6 +31,7 @@ io::Task<Result<BrokerReport>> report_broker(Client client, NodeId broker, const
   for (const auto& [topic, index] : partitions) topic_entry(*request.topics, topic).partitions.push_back(index);
   const auto parse = [](const auto& response, NodeId) {
     BrokerReport report{.facts = {{}, response.open_files_max, response.memory_bytes, response.clock_ms}};
+    report.facts.throttled_percent = response.throttled_percent;
     for (const auto& topic : response.refused_topics) report.facts.refused_topics.push_back(topic.str());
     std::vector<DescribedDirectory>& directories = report.directories;
     for (const auto& one : response.results) {

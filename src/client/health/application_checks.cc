@@ -1,10 +1,11 @@
-// Coordinators that cannot start, open transactions and slow disks.
+// Coordinators that cannot start, open transactions, slow disks and CPU quotas.
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
 
 #include "client/health/checks.h"
+#include "common/protocol/activity/report.h"
 #include "common/protocol/api/internal_topics.h"
 #include "common/protocol/api/service_topics.h"
 
@@ -15,6 +16,10 @@ namespace {
 constexpr std::int64_t transaction_problem_ms = 900'000;
 constexpr std::int64_t sync_advice_us = 100'000;
 constexpr std::int64_t sync_problem_us = 500'000;
+
+constexpr Rule cpu_throttled{advice_only, "cpu_throttled", "Brokers that their CPU quota throttles",
+                             "Their requests and syncs wait meanwhile. Raise the CPU limit of the container or "
+                             "service, or reduce the load."};
 
 struct StateTopic {
   std::string_view name;
@@ -117,6 +122,9 @@ void check_applications(const Observation& seen, Health& health) {
   for (const auto& [broker, directories] : seen.directories)
     if (directories)
       for (const admin::DescribedDirectory& directory : *directories) check_sync_time(broker, directory, health);
+  for (const auto& [broker, facts] : seen.facts)
+    if (facts.throttled_percent >= activity::throttled_percent_min)
+      report(health, cpu_throttled, fmt::format("{} (up to {} % of the time)", broker, facts.throttled_percent));
 }
 
 }  // namespace highwater::client::health

@@ -84,6 +84,14 @@ TEST_CASE("a host that reports nothing is listed as not checked") {
   CHECK(evaluate(seen).skipped == std::set<std::string>{"host of broker 2"});
 }
 
+TEST_CASE("a broker that its CPU quota throttles for a fifth of the time is named") {
+  Observation seen = production_cluster();
+  seen.facts[2].throttled_percent = 19;
+  CHECK(codes_of(seen) == "healthy");
+  seen.facts[2].throttled_percent = 20;
+  CHECK(codes_of(seen) == "healthy +cpu_throttled");
+}
+
 TEST_CASE("delays are advice first, and then a problem") {
   Observation seen = production_cluster();
   seen.directories[2]->front().recent_sync_us = 100'000;

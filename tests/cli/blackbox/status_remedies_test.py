@@ -25,7 +25,7 @@ from tests.harness.wire.txn_client import FIND_COORDINATOR, Producer
 BATCH = record_batch([b"x"])
 SMALL = {"highwater.cores": 1, "offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1}
 # These depend on the machine that runs the test.
-OF_THE_HOST = {"disks_almost_full", "slow_disks", "sync_time", "file_system", "open_file_limit", "memory_limit"}
+OF_THE_HOST = {"disks_almost_full", "slow_disks", "sync_time", "file_system", "open_file_limit", "memory_limit", "cpu_throttled"}
 
 
 class RemediesTest(NodeTest):

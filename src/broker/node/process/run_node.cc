@@ -27,6 +27,7 @@
 #include "broker/node/process/peer_names.h"
 #include "broker/node/process/process_reporter.h"
 #include "broker/node/process/remote_store.h"
+#include "broker/node/process/throttling_watch.h"
 #include "broker/node/security.h"
 #include "common/foundation/base/utf8.h"
 #include "common/io/address_text.h"
@@ -85,11 +86,12 @@ class NodeProcess final : public program::SignalListener {
         supervisor_(supervisor),
         log_(log, "kafka.server.KafkaRaftServer", fmt::format("[KafkaRaftServer nodeId={}] ", config.settings.node_id)),
         reporter_(log, config.settings, security),
+        host_(read_host_facts(config.settings, descriptors)),
         node_(config.settings,
               NodeDeps{reactors_of(cores), log, program::log_files_per_core(descriptors, cores.size()),
                        program::connections_max(descriptors), precise_now, std::move(security), metrics_clock,
-                       std::move(remote_storage), VolumeCalls{io::allocate_file, io::device_of}, clock.record,
-                       read_host_facts(config.settings, descriptors), make_validation_thread}),
+                       std::move(remote_storage), VolumeCalls{io::allocate_file, io::device_of}, clock.record, host_,
+                       make_validation_thread}),
         begun_(reactor_.now()),
         tasks_(reactor_.ready()) {}
 
@@ -99,6 +101,7 @@ class NodeProcess final : public program::SignalListener {
     peer_names_ = std::make_unique<PeerNames>(config_.settings, cores_, log_);
     node_.set_process_source(reporter_);
     for (const std::string& warning : config_.warnings) log_.named("kafka.server.KafkaConfig").warn("{}", warning);
+    tasks_.spawn(watch_throttling(reactor_, host_.throttled_percent));
     tasks_.spawn(start(manner));
     // A signal during the start is heard when the start is over: half-made nodes are not stopped, they are finished.
     // Only the wait for a controller may take for ever.
@@ -272,6 +275,7 @@ class NodeProcess final : public program::SignalListener {
   Logger log_;
   std::unique_ptr<PeerNames> peer_names_;
   ProcessReporter reporter_;
+  const server::HostFacts host_;
   Node node_;
   const Instant begun_;
   std::optional<Result<void>> started_;

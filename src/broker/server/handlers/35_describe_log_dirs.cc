@@ -89,9 +89,14 @@ void add_node_status(const NodeStatus& status, const RequestContext& context, De
   response.open_files_max = host.open_files_max;
   response.memory_bytes = host.memory_bytes;
   response.clock_ms = context.doors.reactor->wall_now().ms;
-  for (Directory& directory : response.results)
+  response.throttled_percent = static_cast<std::int8_t>(host.throttled_percent->load());
+  for (Directory& directory : response.results) {
     if (const auto found = host.file_systems.find(directory.log_dir.str()); found != host.file_systems.end())
       directory.file_system = wire::Text(found->second);
+    // A throttled process notices late that a sync has ended. That is not the disk's time.
+    for (std::int64_t* const time : {&directory.recent_sync_us, &directory.last_sync_us})
+      if (*time > 0) *time -= *time * response.throttled_percent / 100;
+  }
   int active_brokers = 0;
   for (const auto& [id, broker] : context.image->brokers())
     if (broker.active()) ++active_brokers;

@@ -4,7 +4,9 @@
 
 #include "broker/server/network/authorizer.h"
 #include "broker/server/network/core_activity.h"
+#include "broker/server/network/node_status.h"
 #include "common/io/on_worker.h"
+#include "common/machines/configs/broker_settings.h"
 #include "common/protocol/activity/report_json.h"
 #include "common/protocol/activity/trim.h"
 #include "common/protocol/messages/describe_cluster_request.h"
@@ -27,6 +29,8 @@ class ActivityEncoder {
         principal_(context.peer.principal.text()),
         host_(acl_host(context.peer)),
         groups_(context.peer.principal.groups) {
+    const int percent = context.doors.status != nullptr ? context.doors.status->host().throttled_percent->load() : 0;
+    if (percent >= activity::throttled_percent_min) throttled_.push_back({context.doors.settings->node_id, percent});
     if (context.doors.authorizer == nullptr) return;
     policy_ = context.doors.authorizer->policy();
     groups_grant_ = context.doors.authorizer->node_without_groups() == no_node;
@@ -34,6 +38,7 @@ class ActivityEncoder {
 
   void run() {
     activity::Report report;
+    report.throttled_brokers = throttled_;
     for (const auto& part : std::exchange(parts_, {})) {
       report += *part;
       if (report.clients.size() > 4 * reported_clients_max) activity::trim(report, 2 * reported_clients_max);
@@ -68,6 +73,7 @@ class ActivityEncoder {
   }
 
   ActivityParts parts_;
+  std::vector<activity::ThrottledBroker> throttled_;
   metadata::ImageHandle image_;
   std::string principal_;
   std::string host_;

@@ -1,8 +1,10 @@
 // What a broker reports to `highwater status` beside the state of its logs. One per node, shared by its cores.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <string>
 #include <utility>
 
@@ -16,6 +18,8 @@ struct HostFacts {
   std::int64_t open_files_max = -1;
   std::int64_t memory_bytes = -1;
   std::map<std::string, std::string> file_systems;  // by log directory
+  // Changes: the largest part of five seconds in the last minute for which a CPU quota stopped the process.
+  std::shared_ptr<std::atomic<int>> throttled_percent = std::make_shared<std::atomic<int>>(0);
 };
 
 class NodeStatus {

@@ -136,6 +136,33 @@ CgroupLimits read_cgroup_limits(const std::string& root) {
   return limits;
 }
 
+int CpuThrottling::percent_since(const CpuThrottling& before, Duration elapsed) const {
+  if (periods <= before.periods || elapsed <= Duration{}) return 0;
+  const std::int64_t of_time = 100 * (time.nanoseconds - before.time.nanoseconds) / elapsed.nanoseconds;
+  const std::int64_t of_periods = 100 * (throttled_periods - before.throttled_periods) / (periods - before.periods);
+  return static_cast<int>(std::clamp<std::int64_t>(std::min(of_time, of_periods), 0, 99));
+}
+
+std::vector<std::string> cpu_stat_files(const std::string& root) {
+  std::vector<std::string> files;
+  for (const std::string& directory : group_directories(root, cgroup_mounts(root), "cpu"))
+    if (const std::string file = directory + "/cpu.stat"; ::access(file.c_str(), R_OK) == 0) files.push_back(file);
+  return files;
+}
+
+CpuThrottling read_cpu_throttling(const std::string& file) {
+  CpuThrottling counters;
+  std::ifstream lines(file);
+  std::string key;
+  for (std::int64_t count = 0; lines >> key >> count;) {
+    if (key == "nr_periods") counters.periods = count;
+    if (key == "nr_throttled") counters.throttled_periods = count;
+    if (key == "throttled_time") counters.time = Duration{count};           // v1
+    if (key == "throttled_usec") counters.time = Duration::from_us(count);  // v2
+  }
+  return counters;
+}
+
 int usable_cpus() {
   cpu_set_t set;
   CPU_ZERO(&set);

@@ -6,6 +6,9 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
+
+#include "common/foundation/base/time.h"
 
 namespace highwater::io {
 
@@ -20,6 +23,20 @@ struct CgroupLimits {
 
 // Tests put their own /proc and /sys below `root`.
 CgroupLimits read_cgroup_limits(const std::string& root = "");
+
+// The counters of a cgroup's cpu.stat.
+struct CpuThrottling {
+  std::int64_t periods = 0;
+  std::int64_t throttled_periods = 0;
+  Duration time;  // summed over the CPUs
+
+  // The part of `elapsed` in which the quota kept the group from running; 0 to 99.
+  int percent_since(const CpuThrottling& before, Duration elapsed) const;
+};
+
+// Of this process's cgroup and its ancestors, any of which may get a quota later.
+std::vector<std::string> cpu_stat_files(const std::string& root = "");
+CpuThrottling read_cpu_throttling(const std::string& file);
 
 // Those of the affinity mask, but at most the quota, rounded up. At least 1.
 int usable_cpus();

@@ -78,6 +78,18 @@ TEST_CASE("cgroup v1 is read at its mount points, also in a group inside a conta
   CHECK(limits_with(mounts, groups, files).memory_bytes == 4096);
 }
 
+TEST_CASE("throttling is read from both versions of cpu.stat, and many CPUs do not multiply it") {
+  const TemporaryFolder folder;
+  const auto percent_in_five_seconds = [&](const std::string& text) {
+    std::ofstream(folder.path() + "/cpu.stat") << text;
+    return read_cpu_throttling(folder.path() + "/cpu.stat").percent_since({}, Duration::from_seconds(5));
+  };
+  CHECK(percent_in_five_seconds("nr_periods 50\nnr_throttled 50\nthrottled_time 4500000000\n") == 90);
+  CHECK(percent_in_five_seconds("usage_usec 9\nnr_periods 50\nnr_throttled 40\nthrottled_usec 2000000\n") == 40);
+  CHECK(percent_in_five_seconds("nr_periods 50\nnr_throttled 5\nthrottled_usec 8000000\n") == 10);
+  CHECK(percent_in_five_seconds("usage_usec 9\n") == 0);
+}
+
 TEST_CASE("a memory limit lowers a budget and never raises it") {
   CHECK(CgroupLimits{}.memory_budget(512 << 20, 4) == 512 << 20);
   const CgroupLimits limits{.memory_bytes = 1 << 30};

@@ -54,6 +54,8 @@ Client& operator+=(Client& sum, const Client& other) {
 
 Report& operator+=(Report& sum, const Report& other) {
   sum.window = std::max(sum.window, other.window);
+  sum.throttled_brokers.insert(sum.throttled_brokers.end(), other.throttled_brokers.begin(),
+                               other.throttled_brokers.end());
   add_entries(sum.clients, other.clients);
   add_entries(sum.partitions, other.partitions);
   sum.slow_requests.insert(sum.slow_requests.end(), other.slow_requests.begin(), other.slow_requests.end());

@@ -100,8 +100,19 @@ struct SlowRequest {
   bool operator==(const SlowRequest&) const = default;
 };
 
+// A broker that its cgroup's CPU quota has stopped for that part of five seconds in the last minute.
+struct ThrottledBroker {
+  NodeId node = no_node;
+  std::int32_t percent = 0;
+
+  bool operator==(const ThrottledBroker&) const = default;
+};
+// Less is not reported.
+inline constexpr std::int32_t throttled_percent_min = 20;
+
 struct Report {
   Duration window;
+  std::vector<ThrottledBroker> throttled_brokers = {};
   std::map<ClientKey, Client> clients;
   std::map<PartitionKey, Traffic> partitions;  // the busiest
   std::vector<SlowRequest> slow_requests;      // a sample, newest first

@@ -70,8 +70,14 @@ void each_member(Is<SlowRequest> auto& request, auto visit) {
   visit("network_ms", request.network);
 }
 
+void each_member(Is<ThrottledBroker> auto& broker, auto visit) {
+  visit("node", broker.node);
+  visit("percent", broker.percent);
+}
+
 void each_member(Is<Report> auto& report, auto visit) {
   visit("window_ms", report.window);
+  visit("throttled_brokers", report.throttled_brokers);
   visit("clients", report.clients);
   visit("partitions", report.partitions);
   visit("slow_requests", report.slow_requests);
