@@ -1,5 +1,6 @@
 """librdkafka writes the package index again and again with zstd to three nodes, into a compacted topic and one with retention, while
-one new group after another reads both from the start. Disk use and memory must be level in the second half. Then all nodes lose their
+one new group after another reads both from the start. Disk use, and the memory that the parts of the budget do not explain, must be level
+after the first third. Then all nodes lose their
 power under load; they, and after a second cut Apache Kafka, must serve what was acknowledged. Needs root and confluent_kafka."""
 
 import argparse
@@ -22,7 +23,9 @@ from tests.harness.apache.interop_node import run_alone
 from tests.harness.clusters import Cluster
 from tests.harness.faults import damage
 from tests.harness.faults.power_cut import Disk, is_available
+from tests.harness.monitoring import get
 from tests.harness.node import BOTH
+from tests.harness.servers import free_port
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.kafka_wire import Connection
 
@@ -32,7 +35,9 @@ TOPICS = {TABLE: {"cleanup.policy": "compact"}, STREAM: {"retention.bytes": str(
 SETTINGS = {"min.insync.replicas": "2", "offsets.topic.replication.factor": "3", "offsets.topic.num.partitions": "3",
             "log.retention.check.interval.ms": "5000", "log.segment.delete.delay.ms": "5000"}
 ASSIGNMENT = [[1, 2, 3], [2, 3, 1], [3, 1, 2]]
-GROWTH_MAX = 1.1  # from the third quarter to the fourth
+# From the second third to the last. In less than an hour, the allocator's caches and the buffer of log lines are still filling.
+GROWTH_MAX, MEMORY_GROWTH_IN_AN_HOUR_MAX = 1.1, 1.05
+SAMPLE_SECONDS = 2
 DRAIN_SECONDS = 30
 
 
@@ -142,20 +147,26 @@ def anonymous_mib(pid):
     return int(Path(f"/proc/{pid}/status").read_text().split("RssAnon:")[1].split()[0]) / 1024
 
 
-def observe(nodes, seconds):
-    """MiB of each node's disk and memory, once a second."""
+def observe(nodes, http, seconds):
+    """MiB of each node's disk, and of its memory beside the parts that the metrics name: what is resident, and what is allocated."""
     samples = collections.defaultdict(list)
-    for _ in range(seconds):
-        time.sleep(1)
+    began = time.monotonic()
+    for due in range(SAMPLE_SECONDS, seconds + 1, SAMPLE_SECONDS):
+        time.sleep(max(0, began + due - time.monotonic()))
         for node in nodes:
+            lines = get(http[node.number], "/metrics")[1].splitlines()
+            parts, allocated = (sum(float(line.split()[-1]) for line in lines if line.startswith(name)) / (1 << 20)
+                                for name in ("highwater_memory_used_bytes", "highwater_allocator_allocated_bytes"))
+            require(parts > 0 and allocated > 0, f"node {node.number} reports no memory")
             samples[f"disk {node.number}"].append(shutil.disk_usage(node.data).used / (1 << 20))
-            samples[f"memory {node.number}"].append(anonymous_mib(node.process.process.pid))
+            samples[f"unexplained resident memory {node.number}"].append(anonymous_mib(node.process.process.pid) - parts)
+            samples[f"unexplained allocated memory {node.number}"].append(allocated - parts)
     return samples
 
 
 def level_of(name, samples):
-    """The tail cache fills and empties, so mean memory varies with the machine's load. Its budget bounds the peak, which a leak raises."""
-    return max(samples) if name.startswith("memory") else statistics.mean(samples)
+    """A compaction or a backlog read takes memory for a moment. A leak raises the median."""
+    return statistics.mean(samples) if name.startswith("disk") else statistics.median(samples)
 
 
 def run(given, apache, folder):
@@ -163,6 +174,9 @@ def run(given, apache, folder):
     with ExitStack() as stack:
         cluster = Cluster(folder, given.binary, apache, dict.fromkeys((1, 2, 3), "highwater"), SETTINGS, roles=BOTH)
         nodes = list(cluster.nodes.values())
+        http = {node.number: free_port() for node in nodes}
+        for node in nodes:
+            node.add_settings({"highwater.http.listeners": f"http://127.0.0.1:{http[node.number]}"})
         disks = [stack.enter_context(closing(Disk(node.data, 3 << 29))) for node in nodes]
         stack.enter_context(cluster)
         for topic, settings in TOPICS.items():
@@ -177,14 +191,14 @@ def run(given, apache, folder):
             return lambda: stop.set() or result.result()
 
         end_writes, end_drains = begin(load.write, given.rate), begin(load.drain)
-        samples = observe(nodes, given.seconds)
+        samples = observe(nodes, http, given.seconds)
         groups = end_drains()
         cut_power(nodes, disks)
         end_writes()
-        quarter = given.seconds // 4
-        levels = {name: [level_of(name, each[i * quarter:(i + 1) * quarter]) for i in range(4)] for name, each in samples.items()}
-        for name, quarters in levels.items():
-            print(f"{name}, MiB in each quarter:", *map(round, quarters), flush=True)
+        third = given.seconds // SAMPLE_SECONDS // 3
+        levels = {name: [level_of(name, each[i * third:(i + 1) * third]) for i in range(3)] for name, each in samples.items()}
+        for name, thirds in levels.items():
+            print(f"{name}, MiB in each third:", *(f"{level:.1f}" for level in thirds), f"({thirds[2] / thirds[1] - 1:+.1%})", flush=True)
         cluster.start()
         load.check_served(cluster)
         check_no_alarm(nodes)
@@ -199,8 +213,9 @@ def run(given, apache, folder):
             node.kind = "apache"
         cluster.start()
         load.check_served(cluster)
-    for name, (_, _, before, after) in levels.items():
-        require(after <= before * GROWTH_MAX, f"{name} grew from {before:.0f} to {after:.0f} MiB")
+    for name, (_, before, after) in levels.items():
+        growth_max = MEMORY_GROWTH_IN_AN_HOUR_MAX if "memory" in name and given.seconds >= 3600 else GROWTH_MAX
+        require(after <= before * growth_max, f"{name} grew from {before:.1f} to {after:.1f} MiB")
     return f"{load.count()} records in {given.seconds} s beside {groups} new groups; two power cuts lost none, and Apache Kafka serves them"
 
 
