@@ -38,7 +38,6 @@ ASSIGNMENT = [[1, 2, 3], [2, 3, 1], [3, 1, 2]]
 # From the second third to the last. In less than an hour, the allocator's caches and the buffer of log lines are still filling.
 GROWTH_MAX, MEMORY_GROWTH_IN_AN_HOUR_MAX = 1.1, 1.05
 SAMPLE_SECONDS = 2
-DRAIN_SECONDS = 30
 
 
 class Load:
@@ -75,10 +74,10 @@ class Load:
             due += 0.05
         producer.poll(0)
 
-    def read_as_group(self, group):
+    def read_as_group(self, group, seconds):
         """Up to the offsets that are acknowledged now: under constant writes, a reader may never see an end."""
         ends = {place: max(offsets.copy()) for place, offsets in self.acknowledged.copy().items()}
-        command = ["timeout", str(PATIENCE), "kcat", "-b", self.servers, "-G", group, "-X", "auto.offset.reset=earliest", "-qf", r"%t %p %o %k\n"]
+        command = ["timeout", str(seconds), "kcat", "-b", self.servers, "-G", group, "-X", "auto.offset.reset=earliest", "-qf", r"%t %p %o %k\n"]
         missing = {each.key for each in self.index}
         with subprocess.Popen([*command, *TOPICS], stdout=subprocess.PIPE) as kcat, ExitStack() as stack:
             stack.callback(kcat.communicate)
@@ -95,13 +94,13 @@ class Load:
                     return
         raise RuntimeError(f"{group} has not reached {ends}, and lacks {len(missing)} keys")
 
-    def drain(self, stop):
+    def drain(self, pause, stop):
         """Returns how many groups have read both topics to their ends."""
         groups = 0
-        while not stop.wait(DRAIN_SECONDS):
+        while not stop.wait(pause):
             groups += 1
             began = time.monotonic()
-            self.read_as_group(f"drain-{groups}")
+            self.read_as_group(f"drain-{groups}", max(PATIENCE, 4 * pause))
             print(f"group {groups} read both topics in {time.monotonic() - began:.0f} s", flush=True)
         return groups
 
@@ -148,7 +147,8 @@ def anonymous_mib(pid):
 
 
 def observe(nodes, http, seconds):
-    """MiB of each node's disk, and of its memory beside the parts that the metrics name: what is resident, and what is allocated."""
+    """MiB of each node's disk, and of its memory beside the parts that the metrics name. What is allocated is only shown, because it
+    includes the untouched space around the tails' large blocks."""
     samples = collections.defaultdict(list)
     began = time.monotonic()
     for due in range(SAMPLE_SECONDS, seconds + 1, SAMPLE_SECONDS):
@@ -159,8 +159,8 @@ def observe(nodes, http, seconds):
                                 for name in ("highwater_memory_used_bytes", "highwater_allocator_allocated_bytes"))
             require(parts > 0 and allocated > 0, f"node {node.number} reports no memory")
             samples[f"disk {node.number}"].append(shutil.disk_usage(node.data).used / (1 << 20))
-            samples[f"unexplained resident memory {node.number}"].append(anonymous_mib(node.process.process.pid) - parts)
-            samples[f"unexplained allocated memory {node.number}"].append(allocated - parts)
+            samples[f"unexplained memory {node.number}"].append(anonymous_mib(node.process.process.pid) - parts)
+            samples[f"allocated beside the parts {node.number}"].append(allocated - parts)
     return samples
 
 
@@ -190,7 +190,7 @@ def run(given, apache, folder):
             result = threads.submit(work, *arguments, stop)
             return lambda: stop.set() or result.result()
 
-        end_writes, end_drains = begin(load.write, given.rate), begin(load.drain)
+        end_writes, end_drains = begin(load.write, given.rate), begin(load.drain, given.pause)
         samples = observe(nodes, http, given.seconds)
         groups = end_drains()
         cut_power(nodes, disks)
@@ -215,7 +215,7 @@ def run(given, apache, folder):
         load.check_served(cluster)
     for name, (_, before, after) in levels.items():
         growth_max = MEMORY_GROWTH_IN_AN_HOUR_MAX if "memory" in name and given.seconds >= 3600 else GROWTH_MAX
-        require(after <= before * growth_max, f"{name} grew from {before:.1f} to {after:.1f} MiB")
+        require(after <= before * growth_max or name.startswith("allocated"), f"{name} grew from {before:.1f} to {after:.1f} MiB")
     return f"{load.count()} records in {given.seconds} s beside {groups} new groups; two power cuts lost none, and Apache Kafka serves them"
 
 
@@ -223,4 +223,5 @@ if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--seconds", type=int, default=600)
     parser.add_argument("--rate", type=int, default=8000, help="records per second for each topic")
+    parser.add_argument("--pause", type=int, default=30, help="seconds between two groups")
     sys.exit(run_alone("sustained-load", parser, run))
