@@ -173,7 +173,7 @@ Outcome<void> remove_controller(Session& session, const Arguments& arguments) {
                                              : "Input string with incorrect length"));
   const bool dry = arguments.has("--dry-run"), unregisters = arguments.has("--unregister");
   if (!dry) {
-    const auto removed = session.call("removeRaftVoter", admin::remove_voter(session.admin(), id, *directory));
+    const auto removed = remove_voter_with_retries(session, id, *directory);
     if (!removed && unregisters &&
         (removed.error().code == api::ErrorCode::unsupported_version ||
          removed.error().code == api::ErrorCode::voter_not_found))

@@ -150,6 +150,21 @@ class ControllersTakeOver(NodeTest):
         until(PATIENCE, "node 2 voting", lambda: voters(quorum) == {1, 2})
         self.assertEqual(run(*command).returncode, 1)
 
+    def test_remove_controller_waits_for_a_commit_that_takes_long(self) -> None:
+        quorum = self.quorum({"controller.quorum.fetch.timeout.ms": "60000"}, dynamic=True)
+        quorum.start()
+        leader = quorum.nodes[quorum.leader()]
+        slow, removed = (node for node in quorum.nodes.values() if node is not leader)
+        command = ("metadata-quorum", "--bootstrap-controller", leader.controller, "remove-controller", "--controller-id", str(removed.number),
+                   f"--controller-directory-id={removed.directory_id()}")
+        slow.process.send(signal.SIGSTOP)  # the remaining two voters must both have the change
+        tool = self.begin(*command)
+        tool.wait_for(f"Waiting for node {removed.number} to leave the voters")
+        slow.process.send(signal.SIGCONT)
+        self.assertEqual(tool.process.wait(PATIENCE), 0, tool.output)
+        self.assertEqual(voters(quorum), {leader.number, slow.number})
+        self.assertEqual(run(*command).returncode, 1)
+
     def test_controllers_join_by_themselves_when_they_may(self) -> None:
         quorum = self.quorum({"controller.quorum.auto.join.enable": "true"}, dynamic=True, guests=(2, 3))
         quorum.start()
