@@ -13,6 +13,7 @@ from tests.harness.clusters import Cluster
 from tests.harness.paths import BINARY
 from tests.harness.services import Platform, write_properties
 from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.group_client import ClassicMember, find_coordinator, gather
 
 PROPERTIES = """node.id=7
 # ssl.key.password was PLANTED
@@ -110,6 +111,21 @@ class Bundles(unittest.TestCase):
             self.assertEqual(run("produce", "orders", *login, text="a\n").returncode, 1)
         for finding in "denied: .*User:eve.*TOPIC_AUTHORIZATION_FAILED", "failed logins: ":
             until(PATIENCE, finding, lambda finding=finding: re.search(finding, run("top", "--window", "60", *as_admin).stdout))
+
+    def test_a_warning_outlasts_a_burst_of_other_lines(self) -> None:
+        platform = self.enterContext(Platform(BINARY, {"group.initial.rebalance.delay.ms": 0, "offsets.topic.num.partitions": 1}))
+        quiet, loud = (ClassicMember(platform.node.port, group, "member", ["t"]) for group in ("quiet", "loud" * 50))
+        self.addCleanup(quiet.speaker.close)
+        self.addCleanup(loud.speaker.close)
+        find_coordinator(quiet.speaker, "quiet")
+        quiet.join()
+        quiet.joined()
+        quiet.sync({})
+        quiet.synced()
+        for _ in range(600):  # each logs three lines
+            gather([loud], [{"t": [0]}])
+        log = self.bundle("-b", platform.bootstrap)[0]["brokers/1/log.txt"]
+        self.assertEqual(("Stabilized group quiet" in log, log.count("The leader of group quiet assigned nothing")), (False, 1))
 
     def test_it_has_what_remains_while_nodes_are_down(self):
         folder = self.enterContext(tempfile.TemporaryDirectory())

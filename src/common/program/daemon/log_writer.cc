@@ -69,14 +69,14 @@ void LogWriter::append_dropped_line() {
 }
 
 void LogWriter::keep_recent(const LogLine& line) {
-  constexpr std::size_t kept_bytes = 256 << 10;
-  append_log_line(recent_, options_.format, now(), line);
-  if (recent_.size() > 2 * kept_bytes) recent_.erase(0, recent_.find('\n', recent_.size() - kept_bytes) + 1);
+  std::string text;
+  append_log_line(text, options_.format, now(), line);
+  recent_.add(text, line.level >= LogLevel::warn);
 }
 
 std::string LogWriter::recent_lines() {
   const std::lock_guard lock(mutex_);
-  return recent_;
+  return recent_.text();
 }
 
 void LogWriter::write(const LogLine& line) {

@@ -12,6 +12,7 @@
 
 #include "common/foundation/base/log.h"
 #include "common/program/daemon/log_pattern.h"
+#include "common/program/daemon/recent_log.h"
 
 namespace highwater::program {
 
@@ -32,7 +33,7 @@ class LogWriter final : public LogSink {
   void write_plain(std::string_view text);
   // Returns when everything written so far has left, or failed to.
   void flush();
-  // The last 256 to 512 KiB of lines at INFO or above, also those that stdout has not taken.
+  // The RecentLog of the lines at INFO or above, also of those that stdout has not taken.
   std::string recent_lines();
 
  private:
@@ -48,7 +49,7 @@ class LogWriter final : public LogSink {
   std::condition_variable filled_;
   std::condition_variable emptied_;
   std::string waiting_;
-  std::string recent_;
+  RecentLog recent_;
   std::uint64_t dropped_ = 0;
   std::int64_t time_second_ = -1;  // for which time_ was computed
   LogTime time_;
