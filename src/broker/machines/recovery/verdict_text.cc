@@ -42,6 +42,15 @@ std::string describe_missing_folder(const Verdict& verdict, std::string_view pat
   return fmt::format("{} is missing, with any records that it held", folder);
 }
 
+// Only the id of that directory is left, which an operator does not know.
+std::string describe_gone_directory(const LogEvidence& evidence, const Verdict& verdict) {
+  std::string text =
+      fmt::format("its log directory (id {}) was lost or replaced, with all its records", verdict.directory);
+  for (const DirectoryTrace& trace : evidence.folder.traces)
+    if (trace.state == DirectoryTrace::State::blank) text += fmt::format("; {} is new and empty", trace.name);
+  return text;
+}
+
 std::string describe_missing_segment(const LogEvidence& evidence, const Verdict& verdict, std::string_view path) {
   const Offset first = evidence.start->first_segment.value_or(0);
   const Offset from = std::max({verdict.offset, verdict.local_start, evidence.start->first_epoch_start.value_or(0)});
@@ -67,7 +76,7 @@ std::string describe(const LogEvidence& evidence, const Verdict& verdict, std::s
     case Cause::folder_missing:
       return describe_missing_folder(verdict, path);
     case Cause::directory_gone:
-      return fmt::format("its log directory (id {}) was lost or replaced, with all its records", verdict.directory);
+      return describe_gone_directory(evidence, verdict);
     case Cause::directory_blank:
       return fmt::format("{} was emptied, with all its records", verdict.directory);
     case Cause::directory_unlisted:

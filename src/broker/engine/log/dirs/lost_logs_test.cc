@@ -55,7 +55,8 @@ TEST_CASE("a directory that only notes the replica of another one is not named f
   CHECK(why(logs, second_disk).starts_with("/b was emptied"));
   logs.directories[1].id = Uuid::from_halves(7, 7);
   for (const Uuid& assigned : {second_disk, Uuid()})
-    CHECK(why(logs, assigned).contains(second_disk.to_text() + ") was lost or replaced"));
+    CHECK(why(logs, assigned)
+              .ends_with(second_disk.to_text() + ") was lost or replaced, with all its records; /b is new and empty"));
 }
 
 TEST_CASE("the checkpoint entry of a deleted topic does not make its successor lost") {
