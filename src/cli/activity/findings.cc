@@ -26,6 +26,7 @@ constexpr std::uint64_t short_producer_requests = 3;
 constexpr std::uint64_t producers_per_client = 10;
 constexpr std::uint64_t producers_per_host = 30;
 constexpr std::uint64_t departures_min = 3;
+constexpr std::uint64_t failed_rebalances_min = 3;
 constexpr std::uint64_t denials_min = 3;
 constexpr std::size_t slow_requests_min = 3;
 constexpr Duration slow_phase_min = Duration::from_ms(250);
@@ -183,6 +184,36 @@ void find_leaving_members(const Report& report, Findings& findings) {
            "Each time, the group rebalances. Check whether the application restarts or exceeds max.poll.interval.ms."});
 }
 
+void find_unstable_groups(const Report& report, Findings& findings) {
+  std::map<std::string, Rebalances> groups;
+  std::map<std::string, std::uint64_t> rounds;  // at least; many members fail in each
+  for (const auto& [key, client] : report.clients)
+    for (const auto& [group, outcomes] : client.rebalances) {
+      groups[group] += outcomes;
+      // Members that start together may share a client id.
+      const auto changes = client.groups.find(group);
+      const std::uint64_t joins = changes != client.groups.end() ? changes->second.joins : 0;
+      rounds[group] = std::max(rounds[group], outcomes.interrupted / std::max<std::uint64_t>(joins, 1));
+    }
+  for (const auto& [group, all] : groups) {
+    if (all.oversized >= failed_rebalances_min) {
+      findings.push_back(
+          {"unstable group",
+           fmt::format("group '{}' cannot become stable: its members, subscriptions and assignments exceed "
+                       "max.message.bytes of __consumer_offsets.",
+                       group),
+           "Use fewer members or topics. Or raise that limit, for example: highwater configs --alter --topic "
+           "__consumer_offsets --add-config max.message.bytes=10485760"});
+    } else if (all.completed == 0 && rounds[group] >= failed_rebalances_min) {
+      findings.push_back(
+          {"unstable group",
+           fmt::format("group '{}' does not become stable: each rebalance is interrupted by the next.", group),
+           "Its coordinator logs each reason after 'Preparing to rebalance group'. Look for members that restart or "
+           "change their subscriptions, and for a leader that fails to assign."});
+    }
+  }
+}
+
 using Delays = std::vector<Duration>;
 
 std::string delay_text(Delays delays) {
@@ -267,6 +298,7 @@ std::vector<Finding> find_outliers(const Report& report, const PartitionCounts& 
   find_slow_phases(report, findings);
   find_short_producers(report, findings);
   find_leaving_members(report, findings);
+  find_unstable_groups(report, findings);
   for (const ClientEntry& entry : report.clients) {
     if (entry.second.is_node) continue;
     find_flood(report, entry, findings);

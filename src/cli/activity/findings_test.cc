@@ -100,6 +100,21 @@ TEST_CASE_FIXTURE(Workload, "a member that restarts once does not stand out") {
   expect("leaving member", "'app-3'");
 }
 
+TEST_CASE_FIXTURE(Workload, "a group whose record is too large is named with that cause") {
+  client("app-3").rebalances["billing"] = {.interrupted = 9, .oversized = 3};
+  expect("unstable group", "'billing' cannot become stable: its members, subscriptions and assignments exceed");
+}
+
+TEST_CASE_FIXTURE(Workload, "interrupted rebalances stand out only if they repeat and none completes") {
+  for (auto& [key, each] : report.clients) each.rebalances["billing"].interrupted = 1;
+  client("app-3").groups["billing"].joins = client("app-3").rebalances["billing"].interrupted = 10;
+  CHECK(findings().empty());
+  client("app-4").rebalances["billing"].interrupted = 3;
+  expect("unstable group", "'billing' does not become stable");
+  client("app-5").rebalances["billing"].completed = 1;
+  CHECK(findings().empty());
+}
+
 TEST_CASE_FIXTURE(Workload, "a slow disk is not also reported as a slow follower") {
   constexpr Duration second = Duration::from_seconds(1);
   auto& slow = report.slow_requests;

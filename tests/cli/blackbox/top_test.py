@@ -132,6 +132,25 @@ class Troubles(unittest.TestCase):
         operator = self.enterContext(closing(group_client.Speaker(port, "operator")))
         self.assert_named("leaving member", "'crashing'", plant=lambda: visit("crashing", operator))
 
+    def test_a_group_that_is_too_large_for_its_record(self) -> None:
+        coordinator = self.connect("setup")
+        until(PATIENCE, "a coordinator", lambda: coordinator.call(10, 0, group_client.string("wide")).take("h") == 0)
+        port = self.cluster.nodes[placements_of(self.cluster, "__consumer_offsets")[0].leader].port
+        member = group_client.ClassicMember(port, "wide", "subscriber", [f"{number:0200}" for number in range(6000)])
+        self.addCleanup(member.speaker.close)
+
+        def rebalance() -> bool:
+            try:
+                group_client.gather([member], [{"packages": [0]}])
+            except RuntimeError:
+                return False
+            return True
+
+        self.assert_named("unstable group", "'wide'", "max.message.bytes", plant=lambda: self.assertFalse(rebalance()))
+        remedy = next(each["remedy"] for each in self.report()["findings"] if each["kind"] == "unstable group")
+        subprocess.run([BINARY, *remedy.partition(": highwater ")[2].split()], capture_output=True, timeout=PATIENCE, check=True)
+        until(PATIENCE, "a stable group", rebalance)
+
     def test_a_hot_partition(self):
         self.assert_named("hot partition", "skewed-1", "'one-key'", plant=lambda: self.write("one-key", 1, self.entries[:400], "skewed"))
         self.assertIn(f"highwater consume --bootstrap-server {self.server[1]} skewed", self.run_top("--window", "60").stdout)

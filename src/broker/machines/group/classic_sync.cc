@@ -81,6 +81,9 @@ void ClassicGroups::take_assignments(ClassicGroup& group, const messages::SyncGr
   // Kafka's record still has the time at which the group began to wait for the leader.
   StateRecord record = group.record();
   if (!book_.can_store(record)) {
+    book_.log.warn(
+        "Group {} cannot become stable: its record of {} bytes exceeds max.message.bytes of __consumer_offsets.",
+        group.id(), record.value->size());
     for (auto& [id, member] : group.members()) member.assignment.clear();
     answer_syncs(group, ErrorCode::unknown_server_error, now);
     return rebalance_or_complete(

@@ -66,7 +66,9 @@ class ActivityEncoder {
     for (auto& [key, client] : report.clients) {
       std::erase_if(client.partitions, hides_partition);
       std::erase_if(client.topics, [&](const auto& each) { return hides(Resource::topic, each.first); });
-      std::erase_if(client.groups, [&](const auto& each) { return hides(Resource::group, each.first); });
+      const auto hides_group = [&](const auto& each) { return hides(Resource::group, each.first); };
+      std::erase_if(client.groups, hides_group);
+      std::erase_if(client.rebalances, hides_group);
     }
     for (activity::SlowRequest& request : report.slow_requests)
       if (!request.partition.topic.empty() && hides(Resource::topic, request.partition.topic)) request.partition = {};

@@ -74,10 +74,15 @@ void ClientUsage::add_membership(std::string_view group, activity::Membership ch
   groups_[std::string(group.substr(0, name_bytes_max))] += change;
 }
 
+void ClientUsage::add_rebalance(std::string_view group, activity::Rebalances outcome) {
+  if (rebalances_.size() >= activity::groups_max) flush();
+  rebalances_[std::string(group.substr(0, name_bytes_max))] += outcome;
+}
+
 void ClientUsage::flush() {
   switch_api(last_api_);
   switch_partition(last_partition_);
-  if (counters == activity::Counters{} && groups_.empty()) return;
+  if (counters == activity::Counters{} && groups_.empty() && rebalances_.empty()) return;
   activity::Client client{.is_node = is_node(), .counters = std::exchange(counters, {})};
   if (!peer_.software_name.empty())
     client.software =
@@ -90,6 +95,7 @@ void ClientUsage::flush() {
   for (const auto& [id, sum] : std::exchange(partitions_, {}))
     if (const auto* topic = core_.image().find_topic(id.topic_id)) client.partitions[{topic->name, id.index}] = sum;
   client.groups = std::exchange(groups_, {});
+  client.rebalances = std::exchange(rebalances_, {});
   core_.add(key(), std::move(client));
 }
 

@@ -46,6 +46,7 @@ class ClientUsage {
   }
   void add_error(api::ErrorCode error);
   void add_membership(std::string_view group, activity::Membership change);
+  void add_rebalance(std::string_view group, activity::Rebalances outcome);
 
   // Moves the counts to the core.
   void flush();
@@ -74,6 +75,7 @@ class ClientUsage {
   std::vector<std::pair<Uuid, activity::Traffic>> topics_;
   std::vector<std::pair<TopicPartition, activity::Traffic>> partitions_;
   std::map<std::string, activity::Membership> groups_;
+  std::map<std::string, activity::Rebalances> rebalances_;
 };
 
 }  // namespace highwater::server

@@ -77,6 +77,15 @@ void account_request(const Request& request, RequestContext& context) {
     context.requested_wait = Duration::from_ms(std::max(request.max_wait_ms, 0));
   if constexpr (key == ApiKey::join_group || key == ApiKey::sync_group) context.requested_wait = unlimited_wait;
 
+  constexpr bool is_heartbeat = key == ApiKey::consumer_group_heartbeat || key == ApiKey::share_group_heartbeat ||
+                                key == ApiKey::streams_group_heartbeat;
+  if constexpr (key == ApiKey::sync_group || is_heartbeat) {
+    // The coordinator gives this error, as Kafka's does, for a record that its topic does not take.
+    if (context.first_error == api::ErrorCode::unknown_server_error)
+      context.usage->add_rebalance(request.group_id.view(), {.oversized = 1});
+    if (context.first_error == api::ErrorCode::rebalance_in_progress)
+      context.usage->add_rebalance(request.group_id.view(), {.interrupted = 1});
+  }
   if (context.first_error != api::ErrorCode::none && context.first_error != api::ErrorCode::member_id_required) return;
   if constexpr (key == ApiKey::init_producer_id) {
     ++context.usage->counters.new_producer_ids;
@@ -84,8 +93,9 @@ void account_request(const Request& request, RequestContext& context) {
     if (request.member_id.empty()) context.usage->add_membership(request.group_id.view(), {.joins = 1});
   } else if constexpr (key == ApiKey::leave_group) {
     context.usage->add_membership(request.group_id.view(), {.leaves = 1});
-  } else if constexpr (key == ApiKey::consumer_group_heartbeat || key == ApiKey::share_group_heartbeat ||
-                       key == ApiKey::streams_group_heartbeat) {
+  } else if constexpr (key == ApiKey::sync_group) {
+    context.usage->add_rebalance(request.group_id.view(), {.completed = 1});
+  } else if constexpr (is_heartbeat) {
     if (request.member_epoch == 0) context.usage->add_membership(request.group_id.view(), {.joins = 1});
     if (request.member_epoch < 0) context.usage->add_membership(request.group_id.view(), {.leaves = 1});
   }

@@ -27,6 +27,13 @@ Membership& operator+=(Membership& sum, const Membership& other) {
   return sum;
 }
 
+Rebalances& operator+=(Rebalances& sum, const Rebalances& other) {
+  sum.completed += other.completed;
+  sum.interrupted += other.interrupted;
+  sum.oversized += other.oversized;
+  return sum;
+}
+
 Counters& operator+=(Counters& sum, const Counters& other) {
   sum.requests += other.requests;
   sum.bytes_in += other.bytes_in;
@@ -49,6 +56,7 @@ Client& operator+=(Client& sum, const Client& other) {
   add_entries(sum.topics, other.topics);
   add_entries(sum.partitions, other.partitions);
   add_entries(sum.groups, other.groups);
+  add_entries(sum.rebalances, other.rebalances);
   return sum;
 }
 

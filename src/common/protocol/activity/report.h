@@ -54,6 +54,15 @@ struct Membership {
   bool operator==(const Membership&) const = default;
 };
 
+// How a member's requests for its assignment have ended.
+struct Rebalances {
+  std::uint64_t completed = 0;    // SyncGroup requests that got it
+  std::uint64_t interrupted = 0;  // those that the next rebalance ended
+  std::uint64_t oversized = 0;    // those, and the newer protocols' heartbeats, whose record was too large
+
+  bool operator==(const Rebalances&) const = default;
+};
+
 struct Counters {
   std::uint64_t requests = 0;
   std::uint64_t bytes_in = 0;   // of requests
@@ -78,6 +87,7 @@ struct Client {
   std::map<std::string, Traffic> topics;
   std::map<PartitionKey, Traffic> partitions;
   std::map<std::string, Membership> groups;
+  std::map<std::string, Rebalances> rebalances;  // by group
 
   bool operator==(const Client&) const = default;
 };
@@ -127,6 +137,7 @@ inline double per_second(std::uint64_t count, Duration window) {
 
 Traffic& operator+=(Traffic& sum, const Traffic& other);
 Membership& operator+=(Membership& sum, const Membership& other);
+Rebalances& operator+=(Rebalances& sum, const Rebalances& other);
 Counters& operator+=(Counters& sum, const Counters& other);
 Client& operator+=(Client& sum, const Client& other);
 // The window of the sum is the longer one.

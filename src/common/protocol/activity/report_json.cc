@@ -36,6 +36,12 @@ void each_member(Is<Membership> auto& group, auto visit) {
   visit("leaves", group.leaves);
 }
 
+void each_member(Is<Rebalances> auto& rebalances, auto visit) {
+  visit("completed", rebalances.completed);
+  visit("interrupted", rebalances.interrupted);
+  visit("oversized", rebalances.oversized);
+}
+
 void each_member(Is<Client> auto& client, auto visit) {
   visit("software", client.software);
   visit("is_node", client.is_node);
@@ -53,6 +59,7 @@ void each_member(Is<Client> auto& client, auto visit) {
   visit("topics", client.topics);
   visit("partitions", client.partitions);
   visit("groups", client.groups);
+  visit("rebalances", client.rebalances);
 }
 
 void each_member(Is<SlowRequest> auto& request, auto visit) {

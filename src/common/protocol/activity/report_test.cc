@@ -15,6 +15,7 @@ TEST_CASE("an activity report survives its wire format") {
   client.errors["INVALID_RECORD"] = 11;
   client.topics["orders"] = client.partitions[{"orders", 2}] = report.partitions[{"orders", 3}] = {12, 13, 14, 15};
   client.groups["readers"] = {16, 17};
+  client.rebalances["readers"] = {18, 19, 20};
   report.slow_requests.push_back(
       {1, {99}, key, "Produce", {"orders", 2}, ms(15), ms(1), ms(2), ms(3), 7, ms(4), ms(5)});
   CHECK(report_from_json(*Json::parse(to_json(report).dump())) == report);

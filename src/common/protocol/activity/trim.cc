@@ -36,6 +36,7 @@ Measures measures_of(const Client& client) {
   std::uint64_t errors = 0, member_changes = 0;
   for (const auto& [name, count] : client.errors) errors += count;
   for (const auto& [name, group] : client.groups) member_changes += group.joins + group.leaves;
+  for (const auto& [name, group] : client.rebalances) member_changes += group.oversized;
   const Counters& all = client.counters;
   return {all.requests,        all.bytes_in,        all.bytes_out,
           all.rejected_writes, all.new_connections, all.new_producer_ids,
@@ -83,6 +84,8 @@ void trim(Client& client) {
   keep_busiest(client.partitions, partitions_max);
   const auto changes = [](const auto& each) { return each.second.joins + each.second.leaves; };
   for (const auto entry : lightest(client.groups, groups_max, changes)) client.groups.erase(entry);
+  const auto failures = [](const auto& each) { return each.second.interrupted + each.second.oversized; };
+  for (const auto entry : lightest(client.rebalances, groups_max, failures)) client.rebalances.erase(entry);
 }
 
 void trim(Report& report, std::size_t size) {
