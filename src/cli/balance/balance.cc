@@ -12,7 +12,9 @@
 #include "cli/framework/console.h"
 #include "cli/framework/shown.h"
 #include "client/admin/configs.h"
+#include "client/admin/nodes.h"
 #include "client/balance/execution.h"
+#include "common/foundation/base/try.h"
 #include "common/foundation/base/whole_number.h"
 
 namespace highwater::tools {
@@ -269,6 +271,29 @@ Outcome<void> execute(Session& session, const balance::Plan& plan, const Balance
   return {};
 }
 
+// The plan evens nothing out while a broker with replicas is down, and one that fails later does not get its leaders.
+Outcome<void> check_brokers_are_up(Session& session, const balance::Plan& plan) {
+  auto cluster =
+      session.call("describeCluster", admin::describe_cluster(session.admin(), admin::FencedBrokers::include));
+  // Brokers before Kafka 4.0 do not list the fenced ones.
+  if (!cluster) cluster = session.call("describeCluster", admin::describe_cluster(session.admin()));
+  HW_TRY(cluster);
+  const auto is_up = [&](NodeId id) {
+    return std::ranges::any_of(cluster->nodes,
+                               [id](const admin::Node& node) { return node.id == id && !node.is_fenced; });
+  };
+  for (const auto& [broker, before, after] : plan.brokers)
+    if (after.replicas > 0 && (!broker.is_up || !is_up(broker.id)))
+      return terse(fmt::format(
+          "The cluster is not balanced, because broker {0} was down. Run this again when it is back, or empty it with "
+          "--drain {0} --execute.",
+          broker.id));
+  // It may have been drained and stopped for good.
+  for (const admin::Node& node : cluster->nodes)
+    if (node.is_fenced) complain("Broker {} is down, so it got no replicas.\n", node.id);
+  return {};
+}
+
 Outcome<void> balance_cluster(const Target& target, const BalanceOptions& options) {
   Session& session = *target.session;
   std::set<NodeId> former_destinations;
@@ -295,6 +320,8 @@ Outcome<void> balance_cluster(const Target& target, const BalanceOptions& option
   if (options.executes) {
     flush_out();
     if (const Outcome<void> done = execute(session, *plan, options); !done) return done;
+    // A drain is complete without the others.
+    if (options.drained.empty()) HW_TRY(check_brokers_are_up(session, *plan));
   }
   if (target.output == Output::table && !plan->is_empty())
     write_out(options.executes ? "Done.\n" : "Nothing has changed. Add --execute to carry this out.\n");
