@@ -53,6 +53,38 @@ groups:
           description: >-
             `highwater status` shows whether a broker is down. If all are up, find the broker that is missing from the ISRs and
             check its fsync latency, its network and any replication throttle that was left in place.
+      - alert: HighwaterBrokerFencedRepeatedly
+        expr: max by (job, broker) (increase(highwater_broker_fencings_total[1h])) > 2.5
+        labels: {severity: warning}
+        annotations:
+          summary: "Broker {{ $labels.broker }} was fenced at least three times in an hour without a clean stop."
+          description: >-
+            It crashes, pauses or loses the controller, and each time its partitions change their leaders. `highwater status` tells
+            when. Read the broker's log from that time, and check its host's memory, CPU limit and network.
+      # It counts intervals of five minutes, because one pause shrinks many ISRs. A rolling restart is no cause for it.
+      - alert: HighwaterIsrShrinking
+        expr: >-
+          count_over_time((sum by (job) (increase(kafka_server_replicamanager_isrshrinks_total[5m])) > 0)[1h:5m]) >= 6
+          unless on (job) changes(process_start_time_seconds[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Replicas of {{ $labels.job }} keep leaving their ISRs."
+          description: >-
+            Each time, writes wait for the slow replica first. The leaders log which broker they remove. Check its fsync latency,
+            CPU limit and network; `highwater top` names a slow follower.
+      # The controller elects the preferred leaders every five minutes.
+      - alert: HighwaterLeaderImbalance
+        expr: >-
+          max by (job) (kafka_controller_kafkacontroller_preferredreplicaimbalancecount)
+          > 0.1 * max by (job) (kafka_controller_kafkacontroller_globalpartitioncount)
+          unless on (job) kafka_controller_kafkacontroller_fencedbrokercount > 0
+        for: 20m
+        labels: {severity: warning}
+        annotations:
+          summary: "Over 10 % of the partitions of {{ $labels.job }} are not led by their preferred replica."
+          description: >-
+            Some brokers do the work of others. See whether `highwater status` names a broker that was fenced or is out of sync.
+            Then run `kafka-leader-election --election-type preferred --all-topic-partitions`.
       - alert: HighwaterUncleanElection
         expr: sum by (job) (increase(kafka_controller_controllerstats_uncleanleaderelections_total[1h])) > 0
         labels: {severity: warning}

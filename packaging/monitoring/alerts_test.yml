@@ -66,6 +66,49 @@ tests:
         exp_samples: [{labels: '{alertname="HighwaterUnderReplicated"}', value: 1}]
   - interval: 1m
     input_series:
+      - {series: 'highwater_broker_fencings_total{job="a",instance="n",broker="3"}', values: 0x10 1x10 2x10 3x30}
+    promql_expr_test:
+      - *quiet
+      - expr: *firing
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="HighwaterBrokerFencedRepeatedly"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'kafka_server_replicamanager_isrshrinks_total{job="a",instance="n"}', values: 0x20 1+1x40}
+    promql_expr_test:
+      - *quiet
+      - expr: *firing
+        eval_time: 58m
+        exp_samples: [{labels: '{alertname="HighwaterIsrShrinking"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'kafka_controller_kafkacontroller_preferredreplicaimbalancecount{job="a",instance="n"}', values: 5x20 30x40}
+      - {series: 'kafka_controller_kafkacontroller_globalpartitioncount{job="a",instance="n"}', values: 90x60}
+      - {series: 'kafka_controller_kafkacontroller_fencedbrokercount{job="a",instance="n"}', values: 0x60}
+    promql_expr_test:
+      - *quiet
+      - expr: *firing
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="HighwaterLeaderImbalance"}', value: 1}]
+  - name: two crashes shrink many ISRs and move the leaders, but raise none of these alerts
+    interval: 1m
+    input_series:
+      - {series: 'highwater_broker_fencings_total{job="a",instance="n",broker="3"}', values: 0x10 1x10 2x40}
+      - {series: 'kafka_server_replicamanager_isrshrinks_total{job="a",instance="n"}', values: 0x10 500x10 1000x40}
+      - {series: 'kafka_controller_kafkacontroller_preferredreplicaimbalancecount{job="a",instance="n"}', values: 0x10 30x50}
+      - {series: 'kafka_controller_kafkacontroller_globalpartitioncount{job="a",instance="n"}', values: 90x60}
+      - {series: 'kafka_controller_kafkacontroller_fencedbrokercount{job="a",instance="n"}', values: 0x10 1x50}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 58m, exp_samples: []}
+  - name: a long rolling restart keeps shrinking ISRs
+    interval: 1m
+    input_series:
+      - {series: 'kafka_server_replicamanager_isrshrinks_total{job="a",instance="n"}', values: 0+1x60}
+      - {series: 'process_start_time_seconds{job="a",instance="n"}', values: 1x10 600x50}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 58m, exp_samples: []}
+  - interval: 1m
+    input_series:
       - {series: 'kafka_controller_controllerstats_uncleanleaderelections_total{job="a",instance="n"}', values: 0x20 1x40}
     promql_expr_test:
       - *quiet

@@ -33,6 +33,7 @@
 #include "broker/node/directory_locks.h"
 #include "broker/node/directory_watch.h"
 #include "broker/node/disk_reserves.h"
+#include "broker/node/fencing_watch.h"
 #include "broker/node/health_feed.h"
 #include "broker/node/listening.h"
 #include "broker/node/liveness_settings.h"
@@ -109,6 +110,7 @@ struct Node::Body {
   std::optional<CordonReporter> cordon_reporter;
   std::optional<Checkpoints> checkpoints;
   std::optional<PartitionAlerts> partition_alerts;
+  std::optional<FencingWatch> fencing_watch;
   std::optional<AclMonitor> acl_monitor;
   std::optional<DirectoryWatch> directory_watch;
   std::optional<io::Promise<std::string>> mourner;  // of whoever waits in failed()
@@ -651,6 +653,7 @@ io::Task<Result<void>> Node::start() {
   if (done && body.settings.is_broker) done = co_await body.prepare_listeners();
   if (done && body.settings.is_broker) done = co_await body.start_broker();
   if (!done) co_return done;
+  if (body.settings.is_broker) body.fencing_watch.emplace(body.reactor(), body.publisher(), body.node_status);
   body.tasks->spawn(watch_clock(body.reactor(), body.log, doubted_ms));
   if (body.clock && body.directories) body.tasks->spawn(record_clock(body.reactor(), *body.directories, *body.clock));
   if (body.settings.is_controller)
@@ -677,6 +680,7 @@ io::Task<Result<void>> Node::stop() {
   body.acl_monitor.reset();
   if (body.quorum) co_await body.quorum->stop();
   body.partition_alerts.reset();
+  body.fencing_watch.reset();
   body.cordon_reporter.reset();
   body.lifecycle.reset();
   body.controller_listeners.reset();

@@ -53,7 +53,8 @@ Document scope_notes() {
 Document brokers_health_json(const client::health::Health& health) {
   Document json = client::health::to_json(health);
   for (const char* const service : {"connect", "sql"}) json.find("skipped")->push(service);
-  json.add("notes", scope_notes());
+  Document& notes = json.add("notes", scope_notes());
+  for (const std::string& note : health.notes) notes.push(note);
   return json;
 }
 

@@ -215,6 +215,7 @@ int run_status(std::span<const std::string> words) {
       target->session->call("describeCluster", health::check_health(target->session->admin(), timeout, options));
   if (!cluster) return tell_person(cluster.error());
   std::vector<std::string> notes = check_work(*target->session, *services, *cluster);
+  notes.insert(notes.begin(), cluster->notes.begin(), cluster->notes.end());
   if (*controllers != nullptr) check_controllers(**controllers, timeout, *cluster, notes);
   if (target->output == Output::json) {
     highwater::Json json = health::to_json(*cluster);

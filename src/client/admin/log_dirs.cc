@@ -33,6 +33,7 @@ io::Task<Result<BrokerReport>> report_broker(Client client, NodeId broker, const
     BrokerReport report{.facts = {{}, response.open_files_max, response.memory_bytes, response.clock_ms}};
     report.facts.throttled_percent = response.throttled_percent;
     for (const auto& topic : response.refused_topics) report.facts.refused_topics.push_back(topic.str());
+    for (const auto& one : response.fencings) report.facts.fencings[one.broker_id] = {one.count, one.last_age_ms};
     std::vector<DescribedDirectory>& directories = report.directories;
     for (const auto& one : response.results) {
       directories.push_back({one.log_dir.str(),

@@ -33,6 +33,12 @@ struct DescribedDirectory {
   std::string file_system = {};
 };
 
+// Of one broker in the last hour, without its clean stops.
+struct Fencings {
+  std::int32_t count = 0;
+  std::int64_t last_age_ms = 0;
+};
+
 // Reported with the faults, except by Apache Kafka and Highwater up to 1.1.0.
 struct BrokerFacts {
   std::vector<std::string> refused_topics;  // internal ones that clients need, and that lack brokers
@@ -40,6 +46,7 @@ struct BrokerFacts {
   std::int64_t memory_bytes = -1;
   std::int64_t clock_ms = -1;
   std::int32_t throttled_percent = 0;  // by a CPU quota; see docs/formats/wire.md
+  std::map<NodeId, Fencings> fencings = {};  // that it has seen since its own start; not up to 1.2.0
 };
 
 struct BrokerReport {

@@ -35,6 +35,19 @@ std::string codes_of(const Observation& seen) {
 
 }  // namespace
 
+TEST_CASE("the fencings that several brokers have seen are one note for each broker, and no advice") {
+  Observation seen = production_cluster();
+  CHECK(evaluate(seen).notes.empty());
+  seen.facts[1].fencings = {{2, {1, 600'000}}, {3, {5, 40'000}}};
+  seen.facts[2].fencings = {{3, {2, 12'000}}};
+  CHECK(codes_of(seen) == "healthy");
+  const std::vector<std::string> notes = evaluate(seen).notes;
+  REQUIRE(notes.size() == 3);
+  CHECK(notes[0] == "Broker 2 was fenced once in the last hour without a clean stop, 10 min ago.");
+  CHECK(notes[1] == "Broker 3 was fenced 5 times in the last hour without a clean stop, most recently 12 s ago.");
+  CHECK(notes[2].contains("highwater leader-election -b X "));
+}
+
 TEST_CASE("survival counts the voters and replicas that are in sync") {
   Observation seen = production_cluster();
   REQUIRE(codes_of(seen) == "healthy");

@@ -315,6 +315,29 @@ void check_broker(const Observation& seen, BrokerHealth& broker, Health& health)
   }
 }
 
+// Each broker reports what it has seen since its own start.
+void note_fencings(const Observation& seen, Health& health) {
+  std::map<NodeId, admin::Fencings> merged;
+  for (const auto& [reporter, facts] : seen.facts)
+    for (const auto& [broker, reported] : facts.fencings) {
+      admin::Fencings& all = merged.try_emplace(broker, reported).first->second;
+      all = {std::max(all.count, reported.count), std::min(all.last_age_ms, reported.last_age_ms)};
+    }
+  if (merged.empty()) return;
+  for (const auto& [broker, all] : merged) {
+    const std::int64_t seconds = all.last_age_ms / 1000;
+    health.notes.push_back(fmt::format("Broker {} was fenced {} in the last hour without a clean stop, {}{} {} ago.",
+                                       broker, all.count == 1 ? "once" : fmt::format("{} times", all.count),
+                                       all.count == 1 ? "" : "most recently ", seconds < 120 ? seconds : seconds / 60,
+                                       seconds < 120 ? "s" : "min"));
+  }
+  health.notes.push_back(fmt::format(
+      "A broker is fenced when it crashes, pauses or cannot reach the controller. Read its log from that time, and "
+      "check its host's memory, CPU limit and network. To give it its partitions back now, run: highwater "
+      "leader-election {} --election-type preferred --all-topic-partitions",
+      seen.options.connection));
+}
+
 void check_stores(const admin::Results<NodeId, std::vector<std::string>>& refused, std::string_view role,
                   Health& health) {
   for (const auto& [node, listeners] : refused) {
@@ -492,6 +515,7 @@ Health evaluate(const Observation& seen) {
     broker.node.id = id;
     check_broker(seen, broker, health);
   }
+  note_fencings(seen, health);
   check_stores(seen.refused_stores, "broker", health);
   for (const std::string& topic : seen.restoring) report(health, restore_unfinished, topic);
   if (seen.are_restores_unknown) report(health, state_unknown, "settings of the topics");

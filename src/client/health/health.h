@@ -65,6 +65,7 @@ struct Health {
   std::set<std::string> skipped;  // checks that the caller may not run, or that the cluster lacks
   std::vector<Problem> advice;    // does not affect the status
   std::optional<Production> production;
+  std::vector<std::string> notes;  // about the recent past; they affect no exit status
 };
 
 // Fails only if no broker returns the metadata. Waits at most `timeout` for each response, and asks brokers

@@ -199,8 +199,15 @@ void Controller::change_standing(const messages::BrokerHeartbeatRequest& request
   change.broker_epoch = request.broker_epoch;
   switch (next) {
     case BrokerStanding::fenced:
+      fence(request.broker_id, records);
+      return;
     case BrokerStanding::gone:
       fence(request.broker_id, records);
+      // Unlike Kafka, mark the clean stop of a broker that led nothing too, so that nobody takes it for a failure.
+      if (image_->find_broker(request.broker_id)->active()) {
+        change.fenced = change.in_controlled_shutdown = 1;
+        records.back() = change_of(change, 1);
+      }
       return;
     case BrokerStanding::active:
       change.fenced = -1;

@@ -196,7 +196,14 @@ class Replayed {
       return reply.error_code != 0 ? error(reply.error_code) : std::to_string(reply.broker_epoch);
     }
     if (what == "heartbeat") {
-      const auto decision = controller_.heartbeat(decoded<messages::BrokerHeartbeatRequest>(), moment);
+      auto decision = controller_.heartbeat(decoded<messages::BrokerHeartbeatRequest>(), moment);
+      // A deliberate difference: Apache does not mark the clean stop of a broker that leads nothing.
+      for (metadata::MetadataRecord& record : decision.records) {
+        auto* const change = std::get_if<messages::BrokerRegistrationChangeRecord>(&record.value);
+        if (change == nullptr || change->fenced != 1 || !decision.answer.should_shut_down) continue;
+        change->in_controlled_shutdown = 0;
+        record.version = 0;
+      }
       want(decision.records);
       const auto& reply = decision.answer;
       if (reply.error_code != 0) return error(reply.error_code);

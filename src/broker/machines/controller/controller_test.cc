@@ -168,6 +168,7 @@ TEST_CASE("a broker that leads nothing may leave at once") {
   world.join(1);
   CHECK(world.beat(1, World::Wish::leave).should_shut_down);
   CHECK(world.image->find_broker(1)->fenced);
+  CHECK(world.image->find_broker(1)->in_controlled_shutdown);
 }
 
 TEST_CASE("a broker whose departure did not get into the log may still leave") {

@@ -15,6 +15,7 @@
 #include "broker/engine/share/share_leader.h"
 #include "broker/engine/share/share_node.h"
 #include "broker/engine/share/share_partitions.h"
+#include "broker/node/fencing_watch.h"
 #include "broker/node/monitoring/replica_sync.h"
 #include "broker/node/partition_alerts.h"
 #include "broker/recovery/repair/disk_monitor.h"
@@ -205,8 +206,10 @@ void Collector::close() {
   node_.publisher->unsubscribe(*this);
 }
 
-// Each change is counted by one node: the partition's leader, or the active controller.
+// Each change of a partition is counted by one node: the partition's leader, or the active controller.
 void Collector::on_image(const metadata::ImageHandle& image, const metadata::MetadataDelta& delta) {
+  for (const NodeId broker : unplanned_fencings(*image, delta)) ++changes_.fencings[broker];
+  std::erase_if(changes_.fencings, [&](const auto& entry) { return image->find_broker(entry.first) == nullptr; });
   for (const auto& [topic, change] : delta.topics()) {
     for (const std::int32_t index : change.partitions) {
       const metadata::PartitionImage* before = delta.base()->find_partition({topic, index});

@@ -84,6 +84,12 @@ void write_controller_metrics(const Snapshot& node, WallTime now, Report& out) {
       .add(std::max<std::int64_t>(now.ms - image.timestamp_ms(), 0));
   out.meter("kafka_controller_controllerstats_uncleanleaderelections", "Elections of a replica that was not in sync.")
       .add(node.changes.unclean_elections);
+  for (const auto& [id, broker] : image.brokers()) {
+    const auto found = node.changes.fencings.find(id);
+    const std::string name = std::to_string(id);
+    out.counter("highwater_broker_fencings_total", "Times that the broker was fenced without a clean stop.")
+        .add({{"broker", name}}, found != node.changes.fencings.end() ? found->second : 0);
+  }
   const std::string events = "kafka_controller_controllereventmanager_eventqueue";
   out.add_quantiles(events + "timems", "Time that controller events wait.", {}, node.quorum.event_queue_time);
   out.add_quantiles(events + "processingtimems", "Time that controller events run.", {},

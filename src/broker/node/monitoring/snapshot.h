@@ -66,6 +66,7 @@ struct PartitionChanges {
   std::uint64_t isr_shrinks = 0;
   std::uint64_t isr_expands = 0;
   std::uint64_t unclean_elections = 0;
+  std::map<NodeId, std::uint64_t> fencings;  // without a clean stop, of the registered brokers
 };
 
 struct SchemaSample {

@@ -3,6 +3,7 @@
 #include <absl/container/flat_hash_set.h>
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "broker/engine/replication/replica_manager/partition_router.h"
@@ -83,6 +84,20 @@ void add_sync_times(const engine::Faults& faults, Instant now, std::vector<Direc
   }
 }
 
+void add_fencings(const NodeStatus& status, const RequestContext& context, DescribeLogDirsResponse& response) {
+  constexpr Duration age_max = Duration::from_seconds(3600);
+  std::map<NodeId, DescribeLogDirsResponse::FencedBroker> brokers;
+  for (const auto& [broker, time] : status.fencings()) {
+    const Duration age = context.doors.reactor->now() - time;
+    if (age > age_max || context.image->find_broker(broker) == nullptr) continue;
+    auto& entry = brokers[broker];
+    entry.broker_id = broker;
+    ++entry.count;
+    entry.last_age_ms = age.ms();
+  }
+  for (auto& [broker, entry] : brokers) response.fencings.push_back(std::move(entry));
+}
+
 void add_node_status(const NodeStatus& status, const RequestContext& context, DescribeLogDirsResponse& response) {
   constexpr Duration refusal_age_max = Duration::from_seconds(600);
   const HostFacts& host = status.host();
@@ -97,6 +112,7 @@ void add_node_status(const NodeStatus& status, const RequestContext& context, De
     for (std::int64_t* const time : {&directory.recent_sync_us, &directory.last_sync_us})
       if (*time > 0) *time -= *time * response.throttled_percent / 100;
   }
+  add_fencings(status, context, response);
   int active_brokers = 0;
   for (const auto& [id, broker] : context.image->brokers())
     if (broker.active()) ++active_brokers;

@@ -3,11 +3,13 @@
 
 #include <atomic>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <memory>
 #include <string>
 #include <utility>
 
+#include "common/foundation/base/ids.h"
 #include "common/foundation/base/mutex.h"
 #include "common/foundation/base/time.h"
 
@@ -39,10 +41,29 @@ class NodeStatus {
     return refused_topics_;
   }
 
+  struct Fencing {
+    NodeId broker;
+    Instant time;
+  };
+  // That broker was fenced without a clean stop.
+  void note_fencing(NodeId broker, Instant now) {
+    const MutexLock lock(mutex_);
+    if (fencings_.size() == fencings_max) fencings_.pop_front();
+    fencings_.push_back({broker, now});
+  }
+  // Oldest first.
+  std::deque<Fencing> fencings() const {
+    const MutexLock lock(mutex_);
+    return fencings_;
+  }
+
  private:
+  static constexpr std::size_t fencings_max = 4096;
+
   const HostFacts host_;
   mutable Mutex mutex_;
   std::map<std::string, Instant> refused_topics_ HW_GUARDED_BY(mutex_);  // at most the three internal topics
+  std::deque<Fencing> fencings_ HW_GUARDED_BY(mutex_);
 };
 
 }  // namespace highwater::server
