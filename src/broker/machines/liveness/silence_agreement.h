@@ -32,7 +32,10 @@ class SilenceAgreement {
 
   // The broker in the controller's own process, if any, has the id `self`. It is not fenced, and is no witness for
   // fencing.
-  SilenceAgreement(NodeId self, Duration floor) : self_(self), detector_(floor), unreachable_(floor) {}
+  SilenceAgreement(NodeId self, Duration floor) : SilenceAgreement(self, floor, floor) {}
+  // A broker is unreachable when its peers have agreed on that for `unreachable_after`.
+  SilenceAgreement(NodeId self, Duration floor, Duration unreachable_after)
+      : self_(self), detector_(floor), unreachable_(floor, unreachable_after) {}
 
   // All registered brokers.
   void set_brokers(const std::vector<Registration>& registrations, Instant now);

@@ -31,7 +31,8 @@ void UnreachableBrokers::tick(const std::vector<Reporter>& reporters, Instant no
       suspect.contradicted_since.reset();
     } else if (!suspect.contradicted_since.has_value()) {
       suspect.contradicted_since = now;
-    } else if (now - *suspect.contradicted_since >= (suspect.is_unreachable ? floor_ * return_factor : floor_)) {
+    } else if (now - *suspect.contradicted_since >=
+               (suspect.is_unreachable ? floor_ * return_factor : agreement_time_)) {
       suspect = {!suspect.is_unreachable, std::nullopt};
     }
   }

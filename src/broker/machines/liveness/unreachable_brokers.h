@@ -1,6 +1,6 @@
 // Decides on the active controller which brokers still run, but cannot be reached by the others. A broker is
-// unreachable when all other reporting brokers, at least two, have found it silent for `floor`. It is reachable again
-// when fewer than half of them have done so for five times as long. Pure. See docs/decisions/0012.
+// unreachable when all other reporting brokers, at least two, have found it silent for `agreement_time`. It is
+// reachable again when fewer than half of them have done so for five times `floor`. Pure. See docs/decisions/0012.
 #pragma once
 
 #include <map>
@@ -21,7 +21,7 @@ class UnreachableBrokers {
     std::span<const BrokerId> suspects;
   };
 
-  explicit UnreachableBrokers(Duration floor) : floor_(floor) {}
+  UnreachableBrokers(Duration floor, Duration agreement_time) : floor_(floor), agreement_time_(agreement_time) {}
 
   void tick(const std::vector<Reporter>& reporters, Instant now);
   // Ascending.
@@ -34,6 +34,7 @@ class UnreachableBrokers {
   };
 
   Duration floor_;
+  Duration agreement_time_;
   std::map<NodeId, Suspect> suspects_;
 };
 

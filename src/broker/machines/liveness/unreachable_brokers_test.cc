@@ -9,7 +9,8 @@ using Brokers = std::vector<NodeId>;
 
 // Controller 1 with brokers 1 to `count`, all of epoch 7.
 struct Reporting {
-  explicit Reporting(NodeId count) {
+  explicit Reporting(NodeId count, Duration unreachable_after = Duration::from_seconds(1))
+      : agreement(1, Duration::from_seconds(1), unreachable_after) {
     std::vector<SilenceAgreement::Registration> brokers;
     for (NodeId id = 1; id <= count; ++id) brokers.push_back({{id, 7}, false});
     agreement.set_brokers(brokers, now);
@@ -29,7 +30,7 @@ struct Reporting {
     return agreement.unreachable();
   }
 
-  SilenceAgreement agreement{1, Duration::from_seconds(1)};
+  SilenceAgreement agreement;
   Instant now;
 };
 
@@ -45,6 +46,16 @@ TEST_CASE("a reporting broker that all its peers find silent is unreachable unti
   }
   CHECK(cluster.after(9'000, {{1, {}}, {2, {3}}, {3, {}}}) == Brokers{3});
   CHECK(cluster.after(5'100, none).empty());
+}
+
+TEST_CASE("silences that are shorter than the agreement time do not add up") {
+  Reporting cluster(3, Duration::from_seconds(8));
+  const std::map<NodeId, Brokers> all_agree{{1, {3}}, {2, {3}}, {3, {}}};
+  for (int round = 0; round < 3; ++round) {
+    CHECK(cluster.after(7'000, all_agree).empty());
+    CHECK(cluster.after(200, {{1, {}}, {2, {}}, {3, {}}}).empty());
+  }
+  CHECK(cluster.after(8'100, all_agree) == Brokers{3});
 }
 
 TEST_CASE("the controller's own broker can be unreachable") {

@@ -83,13 +83,19 @@ class UnreachableEvent final : public ControllerEvent {
   io::Promise<bool> done_;
 };
 
+// The peers wait at least the floor before they report a broker. Without early replacement, no pause that a session
+// outlasts may make it unreachable.
+Duration unreachable_after(const LivenessOptions& options, Duration session_timeout) {
+  return options.replaces_brokers ? options.floor : std::max(options.floor, session_timeout - options.floor);
+}
+
 }  // namespace
 
 SilenceFencer::SilenceFencer(Deps deps, NodeId self, const LivenessOptions& options)
     : deps_(std::move(deps)),
       floor_(options.floor),
       replaces_brokers_(options.replaces_brokers),
-      agreement_(self, floor_),
+      agreement_(self, floor_, unreachable_after(options, deps_.events.settings().session_timeout)),
       tasks_(deps_.reactor.ready()) {}
 
 void SilenceFencer::set_brokers(const metadata::MetadataImage& image) {
@@ -107,8 +113,8 @@ void SilenceFencer::tick() {
   if (is_due && !std::exchange(is_demoting_, true)) tasks_.spawn(demote(std::move(unreachable)));
 }
 
-// Returns the topics that keep their leaders for as long as a session would last from the beginning of the silence:
-// all of them, or with early replacement those with acks=1 writes. Makes the next demotion due when that time ends.
+// Returns the topics that keep their leaders: those with acks=1 writes, for as long as a session would last
+// from the beginning of the silence. Makes the next demotion due when that time ends.
 std::vector<Uuid> SilenceFencer::begin_demoting(const std::vector<NodeId>& unreachable) {
   const Instant now = deps_.reactor.now();
   std::erase_if(unreachable_since_,
@@ -121,9 +127,8 @@ std::vector<Uuid> SilenceFencer::begin_demoting(const std::vector<NodeId>& unrea
     const liveness::AcksOneTopics topics = deps_.leases.begin_replacing(broker, deps_.epoch, now);
     const Instant since = unreachable_since_.try_emplace(broker, now).first->second;
     const Instant kept_until = since + (deps_.events.settings().session_timeout - silent_before);
-    if (now >= kept_until) continue;
+    if (now >= kept_until || !replaces_brokers_) continue;
     kept.insert(topics.ids.begin(), topics.ids.end());
-    if (!replaces_brokers_) kept.insert(liveness::AcksOneTopics::all);
     next_demotion_ = std::min(next_demotion_, kept_until);
   }
   return {kept.begin(), kept.end()};
@@ -142,9 +147,8 @@ io::Task<void> SilenceFencer::demote(std::vector<NodeId> unreachable) {
   for (const NodeId broker : affected) {
     if (!std::ranges::binary_search(unreachable_, broker)) {
       deps_.log.warn(
-          "Broker {} runs, but all other brokers find its listener silent: in-sync replicas take its leaderships "
-          "within "
-          "broker.session.timeout.ms. Check the network and the firewall in front of it",
+          "Broker {} runs, but all other brokers find its listener silent: in-sync replicas take its leaderships. "
+          "Check the network and the firewall in front of it",
           broker);
     } else if (!std::ranges::binary_search(unreachable, broker)) {
       deps_.log.info("Broker {} is no longer taken for unreachable, and may lead again", broker);
