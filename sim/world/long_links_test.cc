@@ -9,6 +9,7 @@
 #include "broker/engine/replication/fetcher/fetcher.h"
 #include "broker/node/components.h"
 #include "broker/node/node.h"
+#include "client/admin/replicas.h"
 #include "client/producer/producer.h"
 #include "common/io/sim/fabric.h"
 #include "common/io/sim/process.h"
@@ -28,7 +29,11 @@ struct LinkLoad {
   int records = 30;
   std::size_t value_bytes = 100;
   configs::ConfigMap settings = {};
+  std::int64_t bytes_per_second = 0;  // of the link, once the writers begin
+  int moved_records = 0;              // of 500 kB, in another partition that gets its follower then
 };
+
+constexpr std::size_t moved_record_bytes = 500'000;
 
 // In round trips, without the client's own.
 struct LinkCost {
@@ -37,6 +42,7 @@ struct LinkCost {
   int records = 0;
   std::uint64_t fetches = 0;
   std::uint64_t idle_fetches = 0;  // in two seconds afterwards
+  Duration move;
 };
 
 class LinkWriter final : public io::sim::Program {
@@ -47,6 +53,7 @@ class LinkWriter final : public io::sim::Program {
         producer_(cluster_, client::ProducerOptions{}),
         tasks_(reactor_.ready()) {
     tasks_.spawn(run(load, number, cost));
+    if (number == 0 && load.moved_records > 0) tasks_.spawn(move_partition(load));
   }
 
   // The follower measures the link meanwhile.
@@ -60,12 +67,25 @@ class LinkWriter final : public io::sim::Program {
     return options;
   }
 
-  io::Task<void> write(std::int32_t partition, std::size_t bytes) {
+  io::Task<void> write(std::int32_t partition, std::size_t bytes, std::string topic = "t") {
     const std::string value(bytes, 'x');
-    client::Message message{.topic = "t", .partition = partition, .timestamp = reactor_.wall_now().ms};
+    client::Message message{.topic = topic, .partition = partition, .timestamp = reactor_.wall_now().ms};
     message.value = value;
     const client::DeliveryReport report = co_await producer_.send(message);
     CHECK(report.certainty == client::Certainty::written);
+  }
+
+  io::Task<void> move_partition(const LinkLoad& load) {
+    const Instant start = reactor_.now() + warm_up;
+    client::admin::NewTopic topic;
+    topic.name = "moved";
+    topic.assignments = {{1}};
+    (void)co_await client::admin::create_topic(single_attempt(cluster_), topic);
+    for (int i = 0; i < load.moved_records; ++i) co_await write(0, moved_record_bytes, topic.name);
+    CHECK(reactor_.now() < start);
+    co_await reactor_.sleep_until(start);
+    const client::admin::ReplicaTargets targets{{{topic.name, 0}, client::admin::Replicas{1, 2}}};
+    (void)co_await client::admin::alter_reassignments(single_attempt(cluster_), targets);
   }
 
   io::Task<void> run(const LinkLoad& load, int number, LinkCost& cost) {
@@ -136,6 +156,12 @@ LinkCost replicate(const LinkLoad& load) {
     });
   }
   world.run_for(LinkWriter::warm_up);
+  network.bytes_per_second = load.bytes_per_second;
+  while (counters.copied_bytes < moved_record_bytes * static_cast<std::size_t>(load.moved_records)) {
+    world.run_for(Duration::from_ms(10));
+    cost.move = cost.move + Duration::from_ms(10);
+    REQUIRE(cost.move < Duration::from_seconds(60));
+  }
   cost.fetches = fetches_in(Duration::from_seconds(5));
   cost.idle_fetches = fetches_in(Duration::from_seconds(2));
   CHECK(cost.records == load.writers * load.records);
@@ -163,6 +189,26 @@ TEST_CASE("on a long link one partition fills the window of replica.fetch.respon
   burst.writers = 12;
   burst.settings["replica.fetch.response.max.bytes"] = "2000000";
   CHECK(replicate(burst).longest > 5);
+}
+
+TEST_CASE("a move on a slow link delays other writes no more than with single fetches, as Apache Kafka sends them") {
+  const LinkLoad load{.round_trip = Duration::from_ms(10),
+                      .writers = 1,
+                      .records = 12,
+                      .bytes_per_second = 6'250'000,
+                      .moved_records = 80};
+  // The move lasts long enough for a probe of the round trip.
+  const LinkCost single = replicate(without_pipelining(load));
+  const LinkCost pipelined = replicate(load);
+  CHECK(pipelined.mean <= single.mean);
+  CHECK(pipelined.longest <= single.longest);
+  CHECK(pipelined.move <= single.move);
+}
+
+TEST_CASE("a move fills a long, fast link") {
+  const LinkLoad load{.writers = 1, .bytes_per_second = 125'000'000, .moved_records = 120};
+  const LinkCost cost = replicate(load);
+  CHECK(cost.move < Duration::from_ms(900));  // 480 ms at the full rate, 1,800 at 1 MiB per round trip
 }
 
 TEST_CASE("a short link costs no additional fetches") {

@@ -172,6 +172,9 @@ void Connection::vanish(const Machine& machine) {
 void Connection::put(int side, Segment segment) {
   End& end = ends_[side];
   end.last_arrival = std::max(end.last_arrival, world_->now() + world_->fabric().draw_delay(*end.machine));
+  if (const std::int64_t rate = world_->fabric().conditions().bytes_per_second; rate > 0)
+    end.last_arrival =
+        end.last_arrival + Duration{static_cast<std::int64_t>(segment.bytes.size()) * 1'000'000'000 / rate};
   segment.arrival = end.last_arrival;
   end.wire.push_back(std::move(segment));
   if (!end.pumping) schedule_pump(side, end.last_arrival);

@@ -28,6 +28,7 @@ struct NetworkConditions {
   Duration slow_max = Duration::from_ms(40);
   std::uint32_t cut_ppm = 100'000;         // how many writes of a million are taken in part only, or travel in pieces
   std::size_t pipe_capacity = 256u << 10;  // bytes sent and not yet read by the peer
+  std::int64_t bytes_per_second = 0;       // of each connection in each direction; 0: no limit
   Duration give_up = Duration::from_seconds(15);  // a stalled sender is told timed_out (TCP's retransmission end)
   // So many of the writes that contain this text, and what follows on their connection, take up to late_max longer.
   std::string_view late_text;

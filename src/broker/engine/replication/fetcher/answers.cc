@@ -86,7 +86,10 @@ io::Task<void> LeaderLoop::copy(TopicPartition id, FetchWish asked, const Partit
   const CatchUp::Decision decision = judge_gaps(*partition, records, answer, evidence);
   if (decision.action != CatchUp::Action::append) {
     count_copied(id, records.size());
-    if (decision.action == CatchUp::Action::wait) rest(id);
+    if (decision.action == CatchUp::Action::wait) {
+      pipeline_.on_response_too_short();
+      rest(id);
+    }
     if (decision.action == CatchUp::Action::copy_again) co_await copy_again(id, answer.log_start);
     co_return;
   }

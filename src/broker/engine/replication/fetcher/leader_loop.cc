@@ -144,7 +144,7 @@ io::Task<bool> LeaderLoop::connect() {
   auto dialled = co_await shared_.peers.channel(leader_, shared_.options.listener);
   if (!dialled.has_value()) co_return false;
   channel_ = std::move(*dialled);
-  pipeline_.on_round_trip(reactor_.now() - began, 0);
+  pipeline_.on_response(reactor_.now(), {reactor_.now() - began});
   co_return true;
 }
 
@@ -319,6 +319,7 @@ io::Task<void> LeaderLoop::call(Exchange& exchange) {
   request.min_bytes = options.min_bytes;
   request.max_bytes = options.response_bytes_max;
   exchange.number = session_.fill(request);
+  if (session_.is_pipelined()) limit_window(request);
   // Without consumers here, a new high watermark may wait for the next records (docs/decisions/0008).
   const bool has_consumers = consumer_seen_.has_value() && reactor_.now() - *consumer_seen_ < consumer_memory;
   if (!has_consumers && !request.topics.empty())
@@ -330,9 +331,13 @@ io::Task<void> LeaderLoop::call(Exchange& exchange) {
   exchange.asked_at = reactor_.wall_now();
   exchange.asked_metadata = shared_.image->offset();
   const Instant sent_at = reactor_.now();
+  const std::uint64_t arrived_before = arrived_bytes_;
   const link::CallOptions patient{.extra_time = wait};
   auto answer = co_await link::call<FetchResponse>(channel_, std::move(request), patient);
   exchange.took = reactor_.now() - sent_at;
+  if (answer.has_value()) exchange.bytes = record_bytes_of(answer->value);
+  arrived_bytes_ += exchange.bytes;
+  exchange.delivered = arrived_bytes_ - arrived_before;
   exchange.answer.emplace(std::move(answer));
 }
 
@@ -354,10 +359,12 @@ io::Task<void> LeaderLoop::receive(const Exchange& exchange) {
   }
   if (failures_ > 1) logger_.info("Node {} answers again", leader_);
   failures_ = 0;
-  const std::size_t bytes = record_bytes_of(response);
+  const std::size_t bytes = exchange.bytes;
   session_.on_answer(response.session_id, bytes);
   leader_pipelines_ = response.reads_ahead && response.held_micros >= 0;
-  if (leader_pipelines_) pipeline_.on_round_trip(exchange.took - Duration::from_us(response.held_micros), bytes);
+  if (leader_pipelines_)
+    pipeline_.on_response(reactor_.now(),
+                          {exchange.took, Duration::from_us(response.held_micros), bytes, exchange.delivered});
   if (leader_pipelines_ && bytes != 0) pipeline_.on_records(reactor_.now(), bytes);
   // Another program answers at that address now. Its records may begin at the committed ends.
   if (std::exchange(leader_reads_ahead_, response.reads_ahead) && !response.reads_ahead) co_return ask_all_again();

@@ -101,6 +101,8 @@ class LeaderLoop {
     WallTime asked_at;
     Offset asked_metadata = no_offset;  // the offset of the image then
     Duration took;
+    std::size_t bytes = 0;      // of its records
+    std::size_t delivered = 0;  // of all records that arrived during `took`
     std::optional<link::LinkResult<link::Answered<messages::FetchResponse>>> answer;
   };
 
@@ -126,6 +128,7 @@ class LeaderLoop {
 
   // pipelined.cc
   bool may_pipeline() const;
+  void limit_window(messages::FetchRequest& request) const;
   io::Task<void> fetch_pipelined();
   io::Task<void> call_and_wake(Exchange& exchange);
 
@@ -208,6 +211,7 @@ class LeaderLoop {
   Instant start_moved_at_;                  // when the last was added
   replica::FetchPacer pacer_;
   replica::FetchPipeline pipeline_;
+  std::uint64_t arrived_bytes_ = 0;                                         // of records, in all responses
   std::shared_ptr<CommitWatch> commits_ = std::make_shared<CommitWatch>();  // its waker is also that of wake()
 
   std::shared_ptr<link::Channel> channel_;

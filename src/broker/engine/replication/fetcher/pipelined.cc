@@ -12,6 +12,12 @@ bool LeaderLoop::may_pipeline() const {
   return leader_pipelines_ && pipeline_.is_link_long() && session_.is_established() && shared_.options.min_bytes <= 1;
 }
 
+void LeaderLoop::limit_window(messages::FetchRequest& request) const {
+  request.max_bytes = std::min(request.max_bytes, pipeline_.window());
+  // The leader sends a batch beyond any window, unless it believes that others are in flight.
+  if (pipeline_.is_probing()) request.received_bytes = request.max_bytes = 0;
+}
+
 // Until the session has to begin anew. settle() runs between any two responses: if a log has not taken all of the
 // first, it restarts that partition, and the second is then ignored for it.
 io::Task<void> LeaderLoop::fetch_pipelined() {
