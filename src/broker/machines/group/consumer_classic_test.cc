@@ -218,6 +218,27 @@ TEST_CASE("a classic member revokes by joining again without its partitions") {
   CHECK(heartbeat(group, old) == ErrorCode::rebalance_in_progress);
 }
 
+TEST_CASE("a member that changes to the new protocol while it must revoke is fenced if it does not") {
+  Coordinator group;
+  group.set_topic("one", 2);
+  group.beat(joining("other", {"two"}));
+  group.pass_ms(1000);
+  Classic old{.member = "old"};
+  old.generation = join(group, old).generation_id;
+  old.owned = {{"one", synced(group, old)}};
+  REQUIRE(old.owned[0].second.size() == 2);
+  old.topics = {"two"};
+  old.generation = join(group, old).generation_id;
+  synced(group, old);
+  const Beat keeping{.member = "old", .epoch = old.generation};
+  for (int seconds = 0; seconds < 40; seconds += 10) {
+    CHECK(group.error(keeping) == ErrorCode::none);
+    group.beat(joining("other", {"two"}));
+    group.pass_ms(10'000);
+  }
+  CHECK(group.error(keeping) == ErrorCode::unknown_member_id);
+}
+
 TEST_CASE("classic members hear what their protocol has for it") {
   Coordinator group;
   group.set_topic("one", 2);

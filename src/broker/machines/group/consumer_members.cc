@@ -194,10 +194,13 @@ void ConsumerGroups::renew_target(ConsumerGroup& group, std::string_view newest,
 bool ConsumerGroups::reconcile(ConsumerGroup& group, std::string_view id, const Heard& heard, Now now) {
   const ConsumerMember& member = *group.find(id);
   const CurrentAssignment next = next_assignment(group, id, heard, *book_.image);
-  if (next == member.current) return false;
+  const bool is_same = next == member.current;
+  if (is_same && next.state != MemberState::unrevoked_partitions) return false;
   const bool has_changed = next.assigned != member.current.assigned;
-  write(key_of<ConsumerGroupCurrentMemberAssignmentKey>(group, id), value_of(next));
+  if (!is_same) write(key_of<ConsumerGroupCurrentMemberAssignmentKey>(group, id), value_of(next));
   if (member.is_classic()) return has_changed;  // those have a time to join and a time to sync
+  // One that began to revoke as a classic member has no timer yet.
+  if (is_same && book_.timers.is_set({TimerKey::Kind::consumer_rebalance, group.id(), std::string(id)})) return false;
   if (next.state == MemberState::unrevoked_partitions) {
     set_timer(TimerKey::Kind::consumer_rebalance, group, id, Duration::from_ms(member.details.rebalance_timeout_ms),
               now);

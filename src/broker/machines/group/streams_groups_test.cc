@@ -1,10 +1,22 @@
 #include "broker/machines/group/limits.h"
 #include "broker/machines/group/streams_group.h"
+#include "broker/machines/group/streams_reconcile.h"
 #include "broker/machines/group/test_streams.h"
 #include "common/protocol/messages/streams_group_metadata_key.h"
 #include "common/protocol/messages/streams_group_metadata_value.h"
 
 namespace highwater::group::test {
+
+// A new coordinator may plan another step for the same assignment epoch.
+TEST_CASE("a second revocation does not take a member beyond the assignment epoch") {
+  const StreamsGroup group("g");
+  const StreamsTasks kept{{{TaskRole::active, "0", 0}, 1}};
+  StreamsMember member;
+  member.current = {group.epochs().assignment, 0, StreamsMember::State::unrevoked_tasks, kept, {}};
+  const StreamsMember::Current next = next_tasks(group, member, {}, kept);
+  CHECK(next.revoking == kept);
+  CHECK(next.epoch == group.epochs().assignment);
+}
 
 TEST_CASE("a streams group reports what its topics lack, and starts when they fit") {
   Coordinator node(without_delays());

@@ -40,7 +40,7 @@ StreamsMember::Current next_tasks(const StreamsGroup& group, const StreamsMember
   keep_or_revoke(group, member, wanted, next);
   if (may_own_any(owned, next.revoking)) {
     next.state = State::unrevoked_tasks;
-    next.epoch = was_revoking ? current.epoch + 1 : current.epoch;
+    next.epoch = was_revoking ? std::min(current.epoch + 1, group.epochs().assignment) : current.epoch;
     return next;
   }
   next.revoking.clear();
