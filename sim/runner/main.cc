@@ -12,6 +12,8 @@
 #include <string>
 #include <vector>
 
+#include "common/foundation/base/check.h"
+#include "common/foundation/base/invariants.h"
 #include "common/foundation/base/planted.h"
 #include "runner/many.h"
 #include "runner/shrink.h"
@@ -127,6 +129,7 @@ int run(int argc, char** argv) {
     fmt::print(stderr, "this tree was built without HIGHWATER_PLANTS\n");
     return 2;
   }
+  highwater::violation_handler = highwater::check_failed;
   arguments.many.program = argv[0];
   arguments.many.scenarios = arguments.scenarios;
   arguments.many.scenario = arguments.scenario;

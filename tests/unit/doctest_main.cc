@@ -11,6 +11,7 @@
 #include <string>
 #include <string_view>
 
+#include "common/foundation/base/invariants.h"
 #include "common/foundation/base/planted.h"
 #include "tests/fuzz/replay.h"
 
@@ -45,6 +46,9 @@ int main(int argc, char** argv) {
 #endif
   const std::string_view first = argc > 1 ? argv[1] : "";
   if (const auto file = value_of(first, "--fuzz=")) return replay(*file, argc > 2 ? argv[2] : "");
+  highwater::violation_handler = [](highwater::Violation violation, const char* file, int line) {
+    ADD_FAIL_CHECK_AT(file, line, "broken invariant: " << std::string(violation));
+  };
   if (const auto module = value_of(first, "--module=")) keep_cases_of("src/" + *module);
   if (const auto folder = value_of(first, "--folder=")) keep_cases_of(*folder);
   if (doctest::detail::getRegisteredTests().empty()) {

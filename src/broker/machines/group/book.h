@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -53,6 +54,16 @@ class Book {
   // Whether the log takes such a record at all: asked before anything changes, wherever clients decide how large it is.
   std::function<bool(const StateRecord&)> can_store = [](const StateRecord&) { return true; };
   void answer(RequestId request, Answer answer) { answers.push_back({request, std::move(answer)}); }
+
+  // For EventCheck (invariants.cc). A check reads the whole group, so it skips those with more members than this.
+  static constexpr std::size_t checked_members_max = 64;
+  struct Before {
+    std::string group;
+    std::optional<Group::Type> type = {};  // none: there was no such group
+    bool was_consistent = false;           // Group::preserved_violation() found nothing
+  };
+  Before before_event(std::string_view group) const;
+  Violation find_violation(const Before& before) const;
 
   std::vector<StateRecord> records;
   std::vector<Answered> answers;

@@ -92,6 +92,7 @@ class Coordinator {
     const Caller caller{"c", "/127.0.0.1", version};
     ClassicGroups& groups = bench_->groups;
     const Now now = bench_->now;
+    const EventCheck check(bench_->book, "g");
     if (what == "join") groups.on_join(id, caller, decoded<messages::JoinGroupRequest>(what, version, bytes), now);
     if (what == "sync") groups.on_sync(id, caller, decoded<messages::SyncGroupRequest>(what, version, bytes), now);
     if (what == "beat") groups.on_heartbeat(id, caller, decoded<messages::HeartbeatRequest>(what, version, bytes), now);

@@ -87,6 +87,8 @@ class ClassicGroup final : public Group {
   const auto& subscribed_topics() const { return topics_; }
   std::optional<std::int64_t> idle_since(std::int64_t commit_timestamp, std::string_view topic) const override;
   void add_tombstones(std::vector<coordination::StateRecord>& records) const override;
+  Violation invariant_violation(const Timers& timers) const override;
+  Violation preserved_violation() const override;
 
   // As DescribeGroups shows it, authorized operations left out.
   messages::DescribeGroupsResponse::DescribedGroup describe() const;
@@ -167,18 +169,26 @@ class ClassicGroup final : public Group {
     Duration remaining;
     bool member_added = false;  // since the step began
   };
-  std::optional<InitialDelay> initial_delay;
+  std::optional<InitialDelay> initial_delay;  // Invariant: only in preparing_rebalance.
 
  private:
   coordination::StateRecord record_of(std::int32_t generation) const;
   void count(const ClassicMember& member, int by);
   void read_subscriptions();
+  Violation state_violation(const Timers& timers) const;
 
+  // Invariant: an empty group has no members; a stable or completing one has members and a protocol. The join timer is
+  // set exactly in preparing_rebalance, which ends as soon as all have joined, unless it began in an empty group.
+  // Preserved: if there are members, one of them is the leader, and they have a protocol in common.
   Start now_;
   State previous_ = State::empty;
+  // Invariant: joins wait only in preparing_rebalance, and syncs only in completing_rebalance. A member has a session
+  // timer unless it is waiting. While one owes a sync, the sync timer is set.
   Members members_;
-  std::map<std::string, std::string, std::less<>> static_members_;  // instance id to member id
-  std::set<std::string, std::less<>> pending_;
+  // Instance id to member id. Invariant: that member has the instance id. Preserved: every static member is listed.
+  std::map<std::string, std::string, std::less<>> static_members_;
+  std::set<std::string, std::less<>> pending_;  // Invariant: none is a member, and each has a session timer.
+  // Invariant: these three equal a count over `members_`.
   std::map<std::string, std::size_t, std::less<>> speakers_;  // of each protocol
   std::size_t waiting_joins_ = 0;
   std::size_t owed_syncs_ = 0;

@@ -116,6 +116,8 @@ class ConsumerGroup final : public Group {
   bool is_subscribed_to(std::string_view topic) const override { return topics_.contains(topic); }
   std::optional<std::int64_t> idle_since(std::int64_t commit_timestamp, std::string_view topic) const override;
   void add_tombstones(std::vector<coordination::StateRecord>& records) const override;
+  Violation invariant_violation(const Timers& timers) const override;
+  Violation preserved_violation() const override;
 
   std::int32_t epoch() const { return epoch_; }
   std::int64_t metadata_hash() const { return metadata_hash_; }
@@ -179,16 +181,20 @@ class ConsumerGroup final : public Group {
   void add_topics(const TopicNames& names);
   void forget_topics(const TopicNames& names);
 
+  // Preserved: each member's epoch <= assignment_epoch_ <= epoch_.
   std::int32_t epoch_ = 1;
   std::int64_t metadata_hash_ = 0;
   std::int32_t assignment_epoch_ = 1;
   std::int64_t assigned_at_ms_ = 0;
+  // Invariant: each has a session timer. One that must revoke partitions has a rebalance timer, unless it is a classic
+  // member or has left. Preserved: no partition has two owners, and only such a member has any in `revoking`.
   Members members_;
-  std::map<std::string, Target, std::less<>> targets_;
-  std::map<std::string, ResolvedPattern, std::less<>> resolved_;
+  std::map<std::string, Target, std::less<>> targets_;            // Preserved: only of members, and disjoint.
+  std::map<std::string, ResolvedPattern, std::less<>> resolved_;  // Preserved: each pattern has a subscriber.
 
-  // Counts over the members, so that a heartbeat costs the same in large groups.
-  std::map<std::string, std::string, std::less<>> static_members_;  // instance id to member id
+  // Instance id to member id. Invariant: that member has the instance id. Preserved: every static member is listed.
+  std::map<std::string, std::string, std::less<>> static_members_;
+  // So that a heartbeat costs the same in large groups. Invariant: each equals a count over `members_` and `resolved_`.
   std::map<std::shared_ptr<const TopicNames>, std::size_t, ByValue> subscriptions_;
   std::map<std::string, std::size_t, std::less<>> topics_;
   std::map<std::string, std::size_t, std::less<>> patterns_;

@@ -85,6 +85,7 @@ std::optional<PatternJob> ConsumerGroups::take_pattern_job() {
 }
 
 void ConsumerGroups::on_patterns_resolved(PatternResult result, Now now) {
+  const EventCheck check(book_, result.group);
   const auto started = resolving_.find(result.group);
   const std::int64_t resolved_at = started == resolving_.end() ? now.wall.ms : started->second;
   if (started != resolving_.end()) resolving_.erase(started);

@@ -11,6 +11,7 @@
 
 #include "broker/machines/coordination/machine.h"
 #include "broker/machines/coordination/state_records.h"
+#include "common/foundation/base/invariants.h"
 #include "common/foundation/base/uuid.h"
 #include "common/protocol/api/error_code.h"
 
@@ -43,6 +44,8 @@ struct CommitTopic {
   std::string_view name;
   Uuid id;
 };
+
+class Timers;
 
 class Group {
  public:
@@ -87,6 +90,12 @@ class Group {
   virtual std::optional<std::int64_t> idle_since(std::int64_t commit_timestamp, std::string_view topic) const = 0;
   // The tombstones that end the group.
   virtual void add_tombstones(std::vector<coordination::StateRecord>& records) const = 0;
+
+  // Each kind states its invariants beside its fields (invariants.cc). Those marked "Invariant" hold whatever the log
+  // contained. Those marked "Preserved" may be false of a group that was loaded, or converted from the assignment of a
+  // classic leader, but no event makes them false.
+  virtual Violation invariant_violation(const Timers& timers) const = 0;
+  virtual Violation preserved_violation() const = 0;
 
  private:
   std::string id_;

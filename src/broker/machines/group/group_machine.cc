@@ -12,10 +12,13 @@
 #include "common/foundation/base/check.h"
 #include "common/foundation/base/text.h"
 #include "common/protocol/api/versions.h"
+#include "common/protocol/messages/alter_share_group_offsets_request.h"
 #include "common/protocol/messages/consumer_group_current_member_assignment_key.h"
+#include "common/protocol/messages/consumer_group_heartbeat_request.h"
 #include "common/protocol/messages/consumer_group_metadata_key.h"
 #include "common/protocol/messages/consumer_group_regular_expression_key.h"
 #include "common/protocol/messages/delete_groups_request.h"
+#include "common/protocol/messages/delete_share_group_offsets_request.h"
 #include "common/protocol/messages/group_metadata_key.h"
 #include "common/protocol/messages/group_metadata_value.h"
 #include "common/protocol/messages/heartbeat_request.h"
@@ -23,7 +26,12 @@
 #include "common/protocol/messages/leave_group_request.h"
 #include "common/protocol/messages/legacy_offset_commit_key.h"
 #include "common/protocol/messages/offset_commit_key.h"
+#include "common/protocol/messages/offset_commit_request.h"
+#include "common/protocol/messages/offset_delete_request.h"
+#include "common/protocol/messages/share_group_heartbeat_request.h"
+#include "common/protocol/messages/streams_group_heartbeat_request.h"
 #include "common/protocol/messages/sync_group_request.h"
+#include "common/protocol/messages/txn_offset_commit_request.h"
 
 namespace highwater::group {
 namespace {
@@ -62,6 +70,7 @@ const ConsumerGroup* GroupMachine::consumer_group(std::string_view id) const {
 }
 
 void GroupMachine::on_join(RequestId request, const Caller& caller, const messages::JoinGroupRequest& what, Now now) {
+  const EventCheck check(book_, what.group_id.view());
   if (consumer_group(what.group_id.view()) != nullptr) {
     if (classic_.refuse_join(request, what)) return;
     if (consumer_.on_classic_join(request, caller, what, now)) return;
@@ -76,67 +85,82 @@ void GroupMachine::on_join(RequestId request, const Caller& caller, const messag
 }
 
 void GroupMachine::on_sync(RequestId request, const Caller& caller, const messages::SyncGroupRequest& what, Now now) {
+  const EventCheck check(book_, what.group_id.view());
   if (consumer_group(what.group_id.view()) != nullptr) return consumer_.on_classic_sync(request, caller, what, now);
   classic_.on_sync(request, caller, what, now);
 }
 
 void GroupMachine::on_heartbeat(RequestId request, const Caller& caller, const messages::HeartbeatRequest& what,
                                 Now now) {
+  const EventCheck check(book_, what.group_id.view());
   if (consumer_group(what.group_id.view()) != nullptr)
     return consumer_.on_classic_heartbeat(request, caller, what, now);
   classic_.on_heartbeat(request, caller, what, now);
 }
 
 void GroupMachine::on_leave(RequestId request, const Caller& caller, const messages::LeaveGroupRequest& what, Now now) {
+  const EventCheck check(book_, what.group_id.view());
   if (consumer_group(what.group_id.view()) != nullptr) return consumer_.on_classic_leave(request, caller, what, now);
   classic_.on_leave(request, caller, what, now);
 }
 
 void GroupMachine::on_consumer_heartbeat(RequestId request, const Caller& caller,
                                          const messages::ConsumerGroupHeartbeatRequest& what, Now now) {
+  const EventCheck check(book_, what.group_id.view());
   consumer_.on_heartbeat(request, caller, what, now);
 }
 
 void GroupMachine::on_offset_commit(RequestId request, const Caller& caller, const messages::OffsetCommitRequest& what,
                                     Now now) {
+  const EventCheck check(book_, what.group_id.view());
   offsets_.on_commit(request, caller, what, now);
 }
 
 void GroupMachine::on_transactional_commit(RequestId request, const Caller& caller,
                                            const messages::TxnOffsetCommitRequest& what, Now now) {
+  const EventCheck check(book_, what.group_id.view());
   offsets_.on_transactional_commit(request, caller, what, now);
 }
 
 void GroupMachine::on_offset_delete(RequestId request, const Caller& /*caller*/,
                                     const messages::OffsetDeleteRequest& what, Now /*now*/) {
+  const EventCheck check(book_, what.group_id.view());
   offsets_.on_delete(request, what);
 }
 
 void GroupMachine::on_share_heartbeat(RequestId request, const Caller& caller,
                                       const messages::ShareGroupHeartbeatRequest& what, Now now) {
+  const EventCheck check(book_, what.group_id.view());
   share_->on_heartbeat(request, caller, what, now);
 }
 
 void GroupMachine::on_streams_heartbeat(RequestId request, const Caller& caller,
                                         const messages::StreamsGroupHeartbeatRequest& what, Now now) {
+  const EventCheck check(book_, what.group_id.view());
   streams_->on_heartbeat(request, caller, what, now);
 }
 
 void GroupMachine::on_alter_share_offsets(RequestId request, const messages::AlterShareGroupOffsetsRequest& what) {
+  const EventCheck check(book_, what.group_id.view());
   share_->on_alter_offsets(request, what);
 }
 
 void GroupMachine::on_delete_share_offsets(RequestId request, const messages::DeleteShareGroupOffsetsRequest& what) {
+  const EventCheck check(book_, what.group_id.view());
   share_->on_delete_offsets(request, what);
 }
 
 std::optional<ShareStateJob> GroupMachine::take_share_state_job() { return share_->take_job(); }
-void GroupMachine::on_share_state_job_done(const ShareStateJob& job, Now now) { share_->on_job_done(job, now); }
+void GroupMachine::on_share_state_job_done(const ShareStateJob& job, Now now) {
+  const EventCheck check(book_, job.group);
+  share_->on_job_done(job, now);
+}
 
 void GroupMachine::on_delete_groups(RequestId request, const Caller& /*caller*/,
                                     const messages::DeleteGroupsRequest& what, Now /*now*/) {
   HW_CHECK(what.groups_names.size() == 1);
   const std::string id = what.groups_names[0].str();
+  const EventCheck check(book_, id);
   if (find_group<ShareGroup>(book_, id) != nullptr) return share_->on_delete_group(request, id);
   messages::DeleteGroupsResponse response;
   response.results.push_back({id, api::wire_code(delete_group(id))});
@@ -242,6 +266,8 @@ void GroupMachine::on_loaded(const metadata::ImageHandle& image, Now now) {
   consumer_.on_loaded(now);
   share_->on_loaded(now);
   streams_->on_loaded(now);
+  if (checks_invariants())
+    for (const auto& [id, group] : book_.groups) report_violation(book_.find_violation({id}));
   next_expiry_ = now.instant + book_.settings.offsets_retention_check_interval;
 }
 
@@ -255,6 +281,7 @@ void GroupMachine::on_image(const metadata::ImageHandle& image, Now now) {
 // --- Time -----------------------------------------------------------------------------------------------------------
 
 void GroupMachine::on_timer(const TimerKey& key, Now now) {
+  const EventCheck check(book_, key.group);
   switch (key.kind) {
     case TimerKey::Kind::classic_heartbeat:
     case TimerKey::Kind::classic_join:

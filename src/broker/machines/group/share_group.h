@@ -72,6 +72,8 @@ class ShareGroup final : public Group {
     return std::nullopt;
   }
   void add_tombstones(std::vector<StateRecord>& records) const override;
+  Violation invariant_violation(const Timers& timers) const override;
+  Violation preserved_violation() const override;
 
   const GroupEpochs& epochs() const { return epochs_; }
   std::int64_t metadata_hash() const { return metadata_hash_; }
@@ -95,12 +97,14 @@ class ShareGroup final : public Group {
  private:
   void set_details(std::string_view member, ShareMember::Details details);
 
-  GroupEpochs epochs_;
+  GroupEpochs epochs_;  // Preserved: each member's epoch <= the assignment epoch <= the group epoch.
   std::int64_t metadata_hash_ = 0;
+  // Invariant: each has a session timer. Preserved: one that is at the assignment epoch has nothing beyond its target.
   std::map<std::string, ShareMember, std::less<>> members_;
+  // Preserved: only of members. Their partitions are initialized, unless the topic was deleted.
   std::map<std::string, Partitions, std::less<>> targets_;
-  std::map<std::string, std::size_t, std::less<>> topics_;
-  ShareStateIndex state_;
+  std::map<std::string, std::size_t, std::less<>> topics_;  // Invariant: it equals a count over `members_`.
+  ShareStateIndex state_;  // Preserved: a topic that is being deleted has no other entry.
 };
 
 namespace share_records {

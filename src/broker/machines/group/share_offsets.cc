@@ -316,6 +316,7 @@ void ShareGroups::on_image(const metadata::ImageHandle& before) {
       for (const auto& [topic, name] : *topics)
         if (book_.image->find_topic(topic) == nullptr && before->find_topic(topic) != nullptr) deleted.push_back(topic);
     if (deleted.empty()) continue;
+    const EventCheck check(book_, id);
     ShareStateIndex index = group->state();
     for (const Uuid& topic : deleted) index.forget(topic);
     write_state(id, index);

@@ -106,6 +106,8 @@ class StreamsGroup final : public Group {
     return commit_timestamp;
   }
   void add_tombstones(std::vector<StateRecord>& records) const override;
+  Violation invariant_violation(const Timers& timers) const override;
+  Violation preserved_violation() const override;
 
   const GroupEpochs& epochs() const { return epochs_; }
   const StreamsEpochInputs& inputs() const { return inputs_; }
@@ -145,14 +147,17 @@ class StreamsGroup final : public Group {
   void set_details(const std::string& member, StreamsMember::Details details);
   void remove_member(const std::string& member);
 
-  GroupEpochs epochs_;
+  GroupEpochs epochs_;  // Preserved: each member's epoch <= the assignment epoch <= the group epoch.
   StreamsEpochInputs inputs_;
   DescriptionEpochs description_epochs_;
-  std::shared_ptr<const StreamsTopology> topology_;
+  std::shared_ptr<const StreamsTopology> topology_;  // Preserved: not null while there are members.
+  // Invariant: each has a session timer, and a rebalance timer exactly if it must revoke tasks and has not left.
+  // Preserved: only such a member has tasks in `revoking`, and none is assigned a task in two roles.
   std::map<std::string, StreamsMember, std::less<>> members_;
-  std::map<std::string, std::string, std::less<>> static_members_;  // member ids by instance id
-  std::map<std::string, StreamsTasks, std::less<>> targets_;
-  // The members that have a task or are revoking it.
+  // Instance id to member id. Invariant: that member has the instance id. Preserved: every static member is listed.
+  std::map<std::string, std::string, std::less<>> static_members_;
+  std::map<std::string, StreamsTasks, std::less<>> targets_;  // Preserved: only of members; no task is active in two.
+  // Invariant: exactly the members that have a task or are revoking it. Preserved: an active task has one.
   std::map<StreamsTask, std::vector<const StreamsMember*>> owners_;
 };
 

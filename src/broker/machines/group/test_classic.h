@@ -87,6 +87,7 @@ struct Bench {
     for (const auto& [name, metadata] : client.protocols)
       what.protocols.push_back({name, wire::Blob(as_bytes(metadata))});
     if (client.reason) what.reason = *client.reason;
+    const EventCheck check(book, "g");
     groups.on_join(++last, {client.client_id, "/127.0.0.1", client.version}, what, now);
     return last;
   }
@@ -105,6 +106,7 @@ struct Bench {
     what.protocol_name = client.protocols.at(0).first;
     for (const auto& [member, assignment] : assignments)
       what.assignments.push_back({member, wire::Blob(as_bytes(assignment))});
+    const EventCheck check(book, "g");
     groups.on_sync(++last, {client.client_id, "/127.0.0.1", 5}, what, now);
     return last;
   }
@@ -119,6 +121,7 @@ struct Bench {
     what.generation_id = client.generation;
     what.member_id = client.member;
     if (client.instance) what.group_instance_id = *client.instance;
+    const EventCheck check(book, "g");
     groups.on_heartbeat(++last, {client.client_id, "/127.0.0.1", 4}, what, now);
     return ErrorCode{answer_of<messages::HeartbeatResponse>(last).error_code};
   }
@@ -127,6 +130,7 @@ struct Bench {
     messages::LeaveGroupRequest what;
     what.group_id = "g";
     what.members = std::move(members);
+    const EventCheck check(book, "g");
     groups.on_leave(++last, {"c", "/127.0.0.1", 5}, what, now);
     return answer_of<messages::LeaveGroupResponse>(last);
   }
@@ -141,7 +145,10 @@ struct Bench {
     const Instant end = now.instant + time;
     while (book.timers.next() <= end) {
       move_to(std::max(now.instant, book.timers.next()));
-      while (const auto due = book.timers.take_due(now.instant)) groups.on_timer(*due, now);
+      while (const auto due = book.timers.take_due(now.instant)) {
+        const EventCheck check(book, due->group);
+        groups.on_timer(*due, now);
+      }
     }
     move_to(end);
   }

@@ -47,9 +47,9 @@ Raft::Raft(RaftStart start)
     : start_(std::move(start)), random_(start_.seed), election_(start_.election), end_(start_.log_end) {
   sets_.push_back({-1, start_.kraft_version, start_.voters, start_.voters_in_log});
   if (start_.committed > 0) high_watermark_ = start_.committed;
-  for (VotersFound& found : std::exchange(start_.found, {})) on_voters(std::move(found));
   // quorum-state may have been lost; records of an epoch prove that the epoch was.
   if (election_.epoch < end_.epoch) election_ = {end_.epoch, no_node, std::nullopt};
+  for (VotersFound& found : std::exchange(start_.found, {})) on_voters(std::move(found));
   // A leader that voted itself out. It gave itself its vote in that epoch, and gives no other.
   if (election_.leader == start_.self.key.id && !is_voter()) election_ = {election_.epoch, no_node, start_.self.key};
   if (start_.persists_election) persist();
@@ -114,6 +114,7 @@ Instant Raft::next_deadline() const {
 }
 
 void Raft::tick(Instant now) {
+  const EventCheck check(*this);
   if (now < next_deadline()) return;
   // It cannot stand itself, but others may need its pre-vote.
   if (role() == Role::follower && is_impaired()) {
@@ -143,6 +144,7 @@ void Raft::tick(Instant now) {
 Raft::Output Raft::take_output() { return std::exchange(output_, {}); }
 
 void Raft::on_persisted(const ElectionState& state, Instant now) {
+  const EventCheck check(*this);
   if (state != election_) return;
   if (const auto* nominee = std::get_if<Nominee>(&role_); nominee != nullptr && !nominee->pre_vote) {
     count_votes(now);
@@ -242,6 +244,7 @@ void Raft::begin_epoch(Leader& leader, Instant now) {
 }
 
 void Raft::resign(Instant now) {
+  const EventCheck check(*this);
   const auto* leader = std::get_if<Leader>(&role_);
   if (leader == nullptr) return;
   std::vector<std::pair<Offset, ReplicaKey>> others;
@@ -278,6 +281,7 @@ bool Raft::still_asks(const VoteAsk& ask) const {
 }
 
 void Raft::on_vote_answer(const VoteAsk& asked, const VoteAnswer& answer, Instant now) {
+  const EventCheck check(*this);
   if (!still_asks(asked)) return;
   if (answer.error == ErrorCode::unsupported_version && asked.pre_vote) return become_candidate(now);
   if (!learn(answer, now) || !still_asks(asked) || answer.error != ErrorCode::none) return;
@@ -338,6 +342,7 @@ std::optional<Answer> Raft::refuse_stranger(Epoch epoch) const {
 }
 
 VoteAnswer Raft::on_vote(const VoteAsk& ask, Instant now) {
+  const EventCheck check(*this);
   if (const auto refusal = refuse_stranger(ask.epoch)) return {*refusal, false};
   const auto answer = [&](ErrorCode error, bool granted) { return VoteAnswer{own_answer(error), granted}; };
   const bool is_possible = ask.pre_vote ? ask.log_end.epoch <= ask.epoch : ask.log_end.epoch < ask.epoch;
@@ -352,6 +357,7 @@ VoteAnswer Raft::on_vote(const VoteAsk& ask, Instant now) {
     persist();
     role_ = Unattached{now + random_timeout()};
   }
+  HW_CHECK(!granted || ask.pre_vote || election_.voted->id == ask.candidate.id);
   return answer(ErrorCode::none, granted);
 }
 
@@ -369,10 +375,12 @@ bool Raft::learn(const Answer& answer, Instant now) {
 }
 
 void Raft::on_answer(const Answer& answer, Instant now) {
+  const EventCheck check(*this);
   if (answer.epoch >= 0) learn(answer, now);
 }
 
 Answer Raft::on_begin(const BeginAsk& ask, Instant now) {
+  const EventCheck check(*this);
   if (const auto refusal = refuse_stranger(ask.epoch)) return *refusal;
   if (ask.leader < 0 || ask.leader == start_.self.key.id) return own_answer(ErrorCode::invalid_request);
   if (ask.epoch < election_.epoch) return own_answer(ErrorCode::fenced_leader_epoch);
@@ -387,6 +395,7 @@ Answer Raft::on_begin(const BeginAsk& ask, Instant now) {
 }
 
 Answer Raft::on_end(const EndAsk& ask, Instant now) {
+  const EventCheck check(*this);
   if (const auto refusal = refuse_stranger(ask.epoch)) return *refusal;
   if (ask.leader < 0 || ask.leader == start_.self.key.id) return own_answer(ErrorCode::invalid_request);
   if (ask.epoch < election_.epoch) return own_answer(ErrorCode::fenced_leader_epoch);

@@ -21,6 +21,7 @@
 
 #include "broker/machines/raft/voters.h"
 #include "common/foundation/base/ids.h"
+#include "common/foundation/base/invariants.h"
 #include "common/foundation/base/random.h"
 #include "common/foundation/base/result.h"
 #include "common/foundation/base/time.h"
@@ -278,6 +279,18 @@ class Raft {
   const Voters& voters_at(Offset end) const;
   bool is_voter(const ReplicaKey& replica) const { return find_voter(replica) != nullptr; }
 
+  // For EventCheck (raft_invariants.cc). The invariants are stated beside the fields.
+  struct Before {
+    ElectionState election;
+    Role role = Role::unattached;
+    Offset committed = 0;
+    std::size_t voters = 0;
+    Offset voters_offset = 0;
+    bool may_change_voters = false;
+  };
+  Before before_event() const;
+  Violation find_violation(const Before& before) const;
+
  private:
   struct Unattached {
     Instant until;
@@ -286,7 +299,7 @@ class Raft {
   struct Nominee {
     bool pre_vote = false;
     std::set<NodeId> granting;
-    std::set<NodeId> refusing;
+    std::set<NodeId> refusing;  // Invariant: disjoint from `granting`.
     Instant until;
   };
   struct Follower {
@@ -298,13 +311,15 @@ class Raft {
     Offset log_end = no_offset;
     std::optional<Instant> asked;
   };
+  // Invariant: neither these offsets nor the high watermark lie beyond the log end.
   struct Leader {
-    Offset epoch_start;  // offset of the LeaderChange record
-    std::vector<NodeId> granting;
-    bool has_begun = false;  // the election is on the disk
+    Offset epoch_start;            // offset of the LeaderChange record
+    std::vector<NodeId> granting;  // Invariant: a majority of the voters at the election.
+    bool has_begun = false;        // the election is on the disk
     Offset durable = 0;
+    // Invariant: only other voters, so that nobody else counts towards a majority.
     std::map<NodeId, Progress> followers;
-    std::set<NodeId> present;  // asked since the majority was last complete
+    std::set<NodeId> present;  // asked since the majority was last complete. Invariant: a subset of `followers`.
     Instant check_at;
     Instant begin_at;
   };
@@ -356,13 +371,24 @@ class Raft {
   void advance_watermark(Leader& leader);
   void forget_voters_from(Offset end);
   void forget_strangers();
+  Violation election_violation(const Before& before) const;
+  Violation role_violation() const;
+  Violation leader_violation(const Leader& leader, const Before& before) const;
 
   RaftStart start_;  // of which voters and versions are as they were then
+  // Invariant: never empty, and in the order of the log. A leader adds or removes one voter at a time, and only when
+  // the last change and a record of its own epoch are committed.
   std::vector<VoterSet> sets_;
   Random random_;
+  // Invariant: the epoch never falls. Within an epoch, a known leader stays, and so does the vote, unless it has made
+  // this node the leader. Each change is in `output_.to_persist`.
   ElectionState election_;
+  // Invariant: `election_` names this node as the leader for Leader and Resigned, and another node for Follower. A
+  // candidate has voted for itself and knows no leader. Only the candidate of an epoch becomes its leader. A node whose
+  // log is lost neither stands nor leads.
   std::variant<Unattached, Nominee, Follower, Leader, Resigned> role_;
-  LogEnd end_;
+  LogEnd end_;  // Invariant: its epoch is at most that of `election_`.
+  // Invariant: it never falls. A leader raises it only beyond `epoch_start`, and only to what a majority has on disk.
   std::optional<Offset> high_watermark_;
   bool lost_leader_ = false;
   bool is_disk_usable_ = true;

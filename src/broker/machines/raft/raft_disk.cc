@@ -6,6 +6,7 @@
 namespace highwater::raft {
 
 void Raft::on_disk_unusable(Instant now) {
+  const EventCheck check(*this);
   is_disk_usable_ = false;
   if (!is_impaired()) return;
   if (std::holds_alternative<Nominee>(role_)) give_up_nomination(now);
@@ -24,6 +25,7 @@ void Raft::allow_for_disk(Duration waited) {
 }
 
 void Raft::on_copied(Offset leader_high_watermark) {
+  const EventCheck check(*this);
   if (!lost().has_value()) return;
   const bool has_committed =
       leader_high_watermark > 0 && end_.offset >= leader_high_watermark && end_.epoch == election_.epoch;

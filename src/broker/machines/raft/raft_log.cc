@@ -25,11 +25,13 @@ void Raft::call_voters(Leader& leader, Instant now) {
 }
 
 void Raft::on_appended(Offset log_end) {
+  const EventCheck check(*this);
   HW_CHECK(leads() && log_end > end_.offset);
   end_ = {log_end, election_.epoch};
 }
 
 void Raft::on_truncated(Offset log_end) {
+  const EventCheck check(*this);
   const auto* leader = std::get_if<Leader>(&role_);
   HW_CHECK(leader != nullptr && log_end <= end_.offset && log_end > leader->epoch_start);
   HW_CHECK(committed() <= log_end);
@@ -38,6 +40,7 @@ void Raft::on_truncated(Offset log_end) {
 }
 
 void Raft::on_durable(Offset log_end) {
+  const EventCheck check(*this);
   auto* leader = std::get_if<Leader>(&role_);
   if (leader == nullptr) return;
   HW_CHECK(log_end <= end_.offset);
@@ -46,6 +49,7 @@ void Raft::on_durable(Offset log_end) {
 }
 
 void Raft::on_contact(const ReplicaKey& replica, Instant now) {
+  const EventCheck check(*this);
   auto* leader = std::get_if<Leader>(&role_);
   if (leader == nullptr || replica.id == start_.self.key.id || !is_voter(replica)) return;
   leader->followers[replica.id].asked = now;
@@ -57,6 +61,7 @@ void Raft::on_contact(const ReplicaKey& replica, Instant now) {
 }
 
 void Raft::on_fetch(const ReplicaKey& replica, Offset log_end, Instant now) {
+  const EventCheck check(*this);
   auto* leader = std::get_if<Leader>(&role_);
   if (leader == nullptr || replica.id == start_.self.key.id || !is_voter(replica)) return;
   on_contact(replica, now);
@@ -87,6 +92,7 @@ void Raft::advance_watermark(Leader& leader) {
 // Following.
 
 Result<Raft::Verdict> Raft::on_fetch_answer(const FetchAnswer& answer, Instant now) {
+  const EventCheck check(*this);
   const Epoch asked_in = election_.epoch;
   const NodeId asked_for = leader_in_reach();
   const bool is_current = learn(answer, now);
@@ -130,12 +136,14 @@ Result<Raft::Verdict> Raft::on_fetch_answer(const FetchAnswer& answer, Instant n
 }
 
 void Raft::on_log_end(LogEnd end) {
+  const EventCheck check(*this);
   end_ = end;
   forget_voters_from(end.offset);
 }
 
 // Votes were given to a log that had more.
 void Raft::lose_records(LogEnd end, Instant now) {
+  const EventCheck check(*this);
   if (end.offset < end_.offset) {
     if (std::holds_alternative<Nominee>(role_)) give_up_nomination(now);
     resign(now);
@@ -144,6 +152,7 @@ void Raft::lose_records(LogEnd end, Instant now) {
 }
 
 void Raft::on_snapshot(LogEnd end, std::optional<VotersFound> found) {
+  const EventCheck check(*this);
   end_ = end;
   if (end.offset > committed()) high_watermark_ = end.offset;
   // It takes the place of the log, and of all that was read from there.
@@ -154,6 +163,7 @@ void Raft::on_snapshot(LogEnd end, std::optional<VotersFound> found) {
 }
 
 void Raft::lose_leader(Loss loss, Instant now) {
+  const EventCheck check(*this);
   lost_leader_ = true;
   auto* follower = std::get_if<Follower>(&role_);
   if (loss == Loss::silence || follower == nullptr) return;

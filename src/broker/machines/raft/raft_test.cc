@@ -319,8 +319,9 @@ TEST_CASE("a follower learns who leads from whoever answers") {
 }
 
 TEST_CASE("a follower cuts where the logs part, but never what was committed") {
-  auto raft = *Raft::create(one_of_three(1));
-  raft.on_log_end({20, 2});
+  RaftStart start = one_of_three(1);
+  start.log_end = {20, 2};
+  auto raft = *Raft::create(start);
   REQUIRE(raft.on_fetch_answer(of_leader(2, 3, 12), at(0)).has_value());
   CHECK(raft.high_watermark() == 12);
   FetchAnswer parted = of_leader(2, 3, 12);
@@ -345,8 +346,9 @@ TEST_CASE("a snapshot is committed as a whole, and an older watermark takes noth
 }
 
 TEST_CASE("voters that were read from the log are forgotten with their records") {
-  auto raft = *Raft::create(one_of_three(1));
-  raft.on_log_end({10, 1});
+  RaftStart start = one_of_three(1);
+  start.log_end = {10, 1};
+  auto raft = *Raft::create(start);
   raft.on_voters({12, std::nullopt, Voters{voter(1, 9093), voter(2, 9093)}});
   raft.on_log_end({13, 1});
   CHECK(raft.voters().size() == 2);
@@ -371,8 +373,9 @@ TEST_CASE("voters at the end of the log that a restart reads are forgotten with 
 }
 
 TEST_CASE("a snapshot that ends below what this log has of the committed is refused") {
-  auto raft = *Raft::create(one_of_three(1));
-  raft.on_log_end({20, 2});
+  RaftStart start = one_of_three(1);
+  start.log_end = {20, 2};
+  auto raft = *Raft::create(start);
   REQUIRE(raft.on_fetch_answer(of_leader(2, 3, 12), at(0)).has_value());
   FetchAnswer offer = of_leader(2, 3, 12);
   offer.snapshot = LogEnd{11, 2};

@@ -44,6 +44,7 @@ std::set<NodeId> Raft::own_vote() const {
 }
 
 void Raft::on_voters(VotersFound found) {
+  const EventCheck check(*this);
   VoterSet next = sets_.back();
   next.offset = found.offset;
   if (found.kraft_version.has_value()) next.kraft_version = *found.kraft_version;
@@ -71,6 +72,7 @@ void Raft::forget_strangers() {
 }
 
 VersionRaise Raft::raise_kraft_version(std::int16_t level) {
+  const EventCheck check(*this);
   HW_CHECK(leads() && kraft_version() == 0 && level > 0 && can_raise_kraft_version(level));
   sets_.push_back({end_.offset, level, voters(), true});
   return {level, voters()};
@@ -138,6 +140,7 @@ Raft::NextVoters Raft::voters_updated(const Voter& updated) const {
 }
 
 void Raft::change_voters(Voters voters, Instant now) {
+  const EventCheck check(*this);
   auto* leader = std::get_if<Leader>(&role_);
   HW_CHECK(leader != nullptr && kraft_version() > 0);
   sets_.push_back({end_.offset, kraft_version(), std::move(voters), true});
@@ -148,6 +151,7 @@ void Raft::change_voters(Voters voters, Instant now) {
 }
 
 std::optional<VoterRefusal> Raft::hear_of_voter(const Voter& voter, Instant now) {
+  const EventCheck check(*this);
   if (!leads()) return VoterRefusal{ErrorCode::not_leader_or_follower};
   if (!told_watermark().has_value()) return VoterRefusal{ErrorCode::request_timed_out};
   if (voter.kraft_version_lowest > 0) return VoterRefusal{ErrorCode::invalid_request};

@@ -1,5 +1,6 @@
 #include <doctest/doctest.h>
 
+#include <string>
 #include <utility>
 
 #include "broker/machines/raft/raft.h"
@@ -250,6 +251,22 @@ TEST_CASE("the only voter that is left believes the leader that has just left") 
   CHECK(raft.leads());
   // Nobody else votes now.
   CHECK(raft.on_vote({9, voter(2).key, {}, {99, 8}, false}, at(200)).error == ErrorCode::inconsistent_voter_set);
+}
+
+TEST_CASE("each event is checked: a second voter change, a log of a later epoch") {
+  static std::string reported;
+  const auto handler =
+      std::exchange(violation_handler, [](Violation violation, const char*, int) { reported = violation; });
+  CHECK((handler != nullptr));
+  Raft raft = leader_of({1});
+  raft.change_voters({voter(1), voter(2)}, at(0));
+  raft.on_appended(2);
+  CHECK(reported == "");
+  raft.change_voters({voter(1), voter(2), voter(3)}, at(0));
+  CHECK(reported == "the voters changed before the last change or this epoch was committed");
+  raft.on_log_end({3, raft.epoch() + 1});
+  CHECK(reported == "the log has records of a later epoch");
+  violation_handler = handler;
 }
 
 }  // namespace highwater::raft

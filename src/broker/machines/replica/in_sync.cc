@@ -66,4 +66,18 @@ std::optional<InSyncWish> InSync::ask_again(Instant now) {
   return wish_;
 }
 
+Violation InSync::find_violation() const {
+  if (!wish_.has_value()) {
+    if (!joining_.empty()) return "a replica is joining the ISR without a proposal";
+    return ask_again_at_ != Instant::never() ? "a retry is scheduled without an ISR proposal" : nullptr;
+  }
+  if (wish_->partition_epoch != partition_epoch_) return "an ISR proposal has outlived its partition epoch";
+  std::size_t outside = 0;
+  for (const InSyncWish::Member& member : wish_->in_sync) {
+    if (!may_have(member.node)) return "the high watermark would not wait for a proposed replica";
+    if (!has(member.node)) ++outside;
+  }
+  return outside != joining_.size() ? "a replica is joining the ISR that was not proposed, or is a member" : nullptr;
+}
+
 }  // namespace highwater::replica

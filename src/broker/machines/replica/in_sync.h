@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "common/foundation/base/ids.h"
+#include "common/foundation/base/invariants.h"
 #include "common/foundation/base/time.h"
 
 namespace highwater::replica {
@@ -69,14 +70,17 @@ class InSync {
   // The wish once more, when its fate is unclear and the pause is over.
   std::optional<InSyncWish> ask_again(Instant now);
 
+  const std::vector<NodeId>& joining() const { return joining_; }
+  Violation find_violation() const;
+
  private:
   void settle();
 
   std::int32_t partition_epoch_;
   std::vector<NodeId> members_;
-  std::optional<InSyncWish> wish_;
-  std::vector<NodeId> joining_;
-  Instant ask_again_at_ = Instant::never();
+  std::optional<InSyncWish> wish_;           // Invariant: it is for `partition_epoch_`.
+  std::vector<NodeId> joining_;              // Invariant: exactly the nodes of `wish_` that are not in `members_`.
+  Instant ask_again_at_ = Instant::never();  // Invariant: never, unless there is a wish.
   Instant refused_until_;
 };
 

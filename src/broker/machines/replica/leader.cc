@@ -22,6 +22,7 @@ Leader::Leader(Start start, const Brokers& brokers)
 }
 
 void Leader::on_next_epoch(const Members& members, Offset epoch_start, Instant now) {
+  const EventCheck check(*this);
   in_sync_ = InSync(members.partition_epoch, members.in_sync);
   epoch_start_ = epoch_start;
   followers_.clear();
@@ -51,6 +52,7 @@ const Follower* Leader::find_follower(NodeId node) const {
 }
 
 void Leader::on_local_ends(Ends ends, Instant now) {
+  const EventCheck check(*this);
   HW_CHECK(ends.committed >= ends_.committed);
   ends_ = ends;
   answer_local();
@@ -67,6 +69,7 @@ bool Leader::is_outdated(NodeId follower, BrokerEpoch broker_epoch) const {
 }
 
 void Leader::on_follower_fetch(const FollowerFetch& fetch) {
+  const EventCheck check(*this);
   const auto follower = std::ranges::find(followers_, fetch.follower, &Follower::id);
   if (follower == followers_.end() || is_outdated(fetch.follower, fetch.broker_epoch)) return;
   follower->on_fetch(fetch, ends_.readable);
@@ -110,6 +113,7 @@ Offset Leader::lowest_start(Offset log_start) const {
 }
 
 void Leader::on_silence(NodeId node, Instant now) {
+  const EventCheck check(*this);
   const auto follower = std::ranges::find(followers_, node, &Follower::id);
   if (follower == followers_.end()) return;
   follower->fall_silent();
@@ -118,6 +122,7 @@ void Leader::on_silence(NodeId node, Instant now) {
 }
 
 void Leader::on_taken_back(Offset end) {
+  const EventCheck check(*this);
   ends_.readable = std::min(ends_.readable, std::max(end, Offset{0}));
   // What was taken back may be older than the epoch. No follower would ever reach its former start.
   epoch_start_ = std::min(epoch_start_, ends_.readable);
@@ -136,6 +141,7 @@ void Leader::note_leaving(const std::vector<NodeId>& in_sync_before) {
 }
 
 void Leader::on_members(const Members& members, Instant now) {
+  const EventCheck check(*this);
   const std::vector<NodeId> before = in_sync_.members();
   if (!in_sync_.take(members.partition_epoch, members.in_sync)) return;
   note_leaving(before);
@@ -144,6 +150,7 @@ void Leader::on_members(const Members& members, Instant now) {
 }
 
 void Leader::on_in_sync_answer(const InSyncAnswer& answer, Instant now) {
+  const EventCheck check(*this);
   // A follower that the controller refuses must fetch again before it delays the high watermark or is proposed again.
   std::vector<NodeId> before;
   for (const Follower& follower : followers_)
@@ -155,11 +162,13 @@ void Leader::on_in_sync_answer(const InSyncAnswer& answer, Instant now) {
 }
 
 void Leader::on_min_in_sync(std::int32_t min_in_sync, Instant now) {
+  const EventCheck check(*this);
   min_in_sync_ = min_in_sync;
   advance(now);
 }
 
 void Leader::tick(Instant now) {
+  const EventCheck check(*this);
   consider_leaving(now);
   advance(now);
 }
@@ -192,6 +201,7 @@ void Leader::advance(Instant now) {
 }
 
 void Leader::set_local_acks(LocalAcks acks) {
+  const EventCheck check(*this);
   local_acks_ = acks;
   answer_local();
 }
@@ -220,6 +230,7 @@ void Leader::put(Queue& waiting, Waiting one) {
 }
 
 void Leader::wait(TicketId ticket, Offset end, Need need) {
+  const EventCheck check(*this);
   switch (need) {
     case Need::local:
       put(local_, {end, ticket});
@@ -233,6 +244,7 @@ void Leader::wait(TicketId ticket, Offset end, Need need) {
 }
 
 void Leader::forget(TicketId ticket) {
+  const EventCheck check(*this);
   const auto is_it = [ticket](const Waiting& one) { return one.ticket == ticket; };
   if (local_.erase_if(is_it) == 0) committed_.erase_if(is_it);
 }

@@ -22,6 +22,7 @@
 #include "broker/machines/replica/follower.h"
 #include "broker/machines/replica/in_sync.h"
 #include "common/foundation/base/ids.h"
+#include "common/foundation/base/invariants.h"
 #include "common/foundation/base/time.h"
 #include "common/foundation/base/vector_queue.h"
 
@@ -142,6 +143,14 @@ class Leader {
   bool is_outdated(NodeId follower, BrokerEpoch broker_epoch) const;
   std::size_t waiting() const { return local_.size() + committed_.size(); }
 
+  // For EventCheck (leader_invariants.cc). The invariants are stated beside the fields.
+  struct Before {
+    Offset high_watermark = 0;
+    bool had_joining = false;
+  };
+  Before before_event() const { return {high_watermark_, !in_sync_.joining().empty()}; }
+  Violation find_violation(const Before& before) const;
+
  private:
   std::int32_t effective_minimum() const;
   // By offset, equal ones in the order of wait(). Appends come in the order of their offsets, so that almost all are
@@ -172,13 +181,17 @@ class Leader {
   const Brokers& brokers_;
   NodeId self_;
   Duration lag_max_;
+  // Invariant: a follower is proposed only if it has all records below `high_watermark_` and `epoch_start_`.
   InSync in_sync_;
-  std::vector<Follower> followers_;  // in the order of the replicas
+  std::vector<Follower> followers_;  // in the order of the replicas. Invariant: `self_` is not among them.
   std::int32_t min_in_sync_;
+  // Invariant: it never falls. It rises only while enough replicas are in sync, and only to what this log has committed
+  // and every follower has that is in sync or proposed. Each rise is in `output_`.
   Offset high_watermark_;
   Ends ends_;
   Offset epoch_start_;
   LocalAcks local_acks_ = LocalAcks::allowed;
+  // Invariant: both are sorted, and hold no ticket that could be answered.
   Queue local_;
   Queue committed_;
   Output output_;

@@ -2,6 +2,8 @@
 
 #include <doctest/doctest.h>
 
+#include <string_view>
+
 #include "broker/machines/replica/follower_update.h"
 
 namespace highwater::replica {
@@ -530,6 +532,18 @@ TEST_CASE("older metadata than the controller's own answer changes nothing") {
   // An answer to what was asked of an older state counts as little.
   led.leader.on_in_sync_answer({InSyncAnswer::Kind::accepted, 0, 1, {1}}, at(1));
   CHECK(led.leader.in_sync().members() == std::vector<NodeId>{1, 2, 3});
+}
+
+TEST_CASE("the checks notice a high watermark that falls, or passes a follower in sync") {
+  Led led(of_three());
+  const Leader::Before start = led.leader.before_event();
+  led.grow(5);
+  led.fetch(2, 5);
+  led.fetch(3, 5);
+  CHECK(led.leader.find_violation(start) == nullptr);
+  CHECK(std::string_view(led.leader.find_violation({.high_watermark = 6})) == "the high watermark fell");
+  led.fetch(3, 4);
+  CHECK(std::string_view(led.leader.find_violation(start)).contains("beyond a follower"));
 }
 
 }  // namespace

@@ -11,6 +11,7 @@
 #include <string_view>
 
 #include "common/foundation/base/ids.h"
+#include "common/foundation/base/invariants.h"
 #include "common/protocol/api/transaction_version.h"
 
 namespace highwater::txn {
@@ -68,5 +69,12 @@ struct Transaction {
 
   bool operator==(const Transaction&) const = default;
 };
+
+// The rules for writing `next` after `old`, which may come from any log:
+// - Only an ongoing transaction commits, and a decision is completed as it was made.
+// - A transaction keeps its partitions until it is complete, and has none afterwards.
+// - The epoch of a producer id never falls, and a client never gets one above last_client_epoch.
+// - The id changes only when its epochs are exhausted, and the new one begins with epoch 0.
+Violation transition_violation(const Transaction& old, const Transaction& next);
 
 }  // namespace highwater::txn

@@ -11,6 +11,7 @@ namespace highwater::txn {
 // --- Requests -------------------------------------------------------------------------------------------------------
 
 void TxnMachine::on_request(RequestId request, std::string transactional_id, Request what, Now now) {
+  const EventCheck check(*this, transactional_id);
   const Instant deadline = now.instant + settings_.patience;
   handle({request, std::move(transactional_id), std::move(what), deadline}, now);
 }
@@ -52,7 +53,8 @@ TxnMachine::Outcome TxnMachine::decide(const std::string& id, const InitProducer
   if (is_fenced) return Answer{.error = ErrorCode::producer_fenced};
   // The client has its answer by now, or it could not have begun a transaction: this one comes late.
   if (is_repeated && old.state == State::ongoing) return Answer{.producer = old.producer};
-  if (old.state == State::ongoing) return abort(id, now) ? Wait::end_of_transaction : Wait::producer_id;
+  // A transaction without partitions is complete at once.
+  if (old.state == State::ongoing) return abort(id, now) ? decide(id, what, now) : Wait::producer_id;
 
   next.previous_producer_id = old.producer.id;
   next.client_version = old.client_version;
@@ -218,6 +220,7 @@ void TxnMachine::begin_end(const std::string& id, Transaction next, std::int16_t
 }
 
 void TxnMachine::on_markers_written(std::string_view transactional_id, Producer producer, Now now) {
+  const EventCheck check(*this, transactional_id);
   const auto found = entries_.find(transactional_id);
   if (found == entries_.end() || !is_ending(found->second.now.state) || found->second.now.producer != producer) return;
   finish(found->first, now);
@@ -270,6 +273,7 @@ void TxnMachine::forget(const std::string& id) {
 
 void TxnMachine::write(const std::string& id, Transaction next, std::int16_t last_epoch) {
   const Entry* const known = entry_of(id);
+  if (known != nullptr && checks_invariants()) report_violation(transition_violation(known->now, next));
   const bool is_new_epoch = known == nullptr || known->now.producer != next.producer;
   records_.push_back(record_of(id, next, version_));
   put(id, std::move(next));
@@ -288,6 +292,7 @@ void TxnMachine::on_producer_id(ProducerId id, Now now) {
   while (spare_ && !until_producer_id_.empty()) {
     Asked asked = std::move(until_producer_id_.front());
     until_producer_id_.pop_front();
+    const EventCheck check(*this, asked.id);
     handle(std::move(asked), now);
   }
 }
@@ -353,6 +358,8 @@ void TxnMachine::on_loaded(const metadata::ImageHandle& image, Now now) {
                         .version = transaction.client_version,
                         .partitions = transaction.partitions});
   }
+  if (!checks_invariants()) return;
+  for (const auto& [id, entry] : entries_) report_violation(find_violation({id}));
 }
 
 void TxnMachine::on_image(const metadata::ImageHandle& image, Now /*now*/) {
@@ -375,6 +382,7 @@ Instant TxnMachine::next_deadline() const {
 void TxnMachine::give_up_waiting(Now now) {
   while (!patience_.empty() && patience_.begin()->first <= now.instant) {
     const std::string id = patience_.begin()->second;
+    const EventCheck check(*this, id);
     patience_.erase(patience_.begin());
     const auto found = until_end_.find(id);
     if (found == until_end_.end()) continue;
@@ -394,6 +402,7 @@ void TxnMachine::abort_timed_out(Now now) {
       return;
     }
     const std::string id = open_until_.begin()->second;
+    const EventCheck check(*this, id);
     if (!abort(id, now)) {
       needs_spare_ = true;
       next_timeout_check_ = now.instant + settings_.patience;
@@ -413,6 +422,7 @@ void TxnMachine::expire_some(Now now) {
     const Transaction& idle = at->second.now;
     ++at;
     if (idle.state == State::ongoing || is_ending(idle.state) || idle.updated_ms > expired_at) continue;
+    const EventCheck check(*this, expired_up_to_);
     records_.push_back(tombstone_of(expired_up_to_));
     forget(expired_up_to_);
   }

@@ -20,6 +20,7 @@
 
 #include "broker/machines/txn/answers.h"
 #include "broker/machines/txn/settings.h"
+#include "common/foundation/base/invariants.h"
 #include "common/foundation/base/log.h"
 
 namespace highwater::txn {
@@ -66,9 +67,17 @@ class TxnMachine final : public coordination::Machine {
   void configure(TxnSettings settings) { settings_ = settings; }
   std::size_t size() const { return entries_.size(); }
 
+  // For EventCheck (txn_invariants.cc). The invariants are stated beside the fields, and hold from on_loaded() on.
+  struct Before {
+    std::string id;
+    bool was_ending = false;
+  };
+  Before before_event(std::string_view transactional_id) const;
+  Violation find_violation(const Before& before) const;
+
  private:
   struct Entry {
-    Transaction now;
+    Transaction now;     // Invariant: it changes only as transition_violation() allows.
     Instant open_until;  // a jump of the wall clock neither ends a transaction nor keeps it open
     // The epoch before the last bump: a client whose answer was lost asks again with it (KIP-360). The log does not
     // keep it, as with Kafka.
@@ -114,14 +123,16 @@ class TxnMachine final : public coordination::Machine {
   std::int16_t version_ = 0;  // the cluster's transaction.version
   Instant loaded_at_;
   std::map<std::string, Entry, std::less<>> entries_;
-  std::set<std::pair<Instant, std::string>> open_until_;  // of ongoing ones with a timeout
+  // Invariant: exactly the ongoing transactions that have a timeout, each with its Entry::open_until.
+  std::set<std::pair<Instant, std::string>> open_until_;
   std::vector<StateRecord> records_;
   std::vector<Answered> answers_;
-  std::vector<Ending> endings_;
+  std::vector<Ending> endings_;  // Invariant: a transaction is added when it is decided, or loaded as decided.
 
-  std::map<std::string, std::vector<Asked>, std::less<>> until_end_;  // by transactional id
-  std::set<std::pair<Instant, std::string>> patience_;                // of these: deadline and id
-  std::deque<Asked> until_producer_id_;
+  // By transactional id. Invariant: that transaction is ending, and each deadline is in `patience_`.
+  std::map<std::string, std::vector<Asked>, std::less<>> until_end_;
+  std::set<std::pair<Instant, std::string>> patience_;
+  std::deque<Asked> until_producer_id_;  // Invariant: empty while there is a spare id.
   std::optional<ProducerId> spare_;
   bool needs_spare_ = false;
 

@@ -20,6 +20,33 @@ constexpr std::array<std::int16_t, 2> old_and_new = {0, 2};
 
 Producer older(Producer producer) { return {producer.id, static_cast<std::int16_t>(producer.epoch - 1)}; }
 
+TEST_CASE("a new producer does not wait for the abort of a transaction without partitions") {
+  for (const std::int16_t version : old_and_new) {
+    Node node(version);
+    node.start().init();
+    node.send(AddPartitions{first, {}, version});
+    REQUIRE(node.answer().error == ErrorCode::none);
+    CHECK(node.init().producer == Producer{first.id, 2});
+  }
+}
+
+TEST_CASE("the checks notice a reversed decision, a lost partition and an epoch that overflows") {
+  const Transaction decided{.producer = first, .state = State::prepare_commit, .partitions = {{"a", {0, 1}}}};
+  const auto violation = [](const Transaction& old, const Transaction& next) {
+    const Violation found = transition_violation(old, next);
+    return std::string(found != nullptr ? found : "");
+  };
+  Transaction open = decided;
+  open.state = State::ongoing;
+  CHECK(violation(open, decided) == "");
+  CHECK(violation(decided, {.producer = first, .state = State::complete_abort}).contains("cannot follow"));
+  open.partitions["b"] = {0};
+  CHECK(violation(open, decided).contains("lost a partition"));
+  CHECK(violation({.producer = {7, last_client_epoch}}, {.producer = {7, INT16_MAX}}).contains("cannot be fenced"));
+  CHECK(violation({.producer = {7, INT16_MAX}}, {.producer = {7, INT16_MIN}}).contains("epoch fell"));
+  CHECK(violation({.producer = {7, 5}}, {.producer = {8, 0}}).contains("before its epochs were exhausted"));
+}
+
 }  // namespace
 
 TEST_CASE("a transaction is begun by its first partition and complete when all markers are written") {
