@@ -6,10 +6,10 @@ import sys
 from dataclasses import replace
 from pathlib import Path
 
-from tests.broker.maintenance.applications import APPLICATIONS, in_all_roles
+from tests.broker.maintenance.applications import APPLICATIONS, WRITERS, in_all_roles
 from tests.broker.maintenance.cluster import KINDS
 from tests.broker.maintenance.operations import OPERATIONS, TAKEOVER
-from tests.broker.maintenance.report import LEGEND, Result, findings, longest_restart_pause, table
+from tests.broker.maintenance.report import LEGEND, Result, code_findings, code_table, findings, longest_restart_pause, table
 from tests.broker.maintenance.run import EARLIER, Plan, run
 from tests.harness.paths import ROOT
 
@@ -17,16 +17,19 @@ PROBE = in_all_roles("probe")
 # These notice a move only if it meets one of their requests, so one slow run does not show all that they get on Apache Kafka.
 RACING = (*in_all_roles("kafkajs"), *in_all_roles("sarama"), "java-2.8-group", "java-3.9-group", "java-4.4-group", "share")
 FORMS = {
-    "all": (tuple(KINDS), Plan(tuple(name for name in APPLICATIONS if name not in PROBE), tuple(OPERATIONS))),
-    "index": (("highwater",), Plan(("flink",), ("restart",) * 3 + ("drain", "balance"), rate=300, uses_index=True)),
+    "all": (tuple(KINDS), Plan(tuple(name for name in APPLICATIONS if name not in PROBE + WRITERS), tuple(OPERATIONS))),
+    "index": (("highwater",), Plan(("flink",), ("restart",) * 3 + ("drain", "balance"), rate=300, uses_index=True, records_codes=False)),
+    "frozen": (("highwater",), Plan(("kafkajs-producer", *WRITERS), ("pause-combined-follower",) + ("pause-combined",) * 3, rate=300, uses_index=True,
+                                    records_codes=False, follower_wait_max=2)),
     "races": (("apache", "highwater"), Plan(RACING, ("election",) * 15 + ("restart", "grow"), rate=20)),
-    "pauses": (("apache", "highwater"), Plan(PROBE, ("restart",) * 3, rate=100, jvm_flags=())),
+    "pauses": (("apache", "highwater"), Plan(PROBE, ("restart",) * 3, rate=100, jvm_flags=(), records_codes=False)),
 }
 
 
 def read_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="make maintenance OPTIONS=", description=__doc__)
-    parser.add_argument("--form", choices=FORMS, default="all", help="index: the package index through Flink; races: many elections; pauses: no back-off")
+    parser.add_argument("--form", choices=FORMS, default="all",
+                        help="index: the package index through Flink; frozen: the index through 20 pauses of a node; races: many elections; pauses: no back-off")
     parser.add_argument("--clusters", nargs="*", choices=KINDS, help="apache runs again only if it is named; with none, stored results are printed")
     parser.add_argument("--applications", nargs="+", metavar="PART", help=f"parts of these names: {', '.join(APPLICATIONS)}")
     parser.add_argument("--operations", nargs="+", choices=OPERATIONS, help="in this order; upgrade needs HIGHWATER_EARLIER")
@@ -49,7 +52,9 @@ def plan_for(cluster: str, plan: Plan, given: argparse.Namespace) -> Plan:
 
 
 def covers(result: Result | None, plan: Plan) -> bool:
-    return result is not None and not result.failure and set(plan.applications) <= result.cells.keys() and set(plan.operations) <= set(result.operations)
+    if result is None or result.failure or plan.records_codes and not result.codes:
+        return False
+    return set(plan.applications) <= result.cells.keys() and set(plan.operations) <= set(result.operations)
 
 
 def main() -> int:
@@ -75,7 +80,9 @@ def main() -> int:
     for name in shown:
         result = Result.load(paths[name])
         print(f"\n{name}: {result.records:,} records; logs in {paths[name].parent}\n{table(result, apache)}")
-        failures += [f"{name}: {finding}" for finding in findings(result, apache)]
+        if result.codes:
+            print(f"Error codes on the wire:\n{code_table(result, apache)}")
+        failures += [f"{name}: {finding}" for finding in findings(result, apache) + code_findings(result, apache)]
         if name != "apache" and same_form and (ours := longest_restart_pause(result)) and (theirs := longest_restart_pause(same_form)):
             print(f"Longest pause in a rolling restart: {ours:.2f} s, {ours / theirs:.0%} of Apache Kafka's {theirs:.2f} s")
     print(f"\n{LEGEND}\n")

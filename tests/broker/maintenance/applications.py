@@ -5,6 +5,7 @@
 An application's name is also its group, its transactional id and the topic that it writes. The name ends with its role:
 
     producer  writes each line of standard input, with idempotence; the key is the number that begins the line
+    writer    one of twelve, which take turns to write twelve lines in a transaction that also commits an offset
     group     reads the topic `feed`, with automatic commits
     copier    copies the feed in transactions. Each stays open for OPEN_MS, so that an operation finds one open
 
@@ -24,6 +25,8 @@ PROGRAMS = Path(__file__).with_name("programs")
 FEED = "feed"
 OBSERVED = ("flink", "streams")  # they commit by themselves, so a reader of their output reports what is done
 ROLES = ("producer", "group", "copier")
+WRITERS = tuple(f"transactional-{number}-writer" for number in range(12))
+WRITER_KEYS = 12  # in a transaction; a multiple of the feed's partitions
 # Up to eight virtual machines share two cores.
 FRUGAL_JVM = ("-XX:TieredStopAtLevel=1", "-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote")
 DEBIAN_PYTHON = "/usr/bin/python3"
@@ -41,7 +44,11 @@ def role_of(application: str) -> str:
 
 
 def is_producer(application: str) -> bool:
-    return role_of(application) in (FEED, "producer")
+    return role_of(application) in (FEED, "producer", "writer")
+
+
+def writes(producer: str, key: int) -> bool:
+    return producer not in WRITERS or producer == WRITERS[key // WRITER_KEYS % len(WRITERS)]
 
 
 def has_topic(application: str) -> bool:
@@ -70,6 +77,10 @@ def own_client() -> list[str]:
     return [built_program("maintenance_applications")]
 
 
+def recent_librdkafka() -> list[str]:
+    return ["env", f"PYTHONPATH={installed('confluent-kafka')}", sys.executable, str(PROGRAMS / "librdkafka.py")]
+
+
 def library(name: str, command: Callable[[], list[str]]) -> Library:
     return Library(name, in_all_roles(name), command)
 
@@ -80,7 +91,8 @@ LIBRARIES = (
     java("java-4.4", "kafka-4.4", (*in_all_roles("java-4.4"), "java-4.4-kip848-group", "share", "admin")),
     java("flink", "flink-1.20", ("flink",), "--add-opens=java.base/java.util=ALL-UNNAMED", "--add-opens=java.base/java.lang=ALL-UNNAMED"),
     library("librdkafka-debian", lambda: [DEBIAN_PYTHON, str(PROGRAMS / "librdkafka.py")]),
-    library("librdkafka-2.16", lambda: ["env", f"PYTHONPATH={installed('confluent-kafka')}", sys.executable, str(PROGRAMS / "librdkafka.py")]),
+    library("librdkafka-2.16", recent_librdkafka),
+    Library("transactional", WRITERS, recent_librdkafka),
     library("franz-go", go),
     library("sarama", go),
     library("kafkajs", lambda: ["env", f"NODE_PATH={installed('kafkajs')}/node_modules", "node", str(PROGRAMS / "kafkajs.cjs")]),

@@ -3,12 +3,14 @@
 import json
 import os
 import shutil
+import signal
 import subprocess
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import closing
 from pathlib import Path
 
+from tests.broker.maintenance.wire_tap import WireError, WireTap
 from tests.harness.clusters import Cluster
 from tests.harness.node import BOTH, Node, Settings
 from tests.harness.paths import BINARY
@@ -22,6 +24,7 @@ VOTERS, EXTRA_BROKER = (1, 2, 3), 4
 # The kinds of nodes 1 to 4 when they first start.
 KINDS = {"apache": ("apache",) * 4, "highwater": ("highwater",) * 4, "mixed": ("highwater", "apache") * 2, "takeover": ("apache",) * 4}
 DESCRIBE_QUORUM = 55
+COORDINATORS = {"__consumer_offsets": "group", "__transaction_state": "transaction", "__share_group_state": "share"}
 SETTINGS = {
     "default.replication.factor": 3,
     "min.insync.replicas": 2,
@@ -34,25 +37,56 @@ SETTINGS = {
 }
 
 
+def topic_of(partition: str) -> str:
+    return partition.rpartition("-")[0]
+
+
+def identity_of(node: Node) -> str:
+    return os.path.join(node.folder, "identity.pem")
+
+
 class MaintainedCluster(Cluster):
-    def __init__(self, folder: Path, name: str, apache: Apache | None, note: Callable[[str], None]) -> None:
+    """With `on_wire_error`, the nodes advertise the ports of a WireTap."""
+
+    def __init__(self, folder: Path, name: str, apache: Apache | None, note: Callable[[str], None],
+                 on_wire_error: Callable[[WireError], None] | None) -> None:
         self.kinds, self.note = dict(enumerate(KINDS[name], 1)), note
         self.authority = Authority(str(folder / "authority"))
         self.tls_ports = {number: free_port() for number in self.kinds}
+        self.tap = WireTap(self.authority.context(), on_wire_error) if on_wire_error else None
+        self.advertised_ports = {number: free_port() for number in self.kinds} if self.tap else self.tls_ports
+        self.pauses = self.leader_changes_in_pauses = 0
         super().__init__(str(folder), BINARY, apache, {number: self.kinds[number] for number in VOTERS}, SETTINGS, roles=BOTH, dynamic=True)
 
     @property
     def tls_servers(self) -> str:
-        return ",".join(f"127.0.0.1:{self.tls_ports[number]}" for number in VOTERS)
+        return ",".join(f"127.0.0.1:{self.advertised_ports[number]}" for number in VOTERS)
 
     def configure(self, node: Node, settings: Settings) -> None:
-        listeners = f"PLAINTEXT://{node.bootstrap},SSL://127.0.0.1:{self.tls_ports[node.number]}"
-        listeners += f",CONTROLLER://{node.controller}" if node.is_controller else ""
+        controller = f",CONTROLLER://{node.controller}" if node.is_controller else ""
+        listeners, advertised = (f"PLAINTEXT://{node.bootstrap},SSL://127.0.0.1:{ports[node.number]}{controller}"
+                                 for ports in (self.tls_ports, self.advertised_ports))
         stores = self.authority.pem_settings(self.issue_certificate(node))
-        super().configure(node, {**settings, **stores, "listeners": listeners, "advertised.listeners": listeners})
+        super().configure(node, {**settings, **stores, "listeners": listeners, "advertised.listeners": advertised})
+
+    def start(self, numbers: Iterable[int] | None = None) -> None:
+        super().start(numbers)
+        for node in self.running():
+            if self.tap and node.number not in self.tap.acceptors:
+                self.tap.listen(node.number, self.advertised_ports[node.number], self.tls_ports[node.number], identity_of(node))
+
+    def end(self, number: int, how: int = signal.SIGTERM) -> None:
+        super().end(number, how)
+        if self.tap:
+            self.tap.refuse(number)
+
+    def close(self) -> None:
+        super().close()
+        if self.tap:
+            self.tap.close()
 
     def issue_certificate(self, node: Node) -> str:
-        path = os.path.join(node.folder, "identity.pem")
+        path = identity_of(node)
         os.replace(self.authority.issue(f"/CN=node-{node.number}"), path)
         return path
 
@@ -145,3 +179,8 @@ class MaintainedCluster(Cluster):
     def elect_preferred(self) -> None:
         self.tool("leader-election", "--election-type", "preferred", "--all-topic-partitions")
         self.await_placements("the preferred replicas leading", lambda _, each: each.leader == each.replicas[0])
+
+    def arrange(self, replicas: Mapping[str, Sequence[int]]) -> None:
+        """The first replica of each partition becomes its leader."""
+        self.reassign(replicas)
+        self.elect_preferred()

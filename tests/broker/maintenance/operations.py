@@ -9,7 +9,8 @@ from collections.abc import Callable, Iterable
 from contextlib import closing
 
 from tests.broker.maintenance.applications import APPLICATIONS, FEED
-from tests.broker.maintenance.cluster import MaintainedCluster
+from tests.broker.maintenance.cluster import COORDINATORS, MaintainedCluster, topic_of
+from tests.broker.maintenance.pauses import SHORT_PAUSES, long_pauses
 from tests.harness.node import OTHER, Node
 from tests.harness.security.certificates import connect_tls
 from tests.harness.waiting import PATIENCE, until
@@ -18,13 +19,8 @@ from tests.harness.wire.group_client import Speaker
 
 Settle = Callable[[], None]
 CREATE_TOPICS = 19
-COORDINATORS = {"__consumer_offsets": "group", "__transaction_state": "transaction", "__share_group_state": "share"}
 # Where `features` starts. Share groups and draining need a recent metadata.version.
 LOW_LEVELS = ("--release-version", "4.3", "--feature", "transaction.version=0", "--feature", "eligible.leader.replicas.version=0")
-
-
-def topic_of(partition: str) -> str:
-    return partition.rpartition("-")[0]
 
 
 def describe_moves(partitions: Iterable[str]) -> str:
@@ -61,8 +57,7 @@ def upgrade(cluster: MaintainedCluster, settle: Settle) -> str:
     if not assignment or not any(map(aborts_after_moves, cluster.voters())):
         return roll(cluster, settle, install)
     extra = cluster.extra_broker().number
-    cluster.reassign({name: [extra, *replicas] for name, replicas in assignment.items()})
-    cluster.elect_preferred()
+    cluster.arrange({name: [extra, *replicas] for name, replicas in assignment.items()})
     moves = roll(cluster, settle, install, cluster.voters())
     cluster.reassign(assignment)
     cluster.remove_extra_broker()
@@ -92,8 +87,7 @@ def raise_features(cluster: MaintainedCluster, _: Settle) -> str:
 def elect(cluster: MaintainedCluster, _: Settle) -> str:
     """First makes a follower of each partition its preferred replica."""
     before = cluster.placements()
-    cluster.reassign({name: sorted(each.replicas, key=lambda number: number == each.leader) for name, each in before.items()})
-    cluster.elect_preferred()
+    cluster.arrange({name: sorted(each.replicas, key=lambda number: number == each.leader) for name, each in before.items()})
     return describe_moves(before)
 
 
@@ -147,9 +141,8 @@ def drain(cluster: MaintainedCluster, settle: Settle) -> str:
 def replace_broker(cluster: MaintainedCluster, settle: Settle) -> str:
     """The broker that has the feed and all coordinators returns with an empty disk, and gets them back."""
     node = cluster.extra_broker()
-    cluster.reassign({name: [node.number, *(other for other in each.replicas if other != node.number)][:len(each.replicas)]
-                      for name, each in cluster.placements().items() if topic_of(name) in (FEED, *COORDINATORS)})
-    cluster.elect_preferred()
+    cluster.arrange({name: [node.number, *(other for other in each.replicas if other != node.number)][:len(each.replicas)]
+                     for name, each in cluster.placements().items() if topic_of(name) in (FEED, *COORDINATORS)})
     settle()
     cluster.restart(node, cluster.replace_disk)
     settle()
@@ -179,8 +172,7 @@ def grow(cluster: MaintainedCluster, _: Settle) -> str:
         cluster.tool("topics", "--alter", "--topic", topic, "--partitions", count + 1)
     until(PATIENCE, "the new partitions", lambda: {f"{topic}-{count}" for topic, count in counts.items()} <= cluster.placements().keys())
     before = cluster.placements()
-    cluster.reassign({name: [*cluster.nodes.keys() - each.replicas, *each.replicas] for name, each in before.items()})
-    cluster.elect_preferred()
+    cluster.arrange({name: [*cluster.nodes.keys() - each.replicas, *each.replicas] for name, each in before.items()})
     return f"{len(counts)} topics have another partition, and {len(before)} partitions a fourth replica"
 
 
@@ -195,8 +187,17 @@ OPERATIONS = {
     "balance": balance,
     "drain": drain,
     "replace-broker": replace_broker,
+    **SHORT_PAUSES,
+    "long-pauses": long_pauses,
     "grow": grow,
     "takeover": swap_servers,
     "way-back": swap_servers,
 }
 TAKEOVER = ("takeover", "way-back")  # only the cluster `takeover` has these, and it has no others
+ARRANGE = "arrange"  # the moves before short pauses
+MOVES = ("election", ARRANGE)
+# The operations that each one includes. Whether a request meets a move is chance, so Apache's error codes in these count for it too.
+PARTS = {
+    **dict.fromkeys(("election", ARRANGE, "balance", "drain", "long-pauses", "grow"), MOVES),
+    **dict.fromkeys(("restart", "upgrade", "replace-controller", "replace-broker", *TAKEOVER), (*MOVES, "restart")),
+}

@@ -3,15 +3,25 @@
 import json
 import re
 from collections import Counter
+from collections.abc import Iterator
 from dataclasses import asdict, dataclass, field
+from itertools import groupby
 from pathlib import Path
 
 from tests.broker.maintenance.cells import Cell
+from tests.broker.maintenance.operations import PARTS
+from tests.broker.maintenance.pauses import SHORT_PAUSES
 
 START = "start"  # the time before the first operation
 LEGEND = """A cell has the longest pause in seconds, then any errors (E), lost records (L), repeated records (R) and rebalances (B).
 !  the application never had this on Apache Kafka
-~  it had this on Apache Kafka, but in another operation"""
+~  it had this on Apache Kafka, but in another operation
+An error code is listed with the APIs that gave it, and their counts.
+!  Apache Kafka did not give it in this operation
+~  it did, but not for this API"""
+# Steps of a protocol, which any new connection, member or transaction may meet.
+PROTOCOL_STEPS = ("ApiVersions UNSUPPORTED_VERSION", "JoinGroup MEMBER_ID_REQUIRED",
+                  *(f"{api} CONCURRENT_TRANSACTIONS" for api in ("AddPartitionsToTxn", "AddOffsetsToTxn", "Produce", "TxnOffsetCommit")))
 
 
 @dataclass
@@ -20,6 +30,8 @@ class Result:
     cells: dict[str, list[Cell]] = field(default_factory=dict)  # by application, one for each operation
     records: int = 0  # of the feed
     failure: str = ""  # why the last operation did not finish
+    faults: list[str] = field(default_factory=list)  # whatever Apache Kafka does
+    codes: dict[str, dict[str, int]] = field(default_factory=dict)  # by operation, the responses with each "API CODE"
 
     def save(self, path: Path) -> None:
         path.write_text(json.dumps(asdict(self), indent=1), encoding="utf-8")
@@ -32,7 +44,9 @@ class Result:
         return Result(**stored | {"cells": {name: [Cell(**cell) for cell in cells] for name, cells in stored["cells"].items()}})
 
     def extend(self, other: "Result") -> None:
-        """Adds the finished operations that only `other` has, if it ran all these applications."""
+        """Adds the finished operations that only `other` has, if it ran all these applications, and all its error codes."""
+        for operation, counts in other.codes.items():
+            self.codes[operation] = dict(Counter(self.codes.get(operation)) + Counter(counts))
         finished = other.operations[:-1] if other.failure else other.operations
         for index, operation in enumerate(finished if self.cells.keys() <= other.cells.keys() else ()):
             if operation not in self.operations:
@@ -60,17 +74,41 @@ def unlike_apache(cell: Cell, application: str, apache: list[Result], only: str 
     return symptoms(cell).difference(*(symptoms(other) for operation, other in row if only in (None, operation)))
 
 
+def unexcused(cell: Cell, application: str, operation: str, apache: list[Result]) -> set[str]:
+    """Whether a request meets a moving leader is chance, so all of Apache's runs and operations count. A short pause moves no leader."""
+    return unlike_apache(cell, application, apache, operation if operation in SHORT_PAUSES else None)
+
+
 def findings(result: Result, apache: list[Result]) -> list[str]:
-    """What fails the run. Whether a request meets a moving leader is chance, so all of Apache's runs and operations count."""
-    return [*filter(None, [result.failure]),
+    """What fails the run, apart from error codes."""
+    return [*filter(None, [result.failure]), *result.faults,
             *(f"{name} in {operation}: {symptom}" for name in result.cells for operation, cell in result.row(name)
-              for symptom in sorted(unlike_apache(cell, name, apache)))]
+              for symptom in sorted(unexcused(cell, name, operation, apache)))]
+
+
+def code_marks(result: Result, apache: list[Result]) -> Iterator[tuple[str, str, str, int, str]]:
+    """Operation, code, API, count and the mark of the LEGEND."""
+    for operation, counts in result.codes.items():
+        theirs = {each for other in apache for part in (operation, *PARTS.get(operation, ())) for each in other.codes.get(part, ())}
+        for name in sorted(counts.keys() - PROTOCOL_STEPS, key=lambda each: each.split()[::-1]):
+            api, code = name.split()
+            mark = "" if name in theirs else "~" if any(each.split()[1] == code for each in theirs) else "!"
+            yield operation, code, api, counts[name], mark
+
+
+def code_findings(result: Result, apache: list[Result]) -> list[str]:
+    return [f"{api} in {operation}: {code}" for operation, code, api, _, mark in code_marks(result, apache) if mark == "!"]
+
+
+def code_table(result: Result, apache: list[Result]) -> str:
+    return "\n".join(f"  {operation}: {code}: " + ", ".join(f"{api} {count} {mark}".rstrip() for _, _, api, count, mark in marks)
+                     for (operation, code), marks in groupby(code_marks(result, apache), lambda each: each[:2]))
 
 
 def cell_text(cell: Cell, application: str, operation: str, apache: list[Result]) -> str:
     counts = zip("ELRB", (len(cell.errors), cell.lost, cell.repeated, cell.rebalances))
     text = f"{cell.pause:.2f}" + "".join(f" {letter}{count}" for letter, count in counts if count)
-    if unlike_apache(cell, application, apache):
+    if unexcused(cell, application, operation, apache):
         return f"{text} !"
     return f"{text} ~" if unlike_apache(cell, application, apache, operation) else text
 

@@ -5,6 +5,7 @@ import os
 import shutil
 import subprocess
 import time
+from bisect import bisect_right
 from collections import Counter
 from contextlib import closing
 from dataclasses import dataclass
@@ -13,7 +14,8 @@ from pathlib import Path
 from tests.broker.maintenance.applications import FEED, FRUGAL_JVM, has_topic, hosting, is_producer
 from tests.broker.maintenance.cells import FEED_PARTITIONS, Cell, cells_of
 from tests.broker.maintenance.cluster import MaintainedCluster
-from tests.broker.maintenance.operations import LOW_LEVELS, OPERATIONS
+from tests.broker.maintenance.operations import ARRANGE, LOW_LEVELS, OPERATIONS
+from tests.broker.maintenance.pauses import FOLLOWER_PAUSES, SHORT_PAUSES, create_coordinators
 from tests.broker.maintenance.report import START, Result
 from tests.broker.maintenance.workload import Workload
 from tests.harness import corpus
@@ -30,6 +32,8 @@ class Plan:
     rate: int = 1  # records per second, of the feed and of each producer
     uses_index: bool = False  # the feed carries the Debian package index
     jvm_flags: tuple[str, ...] = FRUGAL_JVM  # of Apache's nodes
+    records_codes: bool = True  # which needs a relay, and so adds to each pause
+    follower_wait_max: float | None = None  # seconds that a write may take while only a follower pauses
 
 
 def index_entries(folder: Path) -> list[str]:
@@ -55,6 +59,9 @@ def set_up(cluster: MaintainedCluster, plan: Plan) -> None:
     if "share" in plan.applications:
         cluster.tool("configs", "--alter", "--group", "share", "--add-config", "share.auto.offset.reset=earliest")
     cluster.await_health()
+    if first := SHORT_PAUSES.get(plan.operations[0]):
+        create_coordinators(cluster)
+        first.arrange(cluster)
 
 
 def written_keys(cluster: MaintainedCluster, workload: Workload, topic: str) -> Counter[int]:
@@ -81,6 +88,18 @@ def judge(cluster: MaintainedCluster, workload: Workload, name: str, starts: lis
     return cells_of(history, starts, available, written_keys(cluster, workload, name) if has_topic(name) else None)
 
 
+def codes_by_operation(workload: Workload, operations: list[str], starts: list[float]) -> dict[str, dict[str, int]]:
+    counts = {operation: Counter() for operation in operations}
+    for moment, error in list(workload.wire_errors):
+        counts[operations[bisect_right(starts, moment) - 1]][f"{error.api} {error.code}"] += 1
+    return {operation: dict(each) for operation, each in counts.items()}
+
+
+def long_waits(result: Result, seconds: float) -> list[str]:
+    return [f"{name} in {operation}: a write took {cell.pause:.2f} s, more than {seconds} s" for name in filter(is_producer, result.cells)
+            for operation, cell in result.row(name) if operation in FOLLOWER_PAUSES and cell.pause > seconds]
+
+
 def await_markers(cluster: MaintainedCluster) -> None:
     """A commit is acknowledged before readers can see its records."""
     until(PATIENCE, "the last commits", lambda: "PrepareCommit" not in cluster.tool("transactions", "list"))
@@ -95,17 +114,26 @@ def run(name: str, plan: Plan, folder: Path) -> Result:
     for library in libraries:
         library.command()
     with (closing(Workload(folder / "applications", plan.rate, index_entries(folder) if plan.uses_index else ())) as workload,
-          closing(MaintainedCluster(folder, name, apache, workload.note)) as cluster):
+          closing(MaintainedCluster(folder, name, apache, workload.note, workload.record_wire_error if plan.records_codes else None)) as cluster):
         set_up(cluster, plan)
         result, starts = Result([START]), [time.monotonic()]
+
+        def begin(operation: str) -> None:
+            workload.note(f"operator begins {operation}")
+            result.operations.append(operation)
+            starts.append(time.monotonic())
+
         workload.start(libraries, cluster.tls_servers, cluster.authority.certificate)
         workload.await_progress()
         try:
             workload.await_progress()  # the first records waited for the applications to start
             for operation in plan.operations:
-                workload.note(f"operator begins {operation}")
-                result.operations.append(operation)
-                starts.append(time.monotonic())
+                if operation in SHORT_PAUSES and not SHORT_PAUSES[operation].is_arranged(cluster):
+                    begin(ARRANGE)
+                    SHORT_PAUSES[operation].arrange(cluster)
+                    workload.await_progress()
+                    workload.await_progress()
+                begin(operation)
                 effect = OPERATIONS[operation](cluster, workload.await_progress)
                 workload.await_progress()
                 print(f"{name}: {operation} took {time.monotonic() - starts[-1]:.0f} s: {effect}", flush=True)
@@ -116,4 +144,9 @@ def run(name: str, plan: Plan, folder: Path) -> Result:
         await_markers(cluster)
         result.records = len(workload.histories[FEED].done)
         result.cells = {each: judge(cluster, workload, each, starts) for each in (FEED, *plan.applications)}
+        result.codes = codes_by_operation(workload, result.operations, starts) if plan.records_codes else {}
+    if cluster.leader_changes_in_pauses:
+        result.faults.append(f"{cluster.leader_changes_in_pauses} leader changes in short pauses")
+    if plan.follower_wait_max and name == "highwater":
+        result.faults += long_waits(result, plan.follower_wait_max)
     return result

@@ -8,8 +8,9 @@ from contextlib import suppress
 from datetime import datetime
 from pathlib import Path
 
-from tests.broker.maintenance.applications import FEED, Library, is_producer
+from tests.broker.maintenance.applications import WRITER_KEYS, WRITERS, Library, is_producer, writes
 from tests.broker.maintenance.cells import History
+from tests.broker.maintenance.wire_tap import WireError
 from tests.harness.waiting import PATIENCE, until
 
 PROGRESS_RECORDS = 3  # consecutive keys: one in each partition of the feed
@@ -49,7 +50,7 @@ class Host:
 
 
 class Workload:
-    """The values are the keys 0, 1, 2 and so on, each followed by its entry of `payloads` if there are any."""
+    """The values are the keys 0, 1, 2 and so on, each followed by its entry of `payloads` if there are any. Those repeat if the run outlasts them."""
 
     def __init__(self, folder: Path, rate: int, payloads: Sequence[str]) -> None:
         folder.mkdir()
@@ -57,6 +58,7 @@ class Workload:
         self.hosts: list[Host] = []
         self.histories: dict[str, History] = {}
         self.submitted: list[float] = []  # the time of each key
+        self.wire_errors: list[tuple[float, WireError]] = []
         self.ending = threading.Event()
         self.pacer = threading.Thread(target=self.pace, daemon=True)
         self.log = open(folder.parent / "events.log", "ab", buffering=0)
@@ -87,8 +89,12 @@ class Workload:
             history.errors.append((now, detail.strip()))
         self.note(line)
 
+    def record_wire_error(self, error: WireError) -> None:
+        self.wire_errors.append((time.monotonic(), error))
+        self.note(f"node {error.node} gives {error.code} in {error.api} v{error.version} to {error.client}")
+
     def value_of(self, key: int) -> str:
-        return f"{key} {self.payloads[key]}" if self.payloads else str(key)
+        return f"{key} {self.payloads[key % len(self.payloads)]}" if self.payloads else str(key)
 
     def submit(self) -> None:
         line = self.value_of(len(self.submitted))
@@ -96,12 +102,9 @@ class Workload:
         for host in self.hosts:
             host.send(line)
 
-    def is_exhausted(self) -> bool:
-        return 0 < len(self.payloads) == len(self.submitted)
-
     def pace(self) -> None:
         begun = time.monotonic()
-        while not self.ending.wait(begun + len(self.submitted) / self.rate - time.monotonic()) and not self.is_exhausted():
+        while not self.ending.wait(begun + len(self.submitted) / self.rate - time.monotonic()):
             self.submit()
 
     def has_progressed(self, name: str, first_key: int, since: float) -> bool:
@@ -121,8 +124,6 @@ class Workload:
 
         def look() -> bool:
             time.sleep(0.1)  # the servers need the CPU
-            if self.is_exhausted():
-                raise RuntimeError("the input ended before the operations did; lower --rate")
             waiting.difference_update([name for name in waiting if self.has_progressed(name, first_key, since)])
             return not any(waiting.intersection(host.library.applications) for host in self.hosts if host.process.poll() is None)
 
@@ -147,9 +148,15 @@ class Workload:
         """Submits the rest of the payloads, and waits for the last records. Those that do not arrive count as lost."""
         self.ending.set()
         self.pacer.join()
-        while len(self.submitted) < len(self.payloads):
+        while len(self.submitted) < len(self.payloads) or len(self.submitted) % WRITER_KEYS:
             self.submit()
-        last = range(len(self.submitted))[-PROGRESS_RECORDS:]
-        readers = [history for name, history in self.histories.items() if name == FEED or not is_producer(name) and name != "admin"]
+        keys = range(len(self.submitted))[-WRITER_KEYS * len(WRITERS):]
+        last = {name: [key for key in keys if not is_producer(name) or writes(name, key)][-PROGRESS_RECORDS:] for name in self.histories.keys() - {"admin"}}
+
+        def unfinished() -> list[str]:
+            return [name for name in last if any(key not in self.histories[name].done for key in last[name])]
+
         with suppress(AssertionError):
-            until(PATIENCE, "the last records", lambda: all(key in history.done for history in readers for key in last))
+            until(PATIENCE, "the last records", lambda: not unfinished())
+        for name in filter(is_producer, unfinished()):
+            self.record(f"{name} error no progress")

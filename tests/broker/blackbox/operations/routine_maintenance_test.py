@@ -7,8 +7,11 @@ from pathlib import Path
 
 from tests.broker.maintenance.applications import DEBIAN_PYTHON, in_all_roles
 from tests.broker.maintenance.cells import Cell, History, cells_of
-from tests.broker.maintenance.report import Result, findings, table
+from tests.broker.maintenance.report import Result, code_findings, code_table, findings, table
 from tests.broker.maintenance.run import Plan, run
+
+# Which other codes a run meets is chance; `make maintenance` compares those with Apache Kafka's.
+NEVER_ROUTINE = {"KAFKA_STORAGE_ERROR", "UNKNOWN_SERVER_ERROR", "CORRUPT_MESSAGE", "MALFORMED_RESPONSE"}
 
 
 class RoutineMaintenance(unittest.TestCase):
@@ -23,6 +26,9 @@ class RoutineMaintenance(unittest.TestCase):
         with tempfile.TemporaryDirectory() as folder:
             result = run("highwater", Plan(applications, operations, rate=10), Path(folder, "run"))
         self.assertEqual(findings(result, []), [], table(result, []))
+        self.assertIn("Produce NOT_LEADER_OR_FOLLOWER", result.codes["election"])
+        given = {name.split()[1] for operation in operations for name in result.codes[operation]}
+        self.assertEqual(given & NEVER_ROUTINE, set(), code_table(result, []))
 
 
 class Table(unittest.TestCase):
@@ -39,6 +45,16 @@ class Table(unittest.TestCase):
         apache = Result(["restart"], {"a": [Cell(["broker 1 left"], repeated=1)], "b": [Cell(["aborted"], lost=1)]})
         ours = Result(["drain"], {"a": [Cell(["broker 2 left", "aborted"], lost=1, repeated=2)]})
         self.assertEqual(findings(ours, [apache]), ["a in drain: aborted", "a in drain: lost records"])
+
+    def test_a_symptom_in_a_short_pause_is_excused_only_by_the_same_pause(self):
+        apache = Result(["election", "pause-leader"], {"a": [Cell(lost=1), Cell(repeated=1)]})
+        self.assertEqual(findings(Result(["pause-leader"], {"a": [Cell(lost=1, repeated=1)]}), [apache]), ["a in pause-leader: lost records"])
+
+    def test_an_error_code_is_excused_only_by_the_same_operation_or_one_that_it_includes(self):
+        moved, failed = "Produce NOT_LEADER_OR_FOLLOWER", "Produce KAFKA_STORAGE_ERROR"
+        apache = Result([], codes={"election": {"Fetch NOT_LEADER_OR_FOLLOWER": 1}, "replace-broker": {failed: 1}})
+        ours = Result([], codes={"restart": {moved: 2, failed: 1}, "pause-leader": {moved: 1, "JoinGroup MEMBER_ID_REQUIRED": 1}})
+        self.assertEqual(code_findings(ours, [apache]), ["Produce in restart: KAFKA_STORAGE_ERROR", "Produce in pause-leader: NOT_LEADER_OR_FOLLOWER"])
 
 
 if __name__ == "__main__":

@@ -12,8 +12,12 @@ const kafka = new Kafka({
 });
 const report = (name, event, detail = "") => console.log(name, event, String(detail).replaceAll("\n", " "));
 const input = createInterface({ input: process.stdin }).on("close", () => process.exit());
-const keys = [];
-input.on("line", (key) => keys.push(key));
+const PARTITIONS = 3;
+const waiting = [];
+input.on("line", (value) => {
+  const key = value.split(" ", 1)[0];
+  waiting.push({ key, value, partition: key % PARTITIONS });
+});
 
 async function withConnection(client, work) {
   try {
@@ -41,8 +45,9 @@ const roles = {
   producer: (name) =>
     withConnection(kafka.producer({ idempotent: true }), async (producer) => {
       for (;;) {
-        if (keys.length === 0) await new Promise((resolve) => input.once("line", resolve));
-        const messages = keys.splice(0).map((key) => ({ key, value: key }));
+        // Each call writes to all partitions, which is when kafkajs loses records if a leader moves.
+        while (waiting.at(-1)?.partition !== PARTITIONS - 1) await new Promise((resolve) => input.once("line", resolve));
+        const messages = waiting.splice(0, 600); // below message.max.bytes
         await producer.send({ topic: name, messages });
         for (const { key } of messages) report(name, "done", key);
       }

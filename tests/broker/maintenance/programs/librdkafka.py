@@ -11,11 +11,16 @@ from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 
 SERVERS, AUTHORITY, OPEN_MS, *NAMES = sys.argv[1:]
 CONNECTION = {"bootstrap.servers": SERVERS, "security.protocol": "SSL", "ssl.ca.location": AUTHORITY}
-KEYS = queue.SimpleQueue()
+WRITERS = WRITER_KEYS = 12
+LINES = {name: queue.SimpleQueue() for name in NAMES}
 
 
 def report(name, event, detail=""):
     os.write(1, f"{name} {event} {detail}\n".encode())
+
+
+def key_of(line):
+    return line.partition(" ")[0]
 
 
 def produce(name):
@@ -28,9 +33,27 @@ def produce(name):
     producer = Producer({**CONNECTION, "enable.idempotence": True})
     while True:
         with suppress(queue.Empty):
-            while key := KEYS.get(block=len(producer) == 0):
-                producer.produce(name, key, key, on_delivery=delivered)
+            while line := LINES[name].get(block=len(producer) == 0):
+                producer.produce(name, line, key_of(line), on_delivery=delivered)
         producer.poll(0.05)
+
+
+def write(name):
+    producer = Producer({**CONNECTION, "transactional.id": name})
+    producer.init_transactions()
+    with closing(Consumer({**CONNECTION, "group.id": name})) as consumer:
+        group = consumer.consumer_group_metadata()
+    while True:
+        lines = [LINES[name].get()]
+        while (int(key_of(lines[-1])) + 1) % WRITER_KEYS or not LINES[name].empty():
+            lines.append(LINES[name].get())
+        producer.begin_transaction()
+        for line in lines:
+            producer.produce(name, line, key_of(line))
+        producer.send_offsets_to_transaction([TopicPartition("feed", 0, int(key_of(lines[-1])))], group)
+        producer.commit_transaction()
+        for line in lines:
+            report(name, "done", key_of(line))
 
 
 def subscribe(name, settings):
@@ -76,7 +99,7 @@ def copy(name):
 def supervise(name):
     while True:
         try:
-            {"producer": produce, "group": consume, "copier": copy}[name.rpartition("-")[2]](name)
+            {"producer": produce, "writer": write, "group": consume, "copier": copy}[name.rpartition("-")[2]](name)
         except KafkaException as error:
             report(name, "error", error)
         time.sleep(1)
@@ -86,4 +109,7 @@ if __name__ == "__main__":
     for application in NAMES:
         threading.Thread(target=supervise, args=(application,), daemon=True).start()
     for line in sys.stdin:
-        KEYS.put(line.strip())
+        writer = f"transactional-{int(key_of(line)) // WRITER_KEYS % WRITERS}-writer"
+        for application in NAMES:
+            if application == writer or application.endswith("-producer"):
+                LINES[application].put(line.strip())
