@@ -1,7 +1,7 @@
 """How long a producer waits when a broker dies or freezes, beside Apache Kafka: one topic of one partition on three brokers,
 1,000 records a second with acks=all, Kafka's own client with its defaults, both clusters with theirs. Faults take turns
 between the clusters; each fault begins when all three replicas are in sync. Apache Kafka needs a quarter of a minute for most
-of them, so it may get fewer. unresponsive_leaders.py measures the leaders that freeze or are isolated; --silent runs only those.
+of them, so it may get fewer. unresponsive_leaders.py measures the time until a new leader takes a write; --silent runs only that.
 
 failover.py --binary PATH --jars DIR [--faults N] [--apache-faults N] [--kind KIND | --silent]"""
 
@@ -15,7 +15,7 @@ import tempfile
 import time
 from collections.abc import Callable
 
-from bench.broker.unresponsive_leaders import measure_silent_leaders
+from bench.broker.unresponsive_leaders import KINDS, measure_silent_leaders
 from tests.harness.apache.interop_node import Conversation
 from tests.harness.clusters import CONTROLLER, Cluster, placement_of
 from tests.harness.node import Node
@@ -161,14 +161,13 @@ def main() -> int:
     parser.add_argument("--faults", type=int, default=10, help="of each kind")
     parser.add_argument("--apache-faults", type=int, default=10, help="of each kind, at most as many")
     only = parser.add_mutually_exclusive_group()
-    only.add_argument("--kind", action="append", choices=list(FAULTS), help="only faults of this kind; may be given again")
-    only.add_argument("--silent", action="store_true", help="only frozen and isolated leaders; with --apache-faults 0, on Highwater alone")
+    only.add_argument("--kind", action="append", choices=[*FAULTS, *KINDS], help="only faults of this kind; may be given again")
+    only.add_argument("--silent", action="store_true", help="only the time until a new leader takes a write; with --apache-faults 0, on Highwater alone")
     arguments = parser.parse_args()
     missed = []
-    if not arguments.silent:
-        missed += measure_failover(arguments.binary, arguments.jars, arguments.faults, arguments.apache_faults, arguments.kind)
-    if not arguments.kind:
-        missed += measure_silent_leaders(arguments.binary, arguments.jars, arguments.faults, arguments.apache_faults)
+    for known, measure_kinds in ({} if arguments.silent else FAULTS, measure_failover), (KINDS, measure_silent_leaders):
+        if kinds := [kind for kind in known if kind in (arguments.kind or known)]:
+            missed += measure_kinds(arguments.binary, arguments.jars, arguments.faults, arguments.apache_faults, kinds)
     return 1 if missed else 0
 
 

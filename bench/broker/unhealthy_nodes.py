@@ -1,14 +1,15 @@
 """unhealthy_nodes.py BINARY [CASE...]: measures how three combined nodes with default timeouts survive a disk that hangs, is full or is
-slow, and a leader that is paused or cut off for 4 s. CASE is `disks`, `chains` or `leases`. Prints each figure, and fails if one
-misses its limit. Needs a quiet machine."""
+slow; and, with early replacement, a leader that is paused or cut off for 4 s. CASE is `disks`, `chains` or `leases`. Prints each figure, and
+fails if one misses its limit. Needs a quiet machine."""
 
 import contextlib
 import os
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 
+from bench.broker.unresponsive_leaders import EARLY_REPLACEMENT
 from tests.broker.support.faulty_cluster import FaultyCluster, Writer, faulty_cluster
 from tests.harness.leader_changes import create_led_by, in_sync, leader_on, wait_for_new_leader, wait_in_sync
 
@@ -96,8 +97,8 @@ def stalled_leader(cluster: FaultyCluster, fault: str, role: str) -> Finding:
 
 
 @contextlib.contextmanager
-def fresh_cluster(binary: str) -> Iterator[FaultyCluster]:
-    with tempfile.TemporaryDirectory() as folder, faulty_cluster(folder, binary, {"highwater.cores": "2"}) as cluster:
+def fresh_cluster(binary: str, settings: Mapping[str, str] | None = None) -> Iterator[FaultyCluster]:
+    with tempfile.TemporaryDirectory() as folder, faulty_cluster(folder, binary, {"highwater.cores": "2", **(settings or {})}) as cluster:
         yield cluster
 
 
@@ -120,7 +121,7 @@ def chains(binary: str) -> Iterator[Finding]:
 def leases(binary: str) -> Iterator[Finding]:
     for fault in ("pause", "cut"):
         for role in ("broker", "controller"):
-            with fresh_cluster(binary) as cluster:  # a pause raises the silence limit for minutes
+            with fresh_cluster(binary, EARLY_REPLACEMENT) as cluster:  # a pause raises the silence limit for minutes
                 yield stalled_leader(cluster, fault, role)
 
 
