@@ -64,8 +64,7 @@ class MonitoredCluster(Cluster):
 
     def __init__(self, folder, binary, extra=None):
         self.http = {number: free_port() for number in (1, 2, 3)}
-        settings = {"highwater.cores": "2", "offsets.topic.num.partitions": "3", "min.insync.replicas": "2",
-                    "highwater.follower.silence.max.ms": "0", "highwater.node.silence.min.ms": "0", **(extra or {})}
+        settings = {"highwater.cores": "2", "offsets.topic.num.partitions": "3", "min.insync.replicas": "2", **(extra or {})}
         super().__init__(folder, binary, None, dict.fromkeys(self.http, "highwater"), settings, roles=BOTH)
         for number, port in self.http.items():
             self.nodes[number].add_settings({"highwater.http.listeners": f"http://127.0.0.1:{port}"})

@@ -24,8 +24,6 @@ SETTINGS = {
     "max.incremental.fetch.session.cache.slots": "1000",
     # Short, so that what a stopped node leaves behind goes soon.
     "file.delete.delay.ms": "1000",
-    # A broker is fenced by nobody when the machine stands still for a while.
-    "broker.session.timeout.ms": "600000",
     # A heartbeat that changes a group is answered with what comes of it, not some time later.
     "group.consumer.assignment.interval.ms": "0",
     "group.share.assignment.interval.ms": "0",

@@ -25,21 +25,17 @@ SETTINGS = {
     "share.coordinator.state.topic.num.partitions": 1,
     "group.initial.rebalance.delay.ms": 0,
     "group.share.assignment.interval.ms": 0,
-    "initial.broker.registration.timeout.ms": LONG_MS,
     "replica.fetch.backoff.ms": 20,
     "replica.fetch.wait.max.ms": 100,
-    # Only the scenario moves a role or ends a wait.
+    # Only the scenario moves a role or ends a wait. These timers would end the waits for SLOW, which are its subject.
     "auto.leader.rebalance.enable": "false",
     "broker.session.timeout.ms": LONG_MS,
-    "controller.quorum.fetch.timeout.ms": LONG_MS,
     "replica.lag.time.max.ms": LONG_MS,
     "offsets.commit.timeout.ms": LONG_MS,
     "share.coordinator.write.timeout.ms": LONG_MS,
     "group.share.max.record.lock.duration.ms": LONG_MS,
     "group.share.record.lock.duration.ms": LONG_MS,
-    "highwater.node.silence.min.ms": 0,
     "highwater.follower.silence.max.ms": 0,
-    "highwater.disk.stall.max.ms": 0,
     # Several cores learn of a move at different times, so a leader hint could be either one.
     "highwater.cores": 1,
 }

@@ -31,8 +31,6 @@ COMMON = {
     "group.initial.rebalance.delay.ms": "0",
     "log.cleaner.dedupe.buffer.size": "8388608",
     "inter.broker.listener.name": "PLAINTEXT",
-    "broker.session.timeout.ms": "18000",
-    "initial.broker.registration.timeout.ms": "240000",
 }
 # Kafka 4.0 removed the second key. It is left in place, as by an operator who skipped that step.
 OLD_TOPIC = {"Name": "old", "NumPartitions": 1, "ReplicationFactor": 2,

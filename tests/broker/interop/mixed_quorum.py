@@ -31,8 +31,6 @@ NO_ERROR, UNKNOWN_TOPIC, TOPIC_EXISTS = 0, 3, 36
 SETTINGS = {
     "metadata.log.max.record.bytes.between.snapshots": "20000",
     "offsets.topic.replication.factor": "1",
-    # A virtual machine that starts on a busy machine takes the time of the others: nobody is elected for that.
-    "controller.quorum.fetch.timeout.ms": "6000",
 }
 # Of a snapshot and of the log up to there: where the image comes from, not what it says.
 SHELL = ("find /image", "cat /image/topics/byName/*/0 /image/features/metadataVersion")

@@ -29,12 +29,6 @@ SETTINGS = {
     "offsets.topic.replication.factor": "3",
     "offsets.topic.num.partitions": "5",
     "metadata.log.max.record.bytes.between.snapshots": "20000",
-    # Three virtual machines that start on a busy machine take each other's time: nobody is elected or fenced for that.
-    "controller.quorum.fetch.timeout.ms": "6000",
-    "controller.quorum.election.timeout.ms": "3000",
-    "controller.quorum.request.timeout.ms": "6000",
-    "broker.session.timeout.ms": "18000",
-    "initial.broker.registration.timeout.ms": "240000",
 }
 # What an operator has set, and asks for again after each step.
 WISHES = (

@@ -34,7 +34,7 @@ from tests.harness.wire.kafka_wire import crc32c, record_batch
 
 CLUSTER_SETTINGS = SETTINGS | {
     "offsets.topic.replication.factor": "1", "offsets.topic.num.partitions": "1", "transaction.state.log.replication.factor": "1",
-    "transaction.state.log.min.isr": "1", "transaction.state.log.num.partitions": "1", "broker.session.timeout.ms": "120000",
+    "transaction.state.log.min.isr": "1", "transaction.state.log.num.partitions": "1",
     "share.coordinator.state.topic.replication.factor": "1", "share.coordinator.state.topic.min.isr": "1",
     "share.coordinator.state.topic.num.partitions": "1"}
 TOPIC, GROUP, TRANSACTION = HIDDEN = "secret-topic", "secret-group", "secret-transaction"

@@ -130,7 +130,7 @@ class RemediesTest(NodeTest):
     def test_of_two_disks_the_slow_one_is_named(self):
         disk = FaultyDisk(self.folder)
         first, second = (os.path.join(self.folder, name) for name in ("first", "second"))
-        self.prepare(1, SINGLE_NODE | {"log.dirs": f"{first},{second}", "highwater.disk.stall.max.ms": 0})
+        self.prepare(1, SINGLE_NODE | {"log.dirs": f"{first},{second}"})
         self.node.environment = disk.environment
         self.start()
         self.cluster.create_topic("t", [[1], [1]])

@@ -117,7 +117,8 @@ class StatusTest(NodeTest):
         self.wait_for(3, {("offline_partitions", "log_dir_offline"): affected})
 
     def test_a_frozen_leader_is_critical_and_a_change_of_leader_is_not(self):
-        self.start((1, 2), {"broker.session.timeout.ms": "120000", "highwater.node.silence.min.ms": "0"}, roles=None)
+        # The subject is the time before the session ends, and `status` itself waits 5 s for the frozen broker.
+        self.start((1, 2), {"broker.session.timeout.ms": "120000"}, roles=None)
         self.cluster.nodes[2].process.wait_for(STARTED)  # a fenced broker would not become the leader
         self.cluster.create_topic("t", [[2, 1]])
         self.wait_for(0, {})

@@ -19,10 +19,7 @@ from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire import group_client
 from tests.harness.wire.kafka_wire import Connection, record_batch
 
-# No leader moves, however slow a node is.
-SETTINGS = {"broker.session.timeout.ms": 600_000, "replica.lag.time.max.ms": 600_000, "highwater.node.silence.min.ms": 0,
-            "highwater.follower.silence.max.ms": 0, "highwater.disk.stall.max.ms": 0, "group.initial.rebalance.delay.ms": 0,
-            "offsets.topic.num.partitions": 1, "offsets.topic.replication.factor": 1}
+SETTINGS = {"group.initial.rebalance.delay.ms": 0, "offsets.topic.num.partitions": 1, "offsets.topic.replication.factor": 1}
 ASSIGNMENT = [[1, 2, 3], [2, 3, 1], [3, 1, 2]]
 
 

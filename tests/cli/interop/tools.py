@@ -43,8 +43,7 @@ from tests.harness.wire.kafka_wire import Connection, crc32c, leader_of, record_
 
 CLUSTER_ID = "dG9vbHMtb2YtQXBhY2hlLQ"
 # No retention: the records are of 2020, so that times in answers say who wrote them.
-SETTINGS = {"log.retention.ms": "-1", "broker.session.timeout.ms": "60000",  # a busy machine fences nobody
-            "log.cleaner.enable": "false", "num.partitions": "1",
+SETTINGS = {"log.retention.ms": "-1", "log.cleaner.enable": "false", "num.partitions": "1",
             # Members of groups beat only when the scene wants it.
             "group.consumer.max.session.timeout.ms": "1800000", "group.consumer.session.timeout.ms": "1800000"}
 # Each core takes blocks of producer ids, and the metadata log tells each block.

@@ -14,7 +14,7 @@ import tempfile
 import threading
 import unittest
 
-from tests.harness.clusters import Cluster
+from tests.harness.clusters import Cluster, placements_of
 from tests.harness.paths import BINARY, DOCS
 from tests.harness.servers import free_port
 from tests.harness.services import Http, Platform, write_properties
@@ -344,8 +344,7 @@ class ReplicatedCluster(ConsoleTest):
 
 class SilentBroker(unittest.TestCase):
     def test_the_partition_map_does_not_wait_for_a_frozen_broker(self):
-        never_replaced = {"broker.session.timeout.ms": 600_000, "highwater.node.silence.min.ms": 0}
-        cluster = self.enterContext(Cluster(self.enterContext(tempfile.TemporaryDirectory()), BINARY, None, {1: "highwater", 2: "highwater"}, never_replaced))
+        cluster = self.enterContext(Cluster(self.enterContext(tempfile.TemporaryDirectory()), BINARY, None, {1: "highwater", 2: "highwater"}))
         cluster.create_topic("spread", [[1], [2]])
         platform = self.enterContext(Platform(BINARY, bootstrap=cluster.nodes[1].bootstrap))
         console = platform.start("console", {"request.timeout.ms": 600_000, "default.api.timeout.ms": 600_000})
@@ -357,6 +356,7 @@ class SilentBroker(unittest.TestCase):
             wait_for_ends([0, 0])
             cluster.nodes[frozen].process.send(signal.SIGSTOP)
             wait_for_ends(ends)
+            self.assertEqual([each.leader for each in placements_of(cluster, "spread", frozen)], [1, 2], "it waited until the broker was fenced")
             cluster.nodes[frozen].process.send(signal.SIGCONT)
 
 

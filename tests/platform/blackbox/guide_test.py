@@ -16,13 +16,6 @@ from tests.harness.waiting import PATIENCE, until
 GUIDE = DOCS / "guide"
 STEP = re.compile(r"(?ms)^```sh\n(.*?)^```\n(?:\n```text\n(.*?)^```\n)?")
 END_OF_STEP = "end-of-step\n"
-# On a busy machine, a node can pause for long enough to be replaced. The lab's failures close connections, and need none of these timers.
-NO_TIMEOUTS = """broker.session.timeout.ms=600000
-replica.lag.time.max.ms=600000
-highwater.node.silence.min.ms=0
-highwater.follower.silence.max.ms=0
-highwater.disk.stall.max.ms=0
-"""
 
 
 class Guide(DocTest):
@@ -45,7 +38,6 @@ class Guide(DocTest):
     def test_the_lab_loses_a_record_only_in_the_unclean_election(self):
         port = free_ports(4)
         steps = STEP.findall(re.sub(r"\b909(\d)\b", lambda found: str(port + int(found[1])), (GUIDE / "lab.md").read_text(encoding="utf-8")))
-        steps.insert(1, (f"echo '{NO_TIMEOUTS}' | tee -a ?.properties\n", ""))
         records = re.compile(r"(?m)^(?:one|two|three|four)$")
         self.assertEqual([records.findall(output) for output in self.run_steps(steps)], [records.findall(expected) for _, expected in steps])
 

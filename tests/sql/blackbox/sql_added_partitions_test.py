@@ -51,9 +51,7 @@ class OutdatedMetadata(GrowthTest):
         """The test has its own cluster."""
 
     def test_a_sum_is_not_split_while_only_an_unreachable_broker_knows_the_new_partitions(self):
-        settings = BROKER | {"broker.session.timeout.ms": 10_000 * PATIENCE, "offsets.topic.replication.factor": 1,
-                             "highwater.lost.connection.grace.ms": 1000 * PATIENCE,  # a fenced broker would get no new partition
-                             "transaction.state.log.replication.factor": 1, "transaction.state.log.min.isr": 1}
+        settings = BROKER | {"offsets.topic.replication.factor": 1, "transaction.state.log.replication.factor": 1, "transaction.state.log.min.isr": 1}
         cluster = self.enterContext(closing(Cluster(self.folder, BINARY, None, dict.fromkeys((1, 2), "highwater"), settings, roles={1: "broker"})))
         outdated, current = cluster.nodes.values()
         to_controller, to_current = (self.enterContext(closing(Relay(port, 0))) for port in (current.controller_port, current.port))
@@ -71,9 +69,10 @@ class OutdatedMetadata(GrowthTest):
         self.assert_rows("SELECT k, v FROM late_s;", each(1))
         self.remove_records("late", 1)
         eventually("both brokers", lambda: len(self.broker.speaker.call(METADATA, 9, {"Topics": []})["Brokers"]) == 2)
-        for relay in (to_controller, to_current):
-            relay.refusing = True
-            relay.drop()
+        to_current.refusing = True
+        to_current.drop()
+        # Closed connections would fence the broker at once, and it would get no new partition.
+        to_controller.round_trip = 2 * PATIENCE
         self.connect_to(current.controller_port)
         self.grow("late", assignments=[{"BrokerIds": [1]}])
         eventually("the new partition", lambda: len(placements_on(current, "late")) == 3)
@@ -89,7 +88,8 @@ class OutdatedMetadata(GrowthTest):
         eventually("the wait", waits)
         to_current.refusing = False
         eventually("the discovery", lambda: "has new partitions" in self.sql.output)
-        to_controller.refusing = False
+        to_controller.round_trip = 0
+        to_controller.drop()
         self.write("late", 3, [key for key in KEYS if zlib.crc32(key.encode()) % 3 == 2])
         self.assert_rows("SELECT k, v FROM late_s;", each(2))
 

@@ -17,7 +17,7 @@ from tests.harness.wire.kafka_wire import Connection
 
 IDS = (1, 2, 3)
 BROKER_CLIENTS = -1
-TOPIC_ALREADY_EXISTS = 36
+REQUEST_TIMED_OUT, TOPIC_ALREADY_EXISTS = 7, 36
 
 
 class ListenerCut(CuttableQuorum):
@@ -39,7 +39,7 @@ class ControllerFaults(NodeTest):
         self.members = self.quorum.nodes
         for number, member in self.members.items():
             member.environment = self.disk.environment
-            self.quorum.configure(member, {"min.insync.replicas": "2", "highwater.cores": "1", "highwater.node.silence.min.ms": "1000",
+            self.quorum.configure(member, {"min.insync.replicas": "2", "highwater.cores": "1",
                                            "highwater.http.listeners": f"http://127.0.0.1:{self.http[number]}",
                                            **{key.replace("_", "."): value for key, value in settings.items()}})
         self.quorum.start()
@@ -72,8 +72,7 @@ class ControllerFaults(NodeTest):
         with Connection(self.members[sick].port) as client:
             until(PATIENCE, "a new topic", lambda: client.create_topic("after", 1) in (0, TOPIC_ALREADY_EXISTS))
 
-    def test_a_broker_that_no_peer_reaches_leads_again_only_when_they_do(self):
-        self.start(replica_lag_time_max_ms="3600000", highwater_follower_silence_max_ms="0")
+    def cut_a_leaders_listener(self):
         cut = self.quorum.leader()
         create_led_by(self.quorum, "orders", cut)
         for number in set(IDS) - {cut}:
@@ -81,6 +80,21 @@ class ControllerFaults(NodeTest):
                 labels["role"] == "broker" and labels["peer"] == str(cut)
                 for labels, _ in Scrape(self.http[number]).samples.get("highwater_peer_silent", [])))
         self.quorum.cut([BROKER_CLIENTS], [cut])
+        return cut
+
+    def test_by_default_a_broker_that_no_peer_reaches_keeps_leading(self):
+        self.start()
+        cut = self.cut_a_leaders_listener()
+        for number in set(IDS) - {cut}:
+            until(PATIENCE, f"broker {number} finding it silent",
+                  lambda number=number: Scrape(self.http[number]).sum("highwater_peer_silent", role="broker", peer=str(cut)))
+        with Connection(self.members[cut].port) as client:  # longer than an early replacement takes
+            self.assertEqual(client.produce("orders", 0, [b"value"], timeout_ms=3000)[0], REQUEST_TIMED_OUT)
+        self.assertEqual([leader_on(member, "orders") for member in self.members.values()], [cut] * 3)
+
+    def test_with_early_replacement_a_broker_that_no_peer_reaches_leads_again_only_when_they_do(self):
+        self.start(highwater_node_silence_min_ms="1000")
+        cut = self.cut_a_leaders_listener()
         self.assertNotEqual(wait_for_new_leader(self.quorum, "orders", cut), cut)
         self.quorum.heal()
         until(PATIENCE, f"broker {cut} leading again", lambda: leader_on(self.members[cut], "orders") == cut and takes_write(self.members[cut], "orders"))

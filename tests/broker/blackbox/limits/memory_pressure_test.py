@@ -86,8 +86,7 @@ class MemoryPressure(NodeTest):
         self.assertEqual(metrics.sum("highwater_memory_used_bytes", part="listings"), 0)
 
     def test_writes_that_fill_the_memory_while_a_follower_pauses_are_acknowledged(self):
-        settings = {"highwater.cores": 1, "socket.request.max.bytes": MIB, "queued.max.request.bytes": MIB, "min.insync.replicas": 2,
-                    "broker.session.timeout.ms": 3_600_000}
+        settings = {"highwater.cores": 1, "socket.request.max.bytes": MIB, "queued.max.request.bytes": MIB, "min.insync.replicas": 2}
         cluster = self.enterContext(Cluster(self.folder, BINARY, None, {1: "highwater", 2: "highwater"}, settings))
         cluster.create_topic("busy", [[1, 2]])
         damage.write(cluster, "busy", 0, [BATCH])

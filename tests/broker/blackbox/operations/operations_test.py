@@ -36,8 +36,6 @@ class Operations(DocTest):
         self.assertEqual(cluster.stop(), 0)
 
         self.shell(set_up)
-        # On a busy machine, a pause would replace node 1 as the controller.
-        self.shell("echo highwater.node.silence.min.ms=0 | tee -a node-?.properties")
         nodes = [self.serve(line) for line in servers.splitlines()]
         for node in nodes:
             node.wait_ready()

@@ -1,4 +1,4 @@
-"""A broker that cannot write gives way and returns, and a leader that is cut off loses no acks=1 record. The times are
+"""A broker that cannot write gives way and returns; and what a leader that is cut off serves. The times are
 measured by bench/broker/unhealthy_nodes.py."""
 
 import unittest
@@ -10,15 +10,14 @@ from tests.harness.paths import BINARY
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.kafka_wire import Connection
 
-# None of Kafka's timeouts expires during a test.
-SETTINGS = {"broker.session.timeout.ms": "3600000", "controller.quorum.fetch.timeout.ms": "3600000", "replica.lag.time.max.ms": "3600000",
-            "highwater.node.silence.min.ms": "1000", "highwater.cores": "2"}
+# The session does not end during the test, so only the lease and early replacement act.
+EARLY_REPLACEMENT = {"broker.session.timeout.ms": "3600000", "highwater.node.silence.min.ms": "1000"}
 NOT_LEADER_OR_FOLLOWER = 6
 
 
 class UnhealthyNodes(NodeTest):
     def start(self, **settings):
-        self.cluster = self.enterContext(faulty_cluster(self.folder, BINARY, {**SETTINGS, **settings}))
+        self.cluster = self.enterContext(faulty_cluster(self.folder, BINARY, {"highwater.cores": "2", **settings}))
         self.quorum, self.nodes, self.disk = self.cluster.quorum, self.cluster.nodes, self.cluster.disk
         self.controller = self.quorum.leader()
         self.victim, self.third = self.quorum.others(self.controller)
@@ -39,15 +38,23 @@ class UnhealthyNodes(NodeTest):
         until(PATIENCE, "a writable directory", lambda: self.cluster.metric("highwater_log_dir_unwritable", self.victim) == 0)
 
     def test_a_broker_with_a_full_disk_gives_way_and_returns(self):
-        self.start(**{"highwater.node.silence.min.ms": "600000"})
+        self.start()
         self.check_gives_way(self.disk.fill, "it is full")
 
     def test_a_broker_whose_syncs_hang_gives_way_and_returns(self):
-        self.start(**{"highwater.node.silence.min.ms": "600000", "highwater.disk.stall.max.ms": "2000"})
+        self.start(**{"highwater.disk.stall.max.ms": "2000"})
         self.check_gives_way(self.disk.hang, "no sync has completed")
 
-    def test_a_leader_that_is_cut_off_loses_no_acks_one_record_and_stops_serving(self):
+    def test_by_default_a_leader_that_is_cut_off_refuses_no_client(self):
         self.start()
+        create_led_by(self.quorum, "quick", self.victim)
+        with self.cluster.cut_off(self.victim), Connection(self.nodes[self.victim].port) as connection:
+            wait_for_new_leader(self.quorum, "quick", self.victim)
+            self.assertEqual(connection.fetch("quick", 0, 0)[0], 0)
+            self.assertEqual(connection.produce("quick", 0, [b"value"], acks=1)[0], 0)
+
+    def test_with_early_replacement_a_leader_that_is_cut_off_loses_no_acks_one_record_and_stops_serving(self):
+        self.start(**EARLY_REPLACEMENT)
         create_led_by(self.quorum, "quick", self.victim)
         create_led_by(self.quorum, "durable", self.victim)
         with Writer(self.cluster, "quick", 1, self.victim) as writer:

@@ -1,9 +1,10 @@
-"""Frozen and unreachable nodes are replaced without Kafka's timeouts."""
+"""Frozen and unreachable nodes keep their roles for Kafka's timeouts, unless highwater.node.silence.min.ms asks for early replacement."""
 
 import re
 import signal
 import struct
 import subprocess
+import time
 import unittest
 from contextlib import closing
 
@@ -19,9 +20,12 @@ from tests.harness.wire.group_client import Speaker
 from tests.harness.wire.kafka_wire import Connection, record_batch, string, uvarint
 from tests.harness.wire.txn_client import ADD_PARTITIONS, END_TXN, Producer, find_coordinator
 
+SETTINGS = {"min.insync.replicas": "2", "highwater.cores": "2", "transaction.state.log.num.partitions": "1"}
 # None of Kafka's timeouts expires during a test, so only failure detection can replace a node.
-SETTINGS = {"broker.session.timeout.ms": "3600000", "controller.quorum.fetch.timeout.ms": "3600000", "replica.lag.time.max.ms": "3600000",
-            "highwater.node.silence.min.ms": "1000", "min.insync.replicas": "2", "highwater.cores": "2", "transaction.state.log.num.partitions": "1"}
+EARLY_REPLACEMENT = {"broker.session.timeout.ms": "3600000", "controller.quorum.fetch.timeout.ms": "3600000", "replica.lag.time.max.ms": "3600000",
+                     "highwater.node.silence.min.ms": "1000"}
+# A session of 9 s begins at the last heartbeat, up to 2 s before a pause, or earlier on a busy machine.
+SESSION_LEFT_SECONDS_MIN = 5
 LIST_OFFSETS, API_VERSIONS, BROKER_HEARTBEAT, INVALID_REQUEST, OFFSET_NOT_AVAILABLE, NOT_COORDINATOR = 2, 18, 63, 42, 78, 16
 
 
@@ -33,13 +37,15 @@ def call_as(port, client_id, key, version, body):
         return bytes(connection.read(struct.unpack(">i", connection.read(4))[0])[4:])
 
 
-class UnresponsiveNodes(NodeTest):
+class QuorumTest(NodeTest):
+    timers = {}
+
     def start(self, roles=None, turned_off=None):
         self.http = {number: free_port() for number in roles or (1, 2, 3)}
         self.quorum = self.enterContext(CuttableQuorum(self.folder, BINARY, None, dict.fromkeys(self.http, "highwater"), roles))
         for number, member in self.quorum.members.items():
             own = {"highwater.node.silence.min.ms": "0"} if number == turned_off else {}
-            self.quorum.configure(member, {**SETTINGS, **own, "highwater.http.listeners": f"http://127.0.0.1:{self.http[number]}"})
+            self.quorum.configure(member, {**SETTINGS, **self.timers, **own, "highwater.http.listeners": f"http://127.0.0.1:{self.http[number]}"})
         self.quorum.start()
 
     def probed_by(self, number, role):
@@ -56,6 +62,51 @@ class UnresponsiveNodes(NodeTest):
 
     def signal(self, number, which):
         self.quorum.members[number].process.send(which)
+
+
+class DefaultTimers(QuorumTest):
+    def check_kept_for_its_session(self, victim, witness, fault, heal):
+        """`victim` leads one topic and follows another."""
+        create_led_by(self.quorum, "followed", witness)
+        self.prepare("led", victim)
+        node = self.quorum.members[witness]
+
+        def is_kept():
+            with Connection(node.port) as connection:
+                brokers, topics = connection.metadata(["led"])
+            return victim in brokers and topics["led"][1][0] == (0, victim)
+
+        begun = time.monotonic()
+        fault()
+        self.assertTrue(takes_write(node, "followed"))
+        self.assertTrue(is_kept(), "the write waited until its follower was fenced")
+        until(PATIENCE, "the end of the session", lambda: not is_kept())
+        self.assertGreater(time.monotonic() - begun, SESSION_LEFT_SECONDS_MIN)
+        wait_for_new_leader(self.quorum, "led", victim)
+        heal()
+        wait_in_sync(self.quorum, "led")
+
+    def check_frozen(self, victim, witness):
+        self.check_kept_for_its_session(victim, witness, lambda: self.signal(victim, signal.SIGSTOP), lambda: self.signal(victim, signal.SIGCONT))
+
+    def test_a_frozen_broker_of_a_separate_controller(self):
+        self.start({1: "controller", 2: "broker", 3: "broker", 4: "broker"})
+        self.check_frozen(2, witness=3)
+        self.assertEqual(Scrape(self.http[1]).sum("highwater_silent_brokers_fenced_total"), 0)
+
+    def test_a_frozen_controller_that_leads_a_partition(self):
+        self.start()
+        frozen = self.quorum.leader()
+        self.check_frozen(frozen, self.quorum.others(frozen)[0])
+
+    def test_an_isolated_node(self):
+        self.start()
+        isolated, witness = self.quorum.others(self.quorum.leader())
+        self.check_kept_for_its_session(isolated, witness, lambda: self.quorum.isolate(isolated), self.quorum.heal)
+
+
+class EarlyReplacement(QuorumTest):
+    timers = EARLY_REPLACEMENT
 
     def check_replaced(self, topic, victim, fault, heal):
         self.prepare(topic, victim)

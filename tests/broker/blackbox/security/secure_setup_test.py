@@ -53,8 +53,6 @@ class SecureSetup(DocTest):
             return self.shell(f"highwater status -b localhost:{port} --command-config admin.properties || true")
 
         self.shell(set_up)
-        # On a busy machine, a pause would replace node 1 as the controller.
-        self.shell("echo highwater.node.silence.min.ms=0 | tee -a node-?.properties")
         for node in [self.serve(line) for line in servers.splitlines()]:
             node.port_of("SSL")
         until(PATIENCE, "a report of the controllers that do not vote", lambda: "add-controller" in status())

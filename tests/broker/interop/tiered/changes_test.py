@@ -362,8 +362,7 @@ class OneNode(Changes):
 
 class ThreeBrokers(Changes):
     def make(self, settings=None):
-        # The tests name the leaders, so a broker that pauses on a busy machine must not be replaced.
-        settings = plug_in(3, 1024) | directory_store(self.root) | SETTINGS | {"broker.session.timeout.ms": 120_000, "broker.heartbeat.interval.ms": 300,
+        settings = plug_in(3, 1024) | directory_store(self.root) | SETTINGS | {"broker.heartbeat.interval.ms": 300,
                                                                                "auto.leader.rebalance.enable": "false"} | (settings or {})
         self.cluster = self.enterContext(closing(Cluster(self.folder, BINARY, None, dict.fromkeys((1, 2, 3), "highwater"), settings)))
         self.log = self.on(1)
