@@ -53,6 +53,12 @@ static int stat_at(int folder, const char* path, void* status, int flags) {
 DEFINE_STAT()
 DEFINE_STAT(64)
 
+// Before glibc 2.34, libresolv has it under another name.
+int res_search(const char* name, int class, int type, unsigned char* answer, int size) {
+  int (*const search)(const char*, int, int, unsigned char*, int) = dlsym(RTLD_DEFAULT, "__res_search");
+  return search(name, class, type, answer, size);
+}
+
 // For the crash report.
 const char* sigabbrev_np(int number) {
   static const char* const names[NSIG] = {

@@ -12,10 +12,11 @@ from contextlib import ExitStack
 from typing import Self
 
 FIRST, SECOND = "127.0.53.1", "127.0.53.2"
-FILES = {"/etc/resolv.conf": f"nameserver {FIRST}\nnameserver {SECOND}\nsearch .\n", "/etc/nsswitch.conf": "hosts: files dns\n"}
+# A source behind `dns`, like `myhostname` on RHEL, hides the failure of the name servers from getaddrinfo().
+FILES = {"/etc/resolv.conf": f"nameserver {FIRST}\nnameserver {SECOND}\nsearch .\n", "/etc/nsswitch.conf": "hosts: files dns files\n"}
 CLONE_NEWNS, CLONE_NEWNET = 0x20000, 0x40000000
 # RFC 1035, section 4.1
-HEADER_BYTES, RESPONSE, NAME_ERROR, TYPE_A, CLASS_IN, POINTER = 12, 0x8580, 3, 1, 1, 0xC000
+HEADER_BYTES, RESPONSE, SERVER_FAILURE, NAME_ERROR, TYPE_A, CLASS_IN, POINTER = 12, 0x8580, 2, 3, 1, 1, 0xC000
 
 
 def is_available() -> bool:
@@ -36,6 +37,7 @@ class NameServers:
         self.addresses: dict[str, str] = {}
         self.silent: set[str] = set()  # servers and names whose queries get no answer
         self.unanswered = 0
+        self.is_failing = False  # every query gets SERVFAIL
 
     def __enter__(self) -> Self:
         enter_namespaces()
@@ -74,8 +76,9 @@ class NameServers:
         if name in self.silent or server.getsockname()[0] in self.silent:
             self.unanswered += 1
             return
-        address, record = self.addresses.get(name), b""
+        address, record = None if self.is_failing else self.addresses.get(name), b""
+        error = SERVER_FAILURE if self.is_failing else 0 if address else NAME_ERROR
         if address and int.from_bytes(query[at + 1 : at + 3]) == TYPE_A:
             record = struct.pack(">HHHIH", POINTER | HEADER_BYTES, TYPE_A, CLASS_IN, 30, 4) + socket.inet_aton(address)
-        header = query[:2] + struct.pack(">5H", RESPONSE | (0 if address else NAME_ERROR), 1, bool(record), 0, 0)
+        header = query[:2] + struct.pack(">5H", RESPONSE | error, 1, bool(record), 0, 0)
         server.sendto(header + query[HEADER_BYTES : at + 5] + record, client)

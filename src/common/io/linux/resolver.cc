@@ -1,8 +1,11 @@
 #include "common/io/linux/resolver.h"
 
 #include <fmt/format.h>
+#include <netdb.h>
+#include <resolv.h>
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <deque>
 #include <map>
@@ -23,6 +26,14 @@ constexpr Duration slow_warning_interval = Duration::from_seconds(60);
 constexpr std::chrono::milliseconds other_hosts_wait{500};
 
 Resolver::Addresses numeric_addresses(const std::string& host) { return resolve({host, 0}, NameLookup::numeric_only); }
+
+// getaddrinfo() reports only what the last source in nsswitch.conf says. With any source behind `dns`, such as
+// `myhostname`, failed name servers therefore look like a name that does not exist.
+bool name_servers_deny(const std::string& host) {
+  std::array<unsigned char, NS_PACKETSZ> response{};
+  if (res_search(host.c_str(), ns_c_in, ns_t_a, response.data(), response.size()) >= 0) return false;
+  return h_errno == HOST_NOT_FOUND || h_errno == NO_DATA;
+}
 
 }  // namespace
 
@@ -110,8 +121,14 @@ class Resolver::State : public std::enable_shared_from_this<State> {
   }
 
   void run() {
-    while (const std::optional<std::string> host = take_next())
-      finish(*host, ask_ ? ask_(*host) : ask_for_addresses({*host, 0}, NameLookup::full));
+    while (const std::optional<std::string> host = take_next()) finish(*host, ask_ ? ask_(*host) : ask_system(*host));
+  }
+
+  NameAnswer ask_system(const std::string& host) {
+    NameAnswer answer = ask_for_addresses({host, 0}, NameLookup::full);
+    const bool would_erase = answer && answer->empty() && !known(host).addresses.empty();
+    if (would_erase && !name_servers_deny(host)) answer.reset();
+    return answer;
   }
 
   std::optional<std::string> take_next() {
@@ -135,7 +152,7 @@ class Resolver::State : public std::enable_shared_from_this<State> {
     if (name.was_slow && warn_ && now >= next_warning_) {
       next_warning_ = now + slow_warning_interval;
       warn_(fmt::format("Slow DNS lookup: {:?} {} {} ms. Check the name servers in /etc/resolv.conf", host,
-                        answer ? "took" : "failed after", took.ms()));
+                        answer && !answer->empty() ? "took" : "failed after", took.ms()));
     }
     for (Waiter& waiter : std::exchange(name.waiters, {}))
       waiter.inbox->post([on_found = std::move(waiter.on_found), found = name.addresses] { on_found(found); });

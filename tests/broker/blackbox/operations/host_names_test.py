@@ -40,6 +40,11 @@ class Names(NodeTest):
             self.names.silent.clear()
             until(PATIENCE, "a warning", lambda: any('Slow DNS lookup: "node-' in node.process.output for node in self.others))
 
+    def test_failed_lookups_keep_the_last_addresses(self) -> None:
+        with logs_on_failure(*self.others):
+            self.names.is_failing = True
+            self.fail_over()
+
     def test_a_name_is_followed_to_a_new_address_while_the_old_one_is_silent(self):
         with logs_on_failure(*self.cluster.nodes.values()):
             moved, leader = self.controller, self.fail_over()
