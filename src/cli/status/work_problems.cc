@@ -10,6 +10,27 @@
 #include "common/foundation/base/utf8.h"
 
 namespace highwater::tools {
+namespace {
+
+// No exit status changes, because a service of an earlier release ran in the same way.
+void note_unchecked_owners(std::span<const usage::Dependent> dependents, client::health::Health& cluster,
+                           std::vector<std::string>& notes) {
+  using client::health::examples_max;
+  std::size_t count = 0;
+  for (const usage::Dependent& work : dependents) {
+    if (!work.warning) continue;
+    cluster.skipped.insert("owners");
+    const bool is_service = work.kind == usage::Kind::service;
+    if (!is_service && ++count > examples_max) continue;
+    const std::string subject = is_service
+                                    ? work.name + " cannot check owners, so their work goes on when they lose a right"
+                                    : fmt::format("The owner of {} is not checked", usage::label_of(work));
+    notes.push_back(printable(fmt::format("{}. {}. {}", subject, work.warning->reason, work.warning->remedy)));
+  }
+  if (count > examples_max) notes.push_back(fmt::format("The same applies to {} more.", count - examples_max));
+}
+
+}  // namespace
 
 std::vector<std::string> add_work_problems(std::span<const usage::Dependent> dependents,
                                            std::span<const usage::Gap> gaps, client::health::Health& cluster) {
@@ -38,6 +59,7 @@ std::vector<std::string> add_work_problems(std::span<const usage::Dependent> dep
       add(printable(fmt::format("{} more of this kind: {} {}", rest, condition, usage::name_of(all.front()->kind))),
           "List them with highwater connector list, or SHOW QUERIES", rest);
   }
+  note_unchecked_owners(dependents, cluster, notes);
   for (const usage::Gap& gap : gaps) {
     if (gap.is_failure) {
       problems.push_back({.code = "service_unreachable",

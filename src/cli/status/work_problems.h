@@ -11,8 +11,8 @@
 namespace highwater::tools {
 
 // Held, failed and stalled work makes the cluster degraded, and so does a named service that does not answer. Returns
-// notes about what does not: work that is retrying, and services that were not asked. Those also count as
-// skipped checks.
+// notes about what does not: work that is retrying, owners that are not checked, and services that were not asked. The
+// last two also count as skipped checks.
 std::vector<std::string> add_work_problems(std::span<const usage::Dependent> dependents,
                                            std::span<const usage::Gap> gaps, client::health::Health& cluster);
 

@@ -35,5 +35,19 @@ TEST_CASE("retrying work, gaps and a service without a URL are notes") {
   CHECK(cluster.skipped.contains("connect"));
 }
 
+TEST_CASE("unchecked owners are notes and a skipped check, and a long list does not hide a service") {
+  const usage::Trouble warning{"unchecked", "No ACL", "Hand it over"};
+  std::vector<usage::Dependent> all(12, {.name = "c", .warning = warning});
+  all.push_back({.kind = usage::Kind::service, .name = "SQL", .warning = warning});
+  health::Health cluster;
+  const std::vector<std::string> notes = add_work_problems(all, {}, cluster);
+  REQUIRE(notes.size() == 12);
+  CHECK(notes[0] == "The owner of connector c is not checked. No ACL. Hand it over");
+  CHECK(notes[10].starts_with("SQL cannot check owners"));
+  CHECK(notes[11] == "The same applies to 2 more.");
+  CHECK(cluster.status == health::Status::healthy);
+  CHECK(cluster.skipped.contains("owners"));
+}
+
 }  // namespace
 }  // namespace highwater::tools

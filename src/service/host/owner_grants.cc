@@ -1,5 +1,6 @@
 #include "service/host/owner_grants.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "service/host/group_account.h"
@@ -38,12 +39,11 @@ Json OwnerGrants::to_json() const {
   for (const Grant& grant : grants)
     list.push(Json::array({std::to_underlying(grant.operation), std::to_underlying(grant.resource), grant.name}));
   if (account) json.add("account", account_to_json(principal, *account));
+  if (may_be_super_user) json.add("mayBeSuperUser", true);
   return json;
 }
 
-Json OwnerGrants::to_stored_json() const {
-  return !grants.empty() || (account && (account->is_in_directory || account->uses_scram)) ? to_json() : Json();
-}
+Json OwnerGrants::to_stored_json() const { return account || !grants.empty() ? to_json() : Json(); }
 
 OwnerGrants OwnerGrants::from_json(const Json& json) {
   OwnerGrants owner{.principal = json["principal"].text(), .allows_if_no_acl = json["allowsIfNoAcl"] == true};
@@ -57,7 +57,21 @@ OwnerGrants OwnerGrants::from_json(const Json& json) {
       owner.grants.push_back({static_cast<AclOperation>(grant.at(0).as_int().value_or(0)),
                               static_cast<AclResource>(grant.at(1).as_int().value_or(0)), grant.at(2).text()});
   if (json["account"].is_object()) owner.account = account_from_json(owner.principal, json["account"]);
+  owner.may_be_super_user = json["mayBeSuperUser"] == true;
   return owner;
+}
+
+OwnerGrants OwnerGrants::from_json(const Json& json, const std::string& principal) {
+  return json.is_null() ? OwnerGrants{.principal = principal} : from_json(json);
+}
+
+OwnerGrants::Grants as_grants(std::span<const Permission> permissions) {
+  OwnerGrants::Grants grants;
+  for (const auto& [operation, resource, name] : permissions) {
+    OwnerGrants::Grant grant{operation, resource, std::string(name)};
+    if (std::ranges::count(grants, grant) == 0) grants.push_back(std::move(grant));
+  }
+  return grants;
 }
 
 }  // namespace highwater::services

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <optional>
+#include <span>
 
 #include "service/host/owner_acls.h"
 #include "service/host/owner_grants.h"
@@ -29,5 +30,17 @@ class OwnerJudge {
   access::Groups groups_;
   access::Policy policy_;
 };
+
+// What to record for work that was stored without grants. Both members are empty for a super user.
+struct LateGrants {
+  OwnerGrants::Grants grants;
+  // Set instead if the ACLs do not allow this permission, but the owner may have it from another source.
+  std::optional<OwnerGrants::Grant> unexplained;
+};
+
+// `needs` are the sets of permissions that each suffice for the work. If the owner certainly has none of them, the
+// result is the first, so that its loss is found.
+LateGrants find_late_grants(const AccessRules& rules, const OwnerGrants& owner, const std::optional<Account>& account,
+                            std::span<const OwnerGrants::Grants> needs);
 
 }  // namespace highwater::services

@@ -12,7 +12,9 @@
 #include "common/protocol/api/error_code.h"
 #include "service/host/cluster_user.h"
 #include "service/host/group_account.h"
+#include "service/host/login.h"
 #include "service/host/owner_judge.h"
+#include "service/host/work_problem.h"
 
 namespace highwater::services {
 namespace {
@@ -91,10 +93,19 @@ Result<AuthorizerFacts> probe_authorizer(const User& user, const AccessRules& ru
   return facts;
 }
 
+bool lacks_describe(const kafka::Error& error) {
+  return error.code == api::wire_code(api::ErrorCode::cluster_authorization_failed);
+}
+
 bool hides_acls(const kafka::Error& error) {
   return error.kind == kafka::Error::Kind::unsupported ||
-         error.code == api::wire_code(api::ErrorCode::security_disabled) ||
-         error.code == api::wire_code(api::ErrorCode::cluster_authorization_failed);
+         error.code == api::wire_code(api::ErrorCode::security_disabled) || lacks_describe(error);
+}
+
+// "READ on topic orders"
+std::string grant_text(const OwnerGrants::Grant& grant) {
+  return fmt::format("{} on {}", operation_name(grant.operation),
+                     resource_text({grant.operation, grant.resource, grant.name}));
 }
 
 std::string departure_text(const std::string& principal) {
@@ -173,9 +184,23 @@ struct OwnerRights::State {
   bool has_warned = false;
 };
 
-OwnerRights::OwnerRights(Context& context) : state_(new State{context}), accounts_(context) {}
+OwnerGrants OwnerRights::Review::updated(OwnerGrants owner) const {
+  if (account) owner.account = account;
+  if (!late_grants.empty()) owner.grants = late_grants;
+  return owner;
+}
+
+OwnerRights::OwnerRights(Context& context)
+    : state_(new State{context}),
+      accounts_(context),
+      has_cluster_login_(!LoginSettings::read(context.settings(), context.client_config()).mechanisms.empty()) {}
 
 OwnerRights::~OwnerRights() = default;
+
+// Earlier releases also stored null for some of the cluster's users.
+bool OwnerRights::applies_to(const std::string& principal, const Json& stored) const {
+  return !stored.is_null() || (has_cluster_login_ && !principal.empty());
+}
 
 Result<OwnerGrants> OwnerRights::record(const User& user, std::span<const Permission> permissions) {
   OwnerGrants owner{user.principal()};
@@ -184,7 +209,16 @@ Result<OwnerGrants> OwnerRights::record(const User& user, std::span<const Permis
   accounts_.forget(owner.principal);
   const auto rules = state_->rules_since(io::read_monotonic());
   if (!rules && (!hides_acls(rules.error()) || is_group(owner.principal))) return failure(rules.error().text);
-  if (!rules) return owner;
+  if (!rules && !lacks_describe(rules.error())) return owner;
+  if (!rules) {
+    // The service may get its right later. A denial shows that the user's permissions depend on ACLs.
+    HW_ASSIGN(const AuthorizerFacts facts, probe_authorizer(user, {}));
+    owner.may_be_super_user = facts.may_be_super_user;
+    if (owner.may_be_super_user) return owner;
+    owner.allows_if_no_acl = true;
+    owner.grants = as_grants(permissions);
+    return owner;
+  }
   if (rules->policy) {
     // A group is checked like its members, also after it has been taken out of super.users.
     if (!is_group(owner.principal) && std::ranges::count(rules->policy->super_users, owner.principal) > 0) return owner;
@@ -193,39 +227,43 @@ Result<OwnerGrants> OwnerRights::record(const User& user, std::span<const Permis
     return failure("A broker that knows no groups has answered. Try again.");
   } else {
     HW_ASSIGN(const AuthorizerFacts facts, probe_authorizer(user, *rules));
-    if (facts.may_be_super_user) return owner;
+    owner.may_be_super_user = facts.may_be_super_user;
+    if (owner.may_be_super_user) return owner;
     owner.allows_if_no_acl = facts.may_allow_if_no_acl;
   }
   // A permission that the user has just lost is recorded too, unless it may come from another authorizer's rules.
   const OwnerJudge judge(*rules, owner, owner.account);
-  for (const Permission& permission : permissions) {
-    OwnerGrants::Grant grant{permission.operation, permission.resource, std::string(permission.name)};
-    const bool is_explained = rules->policy || judge.decide(permission).allowed;
-    if (is_explained && std::ranges::count(owner.grants, grant) == 0) owner.grants.push_back(std::move(grant));
-  }
+  for (OwnerGrants::Grant& grant : as_grants(permissions))
+    if (rules->policy || judge.decide({grant.operation, grant.resource, grant.name}).allowed)
+      owner.grants.push_back(std::move(grant));
   return owner;
 }
 
-Result<OwnerRights::Review> OwnerRights::review(const OwnerGrants& owner) {
+Result<OwnerRights::Review> OwnerRights::review(const OwnerGrants& owner, Needs needs) {
   const std::optional<Account> account = accounts_.current(owner);
   const bool has_left = account && account->has_left;
   // Otherwise the later removal of that group would go unnoticed.
   const bool is_newly_found = owner.account && account->is_in_directory != owner.account->is_in_directory;
   Review review{.account = has_left != owner.has_left() || is_newly_found ? account : std::nullopt};
   if (has_left) review.loss = departure_text(owner.principal);
-  if (has_left || owner.grants.empty()) return review;
+  if (has_left || (owner.grants.empty() && needs.empty())) return review;
   const Instant now = io::read_monotonic();
   auto rules = state_->rules_since(now, state_->context.login_cache_time());
+  if (rules && owner.grants.empty()) {
+    OwnerGrants completed = owner;
+    completed.grants = find_late_grants(*rules, owner, account, needs).grants;
+    if (completed.grants.empty()) return review;
+    HW_ASSIGN(review, this->review(completed));
+    review.late_grants = std::move(completed.grants);
+    return review;
+  }
   // The cached ACLs may be older than the grant, if another instance recorded it.
   if (rules && OwnerJudge(*rules, owner, account).first_lost_grant()) rules = state_->rules_since(now);
   if (!rules && hides_acls(rules.error())) return review;
   if (!rules) return failure(rules.error().text);
   review.lost_grant = OwnerJudge(*rules, owner, account).first_lost_grant();
-  if (review.lost_grant) {
-    const auto& [operation, resource, name] = owner.grants[*review.lost_grant];
-    review.loss = fmt::format("{} no longer has {} on {}.", owner.principal, operation_name(operation),
-                              resource_text({operation, resource, name}));
-  }
+  if (review.lost_grant)
+    review.loss = fmt::format("{} no longer has {}.", owner.principal, grant_text(owner.grants[*review.lost_grant]));
   if (account != owner.account && OwnerJudge(*rules, owner, owner.account).first_lost_grant() != review.lost_grant)
     review.account = account;
   return review;
@@ -234,6 +272,32 @@ Result<OwnerRights::Review> OwnerRights::review(const OwnerGrants& owner) {
 Result<std::optional<std::string>> OwnerRights::find_loss(const OwnerGrants& owner) {
   HW_ASSIGN(Review found, review(owner));
   return found.loss.empty() ? std::nullopt : std::optional(std::move(found.loss));
+}
+
+Json OwnerRights::service_warning() {
+  if (!has_cluster_login_) return {};
+  const auto rules = state_->rules_since(io::read_monotonic(), state_->context.login_cache_time());
+  if (rules) return {};
+  if (lacks_describe(rules.error()))
+    return work_problem("unchecked", "It may not list the ACLs",
+                        "Grant the service's own user DESCRIBE on the cluster. It needs no restart.");
+  if (rules.error().kind != kafka::Error::Kind::unsupported) return {};
+  return work_problem("unchecked", "The cluster does not list its ACLs",
+                      "When you withdraw a user's rights, also hand over or delete the user's work.");
+}
+
+Json OwnerRights::work_warning(const OwnerGrants& owner, Needs needs, std::string_view command, std::string_view name) {
+  if (!owner.grants.empty() || needs.empty()) return {};
+  const auto rules = state_->rules_since(io::read_monotonic(), state_->context.login_cache_time());
+  if (!rules) return {};
+  const LateGrants late = find_late_grants(*rules, owner, accounts_.current(owner), needs);
+  if (!late.unexplained) return {};
+  return work_problem(
+      "unchecked",
+      fmt::format("No ACL gives {} {}, but the right may come from {}", owner.principal, grant_text(*late.unexplained),
+                  rules->policy ? "a group of a token" : "super.users or another authorizer"),
+      fmt::format("To record the rights again, the new or present owner runs: highwater {} hand-over {}", command,
+                  name_in_command(name)));
 }
 
 Result<UserPtr, OwnerRefusal> OwnerRights::find_owner(const UserPtr& caller, const std::string& principal,

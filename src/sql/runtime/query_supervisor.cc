@@ -62,6 +62,11 @@ bool has_nothing_to_do(const streams::Status& status) {
   return std::ranges::all_of(status.tasks, [&](const auto& task) { return std::ranges::all_of(task.inputs, is_done); });
 }
 
+// A query reads schemas with its owner's rights, once it has grants.
+bool has_other_rights(const PersistentQuery& one, const PersistentQuery& other) {
+  return one.creator != other.creator || (one.grants["grants"].size() > 0) != (other.grants["grants"].size() > 0);
+}
+
 }  // namespace
 
 std::string application_id(const ServerSettings& settings, const PersistentQuery& query) {
@@ -110,8 +115,7 @@ QuerySupervisor::QuerySupervisor(const ServerSettings& settings, PersistentQuery
 
 void QuerySupervisor::update(const PersistentQuery& query) {
   const std::lock_guard lock(mutex_);
-  // A query reads schemas with its owner's rights.
-  const bool has_changed = query.plan != query_.plan || query.creator != query_.creator;
+  const bool has_changed = query.plan != query_.plan || has_other_rights(query, query_);
   if (has_changed || (query.resumes != query_.resumes && !running_)) supervisor_.restart();
   if (has_changed) has_moved_keys_ = false;
   query_ = query;
@@ -274,7 +278,7 @@ void QuerySupervisor::start(Lock& lock) {
     running_ = std::move(*opened);
     running_->application.set_writers(options_.writers);
     supervisor_.on_started();
-    if (is_outdated(query.plan) || query.creator != query_.creator) supervisor_.restart();
+    if (is_outdated(query.plan) || has_other_rights(query, query_)) supervisor_.restart();
     return apply_pause();
   }
   active_plan_.reset();

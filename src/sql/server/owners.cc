@@ -89,7 +89,7 @@ services::OwnerAccounts::Principals Owners::principals() const {
   services::OwnerAccounts::Principals all;
   const LogStatePtr state = commands_.state();
   for (const auto& [id, query] : state->engine.queries())
-    if (!query.grants.is_null()) all.insert(query.creator);
+    if (is_checked(query)) all.insert(query.creator);
   return all;
 }
 
@@ -111,8 +111,9 @@ SqlResult<void> Owners::check_share(const services::User& user, const Engine& en
 }
 
 SqlResult<services::OwnerRights::Review> Owners::review(const PersistentQuery& query) {
-  if (query.grants.is_null()) return {};
-  auto found = rights_.review(OwnerGrants::from_json(query.grants));
+  if (!is_checked(query)) return {};
+  const OwnerGrants::Grants needs = services::as_grants(permissions_of(query));
+  auto found = rights_.review(OwnerGrants::from_json(query.grants, query.creator), {&needs, 1});
   if (!found) return unavailable(found.error().text);
   return std::move(*found);
 }
@@ -120,6 +121,12 @@ SqlResult<services::OwnerRights::Review> Owners::review(const PersistentQuery& q
 SqlResult<std::string> Owners::find_loss(const PersistentQuery& query) {
   HW_ASSIGN(auto found, review(query));
   return std::move(found.loss);
+}
+
+Json Owners::work_warning(const PersistentQuery& query) {
+  if (!is_checked(query)) return {};
+  const OwnerGrants::Grants needs = services::as_grants(permissions_of(query));
+  return rights_.work_warning(OwnerGrants::from_json(query.grants, query.creator), {&needs, 1}, "sql", query.id);
 }
 
 SqlResult<services::UserPtr> Owners::find_owner(const services::UserPtr& caller, const std::string& principal,
@@ -165,13 +172,14 @@ SqlResult<std::string> Owners::hand_over(const services::UserPtr& caller, const 
   return previous;
 }
 
-SqlResult<void> Owners::store_account(const PersistentQuery& seen, const services::Account& account) {
+SqlResult<void> Owners::store(const PersistentQuery& seen, const services::OwnerRights::Review& review) {
   HW_TRY(commands_.submit([&](const Engine& engine) -> SqlResult<Submission> {
     const auto found = engine.queries().find(seen.id);
-    if (found == engine.queries().end() || found->second.grants != seen.grants) return invalid("It has changed.");
-    OwnerGrants grants = OwnerGrants::from_json(seen.grants);
-    grants.account = account;
-    return owner_change(seen.id, seen.creator, grants.to_json());
+    if (found == engine.queries().end() || found->second.grants != seen.grants ||
+        found->second.creator != seen.creator || found->second.plan != seen.plan)
+      return invalid("It has changed.");
+    return owner_change(seen.id, seen.creator,
+                        review.updated(OwnerGrants::from_json(seen.grants, seen.creator)).to_json());
   }));
   return {};
 }
@@ -188,7 +196,7 @@ kafka::Milliseconds Owners::check(PersistentQueries& queries) {
   if (!has_started_queries_ && rights_.accounts().look_up(principals())) has_new_answers_ = true;
   // Only once for each answer. Otherwise two servers with different answers would overwrite each other without a pause.
   const bool may_store = has_new_answers_.exchange(false);
-  std::vector<std::pair<const PersistentQuery*, services::Account>> changed;
+  std::vector<std::pair<const PersistentQuery*, services::OwnerRights::Review>> changed;
   const LogStatePtr state = commands_.state();
   std::erase_if(causes_, [&](const auto& entry) {
     const bool has_ended = !state->engine.queries().contains(entry.first);
@@ -198,11 +206,11 @@ kafka::Milliseconds Owners::check(PersistentQueries& queries) {
   bool has_owners = false;
   bool can_check = true;  // each failed check may take long
   for (const auto& [id, query] : state->engine.queries()) {
-    has_owners = has_owners || !query.grants.is_null();
+    has_owners = has_owners || is_checked(query);
     const SqlResult<void> writable = query.kind == PersistentQuery::Kind::source_table
                                          ? SqlResult<void>()
                                          : settings_.check_not_read_only(query.target->topic);
-    if (writable && (!can_check || (query.grants.is_null() && !causes_.contains(id)))) continue;
+    if (writable && (!can_check || (!is_checked(query) && !causes_.contains(id)))) continue;
     auto found = writable ? review(query) : services::OwnerRights::Review{writable.error().text};
     if (!found) {
       can_check = false;
@@ -211,11 +219,11 @@ kafka::Milliseconds Owners::check(PersistentQueries& queries) {
     if (std::exchange(causes_[id], found->loss) != found->loss && !found->loss.empty())
       context_.log().warn("Pausing query {}: {}", id, found->loss);
     queries.hold(id, found->loss);
-    if (found->account && may_store) changed.emplace_back(&query, std::move(*found->account));
+    if ((found->account && may_store) || !found->late_grants.empty()) changed.emplace_back(&query, std::move(*found));
   }
   if (!std::exchange(has_started_queries_, true)) queries.start();
-  for (const auto& [query, account] : changed) {
-    const SqlResult<void> stored = store_account(*query, account);
+  for (const auto& [query, found] : changed) {
+    const SqlResult<void> stored = store(*query, found);
     if (stored || stored.error().kind != ErrorKind::unavailable) continue;
     context_.log().warn("Cannot store the state of the owner of query {}: {}", query->id, stored.error().text);
     break;

@@ -39,6 +39,9 @@ class Owners {
   SqlResult<void> check_share(const services::User& user, const Engine& engine) const;
   // Why the query may not run in its owner's name; empty if it may.
   SqlResult<std::string> find_loss(const PersistentQuery& query);
+  // See OwnerRights.
+  Json service_warning() { return rights_.service_warning(); }
+  Json work_warning(const PersistentQuery& query);
   // Makes `principal` the owner, who needs the rights to create the query. Returns the previous owner.
   SqlResult<std::string> hand_over(const services::UserPtr& caller, const std::string& query_id,
                                    const std::string& principal);
@@ -46,9 +49,10 @@ class Owners {
   RegistryPtr registry_for(const PersistentQuery& query);
 
  private:
+  bool is_checked(const PersistentQuery& query) const { return rights_.applies_to(query.creator, query.grants); }
   SqlResult<services::OwnerRights::Review> review(const PersistentQuery& query);
   services::OwnerAccounts::Principals principals() const;
-  SqlResult<void> store_account(const PersistentQuery& seen, const services::Account& account);
+  SqlResult<void> store(const PersistentQuery& seen, const services::OwnerRights::Review& review);
   kafka::Milliseconds check(PersistentQueries& queries);
 
   services::Context& context_;

@@ -65,6 +65,7 @@ SqlResult<Json> report_uses(Backend& backend, const http::ExchangePtr& exchange)
   const Engine& engine = session.engine();
   std::vector<usage::Dependent>& dependents = report.dependents;
   dependents.push_back(use_of_server(settings));
+  dependents.back().warning = usage::parse_trouble(backend.owners.service_warning());
   for (const auto& [id, query] : engine.queries()) dependents.push_back(use_of_query(settings, query, existing));
   for (const auto& [name, source] : engine.catalog().sources)
     dependents.push_back({.kind = source->kind == SourceKind::table ? usage::Kind::table : usage::Kind::stream,
@@ -89,6 +90,7 @@ SqlResult<Json> report_uses(Backend& backend, const http::ExchangePtr& exchange)
     dependent.state = lower_case(status.state);
     dependent.trouble = usage::parse_trouble(problem_json(query, status));
     if (!dependent.trouble) dependent.trouble = skipped_records_of(query, status);
+    dependent.warning = usage::parse_trouble(backend.owners.work_warning(query));
   }
   usage::restrict_to(describable, dependents);
   return usage::to_json(report);

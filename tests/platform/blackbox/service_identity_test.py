@@ -218,7 +218,7 @@ class Identity(unittest.TestCase):
         grants, of_super_user = (ok(self.sample.as_user(user).get("/grants/owned")) for user in (owner, self.platform.auth))
         login = f'org.apache.kafka.common.security.scram.ScramLoginModule required username="{lister[0]}" password="{lister[1]}";'
         blind = self.platform.start("sample", {"client.sasl.mechanism": "SCRAM-SHA-512", "client.sasl.jaas.config": login})
-        self.assertEqual(ok(blind.as_user(owner).get("/grants/owned"))["grants"], [])
+        self.assertEqual(ok(blind.as_user(owner).get("/grants/owned"))["grants"], grants["grants"])
         self.assertEqual((ok(self.sample.post("/loss", grants)), ok(blind.as_user(owner).post("/loss", grants))), ("", ""))
         self.platform.tool("acls", "--remove", "--force", "--topic", "owned")
         self.assertEqual(eventually("the loss", lambda: ok(self.sample.post("/loss", grants))), "User:owner no longer has READ on topic owned.")

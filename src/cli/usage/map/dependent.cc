@@ -25,6 +25,12 @@ void add_unless_empty(Json& object, std::string_view key, const std::string& tex
   if (!text.empty()) object.add(key, text);
 }
 
+void add_trouble(Json& object, std::string_view key, const std::optional<Trouble>& trouble) {
+  if (trouble)
+    object.add(key,
+               Json::object({{"kind", trouble->condition}, {"cause", trouble->reason}, {"remedy", trouble->remedy}}));
+}
+
 // A kind or role of a later release still keeps its topics.
 Dependent parse_dependent(const Json& json) {
   Dependent dependent{.kind = find_by_name<Kind>(kind_names, json["kind"].text()).value_or(Kind::service),
@@ -35,6 +41,7 @@ Dependent parse_dependent(const Json& json) {
                       .group = json["group"].text(),
                       .source_cluster_id = json["source_cluster_id"].text()};
   dependent.trouble = parse_trouble(json["problem"]);
+  dependent.warning = parse_trouble(json["warning"]);
   for (const Json& use : json["topics"].items())
     dependent.topics.insert({use["topic"].text(),
                              find_by_name<Role>(role_names, use["role"].text()).value_or(Role::needs),
@@ -73,9 +80,8 @@ Json to_json(const Dependent& dependent) {
   add_unless_empty(json, "state", dependent.state);
   add_unless_empty(json, "group", dependent.group);
   add_unless_empty(json, "source_cluster_id", dependent.source_cluster_id);
-  if (const auto& trouble = dependent.trouble)
-    json.add("problem",
-             Json::object({{"kind", trouble->condition}, {"cause", trouble->reason}, {"remedy", trouble->remedy}}));
+  add_trouble(json, "problem", dependent.trouble);
+  add_trouble(json, "warning", dependent.warning);
   Json& topics = json.add("topics", Json::array());
   for (const TopicRole& use : dependent.topics)
     add_unless_empty(topics.push(Json::object({{"topic", use.topic}, {"role", name_of(use.role)}})), "purpose",

@@ -61,6 +61,8 @@ struct Dependent {
   std::string group = {};  // with which a connector or query reads; the map does not list that group again
   std::set<TopicRole> topics = {};
   std::string source_cluster_id = {};  // of a mirror, which reads topics of the same names there
+  // Of a service or its work: why owners are not checked. Earlier releases would take a `trouble` for a fault.
+  std::optional<Trouble> warning = {};
 };
 // Such as "connector orders-sink" or "a query that you may not see".
 std::string label_of(const Dependent& dependent);

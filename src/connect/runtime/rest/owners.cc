@@ -20,7 +20,7 @@ using api::AclOperation;
 using api::AclResource;
 using services::OwnerGrants;
 using Grant = OwnerGrants::Grant;
-using Grants = std::vector<Grant>;
+using Grants = OwnerGrants::Grants;
 
 constexpr std::size_t max_grants = 1000;
 constexpr kafka::Milliseconds shortest_interval{100};
@@ -108,7 +108,7 @@ services::OwnerAccounts::Principals Owners::principals() const {
   services::OwnerAccounts::Principals all;
   if (!is_becoming_leader_ && !worker_.view()->is_leader) return all;
   for (const auto& [name, state] : worker_.environment().configs.snapshot().connectors)
-    if (!state->owner.grants.is_null()) all.insert(state->owner.principal);
+    if (is_checked(*state)) all.insert(state->owner.principal);
   return all;
 }
 
@@ -270,10 +270,28 @@ ApiResult<std::string> Owners::find_loss(const ConnectorState& state) {
   return std::move(found.loss);
 }
 
+// What approve() would have recorded: an operator can own any connector.
+std::vector<Grants> Owners::needs_of(const ConnectorState& state) const {
+  if (state.owner.grants["grants"].size() > 0) return {};
+  const Grants operates = services::as_grants(std::vector{cluster_permission(Use::change)});
+  if (!is_restricted(state)) return {operates};
+  const ConnectorConfig parsed = parse_connector_config(state.config, worker_.environment().worker);
+  if (!parsed.errors.empty()) return {};  // it cannot run
+  return {uses_of(parsed), operates};
+}
+
+Json Owners::work_warning(const std::string& name, const ConnectorState& state) {
+  if (!is_checked(state)) return {};
+  return rights_.work_warning(OwnerGrants::from_json(state.owner.grants, state.owner.principal), needs_of(state),
+                              "connector", name);
+}
+
 ApiResult<Owners::Review> Owners::review(const ConnectorState& state, std::optional<Topics>& topics) {
-  if (state.owner.grants.is_null()) return Review();
-  OwnerGrants grants = OwnerGrants::from_json(state.owner.grants);
-  auto found = rights_.review(grants);
+  if (!is_checked(state)) return Review();
+  OwnerGrants grants = OwnerGrants::from_json(state.owner.grants, state.owner.principal);
+  auto found = rights_.review(grants, needs_of(state));
+  const Grants late_grants = found ? found->late_grants : Grants();
+  if (!late_grants.empty()) grants.grants = late_grants;
   if (found && found->loss.empty() && std::ranges::any_of(grants.grants, is_prefix)) {
     if (!topics) {
       HW_ASSIGN(topics, list_topics());
@@ -281,6 +299,7 @@ ApiResult<Owners::Review> Owners::review(const ConnectorState& state, std::optio
     const std::size_t named = grants.grants.size();
     add_matching(grants.grants, state.config, *topics);
     found = rights_.review(grants);
+    if (found) found->late_grants = late_grants;
     // The ACLs or the account may have changed since the first review, so the loss may have another cause.
     if (found && found->lost_grant >= named) found->loss = excluded_topic_message(grants.principal);
   }
@@ -295,12 +314,11 @@ ApiResult<> Owners::apply(const std::string& name, const ConnectorState& seen, c
     if (!review.loss.empty()) context_.log().warn("Pausing connector {}: {}", name, review.loss);
     HW_TRY(worker_.writer().hold(name, seen, review.loss));
   }
-  if (!review.account) return {};
+  if (!review.account && review.late_grants.empty()) return {};
   return worker_.writer().set_owner(name, [&](const ConnectorState& state) -> ApiResult<Owner> {
     if (state.config_offset != seen.config_offset) return connector_not_found(name);  // not the one that was reviewed
-    OwnerGrants grants = OwnerGrants::from_json(state.owner.grants);
-    grants.account = review.account;
-    return Owner{state.owner.principal, grants.to_json()};
+    const auto& [principal, grants] = state.owner;
+    return Owner{principal, review.updated(OwnerGrants::from_json(grants, principal)).to_json()};
   });
 }
 

@@ -37,6 +37,9 @@ class Owners {
   ApiResult<> require_uses(const services::User& user, const ConnectorConfig& parsed);
   // Why the connector may not run in its owner's name; empty if it may.
   ApiResult<std::string> find_loss(const ConnectorState& state);
+  // See OwnerRights.
+  Json service_warning() { return rights_.service_warning(); }
+  Json work_warning(const std::string& name, const ConnectorState& state);
   // On the leader: makes `principal` the owner, who needs the rights to create the connector. See find_owner() of
   // OwnerRights for who may name whom. Returns the previous owner.
   ApiResult<std::string> hand_over(const services::UserPtr& caller, const std::string& name,
@@ -55,6 +58,11 @@ class Owners {
                                    const ConnectorConfig& parsed);
   ApiResult<> check_share(const std::string& user, const std::string& name, int tasks) const;
   ApiResult<Owner> record(const services::User& user, std::span<const services::Permission> permissions);
+  bool is_checked(const ConnectorState& state) const {
+    return rights_.applies_to(state.owner.principal, state.owner.grants);
+  }
+  // For OwnerRights::Needs.
+  std::vector<services::OwnerGrants::Grants> needs_of(const ConnectorState& state) const;
   // `topics` is filled when it is first needed.
   ApiResult<Review> review(const ConnectorState& state, std::optional<Topics>& topics);
   ApiResult<> apply(const std::string& name, const ConnectorState& seen, const Review& review);

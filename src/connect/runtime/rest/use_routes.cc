@@ -57,22 +57,28 @@ ApiResult<Dependent> describe_use(const Api& api, const std::string& name, const
       .group = parsed.type != nullptr && parsed.type->is_sink() ? parsed.group() : "",
       .topics = topic_roles(state.config, parsed,
                             {cluster.names, environment.statuses.topics(name), environment.worker.tracks_topics})};
+  dependent.warning = usage::parse_trouble(api.owners().work_warning(name, state));
   if (is_mirror && parsed.type->name.starts_with("io.highwater.")) HW_TRY(add_mirrored_topics(api, dependent));
   return dependent;
 }
 
-void add_worker_use(const TaskEnvironment& environment, usage::Report& report) {
+void add_worker_use(const Api& api, usage::Report& report) {
+  const TaskEnvironment& environment = api.environment();
   const WorkerConfig& worker = environment.worker;
-  if (worker.is_standalone) return;
+  Dependent own{.kind = usage::Kind::service, .name = "Connect"};
+  own.warning = usage::parse_trouble(api.owners().service_warning());
+  if (worker.is_standalone) {
+    if (own.warning) report.dependents.push_back(std::move(own));
+    return;
+  }
   if (environment.configs.log().exists()) {
     report.group = worker.group;
     report.state_topic = worker.config_topic.topic;
   }
-  report.dependents.push_back({.kind = usage::Kind::service,
-                               .name = "Connect",
-                               .topics = {{worker.config_topic.topic, usage::Role::needs, "configurations"},
-                                          {worker.offset_topic.topic, usage::Role::needs, "offsets"},
-                                          {worker.status_topic.topic, usage::Role::needs, "statuses"}}});
+  own.topics = {{worker.config_topic.topic, usage::Role::needs, "configurations"},
+                {worker.offset_topic.topic, usage::Role::needs, "offsets"},
+                {worker.status_topic.topic, usage::Role::needs, "statuses"}};
+  report.dependents.push_back(std::move(own));
 }
 
 ApiResult<std::set<std::string>> describable_topics(const services::User& user,
@@ -105,7 +111,7 @@ Reply get_uses(Api& api, const http::Request& request) {
   const Connectors all = environment.configs.snapshot().connectors;
   HW_ASSIGN(const Connectors visible, visible_connectors(user, all));
   usage::Report report{.service = usage::Service::connect, .cluster_id = cluster.cluster_id};
-  add_worker_use(environment, report);
+  add_worker_use(api, report);
   for (const auto& [name, state] : all) {
     HW_ASSIGN(Dependent dependent, describe_use(api, name, *state, cluster));
     dependent.is_hidden = !visible.contains(name);
