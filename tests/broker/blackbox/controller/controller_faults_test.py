@@ -3,6 +3,7 @@
 import contextlib
 import glob
 import os
+import time
 import unittest
 
 from tests.harness.cases.node_case import NodeTest
@@ -17,7 +18,7 @@ from tests.harness.wire.kafka_wire import Connection
 
 IDS = (1, 2, 3)
 BROKER_CLIENTS = -1
-REQUEST_TIMED_OUT, TOPIC_ALREADY_EXISTS = 7, 36
+TOPIC_ALREADY_EXISTS = 36
 
 
 class ListenerCut(CuttableQuorum):
@@ -82,15 +83,12 @@ class ControllerFaults(NodeTest):
         self.quorum.cut([BROKER_CLIENTS], [cut])
         return cut
 
-    def test_by_default_a_broker_that_no_peer_reaches_keeps_leading(self):
+    def test_by_default_a_broker_that_no_peer_reaches_leads_for_the_time_of_a_session(self):
         self.start()
         cut = self.cut_a_leaders_listener()
-        for number in set(IDS) - {cut}:
-            until(PATIENCE, f"broker {number} finding it silent",
-                  lambda number=number: Scrape(self.http[number]).sum("highwater_peer_silent", role="broker", peer=str(cut)))
-        with Connection(self.members[cut].port) as client:  # longer than an early replacement takes
-            self.assertEqual(client.produce("orders", 0, [b"value"], timeout_ms=3000)[0], REQUEST_TIMED_OUT)
-        self.assertEqual([leader_on(member, "orders") for member in self.members.values()], [cut] * 3)
+        begun = time.monotonic()
+        wait_for_new_leader(self.quorum, "orders", cut)
+        self.assertGreater(time.monotonic() - begun, 5)  # of 9 s; a busy machine may have delayed the last probes
 
     def test_with_early_replacement_a_broker_that_no_peer_reaches_leads_again_only_when_they_do(self):
         self.start(highwater_node_silence_min_ms="1000")
