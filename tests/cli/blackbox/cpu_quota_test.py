@@ -19,7 +19,7 @@ class CpuQuotaTest(NodeTest):
     @unittest.skipUnless(is_available(), "needs root and loop devices")
     def test_throttled_time_is_not_disk_time(self) -> None:
         cgroups, disk = Path(self.folder, "cgroups"), FaultyDisk(self.folder)
-        node = Node(self.folder, BINARY, {"highwater.cores": 1, "highwater.disk.stall.max.ms": 0})
+        node = Node(self.folder, BINARY, {"highwater.cores": 1})
         self.addCleanup(node.kill)
         node.format()
         node.command, node.environment = [*in_throttled_cgroup(cgroups, 0), *node.command], disk.environment
