@@ -23,6 +23,8 @@ from tests.harness.servers import Apache, apache_jars
 from tests.harness.waiting import PATIENCE, until
 
 EARLIER = os.environ.get("HIGHWATER_EARLIER")
+# Of three keys each. A producer that hashes them must have met every new leader before a pause begins.
+ROUNDS_AFTER_ARRANGING = 8
 
 
 @dataclass(frozen=True)
@@ -131,8 +133,8 @@ def run(name: str, plan: Plan, folder: Path) -> Result:
                 if operation in SHORT_PAUSES and not SHORT_PAUSES[operation].is_arranged(cluster):
                     begin(ARRANGE)
                     SHORT_PAUSES[operation].arrange(cluster)
-                    workload.await_progress()
-                    workload.await_progress()
+                    for _ in range(ROUNDS_AFTER_ARRANGING):
+                        workload.await_progress()
                 begin(operation)
                 effect = OPERATIONS[operation](cluster, workload.await_progress)
                 workload.await_progress()
