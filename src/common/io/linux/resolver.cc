@@ -31,8 +31,11 @@ Resolver::Addresses numeric_addresses(const std::string& host) { return resolve(
 // `myhostname`, failed name servers therefore look like a name that does not exist.
 bool name_servers_deny(const std::string& host) {
   std::array<unsigned char, NS_PACKETSZ> response{};
-  if (res_search(host.c_str(), ns_c_in, ns_t_a, response.data(), response.size()) >= 0) return false;
-  return h_errno == HOST_NOT_FOUND || h_errno == NO_DATA;
+  for (const int type : {ns_t_a, ns_t_aaaa}) {
+    if (res_search(host.c_str(), ns_c_in, type, response.data(), response.size()) >= 0) return false;
+    if (h_errno != NO_DATA) return h_errno == HOST_NOT_FOUND;
+  }
+  return true;
 }
 
 }  // namespace
