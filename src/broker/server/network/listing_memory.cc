@@ -38,8 +38,9 @@ bool is_always_listing(api::ApiKey key) {
 
 io::Future<io::MemoryPool::Lease> ListingMemory::reserve(api::ApiKey key, std::size_t items) {
   const auto recent = recent_bytes_.find(key);
-  return pool_.reserve(std::max(std::max(items, listing_items_min) * bytes_per_listed_item,
-                                recent != recent_bytes_.end() ? recent->second : first_listing_bytes));
+  io::MemoryPool& pool = key == api::ApiKey::metadata ? metadata_ : others_;
+  return pool.reserve(std::max(std::max(items, listing_items_min) * bytes_per_listed_item,
+                               recent != recent_bytes_.end() ? recent->second : first_listing_bytes));
 }
 
 // Rises at once and falls slowly, so that short listings between long ones do not admit too many.

@@ -20,16 +20,19 @@ bool is_always_listing(api::ApiKey key);
 
 class ListingMemory {
  public:
-  ListingMemory(io::ReadyQueue& queue, std::size_t limit) : pool_(queue, limit) {}
+  ListingMemory(io::ReadyQueue& queue, std::size_t limit) : metadata_(queue, limit / 2), others_(queue, limit / 2) {}
 
   // Reserves for `items`, or for what the API's recent listings took if that is more.
   io::Future<io::MemoryPool::Lease> reserve(api::ApiKey key, std::size_t items);
   void note_encoded(api::ApiKey key, std::size_t bytes);
 
-  const io::MemoryPool& pool() const { return pool_; }
+  bool has_waiters() const { return metadata_.has_waiters() || others_.has_waiters(); }
+  io::MemoryUse use() const { return io::MemoryUse(metadata_.use()) += others_.use(); }
 
  private:
-  io::MemoryPool pool_;
+  // Other listings may wait for a paused controller or follower while they hold their leases. Metadata must not.
+  io::MemoryPool metadata_;
+  io::MemoryPool others_;
   std::map<api::ApiKey, std::size_t> recent_bytes_;
 };
 

@@ -256,7 +256,7 @@ io::Task<void> Server::watch_deadlines() {
     for (const Seat& seat : seats_) seat.connection->check_deadlines(now);
     if (room_.memory.bytes_full()) shed_begun_requests();
     if (room_.memory.answers_full()) shed_stuck_answers();
-    if (room_.listings.pool().has_waiters()) shed_stuck_listings();
+    if (room_.listings.has_waiters()) shed_stuck_listings();
   }
 }
 
@@ -297,7 +297,7 @@ void Server::shed_stuck_answers() {
 // Clients that do not read must not keep the listings of others waiting.
 void Server::shed_stuck_listings() {
   for (const Seat& seat : seats_) {
-    if (!room_.listings.pool().has_waiters()) return;
+    if (!room_.listings.has_waiters()) return;
     if (seat.connection->listing_memory() != 0 && seat.connection->is_stalled(reactor_.now()))
       seat.connection->shed("other clients wait for the memory of a response that is not read");
   }

@@ -78,7 +78,7 @@ class Server final : private RoomMaker, private ConnectionTaker, private io::Tur
   io::MemoryUse response_memory() const {
     return {room_.memory.used().answer_bytes, options_.limits.memory.answer_bytes};
   }
-  io::MemoryUse listing_memory() const { return room_.listings.pool().use(); }
+  io::MemoryUse listing_memory() const { return room_.listings.use(); }
 
  private:
   struct Listening {

@@ -1,5 +1,6 @@
 """Slow consumers, waiting writes, large batches and long responses fill a node's memory budgets without disturbing any client."""
 
+import select
 import signal
 import socket
 import struct
@@ -9,7 +10,7 @@ from pathlib import Path
 
 from tests.broker.support.memory_loads import ask_for_all_metadata, create_topics, peak_mib, start_on_large_batches, write_large_batches
 from tests.harness.cases.node_case import NodeTest
-from tests.harness.clusters import Cluster
+from tests.harness.clusters import CONTROLLER, Cluster
 from tests.harness.faults import damage
 from tests.harness.faults.memory_limit import in_full_cgroup
 from tests.harness.faults.power_cut import is_available
@@ -84,6 +85,22 @@ class MemoryPressure(NodeTest):
         self.assertEqual(metrics.sum("highwater_memory_limit_bytes"), 128 * MIB)
         self.assertEqual(metrics.sum("highwater_memory_budget_bytes", part="listings"), 2 * 4 * MIB)  # the broker's and the controller's
         self.assertEqual(metrics.sum("highwater_memory_used_bytes", part="listings"), 0)
+
+    @unittest.skipUnless(is_available(), "needs root and loop devices")
+    def test_listings_that_wait_for_a_paused_controller_do_not_delay_metadata(self):
+        cluster = Cluster(self.folder, BINARY, None, {1: "highwater"}, {"highwater.cores": 1})
+        broker, http = cluster.nodes[1], free_port()
+        broker.add_settings({"highwater.http.listeners": f"http://127.0.0.1:{http}"})
+        broker.command = [*in_full_cgroup(Path(self.folder, "cgroups"), 128 * MIB), *broker.command]
+        self.enterContext(cluster)
+        create_topics(broker.port, [f"topic-{number}" for number in range(130)], 1)
+        cluster.nodes[CONTROLLER].process.send(signal.SIGSTOP)
+        admins = [self.enterContext(Connection(broker.port)) for _ in range(4)]
+        for admin in admins:
+            admin.send(46, 0, struct.pack(">bibb", 0, 60_000, 0, 0))  # ListPartitionReassignments, for all topics
+        until(PATIENCE, "a listing that waits", lambda: Scrape(http).sum("highwater_memory_waits_total", part="listings") > 0)
+        self.assertEqual(len(ask_for_all_metadata(broker.port, 1)[0]), 1)
+        self.assertEqual(select.select([admin.socket for admin in admins], [], [], 0)[0], [])
 
     def test_writes_that_fill_the_memory_while_a_follower_pauses_are_acknowledged(self):
         settings = {"highwater.cores": 1, "socket.request.max.bytes": MIB, "queued.max.request.bytes": MIB, "min.insync.replicas": 2}
