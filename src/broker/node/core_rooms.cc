@@ -18,6 +18,14 @@
 namespace highwater::node {
 namespace {
 
+// A call to a paused broker must last until it returns or is replaced. Otherwise producers get an error for a mere
+// pause.
+Duration transaction_call_timeout(const configs::BrokerSettings& settings) {
+  const Duration shortest = engine::TxnPeers::Options{}.answer_timeout;
+  if (liveness_options(settings).replaces_brokers) return shortest;
+  return std::clamp(settings.lifecycle.session_timeout, shortest, Duration::from_seconds(30));
+}
+
 engine::ReplicaManagerOptions host_options(const CoreDeps& deps) {
   const configs::BrokerSettings& settings = deps.settings;
   engine::ReplicaManagerOptions options;
@@ -146,6 +154,7 @@ void CoreRooms::open_doors_of_transactions(const Hosts& hosts) {
   txn_peers_.emplace(reactor_, image,
                      engine::TxnPeers::Options{.node_id = self,
                                                .listener = deps_.settings.inter_broker_listener_name,
+                                               .answer_timeout = transaction_call_timeout(deps_.settings),
                                                .security = deps_.security.inter_broker()});
   markers_.emplace(
       engine::Markers::Deps{deps_.cores, deps_.self, self, *partitions_, hosts.coordination, image, *txn_peers_,

@@ -17,13 +17,10 @@ using api::ErrorCode;
 
 namespace {
 
-constexpr Duration connect_timeout = Duration::from_seconds(2);
-
 link::ChannelOptions channel_options(const TxnPeers::Options& options) {
   link::ChannelOptions channel;
   channel.client_id = fmt::format("broker-{}-txn-marker-sender", options.node_id);
-  channel.connect_timeout = connect_timeout;
-  channel.request_timeout = options.answer_timeout;
+  channel.connect_timeout = channel.request_timeout = options.answer_timeout;
   channel.security = options.security;
   return channel;
 }
