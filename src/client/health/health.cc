@@ -52,6 +52,8 @@ constexpr Rule voters_replaced{
     "Replace the former voter. Run add-controller on the controller's host, with its file as NODE.properties:"};
 constexpr Rule combined_voters_replaced{voters_replaced.severity, voters_replaced.code, voters_replaced.summary,
                                         "Replace the former voter:"};
+constexpr Rule duplicate_node_id{advice_only, "duplicate_node_id", "Controllers whose node.id a second node uses",
+                                 "Stop the newer node, and give it an id of its own. The voter itself is running."};
 constexpr Rule log_dirs_offline{Status::degraded, "log_dirs_offline", "Log directories that have failed",
                                 "Repair or replace the disks, and restart their brokers."};
 constexpr Rule log_dirs_stalled{Status::degraded, "log_dirs_stalled", "Log directories that complete no writes",
@@ -379,12 +381,20 @@ void check_missing_voters(const Observation& seen, std::int64_t leader_time, Hea
 // A voter is a node id together with a directory id, so the same node fetches as an observer after a loss of its disk.
 void check_voter(const Observation& seen, const admin::QuorumReplica& voter, Health& health) {
   const admin::QuorumDescription& quorum = *seen.quorum;
-  const bool is_replaced = voter.id != quorum.leader && voter.directory != Uuid() &&
-                           std::ranges::any_of(quorum.observers, [&](const admin::QuorumReplica& observer) {
-                             return observer.id == voter.id && observer.directory != voter.directory &&
-                                    observer.last_fetch_timestamp >
-                                        std::max(voter.last_fetch_timestamp, leader_time_of(quorum) - voter_lag_max_ms);
-                           });
+  const auto has_namesake = [&](std::int64_t since) {
+    return voter.id != quorum.leader && voter.directory != Uuid() &&
+           std::ranges::any_of(quorum.observers, [&](const admin::QuorumReplica& observer) {
+             return observer.id == voter.id && observer.directory != voter.directory &&
+                    observer.last_fetch_timestamp > since;
+           });
+  };
+  // A running node fetches twice a second. To replace a voter that runs would cost the quorum its vote.
+  constexpr std::int64_t running_within_ms = 3'000;
+  const std::int64_t recently = leader_time_of(quorum) - running_within_ms;
+  const bool is_running = voter.last_fetch_timestamp > recently;
+  if (is_running && has_namesake(recently)) report(health, duplicate_node_id, std::to_string(voter.id));
+  const bool is_replaced =
+      !is_running && has_namesake(std::max(voter.last_fetch_timestamp, leader_time_of(quorum) - voter_lag_max_ms));
   if (!is_replaced) {
     if (is_behind(quorum, voter)) report(health, voters_behind, std::to_string(voter.id));
     return;

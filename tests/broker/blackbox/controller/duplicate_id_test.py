@@ -41,6 +41,7 @@ class DuplicateId(NodeTest):
         cluster.kill(2)
         until(PATIENCE, "the new leader", lambda: placement_of(cluster, "orders").leader == 1)
         self.assertEqual(self.fenced_brokers(cluster), ["2"])
+        self.assertIn("Fencing broker 2", cluster.nodes[1].process.output)
 
     def test_a_broker_with_the_id_of_the_active_controller_exits(self):
         self.check_id_of_the_controller("broker")
@@ -55,6 +56,18 @@ class DuplicateId(NodeTest):
         self.assertEqual(self.fenced_brokers(cluster), [])
         cluster.kill(2)
         until(PATIENCE, "the new leader", lambda: placement_of(cluster, "orders", not_through=2).leader == 1)
+
+    def test_status_does_not_advise_to_replace_a_voter_that_runs(self):
+        cluster = self.enterContext(Cluster(self.folder, BINARY, None, dict.fromkeys((1, 2, 3), "highwater"), roles=BOTH, dynamic=True))
+        standby = cluster.leader() % 3 + 1
+        self.start_newcomer(cluster, standby, BOTH).wait_for("Check that no other node has this node.id")
+
+        def status():
+            command = [BINARY, "status", "--bootstrap-server", cluster.nodes[standby].bootstrap]
+            output = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE).stdout
+            return f"whose node.id a second node uses: {standby}" in output and output
+
+        self.assertNotIn("remove-controller", until(PATIENCE, "the note", status))
 
     def test_a_killed_broker_that_restarts_within_the_grace_period_is_registered(self):
         # Both outlast the test, so the new process connects before the former one is fenced.

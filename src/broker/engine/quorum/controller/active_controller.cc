@@ -20,8 +20,8 @@ constexpr Duration min_tick_interval = Duration::from_ms(1);
 
 class TickEvent final : public ControllerEvent {
  public:
-  TickEvent(BrokerConnections::Changes changes, Instant now, io::Promise<Outcome> done)
-      : changes_(std::move(changes)), created_(now), done_(std::move(done)) {}
+  TickEvent(BrokerConnections::Changes changes, Instant now, const Logger& log, io::Promise<Outcome> done)
+      : changes_(std::move(changes)), created_(now), log_(log), done_(std::move(done)) {}
 
   bool is_long(const controller::Controller& controller) const override { return controller.tick_is_long(created_); }
   Proposal decide(controller::Controller& controller, EventContext& context) override {
@@ -32,6 +32,13 @@ class TickEvent final : public ControllerEvent {
     }
     for (const NodeId broker : changes_.reconnected) controller.on_contact(broker);
     metadata::Records records = controller.tick(now);
+    for (const metadata::MetadataRecord& record : records) {
+      const auto* const change = std::get_if<messages::BrokerRegistrationChangeRecord>(&record.value);
+      if (change != nullptr && change->fenced == 1)
+        log_.warn(
+            "Fencing broker {}: its connections have closed, or it has sent no heartbeat for broker.session.timeout.ms",
+            change->broker_id);
+    }
     if (records.empty()) records = controller.tokens().sweep(controller.image(), now, context.expiry_now);
     return {std::move(records), controller::Atomicity::divisible};
   }
@@ -41,6 +48,7 @@ class TickEvent final : public ControllerEvent {
  private:
   BrokerConnections::Changes changes_;
   Instant created_;
+  Logger log_;
   Outcome outcome_ = Outcome::decided;
   io::Promise<Outcome> done_;
 };
@@ -127,7 +135,7 @@ io::Task<void> ActiveController::run_ticks(std::uint64_t generation) {
     if (!brokers_.has_changes()) co_await tick_due_.wait(wake);
     if (!leader_.is_current(generation)) break;
     auto [promise, decided] = reactor_.make_future<Outcome>();
-    events_.submit(std::make_unique<TickEvent>(brokers_.take_changes(), reactor_.now(), std::move(promise)));
+    events_.submit(std::make_unique<TickEvent>(brokers_.take_changes(), reactor_.now(), log_, std::move(promise)));
     const Outcome outcome = co_await std::move(decided);
     earliest = reactor_.now() + (outcome == Outcome::rejected ? tick_retry_delay : min_tick_interval);
   }

@@ -242,8 +242,8 @@ io::Task<bool> RaftFollower::fetch_once() {
   }
   if (is_from_leader(response->value, options_.node)) {
     const std::string why = fmt::format(
-        "node.id {} is in use by the active controller at {}:{}: give this node an id of its own, and format its "
-        "directories again",
+        "node.id {} is in use by the active controller at {}:{}: give this node an id of its own, and empty and "
+        "format its directories",
         options_.node, channel->address().host, channel->address().port);
     if (!status_.catching_up()) log_error_once(why);
     status_.end_catch_up(failure(why));
