@@ -47,9 +47,10 @@ class ShareState(NodeTest):
         starts = iter(range(8, 10**6))
 
         def write_and_check():
-            written = self.call(WRITE, StateEpoch=1, LeaderEpoch=4, StartOffset=min(next(starts), 20), DeliveryCompleteCount=6, StateBatches=accepted)
+            start = min(next(starts), 20)
+            written = self.call(WRITE, StateEpoch=1, LeaderEpoch=4, StartOffset=start, DeliveryCompleteCount=6, StateBatches=accepted)
             self.assertEqual(written["ErrorCode"], 0)
-            return self.log_start() > 20
+            return start == 20 and self.log_start() > 20  # periodic snapshots can prune the log after fewer writes
 
         until(PATIENCE, "the log is pruned", write_and_check)
         self.node.kill()
