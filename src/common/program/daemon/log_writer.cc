@@ -71,7 +71,11 @@ void LogWriter::append_dropped_line() {
 void LogWriter::keep_recent(const LogLine& line) {
   std::string text;
   append_log_line(text, options_.format, now(), line);
-  recent_.add(text, line.level >= LogLevel::warn);
+  if (line.level >= LogLevel::warn) {
+    recent_.add_warning(text);
+  } else {
+    recent_.add(text);
+  }
 }
 
 std::string LogWriter::recent_lines() {

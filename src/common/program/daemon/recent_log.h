@@ -16,7 +16,8 @@ class RecentLog {
   explicit RecentLog(std::size_t kept_bytes = 256 << 10) : kept_bytes_(kept_bytes) {}
 
   // `line` ends with a line break.
-  void add(std::string_view line, bool is_warning);
+  void add(std::string_view line);
+  void add_warning(std::string_view line);
   // Oldest first: the warnings that have left the buffer of all lines, and then that buffer.
   std::string text() const;
 
