@@ -14,7 +14,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from build_support import unity, unity_files
-from build_support.dependencies.check import parse
+from build_support.dependencies.check import module_of_folder, parse
 from build_support.targets import Target, read_targets
 
 ROOT = Path(__file__).resolve().parents[1]
@@ -30,7 +30,7 @@ class Plan:
 def module_of(source: str) -> str:
     """The name of its target. Empty for a generated source."""
     folder, prefix = os.path.dirname(source), f"{ROOT}/src/"
-    return folder.removeprefix(prefix).replace("/", "_") if folder.startswith(prefix) else ""
+    return module_of_folder(folder.removeprefix(prefix)).replace("/", "_") if folder.startswith(prefix) else ""
 
 
 def plan_for(module: str, roots: Collection[str], targets: Mapping[str, Target]) -> Plan:

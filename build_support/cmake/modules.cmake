@@ -25,6 +25,7 @@ function(highwater_compile_together name)
 endfunction()
 
 # highwater_module(PATH ...): the folder src/PATH is a library. Its target is PATH with _ for /.
+#   FOLDERS         its subfolders, on one line; any other subfolder is a module of its own
 #   DEPS            modules whose headers it includes, or which implement the public headers that it uses.
 #                   common/foundation/base is implied
 #   LIBRARIES       libraries from libraries.cmake
@@ -39,7 +40,7 @@ endfunction()
 #   FOR_TESTS       only tests use it
 function(highwater_module path)
   cmake_parse_arguments(ARG "COLD;ADMIN;NO_EXCEPTIONS;PARSER;FOR_TESTS" "CONNECTORS"
-    "DEPS;LIBRARIES;GENERATED;DEFINITIONS;HOT_FILES;COLD_FILES;ADMIN_FILES;TEST_DEPS;TEST_LIBRARIES" ${ARGN})
+    "FOLDERS;DEPS;LIBRARIES;GENERATED;DEFINITIONS;HOT_FILES;COLD_FILES;ADMIN_FILES;TEST_DEPS;TEST_LIBRARIES" ${ARGN})
   if(ARG_UNPARSED_ARGUMENTS)
     message(FATAL_ERROR "${path}: unknown arguments ${ARG_UNPARSED_ARGUMENTS}")
   endif()
@@ -50,7 +51,9 @@ function(highwater_module path)
   highwater_targets_of(name ${path})
   highwater_targets_of(deps ${ARG_DEPS})
   list(APPEND deps ${ARG_LIBRARIES})
-  file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/src/${path}/*.cc)
+  list(TRANSFORM ARG_FOLDERS PREPEND ${path}/)
+  set(folders ${path} ${ARG_FOLDERS})
+  highwater_files_in(sources "${folders}" *.cc)
   list(FILTER sources EXCLUDE REGEX "_(test|fuzz)\\.cc$")
   list(APPEND sources ${ARG_GENERATED})
 
@@ -59,7 +62,14 @@ function(highwater_module path)
     highwater_connectors(${ARG_CONNECTORS} ${name})
   endif()
   highwater_targets_of(test_deps ${ARG_TEST_DEPS})
-  highwater_module_tests(${path} ${ARG_PARSER} ${name} ${test_deps} ${ARG_TEST_LIBRARIES})
+  highwater_module_tests(${path} "${folders}" ${ARG_PARSER} ${name} ${test_deps} ${ARG_TEST_LIBRARIES})
+endfunction()
+
+function(highwater_files_in result folders pattern)
+  list(TRANSFORM folders PREPEND ${CMAKE_SOURCE_DIR}/src/)
+  list(TRANSFORM folders APPEND /${pattern})
+  file(GLOB files CONFIGURE_DEPENDS ${folders})
+  set(${result} ${files} PARENT_SCOPE)
 endfunction()
 
 # Sets `levels` and each LEVEL_sources from the caller's ARG_ variables.

@@ -14,6 +14,7 @@ from pathlib import Path, PurePosixPath
 
 ROOT = Path(__file__).resolve().parents[2]
 INCLUDE = re.compile(r'\n[ \t]*+#\s*include\s*(["<])([^">]+)[">]')
+FOLDERS = re.compile(r"highwater_module\((\S+)[^)]*\sFOLDERS ([a-z_ ]+)")
 TEST_FILE = re.compile(r"test_.*|.*(_test|_fuzz|test_support)")
 
 header_path = cache(PurePosixPath)
@@ -33,6 +34,17 @@ def parse(text: str) -> Declarations:
     for kind, name, *lists in map(str.split, text.splitlines()):
         kinds[kind][name] = {key: values.split(",") if values else [] for key, values in (one.split("=") for one in lists)}
     return Declarations(kinds["component"], kinds["module"])
+
+
+@cache
+def subfolder_modules() -> dict[str, str]:
+    """The module of each folder that FOLDERS names. It is read from the sources, so that it needs no configured tree."""
+    texts = (file.read_text() for file in ROOT.glob("src/*/CMakeLists.txt"))
+    return {f"{module}/{name}": module for text in texts for module, names in FOLDERS.findall(text) for name in names.split()}
+
+
+def module_of_folder(folder: str) -> str:
+    return subfolder_modules().get(folder, folder)
 
 
 def component_of(module: str) -> str:
@@ -74,7 +86,7 @@ def include_error(declared: Declarations, module: str, is_test: bool, header: Pu
         name = header.parts[1].removesuffix(".h")
         owner = next((component for component, lists in declared.components.items() if name in lists["PUBLIC_HEADERS"]), None)
         return unusable(declared, module, owner) if owner else "no component has it in PUBLIC_HEADERS"
-    target = str(header.parent)
+    target = module_of_folder(str(header.parent))
     if target == module or is_test and target == "tests/fuzz":
         return None
     if target not in declared.modules:
@@ -103,9 +115,10 @@ def includes(declared: Declarations, file: Path) -> Iterator[tuple[int, PurePosi
 def source_errors(declared: Declarations, root: Path) -> Iterator[str]:
     error_of = cache(partial(include_error, declared))  # the check runs before every test, so it avoids repeated work
     for folder, _, files in sorted(os.walk(root / "src")):
-        module, parent = os.path.relpath(folder, root / "src"), Path(folder)
+        relative, parent = os.path.relpath(folder, root / "src"), Path(folder)
+        module = module_of_folder(relative)
         for file in sorted(parent / name for name in files if name.endswith((".h", ".cc", ".inc"))):
-            name = os.path.normpath(f"src/{module}/{file.name}")
+            name = os.path.normpath(f"src/{relative}/{file.name}")
             if module not in declared.modules:
                 yield f"{name}: {module} is no module; declare it with highwater_module in {declared_in(module)}"
                 continue

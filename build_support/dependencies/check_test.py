@@ -55,6 +55,11 @@ class Includes(unittest.TestCase):
             self.assertIn(f"{file}:2: may not include {header[1:-1]}: ", found)
             self.assertIn(reason, found)
 
+    def test_a_subfolder_in_folders_belongs_to_its_module(self):
+        declared = DECLARATIONS + "module broker/engine/log/storage DEPS= TEST_DEPS=\n"
+        self.assertEqual(check("src/broker/engine/log/storage/commit/a.cc", '"broker/engine/log/storage/files/a.h"', declared), "")
+        self.assertIn("does not depend on broker/engine/log/storage (", check("src/broker/machines/a.cc", '"broker/engine/log/storage/files/a.h"', declared))
+
     def test_a_folder_must_be_declared(self):
         self.assertIn("sql/plan is no module; declare it with highwater_module in src/sql/CMakeLists.txt", check("src/sql/plan/a.cc"))
 

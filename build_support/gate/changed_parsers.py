@@ -8,14 +8,16 @@ import sys
 from collections.abc import Iterable
 from pathlib import Path
 
+from build_support.dependencies.check import module_of_folder
 from build_support.gate.changes import changes
 
 ROOT = Path(__file__).resolve().parents[2]
 
 
 def tests_of(folder: Path, root: Path) -> set[str]:
-    module = "_".join(folder.relative_to(root / "src").parts)
-    return {module, *(f"{module}_{target.stem}" for target in folder.glob("*_fuzz.cc"))}
+    path = module_of_folder("/".join(folder.relative_to(root / "src").parts))
+    module = path.replace("/", "_")
+    return {module, *(f"{module}_{target.stem}" for target in (root / "src" / path).glob("*_fuzz.cc"))}
 
 
 def affected_tests(files: Iterable[Path], root: Path) -> set[str]:

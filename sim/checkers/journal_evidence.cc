@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "broker/engine/log/journal/journal_scan.h"
-#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/files/file_names.h"
 
 namespace highwater::sim {
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/engine/log/storage/checkpoint_text.h"
+#include "broker/engine/log/storage/files/checkpoint_text.h"
 #include "common/io/sim/disk.h"
 
 namespace highwater::sim {

@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
-#include "broker/engine/log/storage/checkpoint_text.h"
-#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/files/checkpoint_text.h"
+#include "broker/engine/log/storage/files/file_names.h"
 #include "common/protocol/records/batch_scan.h"
 
 namespace highwater::sim {

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "broker/engine/log/journal/journal_format.h"
-#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/files/file_names.h"
 #include "faults/file_damage.h"
 
 namespace highwater::sim {

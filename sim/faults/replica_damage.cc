@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
-#include "broker/engine/log/storage/checkpoint_text.h"
-#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/files/checkpoint_text.h"
+#include "broker/engine/log/storage/files/file_names.h"
 #include "broker/engine/quorum/metadata_log/metadata_publisher.h"
 #include "broker/node/components.h"
 #include "broker/node/node.h"

@@ -65,6 +65,7 @@ highwater_module(broker/engine/log/journal NO_EXCEPTIONS
   DEPS common/foundation/crypto common/io common/protocol/records
   TEST_DEPS common/io/sim)
 highwater_module(broker/engine/log/storage NO_EXCEPTIONS
+  FOLDERS commit compaction disk files opening reading retention segments transactions
   DEPS broker/engine/log/journal broker/machines/disk broker/machines/log broker/machines/recovery broker/machines/replica
     broker/machines/tiering common/foundation/compress common/foundation/crypto common/foundation/metrics common/io common/machines/configs
     common/protocol/api common/protocol/records

@@ -1,5 +1,5 @@
 // The main function of all test programs. Beside doctest's options, the first argument may be one of:
-//   --module=PATH         only the cases of the folder src/PATH; --folder=PATH for a folder outside src
+//   --module=PATH,...     only the cases of these folders in src; --folder=PATH for a folder outside src
 //   --fuzz=FILE FINDINGS  replays the fuzz target of that source file
 #define DOCTEST_CONFIG_IMPLEMENT
 #include <doctest/doctest.h>
@@ -8,6 +8,7 @@
 #include <cstdlib>
 #include <optional>
 #include <set>
+#include <sstream>
 #include <string>
 #include <string_view>
 
@@ -23,10 +24,13 @@ std::optional<std::string> value_of(std::string_view argument, std::string_view 
 }
 
 // doctest's own filters would count the other cases as skipped, and a skipped case fails the gate.
-void keep_cases_of(const std::string& folder) {
+void keep_cases_of(const std::string& root, const std::string& folders) {
   std::erase_if(doctest::detail::getRegisteredTests(), [&](const doctest::detail::TestCase& test) {
     const std::string_view file = test.m_file.c_str();
-    return !file.substr(0, file.rfind('/')).ends_with(folder);
+    std::istringstream list(folders);
+    for (std::string folder; std::getline(list, folder, ',');)
+      if (file.substr(0, file.rfind('/')).ends_with(root + folder)) return false;
+    return true;
   });
 }
 
@@ -49,8 +53,8 @@ int main(int argc, char** argv) {
   highwater::violation_handler = [](highwater::Violation violation, const char* file, int line) {
     ADD_FAIL_CHECK_AT(file, line, "broken invariant: " << std::string(violation));
   };
-  if (const auto module = value_of(first, "--module=")) keep_cases_of("src/" + *module);
-  if (const auto folder = value_of(first, "--folder=")) keep_cases_of(*folder);
+  if (const auto module = value_of(first, "--module=")) keep_cases_of("src/", *module);
+  if (const auto folder = value_of(first, "--folder=")) keep_cases_of("", *folder);
   if (doctest::detail::getRegisteredTests().empty()) {
     std::fprintf(stderr, "This program has no test case for %s\n", std::string(first).c_str());
     return 1;

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/engine/log/storage/disk_budget.h"
+#include "broker/engine/log/storage/disk/disk_budget.h"
 #include "broker/machines/replica/disk_reserve.h"
 #include "broker/node/reserve_file.h"
 #include "common/foundation/base/log.h"

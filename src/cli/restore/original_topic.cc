@@ -10,7 +10,7 @@
 #include <set>
 #include <utility>
 
-#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/files/file_names.h"
 #include "broker/engine/quorum/metadata_log/meta_properties.h"
 #include "broker/engine/quorum/metadata_log/sound_prefix.h"
 #include "broker/recovery/backup/folder_copy.h"

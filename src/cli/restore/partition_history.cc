@@ -10,8 +10,8 @@
 #include <optional>
 #include <utility>
 
-#include "broker/engine/log/storage/batch_sequence.h"
-#include "broker/engine/log/storage/segment_scanner.h"
+#include "broker/engine/log/storage/segments/batch_sequence.h"
+#include "broker/engine/log/storage/segments/segment_scanner.h"
 #include "broker/machines/log/batch_facts.h"
 #include "broker/recovery/bucket/stored_segments.h"
 #include "broker/recovery/integrity/damaged_ranges.h"

@@ -3,7 +3,7 @@
 
 #include <map>
 
-#include "broker/engine/log/storage/txn_index.h"
+#include "broker/engine/log/storage/transactions/txn_index.h"
 #include "broker/machines/tiering/remote_segment.h"
 #include "common/foundation/base/bytes.h"
 #include "common/foundation/base/result.h"

@@ -5,8 +5,8 @@
 #include <string>
 #include <utility>
 
-#include "broker/engine/log/storage/disk_budget.h"
-#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/disk/disk_budget.h"
+#include "broker/engine/log/storage/files/file_names.h"
 
 namespace highwater::engine {
 

@@ -14,7 +14,7 @@
 #include "broker/engine/cleaner/cleaner_slots.h"
 #include "broker/engine/cleaner/compaction_settings.h"
 #include "broker/engine/log/dirs/log_dirs_proxy.h"
-#include "broker/engine/log/storage/compaction_pass.h"
+#include "broker/engine/log/storage/compaction/compaction_pass.h"
 #include "broker/engine/replication/partition/hosted_partitions.h"
 #include "broker/machines/replica/compaction_hold.h"
 #include "common/foundation/base/log.h"

@@ -4,7 +4,7 @@
 #include <map>
 #include <utility>
 
-#include "broker/engine/log/storage/disk_budget.h"
+#include "broker/engine/log/storage/disk/disk_budget.h"
 #include "broker/engine/replication/partition/remote_copies.h"
 #include "broker/engine/replication/partition/remote_guard.h"
 #include "common/foundation/base/planted.h"

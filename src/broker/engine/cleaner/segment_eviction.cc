@@ -5,8 +5,8 @@
 #include <optional>
 #include <utility>
 
-#include "broker/engine/log/storage/disk_budget.h"
-#include "broker/engine/log/storage/tiered_log.h"
+#include "broker/engine/log/storage/disk/disk_budget.h"
+#include "broker/engine/log/storage/retention/tiered_log.h"
 #include "broker/engine/replication/partition/log_use.h"
 
 namespace highwater::engine {

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "broker/engine/coordination/state_loader.h"
-#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/files/file_names.h"
 #include "common/foundation/base/planted.h"
 
 namespace highwater::engine {

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "broker/engine/log/dirs/journal_replay.h"
-#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/files/file_names.h"
 #include "common/protocol/records/batch_scan.h"
 #include "common/protocol/records/record_reader.h"
 

@@ -1,5 +1,5 @@
 // The commit path of one log: how far it is written and durable, and which disk operation it waits for.
-// engine/log/storage/log_committer.h drives it. Offsets are ends, that is one past the last record.
+// engine/log/storage/commit/log_committer.h drives it. Offsets are ends, that is one past the last record.
 //
 //   Idle ─► Choosing ─► Idle
 //            ▲    └─► Collecting, Writing, Journaling or Syncing ─┐

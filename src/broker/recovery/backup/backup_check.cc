@@ -12,9 +12,9 @@
 
 #include "broker/engine/log/dirs/directory_manifest.h"
 #include "broker/engine/log/dirs/replica_list.h"
-#include "broker/engine/log/storage/file_names.h"
-#include "broker/engine/log/storage/segment_extents.h"
-#include "broker/engine/log/storage/tiered_log.h"
+#include "broker/engine/log/storage/files/file_names.h"
+#include "broker/engine/log/storage/retention/tiered_log.h"
+#include "broker/engine/log/storage/segments/segment_extents.h"
 #include "broker/engine/quorum/metadata_log/sound_prefix.h"
 #include "broker/machines/recovery/readability.h"
 #include "broker/recovery/integrity/segment_scan.h"

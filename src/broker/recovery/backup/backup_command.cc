@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "broker/engine/log/journal/journal_format.h"
-#include "broker/engine/log/storage/checkpoint_text.h"
-#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/files/checkpoint_text.h"
+#include "broker/engine/log/storage/files/file_names.h"
 #include "broker/engine/quorum/metadata_log/meta_properties.h"
 #include "broker/recovery/backup/backup_check.h"
 #include "broker/recovery/backup/commands.h"

@@ -11,12 +11,12 @@
 #include <utility>
 #include <vector>
 
-#include "broker/engine/log/storage/batch_sequence.h"
-#include "broker/engine/log/storage/checkpoint_text.h"
-#include "broker/engine/log/storage/file_names.h"
-#include "broker/engine/log/storage/segment_extents.h"
-#include "broker/engine/log/storage/segment_scanner.h"
-#include "broker/engine/log/storage/segment_writer.h"
+#include "broker/engine/log/storage/files/checkpoint_text.h"
+#include "broker/engine/log/storage/files/file_names.h"
+#include "broker/engine/log/storage/segments/batch_sequence.h"
+#include "broker/engine/log/storage/segments/segment_extents.h"
+#include "broker/engine/log/storage/segments/segment_scanner.h"
+#include "broker/engine/log/storage/segments/segment_writer.h"
 #include "broker/recovery/backup/commands.h"
 #include "broker/recovery/backup/folder_copy.h"
 #include "broker/recovery/backup/node_directories.h"

@@ -5,7 +5,7 @@
 
 #include <cerrno>
 
-#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/files/file_names.h"
 #include "broker/node/config/load.h"
 #include "broker/recovery/backup/manifest.h"
 #include "broker/recovery/backup/restoring_user.h"

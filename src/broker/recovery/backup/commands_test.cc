@@ -1,5 +1,5 @@
 // The commands on the simulator's disk, with seeded damage and power cuts.
-#include "broker/engine/log/storage/segment_writer.h"
+#include "broker/engine/log/storage/segments/segment_writer.h"
 #include "broker/recovery/backup/test_commands.h"
 
 namespace highwater::node::backup {

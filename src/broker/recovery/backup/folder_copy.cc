@@ -9,10 +9,10 @@
 #include <string_view>
 #include <utility>
 
-#include "broker/engine/log/storage/file_names.h"
-#include "broker/engine/log/storage/segment_extents.h"
-#include "broker/engine/log/storage/segment_scanner.h"
-#include "broker/engine/log/storage/tiered_log.h"
+#include "broker/engine/log/storage/files/file_names.h"
+#include "broker/engine/log/storage/retention/tiered_log.h"
+#include "broker/engine/log/storage/segments/segment_extents.h"
+#include "broker/engine/log/storage/segments/segment_scanner.h"
 #include "broker/engine/quorum/metadata_log/meta_properties.h"
 #include "broker/machines/log/offset_jump.h"
 #include "broker/recovery/integrity/damaged_ranges.h"

@@ -8,11 +8,11 @@
 #include <string_view>
 
 #include "broker/engine/log/dirs/folder_evidence.h"
-#include "broker/engine/log/storage/checkpoint_text.h"
-#include "broker/engine/log/storage/file_names.h"
-#include "broker/engine/log/storage/segment_extents.h"
-#include "broker/engine/log/storage/segment_scanner.h"
-#include "broker/engine/log/storage/tiered_log.h"
+#include "broker/engine/log/storage/files/checkpoint_text.h"
+#include "broker/engine/log/storage/files/file_names.h"
+#include "broker/engine/log/storage/retention/tiered_log.h"
+#include "broker/engine/log/storage/segments/segment_extents.h"
+#include "broker/engine/log/storage/segments/segment_scanner.h"
 #include "broker/engine/quorum/metadata_log/snapshot_file.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/crypto/crc32c.h"

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/files/file_names.h"
 #include "common/io/linux/linux_host.h"
 #include "common/protocol/records/batch_builder.h"
 

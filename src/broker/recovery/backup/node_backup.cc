@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <cstdlib>
 
-#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/files/file_names.h"
 #include "broker/recovery/backup/transaction_states.h"
 #include "common/foundation/base/try.h"
 #include "common/protocol/api/internal_topics.h"

@@ -4,7 +4,7 @@
 #include <cstddef>
 #include <utility>
 
-#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/files/file_names.h"
 #include "common/foundation/base/try.h"
 
 namespace highwater::node::backup {

@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/files/file_names.h"
 #include "broker/recovery/backup/commands.h"
 #include "broker/recovery/backup/folder_copy.h"
 #include "broker/recovery/backup/node_directories.h"

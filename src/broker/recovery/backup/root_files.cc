@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "broker/engine/log/dirs/directory_manifest.h"
-#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/files/file_names.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/crypto/crc32c.h"
 

@@ -11,7 +11,7 @@
 
 #include "broker/engine/log/dirs/directory_manifest.h"
 #include "broker/engine/log/dirs/replica_list.h"
-#include "broker/engine/log/storage/checkpoint_text.h"
+#include "broker/engine/log/storage/files/checkpoint_text.h"
 #include "broker/recovery/backup/manifest.h"
 #include "common/foundation/base/result.h"
 #include "common/io/host.h"

@@ -7,7 +7,7 @@
 #include <optional>
 #include <string_view>
 
-#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/files/file_names.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/crypto/crc32c.h"
 

@@ -8,8 +8,8 @@
 #include <utility>
 #include <vector>
 
-#include "broker/engine/log/storage/checkpoint_text.h"
-#include "broker/engine/log/storage/segment_scanner.h"
+#include "broker/engine/log/storage/files/checkpoint_text.h"
+#include "broker/engine/log/storage/segments/segment_scanner.h"
 #include "broker/recovery/backup/manifest.h"
 #include "broker/recovery/backup/progress.h"
 #include "common/foundation/base/result.h"

@@ -15,9 +15,9 @@
 #include <utility>
 #include <vector>
 
-#include "broker/engine/log/storage/checkpoint_text.h"
-#include "broker/engine/log/storage/compaction_pass.h"
-#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/compaction/compaction_pass.h"
+#include "broker/engine/log/storage/files/checkpoint_text.h"
+#include "broker/engine/log/storage/files/file_names.h"
 #include "broker/engine/log/storage/test_store.h"
 #include "broker/recovery/backup/commands.h"
 #include "broker/recovery/integrity/segment_scan.h"

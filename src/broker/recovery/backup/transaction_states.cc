@@ -6,7 +6,7 @@
 #include <map>
 #include <utility>
 
-#include "broker/engine/log/storage/segment_scanner.h"
+#include "broker/engine/log/storage/segments/segment_scanner.h"
 #include "broker/machines/txn/state_log_records.h"
 #include "common/foundation/base/try.h"
 #include "common/protocol/records/record_reader.h"

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <set>
 
-#include "broker/engine/log/storage/txn_index.h"
+#include "broker/engine/log/storage/transactions/txn_index.h"
 #include "broker/machines/log/producer_snapshot.h"
 #include "broker/recovery/bucket/stored_segments.h"
 #include "common/machines/configs/restore_keys.h"

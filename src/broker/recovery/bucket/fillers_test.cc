@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/engine/log/storage/txn_index.h"
+#include "broker/engine/log/storage/transactions/txn_index.h"
 #include "broker/engine/remote/storage/segment_checker.h"
 #include "broker/machines/log/batch_facts.h"
 #include "broker/machines/log/producer_snapshot.h"

@@ -6,7 +6,7 @@
 #include <array>
 #include <numeric>
 
-#include "broker/engine/log/storage/segment_index.h"
+#include "broker/engine/log/storage/segments/segment_index.h"
 #include "broker/engine/remote/storage/saved_state.h"
 #include "common/machines/configs/restore_keys.h"
 #include "common/protocol/records/batch_view.h"

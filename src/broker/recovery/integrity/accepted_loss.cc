@@ -7,10 +7,10 @@
 #include <set>
 #include <utility>
 
-#include "broker/engine/log/storage/file_names.h"
-#include "broker/engine/log/storage/foreign_segment.h"
-#include "broker/engine/log/storage/segment_writer.h"
-#include "broker/engine/log/storage/txn_index.h"
+#include "broker/engine/log/storage/files/file_names.h"
+#include "broker/engine/log/storage/segments/foreign_segment.h"
+#include "broker/engine/log/storage/segments/segment_writer.h"
+#include "broker/engine/log/storage/transactions/txn_index.h"
 #include "broker/machines/log/limits.h"
 #include "broker/machines/log/producer_snapshot.h"
 #include "broker/recovery/integrity/segment_scan.h"

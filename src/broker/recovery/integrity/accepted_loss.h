@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "broker/engine/log/storage/segment_extents.h"
-#include "broker/engine/log/storage/segment_source.h"
+#include "broker/engine/log/storage/segments/segment_extents.h"
+#include "broker/engine/log/storage/segments/segment_source.h"
 #include "broker/recovery/integrity/lost_markers.h"
 #include "common/foundation/base/ids.h"
 #include "common/foundation/base/result.h"

@@ -5,7 +5,7 @@
 #include <map>
 #include <string_view>
 
-#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/files/file_names.h"
 #include "broker/engine/log/storage/test_store.h"
 #include "common/protocol/records/control_records.h"
 

@@ -5,7 +5,7 @@
 #include <span>
 #include <utility>
 
-#include "broker/engine/log/storage/log_send.h"
+#include "broker/engine/log/storage/reading/log_send.h"
 #include "broker/machines/log/batch_facts.h"
 #include "common/protocol/records/batch_scan.h"
 

@@ -13,11 +13,11 @@
 #include <optional>
 #include <vector>
 
-#include "broker/engine/log/storage/batch_rules.h"
-#include "broker/engine/log/storage/open_files.h"
-#include "broker/engine/log/storage/segment_index.h"
-#include "broker/engine/log/storage/tail.h"
-#include "broker/engine/log/storage/txn_index_check.h"
+#include "broker/engine/log/storage/commit/tail.h"
+#include "broker/engine/log/storage/files/open_files.h"
+#include "broker/engine/log/storage/segments/batch_rules.h"
+#include "broker/engine/log/storage/segments/segment_index.h"
+#include "broker/engine/log/storage/transactions/txn_index_check.h"
 #include "broker/recovery/integrity/page_cache_share.h"
 #include "common/io/reactor.h"
 

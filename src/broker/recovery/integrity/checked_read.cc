@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/engine/log/storage/log_send.h"
+#include "broker/engine/log/storage/reading/log_send.h"
 #include "broker/engine/replication/partition/log_use.h"
 #include "broker/recovery/integrity/segment_access.h"
 #include "broker/recovery/integrity/segment_scan.h"

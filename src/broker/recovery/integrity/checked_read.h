@@ -9,7 +9,7 @@
 // follower that repeats a fetch, which is what it does after it has rejected a batch, gets a checked copy.
 #pragma once
 
-#include "broker/engine/log/storage/batch_rules.h"
+#include "broker/engine/log/storage/segments/batch_rules.h"
 #include "broker/engine/replication/partition/hosted_partitions.h"
 #include "broker/recovery/integrity/file_reads.h"
 

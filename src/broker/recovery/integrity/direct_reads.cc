@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/engine/log/storage/log_send.h"
+#include "broker/engine/log/storage/reading/log_send.h"
 #include "common/foundation/base/check.h"
 
 namespace highwater::engine {

@@ -4,8 +4,8 @@
 #include <array>
 #include <utility>
 
-#include "broker/engine/log/storage/batch_lookup.h"
-#include "broker/engine/log/storage/tiered_log.h"
+#include "broker/engine/log/storage/reading/batch_lookup.h"
+#include "broker/engine/log/storage/retention/tiered_log.h"
 
 namespace highwater::engine {
 

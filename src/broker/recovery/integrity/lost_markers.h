@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/engine/log/storage/txn_index.h"
+#include "broker/engine/log/storage/transactions/txn_index.h"
 #include "broker/machines/log/batch_facts.h"
 
 namespace highwater::engine {

@@ -4,7 +4,7 @@
 #include <optional>
 #include <utility>
 
-#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/files/file_names.h"
 #include "broker/recovery/integrity/segment_scan.h"
 
 namespace highwater::engine {

@@ -4,7 +4,7 @@
 
 #include <utility>
 
-#include "broker/engine/log/storage/segment_writer.h"
+#include "broker/engine/log/storage/segments/segment_writer.h"
 #include "common/foundation/base/try.h"
 
 namespace highwater::engine {

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/engine/log/storage/batch_sequence.h"
-#include "broker/engine/log/storage/segment_scanner.h"
+#include "broker/engine/log/storage/segments/batch_sequence.h"
+#include "broker/engine/log/storage/segments/segment_scanner.h"
 
 namespace highwater::engine {
 

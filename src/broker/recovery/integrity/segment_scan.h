@@ -8,8 +8,8 @@
 #include <optional>
 #include <vector>
 
-#include "broker/engine/log/storage/batch_rules.h"
-#include "broker/engine/log/storage/segment_source.h"
+#include "broker/engine/log/storage/segments/batch_rules.h"
+#include "broker/engine/log/storage/segments/segment_source.h"
 #include "broker/machines/log/batch_facts.h"
 
 namespace highwater::engine {

@@ -11,9 +11,9 @@
 #include <utility>
 #include <vector>
 
-#include "broker/engine/log/storage/file_names.h"
-#include "broker/engine/log/storage/producer_rebuild.h"
-#include "broker/engine/log/storage/tiered_log.h"
+#include "broker/engine/log/storage/files/file_names.h"
+#include "broker/engine/log/storage/opening/producer_rebuild.h"
+#include "broker/engine/log/storage/retention/tiered_log.h"
 #include "broker/machines/log/producer_snapshot.h"
 #include "broker/recovery/integrity/checked_read.h"
 #include "broker/recovery/integrity/segment_access.h"

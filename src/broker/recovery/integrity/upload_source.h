@@ -7,7 +7,7 @@
 #include <optional>
 #include <vector>
 
-#include "broker/engine/log/storage/open_files.h"
+#include "broker/engine/log/storage/files/open_files.h"
 #include "broker/engine/replication/partition/hosted_partitions.h"
 #include "broker/machines/log/epochs.h"
 #include "common/foundation/base/result.h"

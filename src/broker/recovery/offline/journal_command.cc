@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "broker/engine/log/dirs/folder_evidence.h"
-#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/files/file_names.h"
 #include "broker/engine/quorum/metadata_log/meta_properties.h"
 #include "broker/node/config/load.h"
 #include "broker/node/directory_locks.h"

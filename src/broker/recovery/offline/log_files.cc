@@ -5,8 +5,8 @@
 #include <optional>
 #include <utility>
 
-#include "broker/engine/log/storage/checkpoint_text.h"
-#include "broker/engine/log/storage/tiered_log.h"
+#include "broker/engine/log/storage/files/checkpoint_text.h"
+#include "broker/engine/log/storage/retention/tiered_log.h"
 
 namespace highwater::node {
 

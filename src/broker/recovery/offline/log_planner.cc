@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/files/file_names.h"
 #include "broker/machines/restore/resumption.h"
 #include "broker/machines/tiering/metadata_records.h"
 #include "broker/recovery/bucket/stored_log.h"

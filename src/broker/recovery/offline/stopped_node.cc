@@ -11,8 +11,8 @@
 #include <utility>
 
 #include "broker/engine/log/dirs/replica_list.h"
-#include "broker/engine/log/storage/checkpoint_text.h"
-#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/files/checkpoint_text.h"
+#include "broker/engine/log/storage/files/file_names.h"
 #include "common/io/linux/linux_host.h"
 
 namespace highwater::node {

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "broker/engine/log/dirs/disk_check_file.h"
-#include "broker/engine/log/storage/disk_budget.h"
+#include "broker/engine/log/storage/disk/disk_budget.h"
 #include "broker/engine/replication/partition/hosted_partitions.h"
 #include "broker/engine/replication/replica_manager/replica_manager.h"
 

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/files/file_names.h"
 #include "broker/engine/replication/replica_manager/replica_manager.h"
 #include "broker/recovery/repair/compacted_repair.h"
 #include "broker/recovery/repair/handover.h"

@@ -3,7 +3,7 @@
 // begins once per interval, or when the previous one ends if that took longer.
 #pragma once
 
-#include "broker/engine/log/storage/txn_outcomes.h"
+#include "broker/engine/log/storage/transactions/txn_outcomes.h"
 #include "broker/recovery/repair/options.h"
 #include "broker/recovery/repair/segment_target.h"
 #include "common/foundation/base/log.h"

@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/engine/log/storage/disk_budget.h"
-#include "broker/engine/log/storage/file_names.h"
-#include "broker/engine/log/storage/segment_writer.h"
+#include "broker/engine/log/storage/disk/disk_budget.h"
+#include "broker/engine/log/storage/files/file_names.h"
+#include "broker/engine/log/storage/segments/segment_writer.h"
 #include "broker/engine/replication/partition/log_use.h"
 #include "broker/engine/replication/partition/remote_copies.h"
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/engine/log/storage/checkpoint_text.h"
-#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/files/checkpoint_text.h"
+#include "broker/engine/log/storage/files/file_names.h"
 #include "broker/recovery/integrity/checked_read.h"
 #include "broker/recovery/integrity/refused_read.h"
 #include "broker/recovery/integrity/segment_access.h"

@@ -3,7 +3,7 @@
 #include <map>
 #include <utility>
 
-#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/files/file_names.h"
 #include "broker/engine/replication/replica_manager/partition_router.h"
 #include "broker/server/handlers/cordoned.h"
 #include "broker/server/handlers/handlers.h"

@@ -7,7 +7,7 @@
 #include <optional>
 #include <utility>
 
-#include "broker/engine/log/storage/large_block.h"
+#include "broker/engine/log/storage/commit/large_block.h"
 #include "broker/server/network/request_header.h"
 #include "common/foundation/base/check.h"
 #include "common/foundation/wire/form.h"

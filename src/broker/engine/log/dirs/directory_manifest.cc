@@ -5,7 +5,7 @@
 #include <iterator>
 #include <utility>
 
-#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/files/file_names.h"
 #include "common/foundation/base/whole_number.h"
 
 namespace highwater::engine {

@@ -13,7 +13,7 @@
 
 #include "broker/engine/log/dirs/closed_log.h"
 #include "broker/engine/log/dirs/replica_list.h"
-#include "broker/engine/log/storage/checkpoint_text.h"
+#include "broker/engine/log/storage/files/checkpoint_text.h"
 
 namespace highwater::engine {
 

@@ -8,8 +8,8 @@
 #include <utility>
 #include <vector>
 
-#include "broker/engine/log/storage/checkpoint_text.h"
-#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/files/checkpoint_text.h"
+#include "broker/engine/log/storage/files/file_names.h"
 
 namespace highwater::engine {
 

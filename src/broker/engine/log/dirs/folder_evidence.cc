@@ -8,11 +8,11 @@
 #include <utility>
 #include <vector>
 
-#include "broker/engine/log/storage/checkpoint_text.h"
-#include "broker/engine/log/storage/file_names.h"
-#include "broker/engine/log/storage/open_files.h"
-#include "broker/engine/log/storage/open_log.h"
-#include "broker/engine/log/storage/segment_scanner.h"
+#include "broker/engine/log/storage/files/checkpoint_text.h"
+#include "broker/engine/log/storage/files/file_names.h"
+#include "broker/engine/log/storage/files/open_files.h"
+#include "broker/engine/log/storage/opening/open_log.h"
+#include "broker/engine/log/storage/segments/segment_scanner.h"
 #include "broker/machines/log/batch_facts.h"
 #include "broker/machines/log/epochs.h"
 

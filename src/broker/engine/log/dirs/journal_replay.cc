@@ -16,8 +16,8 @@
 #include "broker/engine/log/dirs/suspect_files.h"
 #include "broker/engine/log/journal/journal_scan.h"
 #include "broker/engine/log/journal/journal_spares.h"
-#include "broker/engine/log/storage/checkpoint_text.h"
-#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/files/checkpoint_text.h"
+#include "broker/engine/log/storage/files/file_names.h"
 #include "broker/machines/recovery/verdict.h"
 
 namespace highwater::engine {

@@ -14,8 +14,8 @@
 #include "broker/engine/log/dirs/restored_note.h"
 #include "broker/engine/log/dirs/starting_notes.h"
 #include "broker/engine/log/dirs/suspect_files.h"
-#include "broker/engine/log/storage/checkpoint_text.h"
-#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/files/checkpoint_text.h"
+#include "broker/engine/log/storage/files/file_names.h"
 #include "common/foundation/base/check.h"
 
 namespace highwater::engine {

@@ -19,7 +19,7 @@
 #include "broker/engine/log/dirs/manifest_writer.h"
 #include "broker/engine/log/dirs/offset_checkpoints.h"
 #include "broker/engine/log/dirs/preferred_directories.h"
-#include "broker/engine/log/storage/checkpoint_text.h"
+#include "broker/engine/log/storage/files/checkpoint_text.h"
 #include "broker/engine/routing/cores.h"
 #include "common/foundation/base/ids.h"
 #include "common/foundation/base/log.h"

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "broker/engine/log/dirs/suspect_files.h"
-#include "broker/engine/log/storage/checkpoint_text.h"
-#include "broker/engine/log/storage/disk_budget.h"
+#include "broker/engine/log/storage/disk/disk_budget.h"
+#include "broker/engine/log/storage/files/checkpoint_text.h"
 #include "common/foundation/base/retry.h"
 
 namespace highwater::engine {

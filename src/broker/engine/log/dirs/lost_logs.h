@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "broker/engine/log/dirs/replica_list.h"
-#include "broker/engine/log/storage/checkpoint_text.h"
+#include "broker/engine/log/storage/files/checkpoint_text.h"
 #include "broker/machines/recovery/verdict.h"
 #include "common/foundation/base/ids.h"
 #include "common/foundation/base/uuid.h"

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "broker/engine/log/dirs/directory_manifest.h"
-#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/files/file_names.h"
 #include "common/io/on_worker.h"
 
 namespace highwater::engine {

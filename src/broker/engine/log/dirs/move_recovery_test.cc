@@ -4,8 +4,8 @@
 #include <optional>
 #include <string>
 
-#include "broker/engine/log/storage/checkpoint_text.h"
-#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/files/checkpoint_text.h"
+#include "broker/engine/log/storage/files/file_names.h"
 #include "broker/engine/test_node/test_rig.h"
 
 namespace highwater::engine {

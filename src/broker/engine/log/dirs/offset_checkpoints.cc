@@ -6,7 +6,7 @@
 #include <iterator>
 #include <unordered_set>
 
-#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/files/file_names.h"
 #include "common/foundation/crypto/crc32c.h"
 
 namespace highwater::engine {

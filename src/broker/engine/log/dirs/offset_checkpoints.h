@@ -11,7 +11,7 @@
 
 #include "broker/engine/log/dirs/directory_manifest.h"
 #include "broker/engine/log/dirs/manifest_writer.h"
-#include "broker/engine/log/storage/checkpoint_text.h"
+#include "broker/engine/log/storage/files/checkpoint_text.h"
 #include "broker/engine/routing/cores.h"
 #include "common/foundation/base/ids.h"
 #include "common/foundation/base/log.h"

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "broker/engine/log/dirs/directory_manifest.h"
-#include "broker/engine/log/storage/checkpoint_text.h"
-#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/files/checkpoint_text.h"
+#include "broker/engine/log/storage/files/file_names.h"
 #include "common/foundation/crypto/crc32c.h"
 
 namespace highwater::engine {

@@ -4,7 +4,7 @@
 
 #include <vector>
 
-#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/files/file_names.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/foundation/crypto/crc32c.h"
 

@@ -7,7 +7,7 @@
 #include <span>
 #include <utility>
 
-#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/files/file_names.h"
 #include "common/foundation/crypto/crc32c.h"
 #include "common/protocol/records/batch_scan.h"
 

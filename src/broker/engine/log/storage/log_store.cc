@@ -4,11 +4,11 @@
 
 #include <algorithm>
 
-#include "broker/engine/log/storage/file_names.h"
-#include "broker/engine/log/storage/open_log.h"
-#include "broker/engine/log/storage/replace_latest.h"
-#include "broker/engine/log/storage/tiered_log.h"
-#include "broker/engine/log/storage/time_index_note.h"
+#include "broker/engine/log/storage/files/file_names.h"
+#include "broker/engine/log/storage/files/replace_latest.h"
+#include "broker/engine/log/storage/opening/open_log.h"
+#include "broker/engine/log/storage/retention/tiered_log.h"
+#include "broker/engine/log/storage/segments/time_index_note.h"
 #include "broker/machines/log/producer_snapshot.h"
 #include "broker/machines/log/roll.h"
 #include "common/foundation/base/check.h"

@@ -6,12 +6,12 @@
 #include <limits>
 #include <optional>
 
-#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/files/file_names.h"
 #include "broker/engine/log/storage/log_store.h"
-#include "broker/engine/log/storage/producer_rebuild.h"
-#include "broker/engine/log/storage/segment_scanner.h"
-#include "broker/engine/log/storage/tiered_log.h"
-#include "broker/engine/log/storage/truncate_segment.h"
+#include "broker/engine/log/storage/opening/producer_rebuild.h"
+#include "broker/engine/log/storage/retention/tiered_log.h"
+#include "broker/engine/log/storage/segments/segment_scanner.h"
+#include "broker/engine/log/storage/segments/truncate_segment.h"
 #include "common/foundation/base/check.h"
 
 namespace highwater::engine {

@@ -8,7 +8,7 @@
 #include <string>
 
 #include "broker/engine/log/storage/log_store.h"
-#include "broker/engine/log/storage/open_log.h"
+#include "broker/engine/log/storage/opening/open_log.h"
 #include "common/foundation/base/check.h"
 #include "common/io/sim/machine.h"
 #include "common/io/sim/process.h"

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/engine/log/storage/segment.h"
+#include "broker/engine/log/storage/segments/segment.h"
 #include "common/foundation/base/result.h"
 #include "common/io/task.h"
 

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "broker/engine/log/storage/log_store.h"
-#include "broker/engine/log/storage/open_log.h"
+#include "broker/engine/log/storage/opening/open_log.h"
 #include "common/io/sim/machine.h"
 #include "common/io/sim/process.h"
 #include "common/io/sim/reactor.h"

@@ -4,7 +4,7 @@
 
 #include <utility>
 
-#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/files/file_names.h"
 #include "common/protocol/records/batch_check.h"
 
 namespace highwater::engine {

@@ -3,9 +3,9 @@
 // refused, or it means the same after being written and read again.
 #include <algorithm>
 
-#include "broker/engine/log/storage/checkpoint_text.h"
-#include "broker/engine/log/storage/file_names.h"
-#include "broker/engine/log/storage/txn_index.h"
+#include "broker/engine/log/storage/files/checkpoint_text.h"
+#include "broker/engine/log/storage/files/file_names.h"
+#include "broker/engine/log/storage/transactions/txn_index.h"
 #include "broker/engine/quorum/metadata_log/meta_properties.h"
 #include "broker/engine/quorum/metadata_log/quorum_state_file.h"
 #include "broker/engine/quorum/metadata_log/snapshot_file.h"

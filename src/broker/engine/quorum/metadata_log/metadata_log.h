@@ -11,7 +11,7 @@
 #include <string_view>
 
 #include "broker/engine/log/storage/log_store.h"
-#include "broker/engine/log/storage/open_log.h"
+#include "broker/engine/log/storage/opening/open_log.h"
 #include "broker/engine/quorum/metadata_log/snapshot_files.h"
 #include "broker/engine/quorum/metadata_log/voter_checkpoint.h"
 #include "broker/machines/raft/raft.h"

@@ -7,7 +7,7 @@
 #include <optional>
 #include <string>
 
-#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/files/file_names.h"
 #include "broker/engine/quorum/metadata_log/snapshot_file.h"
 #include "broker/engine/quorum/metadata_log/sound_prefix.h"
 #include "broker/engine/quorum/metadata_log/voter_checkpoint.h"

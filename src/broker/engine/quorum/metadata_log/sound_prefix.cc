@@ -7,9 +7,9 @@
 #include <utility>
 #include <variant>
 
-#include "broker/engine/log/storage/checkpoint_text.h"
-#include "broker/engine/log/storage/file_names.h"
-#include "broker/engine/log/storage/segment_scanner.h"
+#include "broker/engine/log/storage/files/checkpoint_text.h"
+#include "broker/engine/log/storage/files/file_names.h"
+#include "broker/engine/log/storage/segments/segment_scanner.h"
 #include "broker/engine/quorum/metadata_log/damage_check.h"
 #include "broker/engine/quorum/metadata_log/metadata_log.h"
 #include "broker/engine/quorum/metadata_log/quorum_state_file.h"

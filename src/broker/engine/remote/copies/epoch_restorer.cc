@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/engine/log/storage/tiered_log.h"
+#include "broker/engine/log/storage/retention/tiered_log.h"
 
 namespace highwater::engine {
 

@@ -10,8 +10,8 @@
 #include <utility>
 #include <vector>
 
-#include "broker/engine/log/storage/batch_lookup.h"
-#include "broker/engine/log/storage/segment_index.h"
+#include "broker/engine/log/storage/reading/batch_lookup.h"
+#include "broker/engine/log/storage/segments/segment_index.h"
 #include "broker/engine/remote/reads/batch_collector.h"
 #include "broker/machines/log/batch_facts.h"
 #include "broker/machines/log/producer_snapshot.h"

@@ -7,8 +7,8 @@
 #include <string_view>
 #include <utility>
 
-#include "broker/engine/log/storage/file_names.h"
-#include "broker/engine/log/storage/tiered_log.h"
+#include "broker/engine/log/storage/files/file_names.h"
+#include "broker/engine/log/storage/retention/tiered_log.h"
 #include "broker/engine/remote/copies/test_uploader.h"
 #include "broker/engine/test_node/test_rig.h"
 #include "broker/machines/log/producer_snapshot.h"

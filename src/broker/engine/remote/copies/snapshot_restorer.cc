@@ -6,7 +6,7 @@
 #include <string>
 #include <utility>
 
-#include "broker/engine/log/storage/tiered_log.h"
+#include "broker/engine/log/storage/retention/tiered_log.h"
 #include "broker/engine/replication/partition/log_use.h"
 #include "broker/machines/log/producers.h"
 

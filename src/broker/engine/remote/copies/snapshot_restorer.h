@@ -1,6 +1,6 @@
 // Restores the producer snapshot of the first local segment from remote storage, for the logs of one core that have
-// lost it (engine/log/storage/tiered_log.h). Apache Kafka goes on without it, and forgets the transactions that it
-// names.
+// lost it (engine/log/storage/retention/tiered_log.h). Apache Kafka goes on without it, and forgets the transactions
+// that it names.
 #pragma once
 
 #include <map>

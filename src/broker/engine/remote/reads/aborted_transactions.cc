@@ -6,7 +6,7 @@
 #include <map>
 #include <utility>
 
-#include "broker/engine/log/storage/tiered_log.h"
+#include "broker/engine/log/storage/retention/tiered_log.h"
 #include "broker/engine/remote/reads/remote_log.h"
 #include "broker/machines/log/batch_facts.h"
 #include "broker/machines/log/producer_snapshot.h"

@@ -4,7 +4,7 @@
 #include <cstring>
 #include <utility>
 
-#include "broker/engine/log/storage/segment_scanner.h"
+#include "broker/engine/log/storage/segments/segment_scanner.h"
 #include "broker/machines/log/batch_facts.h"
 #include "common/protocol/records/big_endian.h"
 

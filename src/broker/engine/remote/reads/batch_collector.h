@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/engine/log/storage/tail.h"
+#include "broker/engine/log/storage/commit/tail.h"
 #include "common/foundation/base/ids.h"
 #include "common/foundation/base/slice.h"
 #include "common/protocol/records/batch_scan.h"

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/engine/log/storage/batch_search.h"
-#include "broker/engine/log/storage/segment_index.h"
+#include "broker/engine/log/storage/reading/batch_search.h"
+#include "broker/engine/log/storage/segments/segment_index.h"
 #include "broker/machines/log/batch_facts.h"
 
 namespace highwater::engine {

@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/engine/log/storage/txn_index.h"
+#include "broker/engine/log/storage/transactions/txn_index.h"
 #include "broker/engine/remote/reads/batch_collector.h"
 #include "broker/engine/remote/storage/remote_storage.h"
 #include "broker/engine/replication/partition/hosted_partitions.h"

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/engine/log/storage/segment_index.h"
+#include "broker/engine/log/storage/segments/segment_index.h"
 #include "broker/engine/remote/reads/remote_reads.h"
 #include "broker/engine/test_node/test_rig.h"
 #include "broker/machines/log/producer_snapshot.h"

@@ -4,8 +4,8 @@
 #include <memory>
 #include <utility>
 
-#include "broker/engine/log/storage/disk_budget.h"
-#include "broker/engine/log/storage/tiered_log.h"
+#include "broker/engine/log/storage/disk/disk_budget.h"
+#include "broker/engine/log/storage/retention/tiered_log.h"
 #include "broker/engine/remote/tiering/segment_upload.h"
 #include "broker/engine/remote/tiering/tiered_partition.h"
 #include "broker/engine/replication/partition/hosted_partitions.h"

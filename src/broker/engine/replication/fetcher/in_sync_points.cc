@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/files/file_names.h"
 #include "broker/engine/replication/partition/hosted_partitions.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/foundation/crypto/crc32c.h"

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/engine/log/storage/disk_budget.h"
+#include "broker/engine/log/storage/disk/disk_budget.h"
 #include "broker/engine/replication/partition/leader_lease.h"
 #include "broker/engine/replication/partition/partition.h"
 #include "broker/engine/replication/partition/schema_validator.h"

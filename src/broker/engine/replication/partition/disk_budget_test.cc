@@ -1,4 +1,4 @@
-#include "broker/engine/log/storage/disk_budget.h"
+#include "broker/engine/log/storage/disk/disk_budget.h"
 
 #include <doctest/doctest.h>
 

@@ -5,7 +5,7 @@
 #include <string_view>
 #include <utility>
 
-#include "broker/engine/log/storage/disk_budget.h"
+#include "broker/engine/log/storage/disk/disk_budget.h"
 #include "broker/engine/replication/partition/partition.h"
 #include "broker/machines/log/following.h"
 #include "common/foundation/base/planted.h"

@@ -2,7 +2,7 @@
 #include <string>
 #include <utility>
 
-#include "broker/engine/log/storage/disk_budget.h"
+#include "broker/engine/log/storage/disk/disk_budget.h"
 #include "broker/engine/replication/partition/partition.h"
 #include "broker/machines/log/mirror_batches.h"
 #include "common/protocol/api/mirror_truncation.h"

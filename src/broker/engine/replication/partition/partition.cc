@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <iterator>
 
-#include "broker/engine/log/storage/checkpoint_text.h"
-#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/files/checkpoint_text.h"
+#include "broker/engine/log/storage/files/file_names.h"
 #include "broker/engine/replication/partition/schema_validator.h"
 #include "common/foundation/base/check.h"
 

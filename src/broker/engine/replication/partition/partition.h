@@ -18,7 +18,7 @@
 
 #include "broker/engine/log/dirs/resume_note.h"
 #include "broker/engine/log/storage/log_store.h"
-#include "broker/engine/log/storage/open_log.h"
+#include "broker/engine/log/storage/opening/open_log.h"
 #include "broker/engine/replication/partition/assignment.h"
 #include "broker/engine/replication/partition/follower.h"
 #include "broker/engine/replication/partition/integrity.h"

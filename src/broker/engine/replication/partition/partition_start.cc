@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/engine/log/storage/tiered_log.h"
+#include "broker/engine/log/storage/retention/tiered_log.h"
 #include "broker/engine/replication/partition/partition.h"
 
 namespace highwater::engine {

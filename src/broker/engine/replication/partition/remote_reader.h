@@ -5,7 +5,7 @@
 #include <optional>
 #include <vector>
 
-#include "broker/engine/log/storage/tail.h"
+#include "broker/engine/log/storage/commit/tail.h"
 #include "broker/engine/replication/partition/outcomes.h"
 #include "common/foundation/base/result.h"
 #include "common/io/future.h"

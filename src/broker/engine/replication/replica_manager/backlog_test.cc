@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/engine/log/storage/disk_queue.h"
+#include "broker/engine/log/storage/disk/disk_queue.h"
 #include "broker/engine/test_node/test_rig.h"
 
 namespace highwater::engine {

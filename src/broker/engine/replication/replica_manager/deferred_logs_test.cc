@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "broker/engine/log/dirs/partial_stop.h"
-#include "broker/engine/log/storage/checkpoint_text.h"
-#include "broker/engine/log/storage/open_log.h"
+#include "broker/engine/log/storage/files/checkpoint_text.h"
+#include "broker/engine/log/storage/opening/open_log.h"
 #include "broker/engine/replication/partition/hosted_partitions.h"
 #include "broker/engine/replication/replica_manager/replica_faults.h"
 #include "broker/engine/test_node/test_rig.h"

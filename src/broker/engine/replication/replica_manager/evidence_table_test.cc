@@ -15,7 +15,7 @@
 
 #include "broker/engine/log/dirs/journal_replay.h"
 #include "broker/engine/log/journal/journal_format.h"
-#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/files/file_names.h"
 #include "broker/engine/test_node/test_rig.h"
 
 namespace highwater::engine {

@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "broker/engine/log/storage/batch_lookup.h"
+#include "broker/engine/log/storage/reading/batch_lookup.h"
 #include "common/protocol/records/batch_scan.h"
 
 namespace highwater::engine {

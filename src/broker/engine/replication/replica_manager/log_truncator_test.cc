@@ -2,7 +2,7 @@
 #include <map>
 #include <memory>
 
-#include "broker/engine/log/storage/disk_budget.h"
+#include "broker/engine/log/storage/disk/disk_budget.h"
 #include "broker/engine/test_node/test_rig.h"
 
 namespace highwater::engine {

@@ -3,7 +3,7 @@
 #include <tuple>
 #include <utility>
 
-#include "broker/engine/log/storage/disk_budget.h"
+#include "broker/engine/log/storage/disk/disk_budget.h"
 #include "broker/engine/replication/replica_manager/partition_router.h"
 #include "broker/engine/replication/replica_manager/replica_faults.h"
 #include "broker/engine/replication/replica_manager/replica_manager.h"

@@ -4,8 +4,8 @@
 #include <iterator>
 #include <utility>
 
-#include "broker/engine/log/storage/disk_activity.h"
-#include "broker/engine/log/storage/disk_budget.h"
+#include "broker/engine/log/storage/disk/disk_activity.h"
+#include "broker/engine/log/storage/disk/disk_budget.h"
 #include "broker/engine/replication/partition/hosted_partitions.h"
 #include "broker/engine/replication/partition/remote_copies.h"
 #include "broker/engine/replication/partition/remote_guard.h"

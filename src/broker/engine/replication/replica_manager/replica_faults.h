@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/engine/log/storage/sync_times.h"
+#include "broker/engine/log/storage/disk/sync_times.h"
 #include "common/protocol/api/log_faults.h"
 
 namespace highwater::engine {

@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "broker/engine/log/dirs/log_copy.h"
-#include "broker/engine/log/storage/disk_budget.h"
-#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/disk/disk_budget.h"
+#include "broker/engine/log/storage/files/file_names.h"
 #include "common/foundation/base/planted.h"
 
 namespace highwater::engine {

@@ -5,7 +5,7 @@
 #include <map>
 #include <memory>
 
-#include "broker/engine/log/storage/disk_budget.h"
+#include "broker/engine/log/storage/disk/disk_budget.h"
 #include "broker/engine/replication/partition/hosted_partitions.h"
 #include "broker/engine/test_node/test_rig.h"
 

@@ -6,8 +6,8 @@
 #include <charconv>
 #include <utility>
 
-#include "broker/engine/log/storage/disk_budget.h"
-#include "broker/engine/log/storage/file_names.h"
+#include "broker/engine/log/storage/disk/disk_budget.h"
+#include "broker/engine/log/storage/files/file_names.h"
 
 namespace highwater::engine {
 

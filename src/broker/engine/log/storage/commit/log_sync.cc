@@ -1,0 +1,169 @@
+// Syncs of a log's segments. Any failure fences the log.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/engine/log/storage/disk/disk_budget.h"
+#include "broker/engine/log/storage/log_store.h"
+#include "broker/engine/log/storage/segments/segment_scanner.h"
+#include "common/foundation/base/planted.h"
+
+namespace highwater::engine {
+
+using io::IoError;
+using io::IoStatus;
+
+void LogCommitter::request_sync(log::SyncRequest request) {
+  commit_.request_sync(request);
+  resume();
+}
+
+void LogCommitter::sync_failed(IoError error) {
+  store_.fence(fmt::format("syncing {} failed: {}", store_.directory_, io::io_error_text(error)));
+}
+
+// Makes what is written durable, and goes on while large writes follow each other. A failed sync fences the log;
+// the result is that of the writes that ran meanwhile.
+io::Task<IoStatus> LogCommitter::sync_written() {
+  for (;;) {
+    const Offset end = commit_.written_end();
+    commit_.begin_syncing(ticket_ != nullptr ? ahead_for_readers() : log::WriteAhead::large);
+    start_write_ahead();
+    IoStatus synced;
+    {
+      const DiskActivity::Operation operation(store_.disk_, DiskActivity::Operation::Kind::sync);
+      synced = co_await sync_all();
+    }
+    if (synced.has_value()) {
+      commit_.on_synced();
+      note_segments_synced();
+      answer_flushes();
+      note_committed();
+      if (commit_.is_writing_ahead()) report_progress();
+    } else {
+      commit_.end_step();
+      sync_failed(synced.error());
+    }
+    const bool is_last = ticket_ != nullptr || has_disk_backlog();
+    leave_round();
+    // What was written meanwhile is synced at once, not after the write that is under way.
+    if (is_last || !commit_.is_writing_ahead() || commit_.written_end() <= end || !store_.ready()) {
+      auto written = co_await end_write_ahead();
+      if (!written.has_value()) ahead_.small.clear();
+      if (is_last || !written.has_value() || commit_.written_end() <= end || !has_large_write()) co_return written;
+    }
+    report_progress();
+  }
+}
+
+io::Task<IoStatus> LogCommitter::sync_segment(Segment& segment, io::SyncKind kind) {
+  if (segment.synced == segment.written) co_return IoStatus{};
+  const Segment::Pin pin(segment);
+  auto file = co_await store_.use_patiently(segment.log);
+  if (!file.has_value()) co_return std::unexpected(file.error());
+  const std::uint64_t covered = segment.written;
+  const Instant started = reactor_.now();
+  const bool is_in_round = kind == io::SyncKind::data_in_group && !commit_.is_syncing_in_background();
+  if (!HW_PLANTED("ack_before_fsync") && !(is_in_round && HW_PLANTED("ack_before_group_sync"))) {
+    auto synced = co_await (*file)->sync(kind);
+    // Whatever it says: a later sync that succeeds would prove nothing (a file system may allocate only now).
+    if (!synced.has_value()) co_return std::unexpected(IoError::media);
+  }
+  if (segment.log.take_unsynced_close() && syncs_each_write()) {
+    // The kernel forgets a failed write-back when it evicts the inode of a closed file. The cached pages go with it, so
+    // a read shows what the disk has.
+    SegmentScanner scanner(reactor_, segment.log, segment.synced, covered);
+    const auto valid = co_await scanner.check(offsets_within(segment.base, INT64_MAX));
+    if (!valid.has_value() || valid->fault.has_value()) co_return std::unexpected(IoError::media);
+  }
+  ++store_.counters_.syncs;
+  if (is_in_round) ++store_.counters_.group_syncs;
+  ++store_.disk_.progress;
+  store_.counters_.sync_latency.record(reactor_.now() - started);
+  const bool is_awaited = syncs_each_write() && !commit_.is_syncing_in_background();
+  if (is_awaited && store_.disk_.budget != nullptr) store_.disk_.budget->sync_times().record(started, reactor_.now());
+  segment.synced = std::max(segment.synced, covered);
+  co_return IoStatus{};
+}
+
+// Of two syncs of a file at once only one may hear of a failure, and a sync after a failure proves nothing.
+io::Task<IoStatus> LogCommitter::sync_all() {
+  co_await end_background_sync();
+  if (store_.fenced()) co_return std::unexpected(IoError::media);
+  const io::SyncKind kind = ticket_ != nullptr ? io::SyncKind::data_in_group : io::SyncKind::data;
+  auto synced = co_await sync_segments(kind);
+  co_return synced;
+}
+
+io::Task<IoStatus> LogCommitter::sync_segments(io::SyncKind kind) {
+  for (std::size_t i = 0; i < store_.segments_.size();) {
+    Segment& segment = *store_.segments_[i];
+    if (!segment.on_disk || segment.synced == segment.written) {
+      ++i;
+      continue;
+    }
+    const Offset base = segment.base;
+    auto synced = co_await sync_segment(segment, kind);
+    if (!synced.has_value()) co_return synced;
+    i = store_.number_after(base);
+  }
+  auto named = co_await store_.roller_.sync_names();
+  // A lack of descriptors says nothing about the folder, and each attempt waits for one.
+  while (!named.has_value() && named.error() == IoError::too_many_files) named = co_await store_.roller_.sync_names();
+  co_return named;
+}
+
+// The entries in the journal need no release, because a replay ignores them once the next segment exists.
+io::Task<IoStatus> LogCommitter::sync_before_roll() {
+  if (!syncs_each_write()) co_return co_await leave_journal();
+  auto synced = co_await sync_all();
+  if (synced.has_value()) {
+    note_segments_synced();
+  } else {
+    sync_failed(synced.error());
+  }
+  co_return synced;
+}
+
+void LogCommitter::sync_sealed_later() {
+  if (!std::exchange(is_syncing_sealed_, true)) store_.tasks_.spawn(sync_sealed());
+}
+
+// Page-cache durability: a rolled segment is synced behind the back of the appends, oldest first, and the recovery
+// point follows (UnifiedLog.roll schedules the same).
+io::Task<void> LogCommitter::sync_sealed() {
+  for (bool again = true; again && store_.ready();) {
+    again = false;
+    for (std::size_t i = 0; i + 1 < store_.segments_.size(); ++i) {
+      Segment& segment = *store_.segments_[i];
+      if (!segment.sealed || segment.synced == segment.written) continue;
+      const Offset next_base = store_.segments_[i + 1]->base;
+      auto synced = co_await sync_segment(segment);
+      if (!synced.has_value()) {
+        store_.fence(fmt::format("syncing {} failed: {}", segment.log.path(), io::io_error_text(synced.error())));
+        break;
+      }
+      // Compaction may have left a gap before the next one, which perhaps is not in its file yet.
+      commit_.on_synced_behind(next_base);
+      again = true;
+      break;
+    }
+  }
+  is_syncing_sealed_ = false;
+  store_.wake_idle_waiters();
+}
+
+io::Task<void> LogCommitter::sync_behind() {
+  if (!store_.ready() || syncs_each_write()) co_return;
+  const Offset covered = commit_.written_end();
+  auto synced = co_await sync_all();
+  if (!store_.ready()) co_return;
+  if (synced.has_value()) {
+    commit_.on_synced_behind(covered);
+  } else {
+    sync_failed(synced.error());
+  }
+}
+
+}  // namespace highwater::engine
