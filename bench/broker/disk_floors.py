@@ -1,4 +1,4 @@
-"""What the disk below a folder does without a broker. All I/O is direct, with one operation in flight."""
+"""What the disk below a folder does for direct I/O, with one operation in flight. durable_loop.py has the floor of the write loads."""
 
 import mmap
 import os

@@ -7,7 +7,6 @@ import os
 import signal
 import subprocess
 import sys
-import time
 from collections.abc import Iterable
 from typing import Any
 
@@ -27,20 +26,6 @@ SETTINGS = {"min.insync.replicas": "2", "offsets.topic.replication.factor": "3",
 def end_on_sigterm() -> None:
     """As after ^C: who gives up on a benchmark leaves no servers behind."""
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
-
-
-def disk_rate(folder: str) -> float:
-    """MB/s that reach the disk below `folder`, which all brokers here share."""
-    path, piece, pieces = os.path.join(folder, "disk-rate"), bytes(1 << 20), 512
-    with open(path, "wb", buffering=0) as file:
-        began = time.monotonic()
-        for number in range(1, pieces + 1):
-            file.write(piece)
-            if number % 32 == 0:
-                os.fdatasync(file.fileno())
-        took = time.monotonic() - began
-    os.unlink(path)
-    return len(piece) * pieces / 1e6 / took
 
 
 class LoadedCluster(Cluster):

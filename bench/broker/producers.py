@@ -75,10 +75,11 @@ def high_watermarks(cluster: LoadedCluster, topic: str) -> list[int]:
     return list_offsets(cluster, topic, LATEST)
 
 
-def create_topic(cluster: LoadedCluster, partitions: int) -> str:
-    """Leaders are spread evenly."""
+def create_topic(cluster: LoadedCluster, partitions: int, has_one_leader: bool = False) -> str:
+    """Otherwise leaders are spread evenly."""
     topic, brokers = f"producers-{next(cluster.numbers)}", [node.number for node in cluster.brokers()]
-    cluster.create_topic(topic, [[brokers[(index + step) % len(brokers)] for step in range(len(brokers))] for index in range(partitions)])
+    firsts = [0 if has_one_leader else index % len(brokers) for index in range(partitions)]
+    cluster.create_topic(topic, [brokers[first:] + brokers[:first] for first in firsts])
 
     def is_everywhere() -> bool:
         return all(len(glob.glob(os.path.join(node.data, f"{topic}-*", "*.log"))) == partitions for node in cluster.brokers())

@@ -39,6 +39,7 @@ struct Options {
   int partitions = 1;
   std::size_t bytes = 65'536;
   std::size_t batch = 65'536;  // fetch: of what size the topic's batches are
+  int batches = 1;             // produce: in each request, for as many partitions
   int window = 16;
   int connections = 1;
   double seconds = 10;
@@ -180,9 +181,10 @@ Batch batch_for(const Options& options) {
 
 class ProduceLoad final : public Load {
  public:
-  explicit ProduceLoad(const Options& options) : batch_(batch_for(options)), most_(options.requests) {
-    for (int i = 0; i < options.partitions; ++i) {
-      requests_.push_back(produce_request({options.topic, i}, options.acks, batch_.bytes));
+  explicit ProduceLoad(const Options& options)
+      : batch_(batch_for(options)), batches_(options.batches), most_(options.requests) {
+    for (int i = 0; i < options.partitions; i += batches_) {
+      requests_.push_back(produce_request({options.topic, i}, options.acks, batch_.bytes, batches_));
     }
   }
   std::string_view next(std::size_t) override { return requests_[turn_++ % requests_.size()]; }
@@ -190,13 +192,14 @@ class ProduceLoad final : public Load {
     if (const int error = produce_error(answer); error != 0) {
       fail("a Produce was refused: error code " + std::to_string(error));
     }
-    return batch_.bytes.size();
+    return batch_.bytes.size() * static_cast<std::size_t>(batches_);
   }
   bool is_finished(std::size_t) const override { return turn_ >= most_; }
   const Batch& batch() const { return batch_; }
 
  private:
   Batch batch_;
+  int batches_;
   std::size_t most_;
   std::vector<std::string> requests_;
   std::size_t turn_ = 0;
@@ -231,7 +234,7 @@ int produce(const Options& options) {
   const std::int64_t before = count();
   ProduceLoad load(options);
   const Totals totals = options.acks == 0 ? run_unanswered(load, options) : load.run(options);
-  const std::int64_t sent = totals.requests * load.batch().records;
+  const std::int64_t sent = totals.requests * options.batches * load.batch().records;
   // With acks=1, followers may still be copying.
   const std::int64_t deadline = now_ns() + (options.acks == 1 ? 10'000'000'000 : 0);
   std::int64_t stored = count() - before;
@@ -356,6 +359,7 @@ Options parse(int count, char** words) {
                {"partitions", &options.partitions},
                {"bytes", &options.bytes},
                {"batch", &options.batch},
+               {"batches", &options.batches},
                {"window", &options.window},
                {"connections", &options.connections},
                {"seconds", &options.seconds},

@@ -17,7 +17,6 @@ import tempfile
 
 from bench.broker.brokers import BROKER_CPU, CLIENT_CPU, WINDOW_SECONDS, Apache, BareLoop, Highwater
 from bench.broker.failover import measure_failover
-from bench.broker.follower_catch_up import measure_comeback
 from bench.broker.groups import measure_groups
 from bench.broker.new_leaders import measure_new_leaders
 from bench.broker.two_cores import measure_two_cores
@@ -27,7 +26,7 @@ from bench.cli.tool_start import measure_tool_start
 PRODUCE_64K = {"name": "produce 64 KiB, window 16", "mode": "produce", "bytes": 65536, "window": 16}
 PRODUCE_900 = {"name": "produce 900 B, window 64", "mode": "produce", "bytes": 900, "window": 64}
 FETCH_1M = {"name": "fetch 1 MiB, window 2", "mode": "fetch", "bytes": 1 << 20, "window": 2}
-MOVED_TO_TABLE = {"replication": ("light", "highest-1"), "transactions": ("transactions-1", "transactions-16")}
+MOVED_TO_TABLE = {"replication": ("light", "flat-out-3"), "comeback": ("new-replica",), "transactions": ("transactions-1", "transactions-16")}
 CLASSES = {"page-cache": [PRODUCE_64K, PRODUCE_900, FETCH_1M], "fsync": [PRODUCE_64K, PRODUCE_900]}
 
 # What must hold in page-cache mode: figure of Highwater over that of the other. A floor, or else a ceiling.
@@ -182,8 +181,6 @@ def main():
     if arguments.only in "failover" and arguments.jars:
         missed += measure_failover(os.path.join(arguments.bin, "highwater"), arguments.jars)
         missed += measure_silent_leaders(os.path.join(arguments.bin, "highwater"), arguments.jars)
-    if arguments.only in "comeback":
-        missed += measure_comeback(arguments.bin, arguments.jars)
     if arguments.only in "new leaders":
         missed += measure_new_leaders(arguments.bin, "")
     if not arguments.jars:

@@ -13,10 +13,12 @@ import importlib
 import os
 import platform
 import shutil
+import subprocess
 import sys
 import tempfile
 import time
 import traceback
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from types import ModuleType
@@ -27,6 +29,7 @@ from bench.broker.loaded_cluster import end_on_sigterm
 from bench.broker.loads.catalog import LOADS
 from bench.broker.table_run import APACHE, SYSTEM_NAMES, Run, progress
 from bench.broker.windows import LEGEND
+from tests.harness.faults.power_cut import unmount
 
 # Sections that share a server are neighbours, so that no other section runs beside its idle JVM.
 SECTIONS = ("replicas", "node", "links", "disk", "broker", "reads", "scale")
@@ -38,6 +41,8 @@ def introduction(run: Run) -> str:
         model = next((line.partition(":")[2].strip() for line in file if line.startswith("model name")), platform.machine())
     memory = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") / 2**30
     lines = [f"Measured on {len(os.sched_getaffinity(0))} CPUs ({model}) with {memory:.0f} GiB and Linux {platform.release().partition('-')[0]}."]
+    if run.options.xfs:
+        lines.append("The logs lie on XFS, on a loop device.")
     if run.smoke:
         lines.append("**A smoke run: the figures mean nothing.**")
     elif not run.loads:
@@ -46,6 +51,22 @@ def introduction(run: Run) -> str:
         lines += [f"Apache is warmed up on the same loads, for up to about {run.options.warm_seconds:g} s. \"Fewer threads\" are one network and two I/O threads;",
                   "\"flushing\" is `log.flush.interval.messages=1`, which matches Highwater's default."]
     return "\n".join([*lines, "", LEGEND])
+
+
+@contextlib.contextmanager
+def on_xfs(folder: str, gib: int) -> Iterator[str]:
+    """The image is written once, so that the file system below it allocates nothing later, and it bypasses that one's page cache."""
+    image, mounted = os.path.join(folder, "xfs.img"), os.path.join(folder, "xfs")
+    call = partial(subprocess.run, check=True, capture_output=True, text=True)
+    os.mkdir(mounted)
+    call(["dd", "if=/dev/zero", f"of={image}", "bs=8M", f"count={gib * 128}", "oflag=direct"])
+    call(["mkfs.xfs", "-K", image])
+    with contextlib.ExitStack() as stack:
+        device = call(["losetup", "--find", "--show", "--direct-io=on", image]).stdout.strip()
+        stack.callback(call, ["losetup", "--detach", device])
+        call(["mount", device, mounted])
+        stack.callback(unmount, mounted)
+        yield mounted
 
 
 def remove_folder(folder: str) -> None:
@@ -118,6 +139,7 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--set", nargs="+", default=[], metavar="KEY=VALUE", help="further settings of the brokers under the loads below")
     parser.add_argument("--broker-bin", help="the folder of highwater, if it is not --bin")
     parser.add_argument("--folder", help="where the logs lie; the system's folder for temporary files without it")
+    parser.add_argument("--xfs", type=int, metavar="GIB", help="put the logs on XFS without `discard`, in an image of that size in the folder; needs root")
     parser.add_argument("--earlier", help="the folder of an earlier highwater, which is measured too")
     parser.add_argument("--rounds", type=int, default=3, help="the runs of each system on each load")
     parser.add_argument("--variant-rounds", type=int, help="fewer runs for the variants: other settings, disks without a cache, Apache on cloud disks")
@@ -138,8 +160,9 @@ def parse() -> argparse.Namespace:
 def main() -> int:
     arguments = parse()
     end_on_sigterm()
-    with tempfile.TemporaryDirectory(prefix="highwater-table-", dir=arguments.folder) as root:
-        run = Run(arguments, root)
+    with contextlib.ExitStack() as stack:
+        root = stack.enter_context(tempfile.TemporaryDirectory(prefix="highwater-table-", dir=arguments.folder))
+        run = Run(arguments, stack.enter_context(on_xfs(root, arguments.xfs)) if arguments.xfs else root)
         print(introduction(run), flush=True)
         try:
             return 0 if print_sections(run, [name for name in SECTIONS if name in arguments.sections]) else 1

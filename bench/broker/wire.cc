@@ -166,17 +166,19 @@ std::string end_offset_request(const Target& target) {
   return end(std::move(out));
 }
 
-std::string produce_request(const Target& target, int acks, const std::string& batch) {
+std::string produce_request(const Target& target, int acks, const std::string& batch, int partitions) {
   Writer out = begin(produce_key, 7);
   out.i16(-1);
   out.i16(acks);
   out.i32(30'000);
   out.i32(1);
   out.string(target.topic);
-  out.i32(1);
-  out.i32(target.partition);
-  out.i32(static_cast<std::int64_t>(batch.size()));
-  out.raw(batch);
+  out.i32(partitions);
+  for (int i = 0; i < partitions; ++i) {
+    out.i32(target.partition + i);
+    out.i32(static_cast<std::int64_t>(batch.size()));
+    out.raw(batch);
+  }
   return end(std::move(out));
 }
 
@@ -219,9 +221,12 @@ int produce_error(std::string_view answer) {
   Reader in(answer);
   if (in.i32() != 1) fail("Produce answers for another number of topics");
   in.string();
-  if (in.i32() != 1) fail("Produce answers for another number of partitions");
-  in.i32();
-  return in.i16();
+  int partitions = in.i32();
+  if (partitions < 1) fail("Produce answers for no partition");
+  for (;; in.bytes(3 * sizeof(std::int64_t))) {
+    in.i32();
+    if (const int error = in.i16(); error != 0 || --partitions == 0) return error;
+  }
 }
 
 Fetched fetched(std::string_view answer) {

@@ -59,7 +59,8 @@ std::string plain_login_request(const std::string& user, const std::string& pass
 std::string create_topic_request(const std::string& topic, int partitions);
 std::string delete_topic_request(const std::string& topic);
 std::string end_offset_request(const Target& target);
-std::string produce_request(const Target& target, int acks, const std::string& batch);
+// The batch goes to so many partitions, from the target's on.
+std::string produce_request(const Target& target, int acks, const std::string& batch, int partitions = 1);
 std::string fetch_request(const Target& target, std::int64_t offset, std::int32_t max_bytes);
 
 // Each takes an answer without its length and correlation id.

@@ -1,18 +1,22 @@
-"""Loads that work through records written before: draining and compacting them. A trial's seconds set the size of the backlog."""
+"""Loads that work through records written before: reading, copying and compacting them. A trial's seconds set the size of the backlog."""
 
 import glob
 import math
 import os
 import time
-from contextlib import nullcontext, suppress
+from contextlib import closing, nullcontext, suppress
 
 from bench.broker.clients import RAW, VALUE_BYTES, Figures
 from bench.broker.loads.trial import BESIDE_SECONDS_MAX, MIB, Retention, Trial
 from bench.broker.process_counts import bytes_from_disk
+from tests.harness.clusters import placements_on
 from tests.harness.waiting import until
+from tests.harness.wire.access_control import succeed
+from tests.harness.wire.group_client import Speaker
 
 SECONDS_MAX = 20  # bounds the disk space
-DRAIN_BYTES_PER_SECOND, DRAIN_PARTITIONS, BATCH_RECORDS = 250e6, 6, 256
+DRAIN_BYTES_PER_SECOND, DRAIN_PARTITIONS, BATCH_RECORDS = 250e6, 6, 15
+ALTER_PARTITION_REASSIGNMENTS = 45
 COMPACTED_RECORDS_PER_SECOND, COMPACTED_VALUE_BYTES, COMPACTED_SEGMENTS = 400_000, 200, 8
 
 
@@ -27,13 +31,40 @@ def evict(paths: list[str]) -> None:
             os.posix_fadvise(segment.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
 
-def drain(trial: Trial, is_cold: bool) -> Figures:
-    topic, pids = trial.topic(DRAIN_PARTITIONS), trial.cluster.broker_pids()
-    batches = math.ceil(min(trial.seconds, SECONDS_MAX) * DRAIN_BYTES_PER_SECOND / BATCH_RECORDS / VALUE_BYTES)
-    records = batches * BATCH_RECORDS
-    trial.raw("produce", topic, file=trial.batch_file(BATCH_RECORDS), partitions=DRAIN_PARTITIONS, connections=4, window=5, requests=batches,
-              seconds=BESIDE_SECONDS_MAX)
+def write_backlog(trial: Trial, topic: str = "") -> tuple[str, int]:
+    """Returns the topic, which one broker must lead, and its records."""
+    topic = topic or trial.topic(DRAIN_PARTITIONS)
+    batches = math.ceil(min(trial.seconds, SECONDS_MAX) * DRAIN_BYTES_PER_SECOND / BATCH_RECORDS / VALUE_BYTES / DRAIN_PARTITIONS)
+    records = batches * DRAIN_PARTITIONS * BATCH_RECORDS
+    trial.raw("produce", topic, file=trial.batch_file(BATCH_RECORDS), partitions=DRAIN_PARTITIONS, batches=DRAIN_PARTITIONS, connections=8, window=8,
+              requests=batches, seconds=BESIDE_SECONDS_MAX)
     trial.check_stored(topic, records)
+    os.sync()
+    return topic, records
+
+
+def new_replica(trial: Trial) -> Figures:
+    """From the reassignment until all new replicas are in sync."""
+    leader, follower = (node.number for node in trial.cluster.brokers()[:2])
+    topic = f"backlog-{next(trial.cluster.numbers)}"
+    trial.cluster.create_topic(topic, [[leader]] * DRAIN_PARTITIONS, {"min.insync.replicas": "1"})
+    trial.topics.append(topic)
+    _, records = write_backlog(trial, topic)
+    evict(segments(trial, topic))
+
+    def copy() -> Figures:
+        target = {"Name": topic, "Partitions": [{"PartitionIndex": index, "Replicas": [leader, follower]} for index in range(DRAIN_PARTITIONS)]}
+        began = time.monotonic()
+        with closing(Speaker(trial.leader.port)) as speaker:
+            succeed(speaker, ALTER_PARTITION_REASSIGNMENTS, 0, {"TimeoutMs": 60_000, "Topics": [target]})
+        until(BESIDE_SECONDS_MAX, "the new replicas", lambda: all(follower in one.in_sync for one in placements_on(trial.leader, topic)))
+        return {"count": records, "elapsed": time.monotonic() - began}
+
+    return trial.measure(copy)
+
+
+def drain(trial: Trial, is_cold: bool) -> Figures:
+    (topic, records), pids = write_backlog(trial), trial.cluster.broker_pids()
     if is_cold:
         evict(segments(trial, topic))
 

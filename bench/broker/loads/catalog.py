@@ -5,8 +5,10 @@ from dataclasses import dataclass
 from functools import partial
 
 from bench.broker.clients import JAVA, LIBRDKAFKA, RAW, VALUE_BYTES, Figures
-from bench.broker.loads.backlogs import compaction, drain
-from bench.broker.loads.closed_loop import offset_commits, produce, produce_with_defaults, transactions
+from bench.broker.durable_loop import DurableLoop
+from bench.broker.loads.apache_tools import consumer_tool, latency_tool, producer_tool
+from bench.broker.loads.backlogs import compaction, drain, new_replica
+from bench.broker.loads.closed_loop import offset_commits, produce, transactions
 from bench.broker.loads.paced import light, paced
 from bench.broker.loads.trial import BOUNDED, MIB, Retention, Trial
 
@@ -16,8 +18,8 @@ MB = 1e6 / VALUE_BYTES  # in records
 
 FIGURE_TITLES = {
     "per_s": "per s", "mb_per_s": "MB/s", "worst_mb_per_s": "worst second, MB/s", "pause_ms": "longest pause, ms",
-    "p50_ms": "p50, ms", "p99_ms": "p99, ms", "p999_ms": "p99.9, ms", "max_ms": "max, ms", "second_worst_ms": "median of each second's max, ms",
-    "round_trips": "p50, round trips", "cores": "cores", "cpu_us": "CPU µs each", "mib": "peak MiB",
+    "mean_ms": "mean, ms", "p50_ms": "p50, ms", "p99_ms": "p99, ms", "p999_ms": "p99.9, ms", "max_ms": "max, ms", "second_worst_ms": "median of each second's max, ms",
+    "round_trips": "p50, round trips", "cores": "cores", "cpu_s_per_gb": "CPU s per GB", "cpu_us": "CPU µs each", "mib": "peak MiB",
     "batches_per_s": "batches per s", "system_calls": "system calls per batch", "wake_ups": "wake-ups per batch", "from_disk": "disk reads per byte",
     "beside_p50_ms": "neighbour's p50, ms", "beside_p99_ms": "neighbour's p99, ms", "beside_mb_per_s": "neighbour's MB/s",
 }
@@ -26,7 +28,8 @@ TAIL = ("p50_ms", "p99_ms", "p999_ms", "max_ms", "second_worst_ms", "cores")
 REQUESTS = ("per_s", "p50_ms", "p99_ms", "cpu_us")
 RATE = ("mb_per_s", "cores")
 COMPRESSED = (*RATE, "beside_p50_ms", "beside_p99_ms")
-DRAINED = (*RATE, "from_disk")
+DRAINED = ("mb_per_s", "cpu_s_per_gb", "from_disk", "beside_p99_ms")
+WRITTEN = ("mb_per_s", "p50_ms", "p99_ms", "cpu_s_per_gb")
 
 
 @dataclass(frozen=True)
@@ -39,6 +42,32 @@ class Load:
     seconds: float = 60  # less only where no latency is shown
     variants: tuple[str, ...] = ()  # further systems, unless --systems is given
     has_floors: bool = False  # the disk is measured in each round
+    durable_loop: DurableLoop | None = None  # likewise, and it gets a row
+
+
+def loop_for(partitions: int, records_in_flight: int, replicas: int = 1) -> DurableLoop:
+    return DurableLoop(partitions, records_in_flight * VALUE_BYTES, BOUNDED.segment_bytes, BOUNDED.kept_bytes, replicas)
+
+
+def flat_out(name: str, replicas: int) -> Load:
+    return Load(name, "4 connections with 5 batches of 256 KiB each, to 6 partitions, which roll at 64 MiB and retain 256 MiB",
+                partial(produce, records=256, in_flight=5, partitions=6, connections=4), RAW_FIRST,
+                ("mb_per_s", "worst_mb_per_s", "p99_ms", "pause_ms", "mib", "cpu_s_per_gb"), durable_loop=loop_for(6, 4 * 5 * 256, replicas))
+
+
+def default_batches(partitions: int) -> Load:
+    return Load(f"batches-{partitions}", f"the requests of a Java producer with its defaults: 5 in flight, each with a batch of 16 KB for {partitions} partitions",
+                partial(produce, records=15, in_flight=5, partitions=partitions, batches=partitions), (RAW,), WRITTEN, 20,
+                durable_loop=loop_for(partitions, 5 * partitions * 15))
+
+
+def producer_perf_test(name: str, replicas: int) -> Load:
+    return Load(name, "`kafka-producer-perf-test` on 6 partitions, with 37,500 records for each second of the run", partial(producer_tool, partitions=6),
+                (JAVA,), WRITTEN, 20, durable_loop=loop_for(6, 5 * 6 * 15, replicas))
+
+
+def e2e_latency(name: str) -> Load:
+    return Load(name, "`kafka-e2e-latency`, with 1,000 records for each second of the run", latency_tool, (JAVA,), ("mean_ms", "p99_ms"), 10)
 
 
 def compressed(codec: str) -> Load:
@@ -47,6 +76,11 @@ def compressed(codec: str) -> Load:
 
 
 REPLICAS = (
+    flat_out("flat-out-3", replicas=3),
+    Load("new-replica", "a second replica copies 6 partitions from the leader's disk, 250 MB for each second of the run", new_replica, (RAW,),
+         ("mb_per_s", "cpu_s_per_gb"), 10),
+    producer_perf_test("producer-tool-3", replicas=3),
+    e2e_latency("latency-tool-3"),
     Load("rolls", "25 MB/s to 6 partitions, which roll at 40 MiB and retain 16 MiB",
          partial(paced, rate=25 * MB, partitions=6, retention=Retention(40 * MIB, 16 * MIB)), LIBRDKAFKA_FIRST, TAIL, variants=("page-cache",), has_floors=True),
     Load("serial", "one record at a time", partial(produce, records=1, in_flight=1), (*JAVA_FIRST, RAW), REQUESTS),
@@ -54,23 +88,23 @@ REPLICAS = (
     Load("keyed", "1,000 records/s to 48 partitions", partial(paced, rate=1000, partitions=48), JAVA_FIRST, LATENCY),
     Load("light", "1,000 records/s (`--records-per-second`) to one partition", light, JAVA_FIRST,
          (*TAIL, "batches_per_s", "system_calls", "wake_ups"), variants=("page-cache", "bare-loop")),
-    Load("highest-1", "one producer with its defaults, flat out to one partition",
-         partial(produce_with_defaults, partitions=1, retention=BOUNDED), JAVA_FIRST, RATE, 20),
-    Load("highest-100", "one producer with its defaults, flat out to 100 partitions",
-         partial(produce_with_defaults, partitions=100, retention=Retention(32 * MIB, MIB)), JAVA_FIRST, RATE, 20),
 )
 
 NODE = (
-    Load("flat-out", "4 connections with 5 batches of 256 KiB each, to 6 partitions, which roll at 64 MiB and retain 256 MiB",
-         partial(produce, records=256, in_flight=5, partitions=6, connections=4), RAW_FIRST,
-         ("mb_per_s", "worst_mb_per_s", "pause_ms", "mib", "cores"), has_floors=True),
+    flat_out("flat-out", replicas=1),
+    default_batches(6),
+    default_batches(32),
     Load("small-batches", "50 connections with 5 batches of one record each, to 6 partitions",
-         partial(produce, records=1, in_flight=5, partitions=6, connections=50), RAW_FIRST, RATE, 20),
+         partial(produce, records=1, in_flight=5, partitions=6, connections=50), RAW_FIRST, RATE, 20, durable_loop=loop_for(6, 50 * 5)),
     compressed("lz4"),
     compressed("zstd"),
-    Load("drain-recent", "reading 6 partitions that were just written, 250 MB for each second of the run, beside a neighbour with 20 MB/s",
+    Load("drain-recent", "reading 6 partitions of 16 KB batches that were just written, 250 MB for each second of the run, beside a neighbour with 20 MB/s",
          partial(drain, is_cold=False), RAW_FIRST, DRAINED, 10),
     Load("drain-cold", "the load `drain-recent`, after the backlog has left the page cache", partial(drain, is_cold=True), RAW_FIRST, DRAINED, 10, has_floors=True),
+    producer_perf_test("producer-tool", replicas=1),
+    Load("consumer-tool", "`kafka-consumer-perf-test` on 6 partitions that were just written, 250 MB for each second of the run", consumer_tool, (JAVA,),
+         ("mb_per_s", "cpu_s_per_gb"), 10),
+    e2e_latency("latency-tool"),
     Load("compaction-idle", "compacting records of 200 B, 400,000 for each second of the run, with about three for each key",
          partial(compaction, is_busy=False), LIBRDKAFKA_FIRST, ("per_s", "cpu_us"), 10),
     Load("compaction-busy", "the load `compaction-idle` beside `flat-out`", partial(compaction, is_busy=True), LIBRDKAFKA_FIRST, ("per_s", "beside_mb_per_s"), 10),

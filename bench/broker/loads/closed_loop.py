@@ -4,7 +4,7 @@ from contextlib import nullcontext
 from functools import partial
 
 from bench.broker.clients import JAVA, RAW, VALUE_BYTES, Figures, Settings
-from bench.broker.loads.trial import BOUNDED, Retention, Trial
+from bench.broker.loads.trial import BOUNDED, Trial
 from tests.harness.waiting import PATIENCE, until
 
 RECORD_BYTES_MAX, BATCH_HEADER_BYTES = VALUE_BYTES + 20, 61
@@ -17,9 +17,10 @@ def batch_settings(client: str, records: int) -> Settings:
 
 
 def produce(trial: Trial, records: int, in_flight: int, partitions: int = 1, connections: int = 1, acks: int = -1, codec: str = "none",
-            has_neighbour: bool = False, gap_us: int = 0) -> Figures:
-    """Each connection has `in_flight` batches of so many records. Only the raw client's batches always have that size, and are `gap_us` apart."""
-    topic = trial.topic(partitions, BOUNDED)
+            has_neighbour: bool = False, gap_us: int = 0, batches: int = 1) -> Figures:
+    """Each connection has `in_flight` requests with batches of so many records. Only the raw client's batches always have that size; its requests
+    have so many `batches`, are `gap_us` apart, and go to one broker."""
+    topic = trial.topic(partitions, BOUNDED, has_one_leader=trial.client == RAW)
     if trial.client == RAW:
         file = trial.batch_file(records, codec)
     else:
@@ -30,8 +31,8 @@ def produce(trial: Trial, records: int, in_flight: int, partitions: int = 1, con
             sent = trial.clients.flood(seconds, in_flight * records)
             return sent | {"records": sent["count"]}
         sent = trial.raw("produce", topic, file=file, partitions=partitions, connections=connections, window=in_flight, acks=acks, gap_us=gap_us,
-                         seconds=seconds)
-        return sent | {"records": sent["count"] * records}
+                         batches=batches, seconds=seconds)
+        return sent | {"records": sent["count"] * batches * records}
 
     lead_in = send(trial.lead_in_seconds)
     with trial.beside_steady(NEIGHBOUR_RECORDS_PER_SECOND, {"linger.ms": 0}) if has_neighbour else nullcontext(Figures()) as beside:
@@ -42,15 +43,6 @@ def produce(trial: Trial, records: int, in_flight: int, partitions: int = 1, con
     if round_trip := trial.testbed.layout.round_trip:
         found["round_trips"] = found["p50_ms"] / 1e3 / round_trip
     return found | beside
-
-
-def produce_with_defaults(trial: Trial, partitions: int, retention: Retention) -> Figures:
-    topic = trial.topic(partitions, retention)
-    trial.clients.open_producers(topic, trial.address)
-    lead_in = trial.clients.flood(trial.lead_in_seconds)
-    found = trial.measure(partial(trial.clients.flood, trial.seconds))
-    trial.check_stored(topic, lead_in["count"] + found["count"])
-    return found
 
 
 def transactions(trial: Trial, producers: int) -> Figures:

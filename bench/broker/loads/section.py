@@ -11,6 +11,7 @@ from functools import partial
 from bench.broker.brokers import compiler_threads
 from bench.broker.clients import CLIENT_NAMES, JAVA, Figures
 from bench.broker.disk_floors import measure_floors
+from bench.broker.durable_loop import durable_rate
 from bench.broker.loads.catalog import FIGURE_TITLES, Load
 from bench.broker.loads.paced import bare_loop
 from bench.broker.loads.testbed import Layout, Testbed
@@ -19,6 +20,7 @@ from bench.broker.table_run import APACHE, APACHE_FEWER_THREADS, APACHE_FLUSHING
 from bench.broker.windows import DISTURBANCES, LATE_SECONDS_MAX, disturbances, spread, wait_until_idle
 
 WARM_SECONDS, WARM_SECONDS_MIN, FLOOR_SECONDS = 4, 1, 2
+DURABLE_LOOP = "bare durable loop"
 
 
 def remarks(runs: list[Figures]) -> str:
@@ -35,9 +37,10 @@ def table(figures: Sequence[str], found: dict[str, list[Figures]]) -> Iterator[s
     columns = {title: [[one[name] for one in runs if name in one] for name in figures] for title, runs in found.items()}
     for title, runs in found.items():
         yield row(title, *(spread(values) if values else "" for values in columns[title]), remarks(runs))
-    if "Highwater" in found and APACHE.title in found:
-        ours, theirs = ([statistics.median(values or [0]) for values in columns[title]] for title in ("Highwater", APACHE.title))
-        yield row("Highwater / Apache", *(f"{one / other:.2f}" if other else "" for one, other in zip(ours, theirs, strict=True)), "")
+    for other in (APACHE.title, DURABLE_LOOP, "earlier Highwater"):
+        if "Highwater" in found and other in found:
+            ours, theirs = ([statistics.median(values or [0]) for values in columns[title]] for title in ("Highwater", other))
+            yield row(f"Highwater / {other.partition(',')[0]}", *(f"{one / two:.2f}" if two else "" for one, two in zip(ours, theirs, strict=True)), "")
 
 
 def floors_sentence(floors: list[Figures]) -> str:
@@ -104,11 +107,15 @@ class Section:
         run, systems = self.run, self.systems(load)
         seconds = run.seconds(run.loads.get(load.name) or run.options.seconds or load.seconds)
         key = self.key(load, client, seconds)
-        found, floors = defaultdict(list), {}
+        found, floors, loop_rates = defaultdict(list), {}, {}
         for number, system in run.turns(systems):
             found[system.title].append(run.stored([system], (*key, number), partial(self.turn, load, client, system, seconds)))
+            if load.durable_loop and (not run.options.systems or self.bare_loop.name in run.options.systems):
+                loop_rates[number] = run.stored([], ("durable loop", *key, number), partial(durable_rate, load.durable_loop, run.folder, seconds))
             if load.has_floors:
                 floors[number] = run.stored([], ("floors", *key, number), partial(measure_floors, run.folder, min(seconds / 4, FLOOR_SECONDS)))
+        if loop_rates:
+            found[DURABLE_LOOP] = [{"mb_per_s": rate} for rate in loop_rates.values()]
         yield f"\n**`{load.name}`**, {CLIENT_NAMES.get(client, 'raw client')}, {seconds:g} s: {load.description}."
         yield from table(load.figures, found) if found else ["NOT RUN: none of the selected systems takes part"]
         if floors:

@@ -55,6 +55,7 @@ def measure_window(load: Callable[[], Figures], pids: Sequence[int], idle_pids: 
     records = found["records"] = found["records" if "records" in found else "count"]
     found |= {"per_s": records / found["elapsed"], "mb_per_s": records * VALUE_BYTES / 1e6 / found["elapsed"], "mib": peak_mib(pids),
               "cores": found["cpu_seconds"] / found["seconds"], "cpu_us": found["cpu_seconds"] / records * 1e6}
+    found["cpu_s_per_gb"] = found["cpu_us"] * 1e3 / VALUE_BYTES
     if "counts" in found:
         found |= {"max_ms": max(found["worst_ms"]), "second_worst_ms": statistics.median(filter(None, found["worst_ms"])) if found["p99_ms"] else 0}
     if whole_seconds := found.get("counts", [])[:-1]:
@@ -91,8 +92,8 @@ class Trial:
     def clients(self) -> Clients:
         return self.testbed.clients(self.client)
 
-    def topic(self, partitions: int, retention: Retention | None = None) -> str:
-        name = create_topic(self.cluster, partitions)
+    def topic(self, partitions: int, retention: Retention | None = None, has_one_leader: bool = False) -> str:
+        name = create_topic(self.cluster, partitions, has_one_leader)
         self.topics.append(name)
         if retention:
             self.alter(name, {"segment.bytes": retention.segment_bytes, "retention.bytes": retention.kept_bytes})
