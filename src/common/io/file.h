@@ -6,9 +6,9 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
-#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -48,18 +48,7 @@ inline Slice aligned_slice(std::size_t size) {
 // How much of a range the page cache holds.
 enum class Cached : std::uint8_t { all, some, none, unknown };
 
-// Remembers which pages held a range of a file (File::watch). It takes one of the process's memory mappings, and
-// keeps a removed file's space. It may outlive its File, and be destroyed on any thread.
-class PageWatch {
- public:
-  PageWatch(std::uint64_t first, std::uint64_t past) : begin(first), end(past) {}
-  PageWatch(const PageWatch&) = delete;
-  PageWatch& operator=(const PageWatch&) = delete;
-  virtual ~PageWatch() = default;
-
-  const std::uint64_t begin;
-  const std::uint64_t end;
-};
+class ReadableFileHandle;
 
 class File {
  public:
@@ -78,16 +67,12 @@ class File {
   virtual std::optional<FilePart> cached_part(std::uint64_t offset, std::size_t length) = 0;
   // Pages that are being read may count as cached.
   virtual Cached cached(std::uint64_t offset, std::size_t length) = 0;
-  // Null unless the page cache holds the whole range, and the system can tell later whether that has changed.
-  virtual std::unique_ptr<PageWatch> watch(std::uint64_t offset, std::size_t length) = 0;
-  // As cached_part, if every read of the range since `watches` began has returned the bytes that it holds now: no page
-  // was evicted, whoever read it again, and the file was only appended to through this File. Together the watches
-  // must cover the range.
-  virtual std::optional<FilePart> unchanged_part(std::span<const PageWatch* const> watches, std::uint64_t offset,
-                                                 std::size_t length) = 0;
-  // From now on a read takes from the disk only what it asks for.
-  virtual void stop_read_ahead() = 0;
-  // Removes the range from the page cache, in the background, except for pages that are dirty or watched.
+  // For large reads that are only examined: `work` reads about this range on a thread, which may wait for the disk, and
+  // then `done` runs on this core. Both may outlive the File. False, and neither runs, if too many are waiting.
+  using ThreadRead = std::move_only_function<void(const ReadableFileHandle&)>;
+  virtual bool read_on_thread(std::uint64_t offset, std::size_t length, ThreadRead work,
+                              std::move_only_function<void()> done) = 0;
+  // Removes the range from the page cache, in the background, except for pages that are dirty.
   virtual void drop_cached(std::uint64_t offset, std::size_t length) = 0;
   // Writes all slices one after the other from `offset` on, or fails; after no_space the file may hold a part of them.
   // Two writes under way at once may end in either order: whoever cares awaits the first.
@@ -99,8 +84,8 @@ class File {
   // its failure.
   virtual void start_write_back(std::uint64_t end) = 0;
   // Direct writes go past the page cache, which suits large files that nobody is about to read. Until they end, the
-  // offset, and the length and the address in memory of each slice, must be multiples of direct_unit. So must the
-  // offset and length of a read, which is direct too. Begin and end them only while no operation is under way. False:
+  // offset, and the length and the address in memory of each slice, must be multiples of direct_unit, and the
+  // file must not be read. Begin and end them only while no operation is under way. False:
   // the file system does not offer them, and writes go on as before.
   virtual bool begin_direct_writes() = 0;
   virtual void end_direct_writes() = 0;
@@ -133,12 +118,6 @@ struct DiskSpace {
   std::uint64_t usable_bytes;
 };
 
-// Of the machine, or of the process's cgroup if that has less. Memory that holds cached pages is not free.
-struct MemorySpace {
-  std::uint64_t total_bytes;
-  std::uint64_t free_bytes;
-};
-
 // All of it runs off the loop (rule L2), through one bounded queue per core; order of calls on one path is kept.
 class FileSystem {
  public:
@@ -152,7 +131,6 @@ class FileSystem {
   virtual Future<IoStatus> remove_tree(std::string path) = 0;
   virtual Future<IoStatus> sync_directory(std::string path) = 0;
   virtual Future<IoResult<DiskSpace>> space(std::string path) = 0;
-  virtual Future<IoResult<MemorySpace>> memory() = 0;
   // Whole small files (checkpoints, properties): at most `limit` bytes or IoError::other.
   virtual Future<IoResult<Slice>> read_file(std::string path, std::size_t limit) = 0;
   // The size of each file, in one step and without opening it. Nothing for a folder, or after any error.

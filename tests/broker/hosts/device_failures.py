@@ -17,7 +17,7 @@ from tests.harness.node import Node
 from tests.harness.paths import BINARY
 from tests.harness.waiting import PATIENCE, until
 
-# Partitions and batch size, for each way to the disk: shared syncs of segments, the journal, direct writes.
+# Partitions and batch size, for each way to the disk: shared syncs of segments, the journal, single syncs.
 LOADS = [(16, 140_000), (8, 140_000), (16, 2_000), (2, 900_000)]
 
 

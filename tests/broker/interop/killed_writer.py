@@ -1,4 +1,4 @@
-"""Our node dies by kill -9 amid large direct writes; Apache Kafka starts on its directory and serves every acknowledged batch."""
+"""Our node dies by kill -9 amid large writes; Apache Kafka starts on its directory and serves every acknowledged batch."""
 
 import contextlib
 import random

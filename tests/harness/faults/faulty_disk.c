@@ -106,6 +106,11 @@ ssize_t preadv(int fd, const struct iovec* parts, int count, off_t start) {
   return is_unreadable(fd, parts, count, start) ? fail_with(EIO) : REAL(preadv)(fd, parts, count, start);
 }
 
+ssize_t pread(int fd, void* bytes, size_t size, off_t start) {
+  const struct iovec part = {bytes, size};
+  return preadv(fd, &part, 1, start);
+}
+
 // An unreadable block is never in the page cache.
 ssize_t preadv2(int fd, const struct iovec* parts, int count, off_t start, int flags) {
   if (is_unreadable(fd, parts, count, start)) return fail_with((flags & RWF_NOWAIT) != 0 ? EAGAIN : EIO);

@@ -1,24 +1,23 @@
-// The commit path of one log: how far it is written and durable, and which disk operation it waits for.
-// engine/log/storage/commit/log_committer.h drives it. Offsets are ends, that is one past the last record.
+// The commit path of one log: how far it is written and durable, and what the disk does for it next.
+// engine/log/storage/commit/log_committer.h carries out the steps. Offsets are ends, that is one past the last record.
 //
-//   Idle ─► Choosing ─► Idle
-//            ▲    └─► Collecting, Writing, Journaling or Syncing ─┐
-//            └────────────────────────────────────────────────────┘
+// Appends leave in groups. Each step but the write may be left out:
 //
-// A write ahead and a sync in the background may run beside these steps.
+//   collect ─► write ─► journal ─► sync, unless the journal took it ─► end_group
+//
+// A write ahead and a sync in the background may run beside the steps that wait.
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
 #include <optional>
-#include <variant>
 
 #include "common/foundation/base/ids.h"
 
 namespace highwater::log {
 
-// Which appends may be written while a step waits for the disk.
-enum class WriteAhead : std::uint8_t { none, small, large };
+// Followers fetch what is written. Without them, fewer and larger writes are cheaper.
+enum class Followers : std::uint8_t { none, some };
 
 // Who needs the segments themselves synced, in rising order of priority.
 enum class SyncRequest : std::uint8_t {
@@ -26,6 +25,44 @@ enum class SyncRequest : std::uint8_t {
   idle_file,  // to close it
   journal,    // to reuse its space
 };
+
+// The log's part in a round of the disk's scheduler.
+enum class Round : std::uint8_t { none, waiting, to_journal, to_segment };
+
+struct CommitFacts {
+  bool is_ready = true;
+  bool syncs_each_write = true;
+  bool wants_flush = false;  // a caller waits for one, or flush.messages is exceeded
+  bool has_file = true;      // the active segment
+  bool has_slot = true;      // one of those that limit the logs which write or sync at once
+  Followers followers = Followers::none;
+  Offset end = 0;
+  std::uint64_t staged_bytes = 0;  // appended, and not handed to a write
+  // The driver keeps the batches of write_for_journal and of writes ahead, until the next journal or sync step.
+  std::uint64_t kept_bytes = 0;
+  Offset kept_from = 0;                        // the written end if there are none
+  bool is_in_active_segment = true;            // the kept and the staged batches
+  std::uint64_t journal_bytes_max = 0;         // an entry is smaller; 0 while the log cannot use a journal
+  std::uint64_t large_bytes = UINT64_MAX;      // from here on, a write is worth a sync of its own
+  std::uint64_t scheduled_bytes = UINT64_MAX;  // from here on, it waits for a round
+  std::uint64_t unsynced_bytes = 0;
+};
+
+enum class CommitStep : std::uint8_t {
+  finish,
+  collect,  // then on_round()
+  wait_for_slot,
+  write,              // then on_write_ended()
+  write_for_journal,  // likewise
+  journal,            // then on_journaled(), or end_step() if it has not taken the entry
+  sync,               // then on_synced(), or end_step() if it has failed
+  sync_in_background,
+  wait_for_write_ahead,
+  roll_back,  // after a failed write
+  end_group,
+};
+
+enum class WriteResult : std::uint8_t { written, failed };
 
 class Commit {
  public:
@@ -40,33 +77,36 @@ class Commit {
   void on_truncated(Offset end);
   void on_written(Offset end) { written_ = std::max(written_, end); }
 
-  bool is_idle() const { return std::holds_alternative<Idle>(step_); }
-  void begin();
-  void finish();
-  // The steps. An entry in the journal and a sync cover what is written when they begin.
-  void begin_collecting(WriteAhead ahead) { enter(Collecting{ahead}); }
-  void begin_writing();
-  void begin_journaling(WriteAhead ahead) { enter(Journaling{written_, ahead}); }
-  void begin_syncing(WriteAhead ahead) { enter(Syncing{written_, ahead}); }
+  bool is_idle() const { return phase_ == Phase::idle; }
+  bool wants_commit(const CommitFacts& facts) const;
+  // Begins the step. The previous one must have ended.
+  CommitStep next(const CommitFacts& facts);
+  void on_round(Round route);
+  void on_write_ended(WriteResult result);
+  bool needs_durability() const { return needs_durability_; }
   void on_journaled();
   void on_synced();
-  // Ends any step without making anything durable.
   void end_step();
 
-  // What may begin now.
-  WriteAhead allowed_ahead() const;
+  bool is_in_round() const { return round_ != Round::none; }
+  void leave_round() { round_ = Round::none; }
+  // What the next entry or sync has to make durable.
+  std::uint64_t uncommitted_bytes(const CommitFacts& facts) const;
+
+  // Staged batches that are written while a step waits, so that followers can fetch them. Then on_write_ended().
+  bool is_waiting() const {
+    return phase_ == Phase::collecting || phase_ == Phase::journaling || phase_ == Phase::syncing;
+  }
+  bool begin_write_ahead(const CommitFacts& facts);
   bool is_writing_ahead() const { return is_writing_ahead_; }
-  void begin_write_ahead();
-  void end_write_ahead() { is_writing_ahead_ = false; }
 
   void request_sync(SyncRequest request) { request_ = std::max(request_, request); }
   bool is_sync_requested() const { return request_ != SyncRequest::none; }
-  bool may_sync_in_background() const;
-  bool is_syncing_in_background() const { return background_end_.has_value(); }
-  // Returns the request that it serves.
-  SyncRequest begin_background_sync();
+  // The request that it serves.
+  SyncRequest background_sync() const { return background_; }
+  bool is_syncing_in_background() const { return background_ != SyncRequest::none; }
   void on_background_synced();
-  void on_background_sync_failed() { background_end_.reset(); }
+  void on_background_sync_failed() { background_ = SyncRequest::none; }
   // Nothing depends on the journal any more.
   void on_segments_synced();
   // Page-cache durability: a sync that no append waited for. The log may have been truncated meanwhile.
@@ -74,37 +114,46 @@ class Commit {
 
   // flush.ms has passed for everything that is written.
   void on_flush_timer() { overdue_end_ = written_; }
-  bool is_flush_overdue() const { return durable_ < std::min(overdue_end_, written_); }
   bool needs_flush_timer() const { return written_ > std::max(durable_, overdue_end_); }
 
  private:
-  struct Idle {};
-  struct Choosing {};
-  struct Collecting {  // waits for a round of the disk's scheduler
-    WriteAhead ahead;
+  // Those that end in -ing have a step under way.
+  enum class Phase : std::uint8_t {
+    idle,
+    new_group,
+    collecting,
+    collected,
+    writing,
+    written,
+    journaling,
+    syncing,
+    ended
   };
-  struct Writing {};
-  struct Journaling {
-    Offset end;
-    WriteAhead ahead;
-  };
-  struct Syncing {
-    Offset end;
-    WriteAhead ahead;
-  };
-  using Step = std::variant<Idle, Choosing, Collecting, Writing, Journaling, Syncing>;
 
-  void enter(Step step);
+  CommitStep begin_group(const CommitFacts& facts);
+  CommitStep begin_write(const CommitFacts& facts);
+  CommitStep make_durable(const CommitFacts& facts);
+  CommitStep enter(Phase phase, CommitStep step);
+  bool wants_sync(const CommitFacts& facts) const;
+  bool suits_journal(const CommitFacts& facts) const;
   void advance_durable(Offset end);
 
-  Step step_;
+  // synced_end() <= durable_ <= written_, and at most one write is under way.
   Offset written_ = 0;
   Offset durable_ = 0;
   Offset overdue_end_ = 0;
   std::optional<Offset> journaled_from_;
-  std::optional<Offset> background_end_;  // what the sync in the background covers
+  Offset step_end_ = 0;        // what the write, the entry or the sync covers
+  Offset background_end_ = 0;  // likewise, the sync in the background
+  Phase phase_ = Phase::idle;
+  Round round_ = Round::none;
   SyncRequest request_ = SyncRequest::none;
+  SyncRequest background_ = SyncRequest::none;
+  bool needs_durability_ = false;  // of this group
+  bool uses_journal_ = false;      // likewise
+  bool has_failed_write_ = false;
   bool is_writing_ahead_ = false;
+  bool was_last_write_large_ = false;
 };
 
 }  // namespace highwater::log

@@ -13,7 +13,6 @@ namespace highwater::engine {
 namespace {
 
 constexpr std::size_t nearby_window_bytes = std::size_t{16} << 10;
-constexpr std::uint64_t index_distance_max = std::uint64_t{1} << 20;  // an index may be sparse or damaged
 // After that the reader gets an error that it retries, and the check goes on.
 constexpr Duration txn_check_wait = Duration::from_seconds(2);
 
@@ -30,27 +29,6 @@ class UntilOffset final : public ScanObserver {
   Offset from_;
   bool is_reached_ = false;
 };
-
-// About what the read will take from the file. Its first batch begins no later than at the next index entry.
-ByteSpan span_of(const Segment& segment, const ReadLimits& limits) {
-  const std::uint32_t indexed = segment.offsets.lookup(limits.from).position;
-  const auto following = segment.offsets.first_at_position(indexed + 1);
-  const std::uint64_t first =
-      std::min(following.has_value() ? following->position : segment.written, indexed + index_distance_max);
-  const std::uint64_t end = std::min(first + limits.max_bytes + nearby_window_bytes, segment.written);
-  return {std::min<std::uint64_t>(indexed, end), end};
-}
-
-// Of a read that has both a checked copy and its pages, keeps one. The check may have shortened the copy.
-void prefer_file(LogRead& read) {
-  if (read.slices.empty() || read.file.length == 0) return;
-  if (read.bytes < sent_from_file_min) {
-    read.file = {};
-    return;
-  }
-  read.file.length = read.bytes;
-  read.slices.clear();
-}
 
 }  // namespace
 
@@ -87,16 +65,9 @@ BatchRules CheckedRead::rules_for(const Segment& segment) const {
   return rules;
 }
 
-bool CheckedRead::may_skip_check(Offset from, NodeId reader) const {
-  const Integrity& integrity = partition_.integrity;
-  const auto sent = integrity.sent_unchecked.find(reader);
-  const bool is_repeated = sent != integrity.sent_unchecked.end() && sent->second == from;
-  return integrity.damaged.empty() && !is_repeated;
-}
-
-bool CheckedRead::is_in_files(Offset offset) const {
-  const LogStore& store = partition_.store();
-  return store.ready() && offset >= store.local_start() && offset < store.written_end();
+bool CheckedRead::is_repeated(Offset from, NodeId reader) const {
+  const auto sent = partition_.integrity.sent_unchecked.find(reader);
+  return sent != partition_.integrity.sent_unchecked.end() && sent->second == from;
 }
 
 std::optional<ErrorCode> CheckedRead::refusal_at(Offset from) const {
@@ -106,51 +77,63 @@ std::optional<ErrorCode> CheckedRead::refusal_at(Offset from) const {
   return std::nullopt;
 }
 
-std::optional<LogRead> CheckedRead::find_checked(const ReadLimits& limits, Isolation isolation) {
-  if (!limits.may_stay_in_file || !is_in_files(limits.from)) return std::nullopt;
-  LogStore& store = partition_.store();
-  const Segment& segment = SegmentAccess(store).holding(limits.from);
-  const TxnIndexCheck* transactions = isolation == Isolation::read_committed ? &store.txn_index_check() : nullptr;
-  std::optional<LogRead> found = files_.checked.find(segment.log, limits, rules_for(segment), transactions);
-  if (found.has_value()) store.expect_readers();
-  return found;
+bool CheckedRead::may_use_run(Offset from, std::uint64_t version) const {
+  const LogStore& store = partition_.store();
+  return store.ready() && store.version() == version && !store.is_replacing() && from >= store.local_start() &&
+         from < store.written_end() && !partition_.integrity.is_being_replaced &&
+         store.segment_at(from)->extent != Segment::Extent::changed;
 }
 
-io::Task<void> CheckedRead::load(ReadLimits limits) {
+// A part of the file, or a copy if the caller needs the bytes. Nothing if they must be checked on the loop.
+io::Task<std::optional<LogRead>> CheckedRead::read_run(ReadLimits limits, Isolation isolation) {
   LogStore& store = partition_.store();
-  const SegmentAccess access(store);
-  Segment& segment = access.holding(limits.from);
-  const bool may_not_fit =
-      limits.first == ReadLimits::FirstBatch::within_limit && limits.max_bytes < nearby_window_bytes;
-  if (!is_in_files(limits.from) || segment.written < sent_from_file_min || may_not_fit) co_return;
+  const std::uint64_t version = store.version();
+  Segment& segment = *store.segment_at(limits.from);
+  const bool is_small = std::min<std::uint64_t>(limits.max_bytes, segment.written) < sent_from_file_min;
+  if (is_small || has_own_pages(segment, reactor_.wall_now()) || !may_use_run(limits.from, version))
+    co_return std::nullopt;
   const Segment::Pin pin(segment);
-  const auto indexed = co_await access.load_indexes(segment);
-  if (!indexed.has_value()) co_return;
   const auto file = co_await segment.log.use();
-  if (!file.has_value() || !segment.indexes_loaded()) co_return;
-  auto loading = files_.disk.load(store, segment, span_of(segment, limits));
-  co_await std::move(loading);
+  if (!file.has_value()) co_return std::nullopt;
+  const auto indexed = co_await store.reader().load_indexes(segment);
+  if (!indexed.has_value() || !may_use_run(limits.from, version)) co_return std::nullopt;
+  segment.log.note_disk_read();
+  const CheckedRun run = co_await segment.runs.take(store, segment, limits, rules_for(segment));
+  if (run.batches.bytes == 0 || !may_use_run(limits.from, version)) co_return std::nullopt;
+  // As in check(), only a read that begins exactly at its offset is sure to have left nothing out.
+  if (run.first_offset != limits.from) {
+    const auto damaged = co_await find_damage(limits.from, std::max(run.first_offset, limits.from));
+    if (damaged.has_value() || !may_use_run(limits.from, version)) co_return std::nullopt;
+  }
+  LogRead found{.slices = {}, .file = {}, .bytes = run.batches.bytes, .next_offset = run.batches.next_offset};
+  const Offset confirmed = store.txn_index_check().checked_until(std::min(limits.from, run.first_offset));
+  if (isolation == Isolation::read_committed && run.batches.has_transactions && confirmed < found.next_offset)
+    co_return std::nullopt;
+  if (limits.may_stay_in_file && found.bytes >= sent_from_file_min)
+    found.file = (*file)->cached_part(run.position, found.bytes).value_or(FilePart{});
+  if (found.file.length != 0) co_return found;
+  const auto copy = (*file)->try_read(run.position, found.bytes).value_or(std::nullopt);
+  if (!copy.has_value() || copy->size() != found.bytes) co_return std::nullopt;
+  found.slices.push_back(*copy);
+  co_return found;
 }
 
 io::Task<Result<LogRead, ErrorCode>> CheckedRead::read(ReadLimits limits, NodeId reader, Isolation isolation) {
   LogStore& store = partition_.store();
   if (auto in_memory = store.try_read(limits)) co_return std::move(*in_memory);
   if (const auto error = refusal_at(limits.from)) co_return std::unexpected(*error);
-  co_await load(limits);
-  if (const auto error = refusal_at(limits.from)) co_return std::unexpected(*error);
   limits.is_checked = true;
-  limits.may_stay_in_file = limits.may_stay_in_file && may_skip_check(limits.from, reader);
   limits.must_copy =
-      isolation == Isolation::read_committed && store.txn_index_check().checked_until(limits.from) != INT64_MAX;
-  const Segment& segment = SegmentAccess(store).holding(limits.from);
-  limits.is_repeated = segment.fetched.contains(limits.from, reactor_.now());
-  if (limits.is_repeated) files_.disk.note_second_reader(segment.log);
-  // Of the readers that have waited for the same bytes, the second checks them for all the others.
-  if (auto shared = find_checked(limits, isolation)) co_return std::move(*shared);
+      !partition_.integrity.damaged.empty() || is_repeated(limits.from, reader) ||
+      (isolation == Isolation::read_committed && store.txn_index_check().checked_until(limits.from) != INT64_MAX);
+  if (!is_repeated(limits.from, reader)) {
+    auto run = co_await read_run(limits, isolation);
+    if (run.has_value()) co_return std::move(*run);
+  }
+  if (const auto error = refusal_at(limits.from)) co_return std::unexpected(*error);
   auto found = co_await store.read(limits);
   if (found.has_value()) {
     auto checked = co_await check(std::move(*found), limits, isolation);
-    if (checked.has_value()) prefer_file(*checked);
     co_return checked;
   }
   if (found.error() == StoreError::out_of_range) co_return std::unexpected(ErrorCode::offset_out_of_range);
@@ -173,16 +156,12 @@ io::Task<Result<LogRead, ErrorCode>> CheckedRead::check(LogRead found, ReadLimit
   BatchRules rules = rules_for(segment);
   rules.base = std::min(rules.base, first);  // retention may have removed its segment meanwhile
   const SoundPrefix sound = sound_prefix(found.slices[0].view(), rules);
-  files_.counters.checked_bytes += sound.bytes;
+  partition_.store().counters().checked_bytes += sound.bytes;
   if (sound.bytes == 0) co_return refuse(segment.base);
   if (sound.has_fault) partitions_.report_suspect(partition_.identity().id, segment.base);
   found.slices[0] = found.slices[0].part(0, sound.bytes);
   found.bytes = sound.bytes;
   found.next_offset = sound.next_offset;
-  segment.fetched.note(limits.from, found.next_offset, reactor_.now());
-  if (found.next_offset >= rules.limit) files_.disk.note_end(segment.log, partition_.store().disk());
-  if (found.pages != nullptr && !sound.has_fault && partition_.integrity.damaged.empty())
-    files_.checked.add(segment.log, found, std::max(std::min(first, limits.from), segment.base), rules);
   if (isolation != Isolation::read_committed || !sound.has_transactions) co_return found;
   auto confirmed = co_await keep_confirmed_transactions(std::move(found), limits.from);
   co_return confirmed;

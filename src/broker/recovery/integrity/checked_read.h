@@ -5,13 +5,13 @@
 // So does a read at offsets that are missing, and a read_committed read of transactions whose outcome is not confirmed
 // (txn_index_check.h).
 //
-// A zero-copy send carries only pages that this process wrote (log_send.cc) or has checked (checked_ranges.h). A
-// follower that repeats a fetch, which is what it does after it has rejected a batch, gets a checked copy.
+// A large read is a run that a thread has checked (checked_run.h), unless it is of pages that this process wrote
+// (log_send.cc). What remains is copied and checked on the loop: small reads, faults, and a follower's repeated fetch,
+// which is what it sends after it has rejected a batch.
 #pragma once
 
 #include "broker/engine/log/storage/segments/batch_rules.h"
 #include "broker/engine/replication/partition/hosted_partitions.h"
-#include "broker/recovery/integrity/file_reads.h"
 
 namespace highwater::engine {
 
@@ -24,18 +24,17 @@ io::Task<void> check_origin(HostedPartition& hosted, Offset base);
 class CheckedRead {
  public:
   // The caller keeps the log open (HostedPartition::users).
-  CheckedRead(io::Reactor& reactor, FileReads& files, const HostedPartitions& partitions, HostedPartition& hosted)
-      : reactor_(reactor), files_(files), partitions_(partitions), hosted_(hosted), partition_(*hosted.partition) {}
+  CheckedRead(io::Reactor& reactor, const HostedPartitions& partitions, HostedPartition& hosted)
+      : reactor_(reactor), partitions_(partitions), hosted_(hosted), partition_(*hosted.partition) {}
 
   // `reader` is a follower, or no_node.
   io::Task<Result<LogRead, ErrorCode>> read(ReadLimits limits, NodeId reader, Isolation isolation);
 
  private:
-  bool may_skip_check(Offset from, NodeId reader) const;
-  bool is_in_files(Offset offset) const;
+  bool is_repeated(Offset from, NodeId reader) const;
+  bool may_use_run(Offset from, std::uint64_t version) const;
   std::optional<ErrorCode> refusal_at(Offset from) const;
-  std::optional<LogRead> find_checked(const ReadLimits& limits, Isolation isolation);
-  io::Task<void> load(ReadLimits limits);
+  io::Task<std::optional<LogRead>> read_run(ReadLimits limits, Isolation isolation);
   BatchRules rules_for(const Segment& segment) const;
   io::Task<Result<LogRead, ErrorCode>> check(LogRead found, ReadLimits limits, Isolation isolation);
   io::Task<Result<LogRead, ErrorCode>> keep_confirmed_transactions(LogRead found, Offset from);
@@ -45,7 +44,6 @@ class CheckedRead {
   std::unexpected<ErrorCode> refuse(Offset segment) const;
 
   io::Reactor& reactor_;
-  FileReads& files_;
   const HostedPartitions& partitions_;
   HostedPartition& hosted_;
   Partition& partition_;

@@ -21,13 +21,13 @@ bool SegmentAccess::is_closed(const Segment& segment) const {
 
 void SegmentAccess::begin_closing(const Segment& segment) {
   if (!store_.ready() || after(segment.base) != nullptr || store_.end() == segment.base) return;
-  store_.roller_.roll(store_.end());
-  store_.committer_.resume();
+  store_.roller().roll(store_.end());
+  store_.committer().resume();
 }
 
 std::unique_ptr<Segment> SegmentAccess::make_segment(Offset base) const {
-  auto segment = std::make_unique<Segment>(Segment::Deps{store_.shared_.files, store_.shared_.indexes},
-                                           store_.directory_, base, store_.reactor_.wall_now());
+  auto segment = std::make_unique<Segment>(Segment::Deps{store_.shared().files, store_.shared().indexes},
+                                           store_.directory(), base, store_.reactor().wall_now());
   segment->indexes_are_loaded(Segment::Eviction::never);
   return segment;
 }
@@ -42,14 +42,14 @@ io::Task<bool> SegmentAccess::exchange(Rewritten fresh) {
   segment.on_disk = segment.sealed = true;
   segment.log.note_disk_read();
 
-  store_.replacer_.begin();
+  store_.replacer().begin();
   const auto done = co_await swap_in(fresh);
   if (!done.has_value())
-    store_.fence(fmt::format("repairing {} failed: {}", store_.directory_, io::io_error_text(done.error())));
-  if (fresh.has_gaps) store_.extents_.note_gap();
+    store_.fence(fmt::format("repairing {} failed: {}", store_.directory(), io::io_error_text(done.error())));
+  if (fresh.has_gaps) store_.extents().note_gap();
   // If this fails, the segment is only repaired once more after the next start.
-  if (done.has_value()) (void)co_await store_.extents_.save();
-  store_.replacer_.end();
+  if (done.has_value()) (void)co_await store_.extents().save();
+  store_.replacer().end();
   co_return done.has_value();
 }
 
@@ -60,19 +60,19 @@ io::Task<bool> SegmentAccess::add_empty(Offset base) {
   segment->extent = Segment::Extent::unknown;
   segment->check_times_from = base;
   segment->on_disk = segment->sealed = true;
-  store_.replacer_.begin();
-  auto done = co_await store_.shared_.files.write_file(segment->log.path(), Slice());
+  store_.replacer().begin();
+  auto done = co_await store_.shared().files.write_file(segment->log.path(), Slice());
   if (done.has_value()) done = co_await store_.write_indexes(*segment);
   if (done.has_value()) {
     const auto number = static_cast<std::ptrdiff_t>(store_.number_after(base));
-    store_.segments_.insert(store_.segments_.begin() + number, std::move(segment));
-    store_.replacer_.note_insertion();
-    ++store_.cuts_;
-    store_.txn_index_check_.distrust_below(base);
+    store_.segments().insert(store_.segments().begin() + number, std::move(segment));
+    store_.replacer().note_insertion();
+    store_.note_cut();
+    store_.txn_index_check().distrust_below(base);
   } else {
-    (void)co_await store_.shared_.files.file_system().remove(segment->log.path());
+    (void)co_await store_.shared().files.file_system().remove(segment->log.path());
   }
-  store_.replacer_.end();
+  store_.replacer().end();
   co_return done.has_value();
 }
 
@@ -81,13 +81,13 @@ io::Task<io::IoStatus> SegmentAccess::swap_in(Rewritten& fresh) {
   Segment& segment = *fresh.segment;
   const PooledFile::Use held = segment.log.adopt(std::move(fresh.file));
   const Segment::Pin pin(segment);
-  store_.replacer_.exchange_segments(std::move(fresh.segment), 1);
-  ++store_.cuts_;  // aborts a compaction pass that has read the old file
-  store_.txn_index_check_.distrust_below(limit_of(segment));
+  store_.replacer().exchange_segments(std::move(fresh.segment), 1);
+  store_.note_cut();  // aborts a compaction pass that has read the old file
+  store_.txn_index_check().distrust_below(limit_of(segment));
 
-  co_await store_.replacer_.wait_for_replaced_readers();
-  store_.replacer_.drop_replaced();
-  HW_CO_TRY(co_await install_segment(store_.shared_.files, fresh.path, segment.log.path()));
+  co_await store_.replacer().wait_for_replaced_readers();
+  store_.replacer().drop_replaced();
+  HW_CO_TRY(co_await install_segment(store_.shared().files, fresh.path, segment.log.path()));
   // Indexes that cannot be written stay in memory.
   const auto indexed = co_await store_.write_indexes(segment);
   if (indexed.has_value()) segment.indexes_are_loaded(Segment::Eviction::allowed);

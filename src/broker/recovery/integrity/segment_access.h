@@ -26,7 +26,7 @@ class SegmentAccess {
   Segment* after(Offset base) const { return store_.segment_after(base); }
   // The offsets in the segment's file are below this.
   Offset limit_of(const Segment& segment) const { return store_.limit_of(segment); }
-  io::Task<io::IoStatus> load_indexes(Segment& segment) const { return store_.reader_.load_indexes(segment); }
+  io::Task<io::IoStatus> load_indexes(Segment& segment) const { return store_.reader().load_indexes(segment); }
   SegmentRules index_rules() const { return store_.segment_rules(); }
 
   // Whether the segment will never be appended to again, short of a truncation.

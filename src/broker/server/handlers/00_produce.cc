@@ -216,7 +216,6 @@ class Planner {
   }
 
   Slice records_of(const ProduceRequest::PartitionProduceData& data) const {
-    if (context_.batch != nullptr) return context_.batch->bytes;
     const ByteView bytes = data.records ? data.records->view() : ByteView();
     return bytes.empty() ? Slice() : context_.slice_of(bytes);
   }
@@ -285,15 +284,7 @@ engine::AppendOptions append_options(const ProduceRequest& request, const Reques
   return {.acks = is_mirror ? engine::Acks::all : static_cast<engine::Acks>(request.acks),
           .deadline = context.received + Duration::from_ms(std::max(request.timeout_ms, least_timeout_ms)),
           .zstd_allowed = api::produce_allows_zstd(context.version()),
-          .block = context.batch != nullptr ? context.batch->block : Slice(),
           .mirror = is_mirror ? std::make_shared<const std::string>(request.transactional_id->view()) : nullptr};
-}
-
-// A request with a detached batch has one partition.
-void attach(ProduceRequest& request, const DetachedBatch& batch) {
-  for (auto& topic : request.topic_data) {
-    for (auto& partition : topic.partition_data) partition.records = wire::Records::borrow(batch.bytes.view());
-  }
 }
 
 // For these Kafka does not tell where the log starts; for whatever else is wrong with records it does.
@@ -358,7 +349,6 @@ void DirectProduce::begin() {
   pipeline::look_up_quotas(context_);
   wire::Reader reader(context_.frame.view().subspan(context_.header.size));
   if (!decode(reader, context_.version(), request_)) return refuse(pipeline::refuse(context_, reader.error()));
-  if (context_.batch != nullptr) attach(request_, *context_.batch);
   if (pipeline::authorize(context_, rule::per_resource) != pipeline::Admission::admitted)
     return refuse(pipeline::not_ready(context_));
   if (context_.peer.quotas) charge();
@@ -408,9 +398,8 @@ io::Task<void> DirectProduce::append_elsewhere() {
 
 // Charged before the append, so that the requests pipelined behind this one already wait.
 void DirectProduce::charge() {
-  const std::size_t size = context_.frame.size() + (context_.batch != nullptr ? context_.batch->bytes.size() : 0);
   if (const QuotaShare* bytes = context_.quota(QuotaType::produce))
-    context_.throttle_for(bytes->record(static_cast<double>(size), context_.received));
+    context_.throttle_for(bytes->record(static_cast<double>(context_.frame.size()), context_.received));
   if (request_.acks == 0) return context_.exempt_from_request_quota();
   pipeline::charge(context_);
   context_.peer.quotas->start_timer(context_.received);  // validation counts toward the next request
@@ -501,8 +490,6 @@ void DirectProduce::refuse(Answer refusal) {
 Answer DirectProduce::answer(wire::Writer& out) {
   if (refusal_) return std::move(*refusal_);
   for (std::size_t i = 0; i < call_.parts.size(); ++i) fill(indexes_[i], call_.parts[i]);
-  context_.peer.batch_run.note(call_.parts.size() == 1 ? call_.parts.front().outcome.place : engine::AppendPlace(),
-                               context_.batch != nullptr ? std::optional(context_.batch->offset) : std::nullopt);
   if (context_.doors.metrics != nullptr) count(*context_.doors.metrics);
   if (context_.usage != nullptr) count(*context_.usage);
   const bool has_failed = any_failed(response_);

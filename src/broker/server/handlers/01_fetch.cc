@@ -250,8 +250,7 @@ engine::ReadOptions read_options(const FetchRequest& request, NodeId replica, co
           .replica_epoch = request.replica_state.replica_epoch,
           .may_read_from_follower = replica < 0 ? knows_followers : needs_watermark(request, context),
           .rack = knows_followers && context.doors.settings->fetch.by_rack ? request.rack_id.str() : "",
-          .may_stay_in_file = true,
-          .prefers_copy = context.peer.listener != nullptr && context.peer.listener->is_encrypted};
+          .may_stay_in_file = true};
 }
 
 // docs/formats/wire.md, "Pipelined fetches".

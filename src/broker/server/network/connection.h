@@ -22,6 +22,7 @@
 #include "broker/server/network/refusal_log.h"
 #include "broker/server/network/request_memory.h"
 #include "broker/server/network/request_record.h"
+#include "broker/server/network/send_queue.h"
 #include "broker/server/network/server_metrics.h"
 #include "common/foundation/base/vector_queue.h"
 #include "common/foundation/wire/writer.h"
@@ -100,14 +101,14 @@ class Connection final : private io::TurnEndHook, private DirectOwner {
   void shed(std::string_view why);
   // Whether the peer has stopped reading its responses, or is slower than any client's timeout allows.
   bool is_stalled(Instant now) const;
-  std::size_t response_memory() const { return unsent_memory_; }
-  std::size_t listing_memory() const;  // the part of it that ListingMemory counts
+  std::size_t response_memory() const { return unsent_.memory(); }
+  std::size_t listing_memory() const { return unsent_.listing_memory(); }  // the part of it that ListingMemory counts
   std::size_t incomplete_request_memory() const { return frames_.memory(); }
 
   Instant last_active() const { return last_active_; }
   Instant frame_begun() const { return frame_begun_; }
   const Peer& peer() const { return peer_; }
-  std::size_t queued_requests() const { return waiting_.size() - next_waiting_; }
+  std::size_t queued_requests() const { return waiting_.size(); }
   // Those behind an unfinished request, and one if the socket is full.
   std::size_t queued_responses() const;
 
@@ -120,10 +121,9 @@ class Connection final : private io::TurnEndHook, private DirectOwner {
     const Handler* handler = nullptr;
     bool in_scratch = false;
     Instant received = {};
-    std::shared_ptr<const DetachedBatch> batch = nullptr;
     Instant first_byte = {};
 
-    std::size_t bytes() const { return frame.size() + (batch != nullptr ? batch->bytes.size() : 0); }
+    std::size_t bytes() const { return frame.size(); }
     void leave_scratch();
     RequestKind kind() const { return handler != nullptr ? static_cast<RequestKind>(handler->key) : unknown_kind; }
   };
@@ -144,11 +144,7 @@ class Connection final : private io::TurnEndHook, private DirectOwner {
     std::unique_ptr<RequestRecord> record;
     ClientUsage* usage = nullptr;
     std::size_t slot = 0;
-    std::uint64_t end = 0;  // sent_bytes_ once its response is sent
-  };
-  struct UnsentListing {
-    io::MemoryPool::Lease memory;
-    std::uint64_t end = 0;  // sent_bytes_ once it is sent
+    std::uint64_t end = 0;  // of its response, as SendQueue::end()
   };
   struct FormerUsage {
     std::unique_ptr<ClientUsage> usage;
@@ -157,21 +153,20 @@ class Connection final : private io::TurnEndHook, private DirectOwner {
 
   void at_turn_end() override;
   void direct_done(std::size_t slot) override;
-
-  // Reading.
-  bool may_read() const;
-  bool memory_allows() const;
-  bool lacks_request_memory() const;
   void consider_moving();
   bool may_leave() const;
   void account();
+
+  // In connection_input.cc.
+  bool may_read() const;
+  bool memory_allows() const;
+  bool lacks_request_memory() const;
   enum class Left : std::uint8_t { nothing, perhaps_more };
   Left read_what_is_there();
-  void plan_batches();
   void take_frame(Slice frame);
   void end_of_stream();
 
-  // Requests.
+  // In connection_requests.cc.
   void start_what_may_start();
   bool lacks_response_memory(const Waiting& request) const;
   void keep_what_waits();
@@ -189,19 +184,17 @@ class Connection final : private io::TurnEndHook, private DirectOwner {
   void answered(std::size_t slot, Answer answer);
   void refuse(std::string_view why);
 
-  // Answers.
+  // In connection_output.cc.
   bool may_let_out() const;
   void release_slots();
   void go_on();
   void let_out(Slot& slot);
   void count_released(Slot& slot, std::size_t response_bytes);
   void hang_up(std::string_view reason);
-  void queue(Piece piece);
   void queue_written();
-  void send_what_fits();
-  io::IoResult<std::size_t> send_some();
-  void sent(std::size_t bytes);
-  io::Task<void> send_the_rest();
+  Left send_what_fits();
+  void note_sent(std::size_t bytes);
+  io::Task<void> send_the_rest(Left room);
   void close_when_sent();
 
   // In connection_metrics.cc.
@@ -223,6 +216,11 @@ class Connection final : private io::TurnEndHook, private DirectOwner {
   void flush_usage();
   void warn_of_limit(std::string_view text);
 
+  static bool is_produce(const Handler* handler) { return handler != nullptr && handler->key == api::ApiKey::produce; }
+  static bool is_fetch(const Handler* handler) {
+    return handler != nullptr && (handler->key == api::ApiKey::fetch || handler->key == api::ApiKey::share_fetch);
+  }
+
   ConnectionRoom& room_;
   std::unique_ptr<io::Socket> socket_;
   Peer peer_;
@@ -233,11 +231,9 @@ class Connection final : private io::TurnEndHook, private DirectOwner {
   std::unique_ptr<ClientUsage> usage_;       // of the last request that was started
   VectorQueue<FormerUsage> former_usages_;
   VectorQueue<UnsentRecord> unsent_records_;
-  std::uint64_t sent_bytes_ = 0;
   Instant blocked_until_;  // the end of the last wait that the client has asked for
 
-  std::vector<Waiting> waiting_;
-  std::size_t next_waiting_ = 0;
+  VectorQueue<Waiting> waiting_;
   std::size_t waiting_bytes_ = 0;
   RequestMemory::Held held_;  // as the room knows it
 
@@ -252,11 +248,7 @@ class Connection final : private io::TurnEndHook, private DirectOwner {
   ProduceWindow window_;
 
   std::optional<wire::Writer> written_;  // answers of direct requests, on their way to unsent_
-  std::vector<Piece> unsent_;
-  std::size_t first_unsent_ = 0;
-  std::size_t unsent_bytes_ = 0;
-  std::size_t unsent_memory_ = 0;  // the part of unsent_bytes_ that is not in files
-  std::vector<UnsentListing> unsent_listings_;
+  SendQueue unsent_;
 
   Instant last_active_;
   Instant frame_begun_ = Instant::never();

@@ -54,13 +54,13 @@ void Connection::queue_record(Slot& slot, std::size_t response_bytes) {
   record.received = slot.received;
   record.completed = slot.completed;
   record.released = room_.reactor.precise_now();
-  const std::uint64_t end = sent_bytes_ + unsent_bytes_ + (written_ ? written_->size() : 0);
+  const std::uint64_t end = unsent_.end() + (written_ ? written_->size() : 0);
   unsent_records_.push_back({std::move(slot.record), slot.usage, slot_base_ + first_slot_ - 1, end});
 }
 
 // A client that does not read its responses gets its oldest records finished early.
 void Connection::finish_records() {
-  while (!unsent_records_.empty() && (closed_ || unsent_records_.front().end <= sent_bytes_ ||
+  while (!unsent_records_.empty() && (closed_ || unsent_records_.front().end <= unsent_.sent() ||
                                       unsent_records_.size() + former_usages_.size() > in_flight_requests_max)) {
     const UnsentRecord first = std::move(unsent_records_.front());
     unsent_records_.pop_front();

@@ -22,13 +22,13 @@ void Connection::measure_released(std::size_t first) {
   const Instant now = metrics.clock();
   const bool is_replica = peer_.is_follower || peer_.listener->kind == ListenerKind::controller;
   for (std::size_t i = first; i < first_slot_; ++i) {
-    const bool is_fetch = slots_[i].kind == static_cast<RequestKind>(api::ApiKey::fetch);
-    const RequestKind kind = is_fetch && is_replica ? follower_fetch_kind : slots_[i].kind;
+    const bool is_plain_fetch = slots_[i].kind == static_cast<RequestKind>(api::ApiKey::fetch);
+    const RequestKind kind = is_plain_fetch && is_replica ? follower_fetch_kind : slots_[i].kind;
     metrics.times(kind).total.record(now - slots_[i].received);
     if (!trace_ || trace_->slot != slot_base_ + i) continue;
     trace_->kind = kind;
     trace_->released = now;
-    trace_->unsent_bytes = unsent_bytes_;
+    trace_->unsent_bytes = unsent_.bytes();
     trace_sent(0);  // acks=0 has no response
   }
 }

@@ -23,15 +23,6 @@ std::int32_t load_size(const std::uint8_t* bytes) {
 
 MutableBytes FrameBuffer::space(const Slice& scratch) {
   HW_CHECK(!in_scratch_ && !broken_);
-  if (batches_.is_receiving()) return batches_.space();
-  const MutableBytes all = frame_space(scratch);
-  // What is read of a batch before its place is known has to be copied there.
-  const std::size_t have = end_ - begin_;
-  if (!expects_batch_ || have >= BatchBuffer::lookahead_bytes) return all;
-  return all.first(std::min(all.size(), BatchBuffer::lookahead_bytes - have));
-}
-
-MutableBytes FrameBuffer::frame_space(const Slice& scratch) {
   if (!frame_begun() && trusted_ <= small_frame_bytes) {
     in_scratch_ = true;
     block_ = {};
@@ -48,13 +39,7 @@ MutableBytes FrameBuffer::frame_space(const Slice& scratch) {
   return block_.writable().subspan(end_);
 }
 
-void FrameBuffer::filled(std::size_t count) {
-  if (batches_.is_receiving()) return batches_.filled(count);
-  end_ += count;
-}
-
 std::optional<Slice> FrameBuffer::next() {
-  if (batches_.is_complete()) return finish_detached();
   if (broken_ || end_ - begin_ < size_field) return std::nullopt;
   const std::int32_t size = load_size(data() + begin_);
   if (size < 0 || static_cast<std::size_t>(size) > frame_bytes_max_) {
@@ -64,25 +49,11 @@ std::optional<Slice> FrameBuffer::next() {
   }
   const auto length = static_cast<std::size_t>(size);
   const std::size_t at = begin_ + size_field;
-  if (end_ - at < length) {
-    if (batches_.begin({data() + at, end_ - at}, length)) begin_ = end_;
-    return std::nullopt;
-  }
+  if (end_ - at < length) return std::nullopt;
   begin_ = at + length;
-  expects_batch_ = false;
   const std::size_t whole = length + size_field;
   trusted_ = std::min(std::max(whole, trusted_ - trusted_ / 8), trusted_frame_bytes_max);
   return (in_scratch_ ? scratch_ : block_).part(at, length);
-}
-
-Slice FrameBuffer::finish_detached() {
-  BatchBuffer::Received received = batches_.finish();
-  batch_ = std::move(received.batch);
-  expects_batch_ = true;
-  block_ = std::move(received.following);
-  begin_ = 0;
-  end_ = block_.size();
-  return std::move(received.frame);
 }
 
 void FrameBuffer::settle() {

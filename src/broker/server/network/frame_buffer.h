@@ -1,15 +1,12 @@
 // Cuts the byte stream of one connection into frames: i32 size, then that many bytes. A frame comes out as a counted
 // Slice. Memory follows the bytes that arrived, never the announced size (at most frame_growth_factor times as much).
-// Owned by its connection; an idle one holds no memory. With a BatchPlan, large batches come out beside their frames.
+// Owned by its connection; an idle one holds no memory.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
-#include <memory>
 #include <optional>
-#include <utility>
 
-#include "broker/server/network/batch_buffer.h"
 #include "common/foundation/base/slice.h"
 
 namespace highwater::server {
@@ -18,18 +15,15 @@ class FrameBuffer {
  public:
   explicit FrameBuffer(std::size_t frame_bytes_max) : frame_bytes_max_(frame_bytes_max) {}
   void set_frame_bytes_max(std::size_t bytes) { frame_bytes_max_ = bytes; }
-  void set_batch_plan(BatchPlan plan) { batches_.set_plan(plan); }
 
   // Where the next bytes go: memory of its own while a frame is begun or frames are large, else `scratch`, which nobody
   // else may hold.
   MutableBytes space(const Slice& scratch);
   // `count` bytes were put at the start of space(); call next() until it gives nothing, then settle().
-  void filled(std::size_t count);
+  void filled(std::size_t count) { end_ += count; }
   // The next whole frame without its size; nothing when none is complete or the stream is broken. Out of the scratch it
   // is a part of that: whoever keeps it keeps the scratch.
   std::optional<Slice> next();
-  // The records of the frame that next() has just given, or null if they are in it.
-  std::shared_ptr<const DetachedBatch> take_batch() { return std::move(batch_); }
   bool in_scratch() const { return in_scratch_; }
   // Leaves the scratch: what belongs to a begun frame moves to memory of its own.
   void settle();
@@ -37,16 +31,14 @@ class FrameBuffer {
   // A size was negative or above the maximum; nothing can be read after that (Kafka: InvalidReceiveException).
   bool broken() const { return broken_; }
   std::int32_t broken_size() const { return broken_size_; }
-  bool frame_begun() const { return end_ > begin_ || batches_.is_receiving(); }
-  std::size_t memory() const { return block_.size() + batches_.memory(); }
+  bool frame_begun() const { return end_ > begin_; }
+  std::size_t memory() const { return block_.size(); }
 
  private:
   const std::uint8_t* data() const { return in_scratch_ ? scratch_.data() : block_.data(); }
   // What the begun frame needs in all, as far as it is known.
   std::size_t announced() const;
   void move_to_new_block();
-  MutableBytes frame_space(const Slice& scratch);
-  Slice finish_detached();
 
   std::size_t frame_bytes_max_;
   Slice block_;
@@ -54,9 +46,6 @@ class FrameBuffer {
   std::size_t begin_ = 0;  // of what was not handed out, in the block or the scratch
   std::size_t end_ = 0;
   std::size_t trusted_ = 0;  // the largest of the last frames, capped
-  BatchBuffer batches_;      // while it is receiving, the block is empty
-  std::shared_ptr<const DetachedBatch> batch_;
-  bool expects_batch_ = false;  // the previous frame had a detached one
   bool in_scratch_ = false;
   bool broken_ = false;
   std::int32_t broken_size_ = 0;

@@ -11,7 +11,7 @@ namespace highwater::server {
 // Shared by all connections of a core: bytes are read into it. Requests that are begun at once leave it before the next
 // read, others are copied out of it; where one stays, the next read gets another.
 inline constexpr std::size_t scratch_bytes = 64 << 10;
-// One connection takes at most this much from its socket per turn (rule L1).
+// One connection reads about this much from its socket per turn, and sends as much (rule L1).
 inline constexpr std::size_t turn_bytes_max = 1 << 20;
 // Memory that a begun frame may have ahead of the bytes that arrived: factor, and a floor.
 inline constexpr std::size_t frame_growth_factor = 4;

@@ -9,8 +9,6 @@
 #include <string_view>
 
 #include "broker/server/network/access.h"
-#include "broker/server/network/batch_buffer.h"
-#include "broker/server/network/batch_run.h"
 #include "broker/server/network/client_quotas.h"
 #include "broker/server/network/core_affinity.h"
 #include "broker/server/network/doors.h"
@@ -51,8 +49,7 @@ struct Peer {
   Instant since;              // when the connection was accepted
   std::string software_name;  // from ApiVersions (KIP-511); only what passed Kafka's pattern
   std::string software_version;
-  CoreAffinity affinity;  // of the partitions that its requests name
-  BatchRun batch_run;
+  CoreAffinity affinity;           // of the partitions that its requests name
   std::int32_t fetch_session = 0;  // the last one that it used
   bool is_follower = false;        // in its last fetch
   bool is_counted = false;         // as a new connection of its client
@@ -95,11 +92,10 @@ struct RequestContext {
   // Set by handlers whose answer takes longer to encode than a turn of the loop may last.
   AnswerLength answer_length = AnswerLength::usual;
   bool request_quota_applies = true;
-  std::shared_ptr<const DetachedBatch> batch = nullptr;  // of a Produce whose records are not in the frame
-  std::size_t fetch_bytes_max = SIZE_MAX;                // for which there is response memory
-  ClientUsage* usage = nullptr;                          // null: it is not accounted
-  RequestRecord* record = nullptr;                       // set if it may be logged
-  Duration requested_wait = {};                          // such as a long poll, which does not make it slow
+  std::size_t fetch_bytes_max = SIZE_MAX;  // for which there is response memory
+  ClientUsage* usage = nullptr;            // null: it is not accounted
+  RequestRecord* record = nullptr;         // set if it may be logged
+  Duration requested_wait = {};            // such as a long poll, which does not make it slow
   api::ErrorCode first_error = api::ErrorCode::none;
   ListingMemory* listings = nullptr;  // null: nothing waits for memory
   io::MemoryPool::Lease listing = {};

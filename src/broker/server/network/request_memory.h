@@ -45,8 +45,6 @@ class RequestMemory {
   // Below three quarters the pressure is over.
   bool bytes_relaxed() const { return used_.bytes < limits_.bytes / 4 * 3; }
   bool answers_relaxed() const { return used_.answer_bytes < limits_.answer_bytes / 4 * 3; }
-  // Memory that only saves time is taken while it is far from scarce.
-  bool has_plenty_for(std::size_t bytes) const { return used_.bytes + bytes <= limits_.bytes / 4; }
   const Held& used() const { return used_; }
 
   // One connection held `before` and holds `after`.

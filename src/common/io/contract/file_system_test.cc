@@ -124,14 +124,11 @@ TEST_CASE("sizes and whole reads apply only to files, and respect the limit") {
   });
 }
 
-TEST_CASE("free disk space and memory do not exceed their totals") {
+TEST_CASE("free disk space does not exceed the total") {
   on_each_host([](TestHost& host) {
     const DiskSpace disk = host.value(host.files().space(host.path("")));
     CHECK(disk.usable_bytes > 0);
     CHECK(disk.usable_bytes <= disk.total_bytes);
-    const MemorySpace memory = host.value(host.files().memory());
-    CHECK(memory.total_bytes > 0);
-    CHECK(memory.free_bytes <= memory.total_bytes);
   });
 }
 

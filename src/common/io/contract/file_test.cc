@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "common/io/contract/test_host.h"
+#include "common/io/readable_file_handle.h"
 
 namespace highwater::io::contract {
 namespace {
@@ -99,15 +100,22 @@ TEST_CASE("direct, durable and cached writes give one file") {
   });
 }
 
-TEST_CASE("a direct read sees what was written through the page cache") {
+TEST_CASE("a thread reads cached and dropped pages up to the end, also after the file is closed") {
   on_each_host([](TestHost& host) {
-    const std::string text = patterned_text(300 * direct_unit);
-    const auto writer = host.create("f", text);
-    const auto reader = host.open("f", OpenMode::read);
-    const bool is_direct = reader->begin_direct_writes();
-    CAPTURE(is_direct);
-    for (const std::size_t length : {direct_unit, 256 * direct_unit})
-      CHECK((host.text(reader->read(direct_unit, length)) == text.substr(direct_unit, length)));
+    const std::string text = patterned_text(700'000);
+    auto file = host.create("f", text);
+    host.value(file->sync(SyncKind::data));
+    for (const std::size_t dropped : {0uz, text.size()}) {
+      file->drop_cached(0, dropped);
+      host.value(file->set_modified({}));  // ends after the drop
+      std::vector<std::uint8_t> bytes(text.size());
+      bool is_done = false;
+      const auto work = [&bytes](const ReadableFileHandle& handle) { bytes.resize(handle.read(5, bytes)); };
+      REQUIRE(file->read_on_thread(5, text.size() - 5, work, [&is_done] { is_done = true; }));
+      if (dropped != 0) file.reset();
+      host.poll([&is_done] { return is_done; });
+      CHECK((as_text(bytes) == text.substr(5)));
+    }
   });
 }
 
@@ -133,7 +141,6 @@ TEST_CASE("dropped pages are read from the disk, and a read without waiting is n
     const std::string text = patterned_text(200'000);
     const auto file = host.create("f", text);
     host.value(file->sync(SyncKind::data));
-    file->stop_read_ahead();
     for (const auto read : {&File::read, &File::read_for_worker}) {
       file->drop_cached(65'536, 65'536);
       host.value(file->sync(SyncKind::data));

@@ -13,7 +13,7 @@ namespace {
 // Each keeps a descriptor open.
 constexpr std::size_t write_backs_max = 32;
 constexpr std::size_t pool_threads_max = 16;
-constexpr std::size_t durable_threads_max = 2;  // a journal writes one file and prepares the next
+constexpr std::size_t durable_threads_max = 8;  // each journal writes one file and prepares the next
 
 class WriteBackJob final : public Job {
  public:
@@ -53,7 +53,8 @@ FileEngine::FileEngine(const Deps& deps, const LinuxOptions& options, LoopAccess
       thread_(deps.inbox, "hw-files", options.file_queue_limit),
       pool_(deps.inbox, "hw-disk", pool_threads_max),
       small_writes_(deps.reactor, deps.inbox, access == LoopAccess::guarded ? &deps.standby : nullptr),
-      durable_pool_(deps.inbox, "hw-journal", is_isolated_ ? durable_threads_max : 1),
+      durable_pool_(deps.inbox, "hw-journal", durable_threads_max),
+      read_threads_(deps.inbox),
       write_back_thread_(deps.inbox, "hw-write-back", write_backs_max),
       worker_(&deps.worker),
       volumes_(options.volume_table),
@@ -99,10 +100,10 @@ bool FileEngine::read_on_worker(std::unique_ptr<ReadOperation> operation) {
 }
 
 void FileEngine::carry_out(std::unique_ptr<FileOperation> operation) {
-  if (ring_ != nullptr) {
-    ring_->start(std::move(operation));
-  } else if (operation->is_durable_write()) {
+  if (operation->kind() == FileOperation::Kind::durable_write) {
     durable_pool_.submit(std::move(operation));
+  } else if (ring_ != nullptr) {
+    ring_->start(std::move(operation));
   } else if (is_isolated_) {
     pool_.submit(std::move(operation));
   } else {

@@ -1,7 +1,7 @@
 // Carries out the file operations of one core on one volume, and counts what it refuses. The file thread does
-// everything that has a path. Reads, writes and syncs go to a ring if there is one, or else to that thread too. Beside
-// other volumes it is isolated: it uses thread pools instead, and neither a ring nor the reactor's worker, which all
-// volumes would share (docs/decisions/0002).
+// everything that has a path. Reads, syncs and ordinary writes go to a ring if there is one, or else to that thread
+// too. Beside other volumes it is isolated: it uses thread pools instead, and neither a ring nor the reactor's worker,
+// which all volumes would share (docs/decisions/0002).
 #pragma once
 
 #include <memory>
@@ -11,7 +11,7 @@
 #include "common/io/linux/group_syncs.h"
 #include "common/io/linux/job_pool.h"
 #include "common/io/linux/linux_reactor.h"
-#include "common/io/linux/page_watch.h"
+#include "common/io/linux/read_threads.h"
 #include "common/io/linux/ring.h"
 #include "common/io/linux/shared_syncs.h"
 #include "common/io/linux/small_writes.h"
@@ -35,7 +35,7 @@ class FileEngine {
   FileEngineKind kind() const { return ring_ != nullptr ? FileEngineKind::io_uring : FileEngineKind::thread; }
   ReadyQueue& ready() { return *ready_; }
   Background& thread() { return thread_; }
-  PageTable& page_table() { return page_table_; }
+  ReadThreads& read_threads() { return read_threads_; }
 
   // False, and the operation gone, when there are too many under way.
   bool start(std::unique_ptr<FileOperation> operation);
@@ -65,6 +65,7 @@ class FileEngine {
     syncs_.stop();
     groups_.stop();
     ring_.reset();
+    read_threads_.stop();
     pool_.stop();
     durable_pool_.stop();
     write_back_thread_.stop();
@@ -91,14 +92,15 @@ class FileEngine {
   Background thread_;
   JobPool pool_;
   SmallWrites small_writes_;
-  JobPool durable_pool_;  // without a ring, so that durable writes do not wait for checkpoints and other syncs
+  // A ring would leave the end of a durable write to a kernel worker, which waits for a CPU under load.
+  JobPool durable_pool_;
+  ReadThreads read_threads_;
   Background write_back_thread_;
   Background* worker_;
   std::unique_ptr<Ring> ring_;
   Volumes volumes_;
   SharedSyncs syncs_;
   GroupSyncs groups_;
-  PageTable page_table_;
   std::uint64_t refused_ = 0;
 };
 

@@ -41,11 +41,7 @@ FileOperation::FileOperation(Kind kind, std::shared_ptr<OpenFile> file, std::uin
     : kind_(kind), file_(std::move(file)), offset_(offset) {}
 
 unsigned FileOperation::vector_count() const {
-  std::size_t left = call_bytes_max_;
-  std::size_t end = next_;
-  while (end < vectors_.size() && end - next_ < IOV_MAX && vectors_[end].iov_len <= left)
-    left -= vectors_[end++].iov_len;
-  return static_cast<unsigned>(end - next_);
+  return static_cast<unsigned>(std::min<std::size_t>(vectors_.size() - next_, IOV_MAX));
 }
 
 IoStatus FileOperation::durable_outcome() const {
@@ -66,7 +62,10 @@ bool FileOperation::advance(std::int64_t result) {
     outcome_ = std::unexpected(kind_ == Kind::read ? io_error_of(error) : write_error_of(error));
     return true;
   }
-  if (is_sync) return !begin_probe();
+  if (is_sync) {
+    if (needs_probe_) kind_ = Kind::probe;
+    return !needs_probe_;
+  }
   auto moved = static_cast<std::size_t>(result);
   if (moved == 0 && next_ < vectors_.size()) {
     // A read at the end of the file; a write that moves nothing and names no reason is doubt.
@@ -82,12 +81,6 @@ bool FileOperation::advance(std::int64_t result) {
   return false;
 }
 
-bool FileOperation::begin_probe() {
-  if (!std::exchange(needs_probe_, false) || !outcome_.has_value()) return false;
-  kind_ = Kind::probe;
-  return true;
-}
-
 void FileOperation::run() {
   for (;;) {
     std::int64_t result = 0;
@@ -98,7 +91,6 @@ void FileOperation::run() {
         break;
       case Kind::write:
       case Kind::durable_write:
-      case Kind::durable_direct_write:
         result = ::pwritev(fd(), vectors(), count, static_cast<off_t>(offset_));
         break;
       case Kind::sync_data:
@@ -112,7 +104,7 @@ void FileOperation::run() {
         return;
     }
     if (!advance(result < 0 ? -errno : result)) continue;
-    if (!is_durable_write() || !outcome_.has_value()) return;
+    if (kind_ != Kind::durable_write || !outcome_.has_value()) return;
     kind_ = Kind::sync_data;
   }
 }
@@ -122,7 +114,6 @@ void FileOperation::run() {
 Slice read_buffer(std::uint64_t offset, std::size_t length) {
   constexpr std::size_t line_bytes = 64;
   constexpr std::size_t aligned_bytes_min = 16 << 10;
-  if (offset % direct_unit == 0 && length % direct_unit == 0) return aligned_slice(length);  // may be a direct read
   if (length < aligned_bytes_min) return Slice::allocate(length);
   const Slice block = Slice::allocate(length + line_bytes - 1);
   return block.part((offset - reinterpret_cast<std::uintptr_t>(block.data())) % line_bytes, length);
@@ -152,23 +143,18 @@ bool ReadOperation::run_cached() {
 
 void ReadOperation::finish() { promise_.complete(take_result()); }
 
-WriteOperation::WriteOperation(std::shared_ptr<OpenFile> file, std::uint64_t offset, std::vector<Slice> slices,
-                               std::size_t call_bytes_max)
+WriteOperation::WriteOperation(std::shared_ptr<OpenFile> file, std::uint64_t offset, std::vector<Slice> slices)
     : FileOperation(Kind::write, std::move(file), offset), slices_(std::move(slices)) {
-  call_bytes_max_ = call_bytes_max;
   vectors_.reserve(slices_.size());
   for (const Slice& slice : slices_) {
     length_ += slice.size();
-    for (std::size_t begin = 0; begin < slice.size(); begin += call_bytes_max) {
-      const std::size_t length = std::min(slice.size() - begin, call_bytes_max);
-      vectors_.push_back({const_cast<std::uint8_t*>(slice.data()) + begin, length});
-    }
+    if (!slice.empty()) vectors_.push_back({const_cast<std::uint8_t*>(slice.data()), slice.size()});
   }
 }
 
 // An overwrite depends on no commit of the file system.
-void WriteOperation::make_durable(Kind kind) {
-  kind_ = kind;
+void WriteOperation::make_durable() {
+  kind_ = Kind::durable_write;
   needs_probe_ = volume() != nullptr && volume()->traits().needs_probe && file_->is_shorter_than(offset_ + length_);
 }
 

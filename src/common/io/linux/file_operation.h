@@ -7,7 +7,6 @@
 
 #include <cstdint>
 #include <memory>
-#include <optional>
 #include <vector>
 
 #include "common/foundation/base/slice.h"
@@ -15,15 +14,9 @@
 #include "common/io/file.h"
 #include "common/io/linux/background.h"
 #include "common/io/linux/descriptor.h"
-#include "common/io/linux/page_watch.h"
 #include "common/io/linux/volumes.h"
 
 namespace highwater::io {
-
-// What one call writes at most. The kernel gives the page cache blocks of memory as large as the call, and hypervisors
-// take back free memory in blocks of 128 KiB and more: such a block is faulted in by the host, page by page, which
-// takes ten times as long as the copy (0.3 against 4 GB/s). Smaller ones come from what was used a moment ago.
-inline constexpr std::size_t write_call_bytes_max = 120 * 1024;
 
 // An open file, shared by its File and the operations under way. The last one has it closed on the file thread.
 class OpenFile {
@@ -51,11 +44,10 @@ class OpenFile {
 class FileOperation : public Job {
  public:
   // A `probe` follows a sync on a volume that needs one.
-  enum class Kind : std::uint8_t { read, write, durable_write, durable_direct_write, sync_data, sync_all, probe };
+  enum class Kind : std::uint8_t { read, write, durable_write, sync_data, sync_all, probe };
 
   // What the next system call has to do.
   Kind kind() const { return kind_; }
-  bool is_durable_write() const { return kind_ == Kind::durable_write || kind_ == Kind::durable_direct_write; }
   int fd() const { return file_->fd(); }
   const std::shared_ptr<Volume>& volume() const { return file_->volume(); }
   std::uint64_t offset() const { return offset_; }
@@ -64,8 +56,6 @@ class FileOperation : public Job {
 
   // Takes the result of one system call, a count or a negative errno; true when nothing is left to do.
   bool advance(std::int64_t result);
-  // Once its bytes are synced. True if a probe is left to do.
-  bool begin_probe();
   // All of it with blocking calls.
   void run() final;
 
@@ -81,7 +71,6 @@ class FileOperation : public Job {
   std::vector<iovec> vectors_;
   std::size_t next_ = 0;  // vectors before it are done
   std::size_t transferred_ = 0;
-  std::size_t call_bytes_max_ = SIZE_MAX;
   IoStatus outcome_;
 };
 
@@ -105,23 +94,17 @@ class ReadOperation final : public FileOperation {
 
 class WriteOperation final : public FileOperation {
  public:
-  // No call writes more than `call_bytes_max`.
-  WriteOperation(std::shared_ptr<OpenFile> file, std::uint64_t offset, std::vector<Slice> slices,
-                 std::size_t call_bytes_max = write_call_bytes_max);
+  WriteOperation(std::shared_ptr<OpenFile> file, std::uint64_t offset, std::vector<Slice> slices);
 
-  // `kind` is one of the durable writes.
-  void make_durable(Kind kind);
+  void make_durable();
   std::size_t length() const { return length_; }
   IoStatus outcome() const { return outcome_; }
-  // Before it starts, so that watches of the file outlast it.
-  void announce(std::shared_ptr<FileChanges> changes) { announced_.emplace(std::move(changes), fd(), offset()); }
   void set_promise(Promise<IoStatus> promise) { promise_ = std::move(promise); }
   void finish() override { promise_.complete(kind_ == Kind::write ? outcome_ : durable_outcome()); }
 
  private:
   std::vector<Slice> slices_;
   std::size_t length_ = 0;
-  std::optional<FileChanges::OwnWrite> announced_;
   Promise<IoStatus> promise_;
 };
 

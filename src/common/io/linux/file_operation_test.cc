@@ -30,43 +30,25 @@ std::size_t bytes_of(const WriteOperation& operation) {
   return bytes;
 }
 
-TEST_CASE("no call writes more than the page cache takes from warm memory") {
-  const Stage stage;
-  std::vector<Slice> slices;
-  slices.push_back(counted(3 * write_call_bytes_max + 5, 1));
-  slices.push_back(Slice());
-  slices.push_back(counted(100, 2));
-  slices.push_back(counted(write_call_bytes_max - 104, 3));
-  slices.push_back(counted(write_call_bytes_max, 4));
-  WriteOperation operation(stage.file, 0, std::move(slices));
-  const std::size_t total = 5 * write_call_bytes_max + 1;
-  REQUIRE(operation.length() == total);
-  std::vector<std::size_t> calls;
-  for (bool ended = false; !ended;) {
-    calls.push_back(bytes_of(operation));
-    ended = operation.advance(static_cast<std::int64_t>(calls.back()));
-  }
-  CHECK(calls == std::vector<std::size_t>{write_call_bytes_max, write_call_bytes_max, write_call_bytes_max, 105,
-                                          write_call_bytes_max - 104, write_call_bytes_max});
-}
-
 TEST_CASE("a call that wrote a part is followed by one for the rest of its bytes") {
   const Stage stage;
-  std::vector<Slice> slices(1, counted(write_call_bytes_max + 10, 1));
+  std::vector<Slice> slices(1, counted(1 << 20, 1));
   WriteOperation operation(stage.file, 0, std::move(slices));
   CHECK_FALSE(operation.advance(7));
   CHECK(operation.offset() == 7);
-  CHECK(bytes_of(operation) == write_call_bytes_max - 7);
-  CHECK_FALSE(operation.advance(static_cast<std::int64_t>(write_call_bytes_max) - 7));
+  CHECK(bytes_of(operation) == (1 << 20) - 7);
+  CHECK_FALSE(operation.advance((1 << 20) - 17));
   CHECK(bytes_of(operation) == 10);
   CHECK(operation.advance(10));
 }
 
-TEST_CASE("many calls leave the same bytes as one") {
+TEST_CASE("more slices than one call takes are all written") {
   const Stage stage;
-  const Slice first = counted(2 * write_call_bytes_max + 17, 5);
-  const Slice second = counted(write_call_bytes_max / 2, 6);
-  std::vector<Slice> slices{first, second};
+  const Slice first = counted(5000, 5);
+  const Slice second = counted(60'000, 6);
+  std::vector<Slice> slices{Slice()};
+  for (std::size_t i = 0; i < first.size(); ++i) slices.push_back(first.part(i, 1));
+  slices.push_back(second);
   WriteOperation operation(stage.file, 3, std::move(slices));
   operation.run();
   REQUIRE(operation.outcome());

@@ -1,5 +1,7 @@
 #include "common/io/linux/job_pool.h"
 
+#include <sys/resource.h>
+
 #include <utility>
 
 #include "common/io/linux/start_thread.h"
@@ -42,6 +44,8 @@ void JobPool::run(std::unique_ptr<Job> job) {
 
 void JobPool::work() {
   pthread_setname_np(pthread_self(), name_);
+  // On Linux this concerns only the calling thread.
+  if (niceness_ != 0) ::setpriority(PRIO_PROCESS, 0, ::getpriority(PRIO_PROCESS, 0) + niceness_);
   std::unique_lock lock(mutex_);
   while (!queue_.empty() || !is_stopping_) {
     if (!queue_.empty()) {

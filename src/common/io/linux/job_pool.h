@@ -17,8 +17,9 @@ namespace highwater::io {
 
 class JobPool {
  public:
-  JobPool(Inbox& inbox, const char* name, std::size_t threads_max)
-      : inbox_(&inbox), name_(name), threads_max_(threads_max) {}
+  // `niceness` is added to that of the loop's thread.
+  JobPool(Inbox& inbox, const char* name, std::size_t threads_max, int niceness = 0)
+      : inbox_(&inbox), name_(name), threads_max_(threads_max), niceness_(niceness) {}
   ~JobPool() { stop(); }
   JobPool(const JobPool&) = delete;
   JobPool& operator=(const JobPool&) = delete;
@@ -37,6 +38,7 @@ class JobPool {
   Inbox* inbox_;
   const char* name_;
   std::size_t threads_max_;
+  int niceness_;
   std::size_t under_way_ = 0;
   std::mutex mutex_;  // guards the rest; IdleThreads needs this type
   std::deque<std::unique_ptr<Job>> queue_;

@@ -94,9 +94,10 @@ bool LinuxFile::has_all_pages(std::uint64_t offset, std::size_t length) {
   return facts.cached >= pages_spanned(offset, length, page_bytes);
 }
 
-std::optional<FilePart> LinuxFile::part(std::uint64_t offset, std::size_t length) const {
+std::optional<FilePart> LinuxFile::cached_part(std::uint64_t offset, std::size_t length) {
+  if (length == 0 || cached(offset, length) != Cached::all) return std::nullopt;
   // sendfile would wait for pages that are being read, and on XFS for a write that holds the file's lock.
-  if (engine_->access() != LoopAccess::unguarded && length > 0) {
+  if (engine_->access() != LoopAccess::unguarded) {
     std::uint8_t last = 0;
     const iovec vector{&last, 1};
     const ssize_t got = ::preadv2(file_->fd(), &vector, 1, static_cast<off_t>(offset + length - 1), RWF_NOWAIT);
@@ -108,10 +109,6 @@ std::optional<FilePart> LinuxFile::part(std::uint64_t offset, std::size_t length
   return FilePart{std::make_shared<SentFile>(std::move(own)), offset, length};
 }
 
-std::optional<FilePart> LinuxFile::cached_part(std::uint64_t offset, std::size_t length) {
-  return has_all_pages(offset, length) ? part(offset, length) : std::nullopt;
-}
-
 // cachestat is the cheaper call, but mincore also works on older kernels and on stacked file systems.
 Cached LinuxFile::cached(std::uint64_t offset, std::size_t length) {
   if (length == 0 || has_all_pages(offset, length)) return Cached::all;
@@ -119,29 +116,10 @@ Cached LinuxFile::cached(std::uint64_t offset, std::size_t length) {
   return resident_pages(file_->fd(), offset, length);
 }
 
-std::unique_ptr<PageWatch> LinuxFile::watch(std::uint64_t offset, std::size_t length) {
-  if (length == 0 || engine_->access() == LoopAccess::none || !engine_->page_table().is_readable()) return nullptr;
-  std::shared_ptr<FileChanges> changes = changes_.lock();
-  if (changes == nullptr) changes_ = changes = std::make_shared<FileChanges>();
-  return LinuxPageWatch::begin_on(file_->fd(), std::move(changes), offset, length);
+bool LinuxFile::read_on_thread(std::uint64_t offset, std::size_t length, ThreadRead work,
+                               std::move_only_function<void()> done) {
+  return engine_->read_threads().submit(file_, cached(offset, length), std::move(work), std::move(done));
 }
-
-std::optional<FilePart> LinuxFile::unchanged_part(std::span<const PageWatch* const> watches, std::uint64_t offset,
-                                                  std::size_t length) {
-  const std::shared_ptr<FileChanges> changes = changes_.lock();
-  if (changes == nullptr) return std::nullopt;
-  const std::uint64_t count = changes->count(file_->fd());
-  std::uint64_t covered = offset;
-  for (const PageWatch* one : watches) {
-    const auto& pages = static_cast<const LinuxPageWatch&>(*one);
-    if (pages.begin > covered || !pages.is_from(*changes, count)) return std::nullopt;
-    if (!pages.has_same_pages(engine_->page_table(), offset, offset + length)) return std::nullopt;
-    covered = std::max(covered, pages.end);
-  }
-  return covered >= offset + length ? part(offset, length) : std::nullopt;
-}
-
-void LinuxFile::stop_read_ahead() { ::posix_fadvise(file_->fd(), 0, 0, POSIX_FADV_RANDOM); }
 
 void LinuxFile::drop_cached(std::uint64_t offset, std::size_t length) {
   if (length == 0 || engine_->thread().full()) return;
@@ -155,7 +133,7 @@ Future<IoResult<Slice>> LinuxFile::read(std::uint64_t offset, std::size_t length
   using Answer = IoResult<Slice>;
   const IoResult<std::size_t> there = clamp(offset, length);
   if (!there) return Future<Answer>::ready(std::unexpected(there.error()));
-  if (*there <= most_on_the_loop && !is_direct_) {
+  if (*there <= most_on_the_loop) {
     IoResult<std::optional<Slice>> now = try_read(offset, *there);
     if (!now) return Future<Answer>::ready(std::unexpected(now.error()));
     if (now->has_value()) return Future<Answer>::ready(std::move(**now));
@@ -180,9 +158,7 @@ Future<IoResult<Slice>> LinuxFile::read_for_worker(std::uint64_t offset, std::si
 }
 
 Future<IoStatus> LinuxFile::write(std::uint64_t offset, std::vector<Slice> slices) {
-  const std::size_t call_max = is_direct_ ? SIZE_MAX : write_call_bytes_max;  // direct writes need no page cache
-  auto operation = std::make_unique<WriteOperation>(file_, offset, std::move(slices), call_max);
-  if (auto changes = changes_.lock()) operation->announce(std::move(changes));
+  auto operation = std::make_unique<WriteOperation>(file_, offset, std::move(slices));
   const bool is_small = operation->length() <= most_on_the_loop && !is_direct_;
   if (is_small && engine_->access() == LoopAccess::unguarded) {
     if (operation->length() > 0) operation->run();
@@ -199,8 +175,8 @@ Future<IoStatus> LinuxFile::write(std::uint64_t offset, std::vector<Slice> slice
 }
 
 Future<IoStatus> LinuxFile::write_durably(std::uint64_t offset, std::vector<Slice> slices) {
-  auto operation = std::make_unique<WriteOperation>(file_, offset, std::move(slices), SIZE_MAX);
-  operation->make_durable(is_direct_ ? FileOperation::Kind::durable_direct_write : FileOperation::Kind::durable_write);
+  auto operation = std::make_unique<WriteOperation>(file_, offset, std::move(slices));
+  operation->make_durable();
   auto [promise, future] = make_future<IoStatus>(engine_->ready());
   operation->set_promise(std::move(promise));
   if (!engine_->start(std::move(operation))) return Future<IoStatus>::ready(std::unexpected(IoError::other));
@@ -243,7 +219,6 @@ Future<IoStatus> LinuxFile::sync(SyncKind kind) {
 
 Future<IoStatus> LinuxFile::truncate(std::uint64_t size) {
   file_->forget_size();
-  if (const auto changes = changes_.lock()) changes->add();
   return engine_->call<void>([file = file_, size, own_names = had_other_names_ ? 0u : 1u]() -> IoStatus {
     struct stat facts{};
     if (::fstat(file->fd(), &facts) != 0) return std::unexpected(io_error_of(errno));

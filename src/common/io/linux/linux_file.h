@@ -22,10 +22,8 @@ class LinuxFile final : public File {
   IoResult<std::optional<Slice>> try_read(std::uint64_t offset, std::size_t length) override;
   std::optional<FilePart> cached_part(std::uint64_t offset, std::size_t length) override;
   Cached cached(std::uint64_t offset, std::size_t length) override;
-  std::unique_ptr<PageWatch> watch(std::uint64_t offset, std::size_t length) override;
-  std::optional<FilePart> unchanged_part(std::span<const PageWatch* const> watches, std::uint64_t offset,
-                                         std::size_t length) override;
-  void stop_read_ahead() override;
+  bool read_on_thread(std::uint64_t offset, std::size_t length, ThreadRead work,
+                      std::move_only_function<void()> done) override;
   void drop_cached(std::uint64_t offset, std::size_t length) override;
   Future<IoStatus> write(std::uint64_t offset, std::vector<Slice> slices) override;
   Future<IoStatus> write_durably(std::uint64_t offset, std::vector<Slice> slices) override;
@@ -46,12 +44,10 @@ class LinuxFile final : public File {
   IoResult<std::size_t> clamp(std::uint64_t offset, std::size_t length) const;
   // By cachestat(2); false where the kernel lacks it.
   bool has_all_pages(std::uint64_t offset, std::size_t length);
-  std::optional<FilePart> part(std::uint64_t offset, std::size_t length) const;
 
   std::shared_ptr<OpenFile> file_;
   FileEngine* engine_;
-  std::weak_ptr<FileChanges> changes_;  // while there are watches
-  bool had_other_names_;                // when it was opened; its own name may be gone by now
+  bool had_other_names_;  // when it was opened; its own name may be gone by now
   bool has_nowait_ = true;
   bool has_cachestat_ = true;
   bool is_direct_ = false;

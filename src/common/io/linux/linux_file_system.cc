@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <sys/stat.h>
-#include <sys/sysinfo.h>
 
 #include <algorithm>
 #include <optional>
@@ -10,7 +9,6 @@
 
 #include "common/io/linux/linux_file.h"
 #include "common/io/linux/paths.h"
-#include "common/io/linux/resource_limits.h"
 
 namespace highwater::io {
 
@@ -180,18 +178,6 @@ Task<void> LinuxFileSystem::sync_waiting() {
 Future<IoResult<DiskSpace>> LinuxFileSystem::space(std::string path) {
   return engine_->call<DiskSpace>(
       [this, path = std::move(path)] { return space_with_preallocated(path, engine_->volumes().table()); });
-}
-
-Future<IoResult<MemorySpace>> LinuxFileSystem::memory() {
-  return engine_->call<MemorySpace>([]() -> IoResult<MemorySpace> {
-    struct sysinfo machine{};
-    if (::sysinfo(&machine) != 0) return std::unexpected(IoError::other);
-    const CgroupLimits limits = read_cgroup_limits();
-    const auto at_most = [&machine](std::uint64_t units, std::optional<std::int64_t> limit) {
-      return std::min(units * machine.mem_unit, static_cast<std::uint64_t>(limit.value_or(INT64_MAX)));
-    };
-    return MemorySpace{at_most(machine.totalram, limits.memory_bytes), at_most(machine.freeram, limits.free_bytes)};
-  });
 }
 
 Future<IoResult<Slice>> LinuxFileSystem::read_file(std::string path, std::size_t limit) {

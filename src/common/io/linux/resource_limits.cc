@@ -128,10 +128,7 @@ CgroupLimits read_cgroup_limits(const std::string& root) {
           first_number(directory + "/memory.limit_in_bytes"), hierarchical_memory_limit(directory)})
       if (bytes > 0) limit = std::min(limit, bytes);
     if (limit == unlimited_bytes) continue;
-    const std::int64_t used =
-        std::max(first_number(directory + "/memory.current"), first_number(directory + "/memory.usage_in_bytes"));
     limits.memory_bytes = std::min(limits.memory_bytes.value_or(limit), limit);
-    limits.free_bytes = std::min(limits.free_bytes.value_or(limit), std::max<std::int64_t>(limit - used, 0));
   }
   return limits;
 }

@@ -15,7 +15,6 @@ namespace highwater::io {
 struct CgroupLimits {
   std::optional<double> cpus;
   std::optional<std::int64_t> memory_bytes;
-  std::optional<std::int64_t> free_bytes = std::nullopt;  // below the limit now; cached pages count as used
 
   // `preferred`, but at most the memory limit divided by `parts`. A limit never lowers it below 1 MiB.
   std::int64_t memory_budget(std::int64_t preferred, std::int64_t parts) const;

@@ -61,7 +61,6 @@ Ring::~Ring() {
 
 void Ring::start(std::unique_ptr<FileOperation> operation) {
   ++started_;
-  if (operation->is_durable_write()) return waiting_.push_front(std::move(operation));
   waiting_.push_back(std::move(operation));
 }
 
@@ -72,15 +71,9 @@ void Ring::prepare(FileOperation& operation) {
     case FileOperation::Kind::read:
       io_uring_prep_readv(entry, operation.fd(), operation.vectors(), operation.vector_count(), operation.offset());
       break;
+    case FileOperation::Kind::durable_write:  // never comes here
     case FileOperation::Kind::write:
       io_uring_prep_writev(entry, operation.fd(), operation.vectors(), operation.vector_count(), operation.offset());
-      break;
-    case FileOperation::Kind::durable_write:
-    case FileOperation::Kind::durable_direct_write:
-      io_uring_prep_writev(entry, operation.fd(), operation.vectors(), operation.vector_count(), operation.offset());
-      entry->rw_flags = RWF_DSYNC;
-      // The kernel may try a write to the page cache on this thread, and would then sync here too.
-      if (operation.kind() == FileOperation::Kind::durable_write) io_uring_sqe_set_flags(entry, IOSQE_ASYNC);
       break;
     case FileOperation::Kind::sync_data:
       io_uring_prep_fsync(entry, operation.fd(), IORING_FSYNC_DATASYNC);
@@ -129,10 +122,7 @@ void Ring::ended(std::unique_ptr<FileOperation> operation, std::int32_t result) 
   const bool declined = result == -EAGAIN || result == -ENOMEM || result == -ECANCELED || result == -EOPNOTSUPP;
   const bool is_unknown = result == -EINVAL && operation->kind() == FileOperation::Kind::probe;  // before Linux 5.19
   if (declined || is_unknown) return decline_(std::move(operation));
-  // The write includes its sync.
-  if (result == -EIO && operation->is_durable_write() && operation->volume() != nullptr)
-    operation->volume()->on_sync_error(EIO);
-  if (operation->advance(result) && !operation->begin_probe()) return operation->finish();
+  if (operation->advance(result)) return operation->finish();
   waiting_.push_front(std::move(operation));
 }
 

@@ -43,7 +43,6 @@ class VolumeRouter final : public FileSystem {
   Future<IoStatus> replace_files(std::vector<NewFile> files) override;
   // On the thread of the first path's volume.
   Future<std::vector<std::optional<std::uint64_t>>> sizes(std::vector<std::string> paths) override;
-  Future<IoResult<MemorySpace>> memory() override { return files_.front().memory(); }
 
   FileEngine& engine_of(std::string_view path) { return engines_[table_->number_of(path)]; }
   // As those of FileEngine.

@@ -104,14 +104,8 @@ TEST_CASE("a durable write ends with a probe exactly if it extends its file") {
       std::make_shared<Volume>(Descriptor(), Volume::Traits{.needs_probe = true}, std::make_shared<VolumeState>());
   const auto file = std::make_shared<OpenFile>(paths::open(folder / "f", OpenMode::create).value(), volume, closer);
   for (const bool extends : {true, false}) {
-    WriteOperation in_ring(file, 0, {Slice::copy_of(as_bytes("block"))});
-    in_ring.make_durable(FileOperation::Kind::durable_write);
-    CHECK(in_ring.advance(5));
-    CHECK(in_ring.begin_probe() == extends);
-    CHECK_FALSE(in_ring.begin_probe());
-
     WriteOperation on_thread(file, 0, {Slice::copy_of(as_bytes("block"))});
-    on_thread.make_durable(FileOperation::Kind::durable_write);
+    on_thread.make_durable();
     on_thread.run();
     CHECK(on_thread.outcome());
     CHECK((on_thread.kind() == FileOperation::Kind::probe) == extends);

@@ -33,7 +33,6 @@ struct DiskConditions {
   std::string errors_under;         // only in this folder of the root; empty: everywhere
   std::uint32_t cold_ppm = 50'000;  // how many try_reads of a million would wait for the disk
   std::uint64_t capacity = 0;       // bytes; a write beyond it is IoError::no_space
-  MemorySpace memory{std::uint64_t{1} << 30, std::uint64_t{1} << 29};
   // Each names a folder of the root, which stands for a disk of its own; "/" is everything, empty is nothing.
   std::string syncs_hang_under;  // they complete once this is cleared
   std::string full_under;        // no file there can grow

@@ -20,18 +20,16 @@ void finish_sync(SimReactor& reactor, Disk& disk, InodePtr inode, Sync sync, Ins
   });
 }
 
-// A flipped bit stands for a page that came from the disk again, so the content is what is compared.
-class SimPageWatch final : public PageWatch {
- public:
-  SimPageWatch(const InodePtr& inode, std::uint64_t first, std::uint64_t past)
-      : PageWatch(first, past), inode_id_(inode->id), hash_(hash_in(*inode)) {}
-  bool is_unchanged(const Inode& inode) const { return inode.id == inode_id_ && hash_in(inode) == hash_; }
-
- private:
-  std::uint64_t hash_in(const Inode& inode) const { return content_hash(inode.file.read(begin, end - begin).view()); }
-
-  std::uint64_t inode_id_;
-  std::uint64_t hash_;
+// Unlike SentInode, it loads pages and meets the disk's errors.
+struct DiskReadHandle final : ReadableFileHandle {
+  DiskReadHandle(Disk& of, Inode& file) : disk(of), inode(file) {}
+  std::size_t read(std::uint64_t offset, MutableBytes buffer) const override {
+    const Slice bytes = disk.read(inode, offset, buffer.size()).value_or(Slice());
+    std::ranges::copy(bytes.view(), buffer.begin());
+    return bytes.size();
+  }
+  Disk& disk;
+  Inode& inode;
 };
 
 class SimFile final : public File {
@@ -44,14 +42,11 @@ class SimFile final : public File {
 
   Future<IoResult<Slice>> read(std::uint64_t offset, std::size_t length) override {
     auto [promise, future] = reactor_->make_future<IoResult<Slice>>();
-    HW_CHECK(!is_direct_ || (offset % direct_unit == 0 && length % direct_unit == 0));
-    reactor_->deliver_at(
-        after(Duration::from_us(2), disk_->conditions().read_max),
-        [disk = disk_, inode = inode_, offset, length, is_direct = is_direct_, answer = std::move(promise)]() mutable {
-          const bool stays_uncached = is_direct && Disk::cached(*inode, offset, length) == Cached::none;
-          answer.complete(disk->read(*inode, offset, length));
-          if (stays_uncached) Disk::evict(*inode, offset, length);
-        });
+    HW_CHECK(!is_direct_);
+    reactor_->deliver_at(after(Duration::from_us(2), disk_->conditions().read_max),
+                         [disk = disk_, inode = inode_, offset, length, answer = std::move(promise)]() mutable {
+                           answer.complete(disk->read(*inode, offset, length));
+                         });
     return std::move(future);
   }
 
@@ -77,19 +72,16 @@ class SimFile final : public File {
     return pages == Cached::all && is_cold(offset, length) ? Cached::none : pages;
   }
 
-  std::unique_ptr<PageWatch> watch(std::uint64_t offset, std::size_t length) override {
-    if (is_cold(offset, length)) return nullptr;
-    return std::make_unique<SimPageWatch>(inode_, offset, offset + length);
+  bool read_on_thread(std::uint64_t /*offset*/, std::size_t /*length*/, ThreadRead work,
+                      std::move_only_function<void()> done) override {
+    reactor_->deliver_at(after(Duration::from_us(2), disk_->conditions().read_max),
+                         [disk = disk_, inode = inode_, work = std::move(work), done = std::move(done)]() mutable {
+                           work(DiskReadHandle(*disk, *inode));
+                           done();
+                         });
+    return true;
   }
 
-  std::optional<FilePart> unchanged_part(std::span<const PageWatch* const> watches, std::uint64_t offset,
-                                         std::size_t length) override {
-    for (const PageWatch* watch : watches)
-      if (!static_cast<const SimPageWatch*>(watch)->is_unchanged(*inode_)) return std::nullopt;
-    return cached_part(offset, length);
-  }
-
-  void stop_read_ahead() override {}
   void drop_cached(std::uint64_t offset, std::size_t length) override { Disk::evict(*inode_, offset, length); }
 
   // Every eighth file stands for a file system without direct writes. A direct write takes the time of the disk, and
@@ -315,10 +307,6 @@ Future<IoStatus> SimFileSystem::sync_directory(std::string path) {
 Future<IoResult<DiskSpace>> SimFileSystem::space(std::string path) {
   return single<IoResult<DiskSpace>>(
       [this, path = std::move(path)] { return IoResult<DiskSpace>(disk_->space(path)); });
-}
-
-Future<IoResult<MemorySpace>> SimFileSystem::memory() {
-  return Future<IoResult<MemorySpace>>::ready(disk_->conditions().memory);
 }
 
 Future<IoResult<Slice>> SimFileSystem::read_file(std::string path, std::size_t limit) {

@@ -24,7 +24,6 @@ class SimFileSystem final : public FileSystem {
   Future<IoStatus> remove_tree(std::string path) override;
   Future<IoStatus> sync_directory(std::string path) override;
   Future<IoResult<DiskSpace>> space(std::string path) override;
-  Future<IoResult<MemorySpace>> memory() override;
   Future<IoResult<Slice>> read_file(std::string path, std::size_t limit) override;
   Future<std::vector<std::optional<std::uint64_t>>> sizes(std::vector<std::string> paths) override;
   Future<IoStatus> replace_file(std::string path, Slice content) override;

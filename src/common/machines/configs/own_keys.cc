@@ -54,8 +54,8 @@ constexpr ConfigKey own_rows[] = {
      "Largest size of the journal in each log directory, which makes small writes to many partitions durable with one "
      "sync. It takes at most a sixteenth of the volume. 0 turns it off."},
     {"highwater.large.write.bytes", int64, "131072", "0..", low, read_only, built,
-     "Durable writes to a log of at least this size start during the previous sync and use direct I/O unless readers "
-     "need the page cache. 0 turns both off."},
+     "Durable writes to a log of at least this size are synced in their segment at once, without the journal or the "
+     "disk's scheduler. 0: no write counts as large."},
     {"highwater.login.timeout.ms", int32, "10000", "1..", low, read_only, built,
      "Time in which a new connection to a SASL listener must complete its login."},
     {"highwater.lost.connection.grace.ms", int32, "250", "1..", medium, read_only, built,

@@ -1,5 +1,5 @@
 """librdkafka writes the package index again and again with zstd to three nodes, into a compacted topic and one with retention, while
-one new group after another reads both from the start. Disk use, and the memory that the parts of the budget do not explain, must be level
+one new group after another reads both from the start, every other one over TLS. Disk use, and the memory that the parts of the budget do not explain, must be level
 after the first third. Then all nodes lose their
 power under load; they, and after a second cut Apache Kafka, must serve what was acknowledged. Needs root and confluent_kafka."""
 
@@ -25,6 +25,7 @@ from tests.harness.faults import damage
 from tests.harness.faults.power_cut import Disk, is_available
 from tests.harness.monitoring import get
 from tests.harness.node import BOTH
+from tests.harness.security.certificates import Authority
 from tests.harness.servers import free_port
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.kafka_wire import Connection
@@ -43,7 +44,8 @@ SAMPLE_SECONDS = 2
 class Load:
     """Record n is entry n of the endless index, with n before its value."""
 
-    def __init__(self, servers, index):
+    def __init__(self, servers, tls_options, index):
+        self.tls_options = tls_options
         self.servers, self.index, self.numbers = servers, index, itertools.count()
         self.acknowledged = collections.defaultdict(dict)  # (topic, partition): {offset: n}
 
@@ -74,10 +76,10 @@ class Load:
             due += 0.05
         producer.poll(0)
 
-    def read_as_group(self, group, seconds):
+    def read_as_group(self, group, seconds, options):
         """Up to the offsets that are acknowledged now: under constant writes, a reader may never see an end."""
         ends = {place: max(offsets.copy()) for place, offsets in self.acknowledged.copy().items()}
-        command = ["timeout", str(seconds), "kcat", "-b", self.servers, "-G", group, "-X", "auto.offset.reset=earliest", "-qf", r"%t %p %o %k\n"]
+        command = ["timeout", str(seconds), "kcat", *options, "-G", group, "-X", "auto.offset.reset=earliest", "-qf", r"%t %p %o %k\n"]
         missing = {each.key for each in self.index}
         with subprocess.Popen([*command, *TOPICS], stdout=subprocess.PIPE) as kcat, ExitStack() as stack:
             stack.callback(kcat.communicate)
@@ -100,7 +102,7 @@ class Load:
         while not stop.wait(pause):
             groups += 1
             began = time.monotonic()
-            self.read_as_group(f"drain-{groups}", max(PATIENCE, 4 * pause))
+            self.read_as_group(f"drain-{groups}", max(PATIENCE, 4 * pause), self.tls_options if groups % 2 else ["-b", self.servers])
             print(f"group {groups} read both topics in {time.monotonic() - began:.0f} s", flush=True)
         return groups
 
@@ -148,7 +150,7 @@ def anonymous_mib(pid):
 
 def observe(nodes, http, seconds):
     """MiB of each node's disk, and of its memory beside the parts that the metrics name. What is allocated is only shown, because it
-    includes the untouched space around the tails' large blocks."""
+    includes untouched space."""
     samples = collections.defaultdict(list)
     began = time.monotonic()
     for due in range(SAMPLE_SECONDS, seconds + 1, SAMPLE_SECONDS):
@@ -157,7 +159,7 @@ def observe(nodes, http, seconds):
             lines = get(http[node.number], "/metrics")[1].splitlines()
             parts, allocated = (sum(float(line.split()[-1]) for line in lines if line.startswith(name)) / (1 << 20)
                                 for name in ("highwater_memory_used_bytes", "highwater_allocator_allocated_bytes"))
-            require(parts > 0 and allocated > 0, f"node {node.number} reports no memory")
+            require(parts > 0 and allocated > 0, f"node {node.number} reports no memory: {lines[:3]}")
             samples[f"disk {node.number}"].append(shutil.disk_usage(node.data).used / (1 << 20))
             samples[f"unexplained memory {node.number}"].append(anonymous_mib(node.process.process.pid) - parts)
             samples[f"allocated beside the parts {node.number}"].append(allocated - parts)
@@ -169,19 +171,29 @@ def level_of(name, samples):
     return statistics.mean(samples) if name.startswith("disk") else statistics.median(samples)
 
 
+def add_tls_listener(node, authority, port):
+    listeners = f"PLAINTEXT://{node.bootstrap},SSL://127.0.0.1:{port}"
+    node.add_settings({"listeners": f"{listeners},CONTROLLER://{node.controller}", "advertised.listeners": listeners,
+                       "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT",
+                       **authority.pem_settings(authority.issue("/CN=broker"))})
+
+
 def run(given, apache, folder):
     require(is_available(), "power cuts need root and loop devices")
     with ExitStack() as stack:
         cluster = Cluster(folder, given.binary, apache, dict.fromkeys((1, 2, 3), "highwater"), SETTINGS, roles=BOTH)
         nodes = list(cluster.nodes.values())
         http = {node.number: free_port() for node in nodes}
+        authority, tls_ports = Authority(str(Path(folder, "authority"))), {node.number: free_port() for node in nodes}
         for node in nodes:
-            node.add_settings({"highwater.http.listeners": f"http://127.0.0.1:{http[node.number]}"})
+            add_tls_listener(node, authority, tls_ports[node.number])
+            node.add_settings({"highwater.http.listeners": f"http://127.0.0.1:{http[node.number]}", "highwater.http.allow.anonymous": "true"})
         disks = [stack.enter_context(closing(Disk(node.data, 3 << 29))) for node in nodes]
         stack.enter_context(cluster)
         for topic, settings in TOPICS.items():
             damage.create(cluster, topic, ASSIGNMENT, {"internal.segment.bytes": str(SEGMENT_BYTES), **settings})
-        load = Load(",".join(f"127.0.0.1:{node.port}" for node in nodes), read_index(folder, None))
+        tls_options = ["-b", f"127.0.0.1:{tls_ports[1]}", "-X", "security.protocol=SSL", "-X", f"ssl.ca.location={authority.certificate}"]
+        load = Load(",".join(f"127.0.0.1:{node.port}" for node in nodes), tls_options, read_index(folder, None))
         threads = stack.enter_context(ThreadPoolExecutor())
 
         def begin(work, *arguments):

@@ -111,6 +111,10 @@ io::Task<io::IoStatus> LogStore::save_epochs() {
   co_return replaced;
 }
 
+void LogStore::report_progress() {
+  if (ready()) listener_.on_progress();
+}
+
 io::Task<void> LogStore::idle() {
   while (committer_.is_busy() || roller_.is_sealing() || is_replacing()) co_await next_idle_check();
 }
@@ -146,7 +150,7 @@ io::Task<void> LogStore::add_closing_files(std::vector<io::NewFile>& last) {
   if (needs_time_index_note(active))
     last.push_back(
         {join_path(directory_, time_index_note_name), Slice::copy_of(as_bytes(time_index_note_text(active)))});
-  const bool is_unchanged = end() == closed_end_ && cuts_ == 0;
+  const bool is_unchanged = end() == loaded_.closed_end && cuts_ == 0;
   if (is_unchanged && shared_.closes_many && has_only_new_empty_epochs()) epochs_dirty_ = false;
   // Kafka expects the file even when it says nothing.
   if (epochs_dirty_ || !epochs_on_disk_) last.push_back(epochs_file());

@@ -4,8 +4,7 @@
 //
 //   append() ─► tail (memory) ─► one write per turn and segment ─► written_end ─► journal or fdatasync ─► durable_end
 //
-// log_committer.h does that. Other jobs have their own classes too: log_read.h, log_lookup.h, segment_expiry.h,
-// log_start.h, log_truncate.h, log_replace.h and retired_segments.h.
+// commit/log_committer.h does that. The other jobs have their own classes too, in the folders beside it.
 //
 // Failures (rule W11):
 //   no space   the partial write is cut back, everything above written_end is taken back, also from the Admission; the
@@ -78,7 +77,6 @@ struct StoreShared {
   IndexMemory indexes;
   WrittenBytes written;
   DiskActivities disks;
-  ReadAheadBuffers* read_ahead = nullptr;            // null on a core without fetches
   std::map<std::string, Journal> journals;           // by the path of the log directory; none if they are turned off
   compress::ContextShelf shelf;                      // for batches that are validated or rewritten
   std::int64_t producer_expiration_ms = 86'400'000;  // producer.id.expiration.ms
@@ -90,18 +88,14 @@ struct StoreCounters {
   std::uint64_t appended_batches = 0;
   std::uint64_t appended_bytes = 0;
   std::uint64_t writes = 0;
-  std::uint64_t direct_writes = 0;
   std::uint64_t write_backs = 0;
   std::uint64_t syncs = 0;
   std::uint64_t group_syncs = 0;  // of those, in a round of the disk's scheduler
   std::uint64_t rolls = 0;
   std::uint64_t reads_from_tail = 0;
   std::uint64_t reads_from_files = 0;
-  std::uint64_t checked_bytes = 0;      // for fetches
-  std::uint64_t loaded_bytes = 0;       // from the disk, for large fetches
-  std::uint64_t dropped_bytes = 0;      // of those, from the page cache again
-  std::uint64_t direct_read_bytes = 0;  // of those loaded, past the page cache
-  std::uint64_t overlapped_reads = 0;   // loads that began while another was in flight
+  std::uint64_t checked_bytes = 0;  // for fetches, on the loop
+  std::uint64_t checked_runs = 0;   // on the reader threads
   std::uint64_t no_space = 0;
   std::uint64_t fenced = 0;
   metrics::Histogram sync_latency;
@@ -117,6 +111,14 @@ class StoreListener {
   virtual void on_rolled_back(Offset end) = 0;
   virtual void on_ready() = 0;
   virtual void on_fenced(const std::string& reason) = 0;
+};
+
+// What the folder had when the log was opened.
+struct LoadedFiles {
+  bool is_bare = false;           // no more than the segment at offset 0: no index, snapshot or epochs
+  Offset closed_end = no_offset;  // while the segments end here, the folder looks as a clean stop has left it
+  Offset snapshot = no_offset;
+  std::optional<log::EpochCache> epochs;  // those with records; kept only if the log was closed
 };
 
 class LogStore final : private StoreControl {
@@ -145,13 +147,8 @@ class LogStore final : private StoreControl {
   bool is_closed() const { return state_ == State::closed; }
   bool fenced() const { return state_ == State::fenced; }
 
-  // One whole batch, stamped, at or above the log's end; only when ready(). The bytes are copied, unless the tail
-  // shares `block` (Tail::append), which must have large_block_bytes().
-  void append(ByteView batch, const log::BatchFacts& facts, const Slice& block = {});
-  std::size_t large_block_bytes() const { return tail_.large_block_bytes(); }
-  // In the active segment.
-  std::uint64_t end_position() const { return segments_.back()->size; }
-  void expect_readers() override { committer_.expect_readers(); }
+  // One whole batch, stamped, at or above the log's end; only when ready(). The bytes are copied.
+  void append(ByteView batch, const log::BatchFacts& facts, log::Followers followers = log::Followers::none);
   // Ready when everything appended so far is durable, whatever the durability setting says.
   io::Future<Result<void, StoreError>> flush() { return committer_.flush(); }
   // With page-cache durability: what was written so far is durable when this is done, and no append waits for it.
@@ -315,44 +312,53 @@ class LogStore final : private StoreControl {
   StoreShared& shared() const { return shared_; }
   StoreCounters& counters() const { return counters_; }
   const Logger& logger() const { return logger_; }
+  SegmentList& segments() { return segments_; }
+  Tail& tail() { return tail_; }
+  LogReader& reader() { return reader_; }
+  TimeLookup& times() { return times_; }
+  LogStart& log_start() { return start_; }
+  LogCommitter& committer() { return committer_; }
+  LogRoller& roller() { return roller_; }
+  LogTruncation& truncation() { return truncation_; }
+  SegmentExpiry& expiry() { return expiry_; }
+  SegmentExtents& extents() { return extents_; }
+  SegmentReplacer& replacer() { return replacer_; }
+  RetiredSegments& retired() { return retired_; }
+  LoadedFiles& loaded() { return loaded_; }
+  io::TaskGroup& tasks() { return tasks_; }
+
+  // The log takes no appends between the two. The second also ends the opening; a fenced log stays fenced.
+  void begin_repair() { state_ = State::repairing; }
+  void set_ready() { state_ = fenced() ? State::fenced : State::ready; }
+  void on_open_failed() { state_ = State::fenced; }
+  void fence(std::string reason) override;
+  void note_cut() { ++cuts_; }
+  void report_progress();
+
+  void add_segment(Offset base);
+  void retire(std::unique_ptr<Segment> segment, std::vector<std::string>& paths) override;
+  io::Task<io::IoStatus> write_indexes(Segment& segment) override;
+  io::Task<io::IoResult<PooledFile::Use>> use_patiently(PooledFile& file);
+  io::Task<void> write_failed(io::IoError error);
+
+  io::Task<void> idle();
+  io::Task<void> all_written();
+  io::Future<io::Done> next_idle_check();
+  void wake_idle_waiters() override;
+
+  io::Task<io::IoStatus> save_epochs();
+  bool has_unsaved_epochs() const { return epochs_dirty_; }
+  bool has_epochs_file() const override { return epochs_on_disk_; }
+  void note_epochs_file() { epochs_on_disk_ = true; }
+  io::Task<void> record_start() override;
 
  private:
   enum class State : std::uint8_t { closed, ready, repairing, fenced };
 
-  friend class LogCommitter;
-  friend class LogLoader;
-  friend class LogRoller;
-  friend class LogTruncation;
-  friend class CompactionPass;
-  friend class SegmentAccess;
-  friend class SegmentExtents;
-  friend class TieredLog;
-  friend class TxnIndexCheck;
-
-  // log_store.cc
-  void add_segment(Offset base);
-  io::Task<void> idle();
-  io::Future<io::Done> next_idle_check();
-  void wake_idle_waiters() override;
-  void retire(std::unique_ptr<Segment> segment, std::vector<std::string>& paths) override;
-  io::Task<void> all_written();
-  io::Task<io::IoStatus> save_epochs();
   io::NewFile epochs_file() const;
-  bool has_epochs_file() const override { return epochs_on_disk_; }
-  io::Task<void> record_start() override;
   io::Task<io::IoStatus> remove_epochs_file() override;
-
-  // Failed writes: log_failure.cc.
-  io::Task<io::IoResult<PooledFile::Use>> use_patiently(PooledFile& file);
-  io::Task<void> write_failed(io::IoError error);
   void tell_of_no_room(io::IoError error);
   io::Task<void> roll_back();
-  void fence(std::string reason) override;
-
-  // log_roll.cc
-  io::Task<io::IoStatus> write_indexes(Segment& segment) override;
-
-  // Closing: log_store.cc.
   bool has_only_new_empty_epochs() const;
   bool may_stay_bare() const;
   io::Task<void> add_closing_files(std::vector<io::NewFile>& last);
@@ -381,17 +387,11 @@ class LogStore final : private StoreControl {
   Tail tail_;
   LogCommitter committer_{*this};
   LogRoller roller_{*this};
-  Offset closed_end_ = no_offset;        // while the segments end here, the folder looks as a clean stop has left it
   Instant no_room_told_at_;              // a full disk refuses every append
   std::uint64_t no_room_held_back_ = 0;  // and not each of them is worth a line
   bool epochs_dirty_ = false;
   bool epochs_on_disk_ = false;
-  // What the folder had when the log was opened.
-  struct LoadedFiles {
-    bool is_bare = false;  // no more than the segment at offset 0: no index, snapshot or epochs
-    Offset snapshot = no_offset;
-    std::optional<log::EpochCache> epochs;  // those with records; kept only if the log was closed
-  } loaded_;
+  LoadedFiles loaded_;
   std::vector<io::Promise<io::Done>> idle_waiters_;
   io::TaskGroup tasks_;  // last: frames go before what they refer to
 };

@@ -72,43 +72,43 @@ io::Task<io::IoResult<CutPoint>> find_cut(SegmentScanner& scanner, Offset base, 
 // The active segment ends at `position`, where the batch at `end` began, also after a power cut; the producers are as
 // they were then.
 io::Task<IoStatus> LogTruncation::cut_active(Offset end, std::uint64_t position) {
-  ++store_.cuts_;
-  Segment& active = *store_.segments_.back();
-  auto loaded = co_await store_.reader_.load_indexes(active);
+  store_.note_cut();
+  Segment& active = *store_.segments().back();
+  auto loaded = co_await store_.reader().load_indexes(active);
   if (!loaded.has_value()) co_return loaded;
   active.indexes_are_loaded(Segment::Eviction::never);
   if (active.on_disk) {
     auto file = co_await store_.use_patiently(active.log);
     if (!file.has_value()) co_return std::unexpected(file.error());
-    auto cut = co_await truncate_segment(store_.reactor_, active.log, *file, position, no_room_to_unlink);
+    auto cut = co_await truncate_segment(store_.reactor(), active.log, *file, position, no_room_to_unlink);
     if (!cut.has_value()) co_return cut;
     auto synced = co_await (*file)->sync(io::SyncKind::data_and_metadata);
     if (!synced.has_value()) co_return synced;
     active.synced = position;
   }
   active.truncate_to(end, position);
-  auto refreshed = co_await store_.times_.refresh_largest(active);
+  auto refreshed = co_await store_.times().refresh_largest(active);
   if (!refreshed.has_value()) co_return refreshed;
-  store_.tail_.truncate_to(end);
-  store_.committer_.on_truncated(end);
-  store_.start_.on_truncated(end);
-  store_.epochs_dirty_ = true;
+  store_.tail().truncate_to(end);
+  store_.committer().on_truncated(end);
+  store_.log_start().on_truncated(end);
+  store_.note_epochs_changed();
   // Also without producers: a snapshot above the new end would speak of batches that are gone.
-  static_cast<void>(store_.admission_.truncate_to(end));
+  static_cast<void>(store_.admission().truncate_to(end));
   auto rebuilt = co_await rebuild_producers();
   co_return rebuilt;
 }
 
 // The former producers count until the new ones are read: else readers would take open transactions for decided ones.
 io::Task<IoStatus> LogTruncation::rebuild_producers(const std::vector<io::DirectoryEntry>* folder) {
-  ProducerRebuild::Deps deps{store_.reactor_, store_.shared_.files, store_.logger_, folder};
-  ProducerRebuild rebuild(deps, store_.directory_, store_.shared_.producer_expiration_ms);
+  ProducerRebuild::Deps deps{store_.reactor(), store_.shared().files, store_.logger(), folder};
+  ProducerRebuild rebuild(deps, store_.directory(), store_.shared().producer_expiration_ms);
   log::Admission fresh(store_.start(), store_.end());
-  auto done = co_await rebuild.run(fresh, store_.segments_, store_.end());
+  auto done = co_await rebuild.run(fresh, store_.segments(), store_.end());
   if (!done.has_value()) co_return done;
-  store_.admission_.mutable_producers().take_producers(std::move(fresh.mutable_producers()));
-  store_.loaded_.snapshot = rebuild.snapshot_offset();
-  if (rebuild.lacks_remote_producers()) store_.txn_index_check_.distrust_below(store_.end());
+  store_.admission().mutable_producers().take_producers(std::move(fresh.mutable_producers()));
+  store_.loaded().snapshot = rebuild.snapshot_offset();
+  if (rebuild.lacks_remote_producers()) store_.txn_index_check().distrust_below(store_.end());
   done = co_await rebuild.remove_useless();
   co_return done;
 }
@@ -116,11 +116,11 @@ io::Task<IoStatus> LogTruncation::rebuild_producers(const std::vector<io::Direct
 io::Task<Result<void, StoreError>> LogTruncation::truncate_to(Offset end_offset) {
   if (end_offset < 0) co_return std::unexpected(StoreError::out_of_range);
   co_await store_.all_written();
-  if (store_.state_ == LogStore::State::fenced) co_return std::unexpected(StoreError::fenced);
-  if (store_.state_ != LogStore::State::ready) co_return std::unexpected(StoreError::closed);
+  if (store_.fenced()) co_return std::unexpected(StoreError::fenced);
+  if (!store_.ready()) co_return std::unexpected(StoreError::closed);
   if (end_offset >= store_.end()) {
     // An epoch in which this replica led and appended nothing is not that of the next leader.
-    if (store_.admission_.mutable_epochs().truncate_from_end(store_.end())) store_.epochs_dirty_ = true;
+    if (store_.admission().mutable_epochs().truncate_from_end(store_.end())) store_.note_epochs_changed();
     co_return Result<void, StoreError>{};
   }
   if (end_offset < store_.local_start()) {
@@ -129,25 +129,25 @@ io::Task<Result<void, StoreError>> LogTruncation::truncate_to(Offset end_offset)
     auto restarted = co_await store_.restart_at(end_offset);
     co_return restarted;
   }
-  store_.state_ = LogStore::State::repairing;
+  store_.begin_repair();
   auto cut = co_await cut_whole(end_offset);
   if (!cut.has_value() && cut.error() == no_room_to_unlink) {
-    if (no_room_warned_at_ == Instant{} || store_.reactor_.now() - no_room_warned_at_ >= no_room_warning_interval) {
-      no_room_warned_at_ = store_.reactor_.now();
-      store_.logger_.warn(
+    if (no_room_warned_at_ == Instant{} || store_.reactor().now() - no_room_warned_at_ >= no_room_warning_interval) {
+      no_room_warned_at_ = store_.reactor().now();
+      store_.logger().warn(
           "{} is not truncated yet: a backup has a hard link to it, and there is no room for a copy. Free some space, "
           "or move that backup to another disk",
-          store_.segments_.back()->log.path());
+          store_.segments().back()->log.path());
     }
-    store_.state_ = LogStore::State::ready;
-    store_.committer_.resume();
+    store_.set_ready();
+    store_.committer().resume();
     co_return std::unexpected(StoreError::rolled_back);
   }
   if (!cut.has_value()) {
-    store_.fence(fmt::format("truncating {} failed: {}", store_.directory_, io::io_error_text(cut.error())));
+    store_.fence(fmt::format("truncating {} failed: {}", store_.directory(), io::io_error_text(cut.error())));
     co_return std::unexpected(StoreError::fenced);
   }
-  store_.state_ = LogStore::State::ready;
+  store_.set_ready();
   // The batch in which the log begins is gone: no file holds anything between its first offset and the start.
   if (store_.end() < end_offset && store_.end() == store_.start()) {
     auto restarted = co_await store_.restart_at(store_.start());
@@ -158,39 +158,39 @@ io::Task<Result<void, StoreError>> LogTruncation::truncate_to(Offset end_offset)
     const bool is_named = co_await store_.roll_at(store_.end());
     static_cast<void>(is_named);  // without room it is as with Kafka: the log ends further back after a start
   }
-  store_.committer_.resume();
+  store_.committer().resume();
   co_return Result<void, StoreError>{};
 }
 
 // Where the last batch that stays ends.
 io::Task<io::IoResult<Offset>> LogTruncation::cut_whole(Offset end_offset) {
-  auto left = co_await store_.committer_.leave_journal();
+  auto left = co_await store_.committer().leave_journal();
   if (!left.has_value()) co_return std::unexpected(left.error());
-  ++store_.cuts_;
+  store_.note_cut();
   std::vector<std::string> paths;
   Offset active_end = store_.end();
-  while (store_.segments_.size() > 1 && store_.segments_.back()->base >= end_offset) {
-    active_end = store_.segments_.back()->base;
-    store_.retire(std::move(store_.segments_.back()), paths);
-    store_.segments_.pop_back();
+  while (store_.segments().size() > 1 && store_.segments().back()->base >= end_offset) {
+    active_end = store_.segments().back()->base;
+    store_.retire(std::move(store_.segments().back()), paths);
+    store_.segments().pop_back();
   }
-  Segment& active = *store_.segments_.back();
-  auto loaded = co_await store_.reader_.load_indexes(active);
+  Segment& active = *store_.segments().back();
+  auto loaded = co_await store_.reader().load_indexes(active);
   if (!loaded.has_value()) co_return std::unexpected(loaded.error());
   active.indexes_are_loaded(Segment::Eviction::never);
   active.sealed = false;
   // Durably, before anything else is written: a segment that a power cut brings back would continue the new log.
-  co_await store_.retired_.remove_files(std::move(paths));
-  if (!store_.retired_.empty())
-    store_.tasks_.spawn(store_.retired_.remove_later({}));  // closes the removed files, which frees their space
-  auto gone = co_await store_.shared_.files.sync_directory(store_.directory_);
+  co_await store_.retired().remove_files(std::move(paths));
+  if (!store_.retired().empty())
+    store_.tasks().spawn(store_.retired().remove_later({}));  // closes the removed files, which frees their space
+  auto gone = co_await store_.shared().files.sync_directory(store_.directory());
   if (!gone.has_value()) co_return std::unexpected(gone.error());
   CutPoint point{.last_end = active.base};
   std::uint64_t position = 0;
   if (end_offset > active.base) {
-    const auto place = co_await store_.reader_.look_up(active, end_offset - 1);
+    const auto place = co_await store_.reader().look_up(active, end_offset - 1);
     if (!place.has_value()) co_return std::unexpected(place.error());
-    SegmentScanner scanner(store_.reactor_, active.log, place->position, active.written);
+    SegmentScanner scanner(store_.reactor(), active.log, place->position, active.written);
     auto found = co_await find_cut(scanner, active.base, active_end, end_offset);
     if (!found.has_value()) co_return std::unexpected(found.error());
     point = *found;
@@ -213,73 +213,73 @@ io::Task<Result<void, StoreError>> LogTruncation::restart_at(RemoteHistory histo
   const Offset offset = history.end;
   if (history.log_start < 0 || offset < history.log_start) co_return std::unexpected(StoreError::out_of_range);
   co_await store_.all_written();
-  if (store_.state_ != LogStore::State::ready) co_return std::unexpected(StoreError::fenced);
-  store_.state_ = LogStore::State::repairing;
-  auto left = co_await store_.committer_.leave_journal();
+  if (!store_.ready()) co_return std::unexpected(StoreError::fenced);
+  store_.begin_repair();
+  auto left = co_await store_.committer().leave_journal();
   if (!left.has_value()) co_return std::unexpected(StoreError::fenced);
   TieredLog tiered(store_);
   left = co_await tiered.remove_file();
   if (!left.has_value()) {
-    store_.fence(fmt::format("restarting {} failed: {}", store_.directory_, io::io_error_text(left.error())));
+    store_.fence(fmt::format("restarting {} failed: {}", store_.directory(), io::io_error_text(left.error())));
     co_return std::unexpected(StoreError::fenced);
   }
-  ++store_.cuts_;
+  store_.note_cut();
   const bool reuses_offsets = offset < store_.end();
   const bool has_remote = history.log_start < offset;
   std::vector<std::string> paths;
-  while (!store_.segments_.empty()) {
-    store_.retire(std::move(store_.segments_.back()), paths);
-    store_.segments_.pop_back();
+  while (!store_.segments().empty()) {
+    store_.retire(std::move(store_.segments().back()), paths);
+    store_.segments().pop_back();
   }
   store_.add_segment(offset);  // whoever asks meanwhile finds one; its file is made when the old ones are gone
-  store_.tail_.clear();
-  store_.admission_.restart_at(offset);
-  store_.start_.set_local_floor(has_remote ? offset : 0);
-  store_.start_.set_uploaded_end(std::nullopt);
+  store_.tail().clear();
+  store_.admission().restart_at(offset);
+  store_.log_start().set_local_floor(has_remote ? offset : 0);
+  store_.log_start().set_uploaded_end(std::nullopt);
   if (has_remote) {
     log::Admission behind_remote(history.log_start, offset);
-    behind_remote.mutable_producers() = std::move(store_.admission_.mutable_producers());
+    behind_remote.mutable_producers() = std::move(store_.admission().mutable_producers());
     history.epochs.truncate_from_end(offset);
     history.epochs.truncate_from_start(history.log_start);
     behind_remote.mutable_epochs() = std::move(history.epochs);
-    store_.admission_ = std::move(behind_remote);
+    store_.admission() = std::move(behind_remote);
   }
-  store_.committer_.reset(offset);
-  store_.epochs_dirty_ = true;
-  io::FileSystem& files = store_.shared_.files.file_system();
+  store_.committer().reset(offset);
+  store_.note_epochs_changed();
+  io::FileSystem& files = store_.shared().files.file_system();
   for (std::string& path : paths) {
     auto removed = co_await files.remove(path);
     // Newest first and one at a time, so that a power cut leaves a prefix of the log and no gap.
     if (removed.has_value() && (reuses_offsets || has_remote) && path.ends_with(suffix::log))
-      removed = co_await store_.shared_.files.sync_directory(store_.directory_);
+      removed = co_await store_.shared().files.sync_directory(store_.directory());
     if (removed.has_value() || removed.error() == IoError::not_found) continue;
     store_.fence(fmt::format("removing {} failed: {}", path, io::io_error_text(removed.error())));
     co_return std::unexpected(StoreError::fenced);
   }
-  if (!store_.retired_.empty())
-    store_.tasks_.spawn(store_.retired_.remove_later({}));  // closes the removed files, which frees their space
-  store_.start_.set_files_begin(offset);
+  if (!store_.retired().empty())
+    store_.tasks().spawn(store_.retired().remove_later({}));  // closes the removed files, which frees their space
+  store_.log_start().set_files_begin(offset);
   IoStatus begun;
   // That removes the snapshot of the last clean stop, which belongs to no segment.
   if (reuses_offsets && !has_remote) begun = co_await rebuild_producers();
   if (has_remote) begun = co_await begin_behind_remote(std::move(history.producers));
   // This commits the restart: a start that finds only this file creates the segment.
   if (begun.has_value() && (has_remote || store_.is_tiered())) begun = co_await tiered.save();
-  if (begun.has_value()) begun = co_await store_.roller_.begin_segment(*store_.segments_.back());
+  if (begun.has_value()) begun = co_await store_.roller().begin_segment(*store_.segments().back());
   if (!begun.has_value()) {
-    store_.fence(fmt::format("restarting {} failed: {}", store_.directory_, io::io_error_text(begun.error())));
+    store_.fence(fmt::format("restarting {} failed: {}", store_.directory(), io::io_error_text(begun.error())));
     co_return std::unexpected(StoreError::fenced);
   }
-  store_.state_ = LogStore::State::ready;
-  store_.committer_.resume();
+  store_.set_ready();
+  store_.committer().resume();
   co_return Result<void, StoreError>{};
 }
 
 io::Task<IoStatus> LogTruncation::begin_behind_remote(Slice producers) {
   IoStatus done;
   if (!producers.empty())
-    done = co_await store_.shared_.files.replace_file(store_.segments_.back()->path(suffix::snapshot),
-                                                      std::move(producers));
+    done = co_await store_.shared().files.replace_file(store_.segments().back()->path(suffix::snapshot),
+                                                       std::move(producers));
   if (done.has_value()) done = co_await rebuild_producers();
   if (done.has_value()) done = co_await store_.save_epochs();
   co_return done;

@@ -1,4 +1,4 @@
-// Cuts a log at its end, or empties it. That resets every other part of the LogStore, so this class is its friend.
+// Cuts a log at its end, or empties it. That resets every other part of the LogStore.
 #pragma once
 
 #include <cstdint>

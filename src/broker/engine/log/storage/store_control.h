@@ -28,7 +28,6 @@ using SegmentList = std::vector<std::unique_ptr<Segment>>;
 class StoreControl {
  public:
   virtual void fence(std::string reason) = 0;
-  virtual void expect_readers() = 0;
   virtual void wake_idle_waiters() = 0;
   // The segment has left the list. Adds its files to `paths`.
   virtual void retire(std::unique_ptr<Segment> segment, std::vector<std::string>& paths) = 0;

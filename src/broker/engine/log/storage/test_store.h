@@ -74,9 +74,10 @@ class StoreProgram : public Program {
   // One batch, at the offset it says.
   void add(const std::vector<std::uint8_t>& batch) {
     records::BatchScanner scanner(batch);
-    store.append(batch, log::facts_of(*scanner.next()));
+    store.append(batch, log::facts_of(*scanner.next()), followers);
   }
 
+  log::Followers followers = log::Followers::none;
   KeptErrors errors;
   StoreShared shared;
   StoreCounters counters;

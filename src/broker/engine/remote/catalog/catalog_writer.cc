@@ -39,7 +39,7 @@ bool has_remote_storage(const metadata::MetadataImage& image, const metadata::To
 bool roll_for_upload(HostedPartition& hosted) {
   if (!hosted.is_online() || !hosted.partition->leads()) return false;
   LogStore& store = hosted.partition->store();
-  if (!store.has_local_retention() || store.end_position() == 0) return false;
+  if (!store.has_local_retention() || store.segments().back()->size == 0) return false;
   SegmentAccess access(store);
   access.begin_closing(access.holding(store.end()));
   return true;

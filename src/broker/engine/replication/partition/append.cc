@@ -224,13 +224,8 @@ void Partition::admit(const AppendJob& job, MutableBytes batch, const records::V
         outcome.log_append_time_ms = verdict.max_timestamp;
       log::BatchFacts placed = facts.placed_at(decision.base_offset, leader_epoch_);
       placed.max_timestamp = verdict.max_timestamp;
-      // Followers get a batch when it is written, and should not wait for this disk.
-      if (!leader_->followers().empty()) store_.expect_readers();
-      store_.append(batch, placed, job.options.block);
+      store_.append(batch, placed, followers());
       if (DiskBudget* const budget = store_.disk().budget) budget->charge(batch.size());
-      outcome.place = {static_cast<std::uint32_t>(store_.end_position() - batch.size()),
-                       static_cast<std::uint32_t>(store_.end_position()),
-                       static_cast<std::uint32_t>(store_.large_block_bytes())};
       if (job.right.marker_connection != Instant{})
         store_.admission().mutable_producers().note_marker(facts.producer_id, job.right.marker_connection);
       appended_bytes_ += batch.size();

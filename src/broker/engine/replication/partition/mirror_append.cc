@@ -17,11 +17,10 @@ void Partition::append_mirrored(AppendJob& job) {
   if (auto refusal = log::check_mirror_batches(batches, {store_.end(), store_.settings().segment_bytes}))
     return refuse(job, refusal->error, std::move(refusal->message));
 
-  if (!batches.empty() && !leader_->followers().empty()) store_.expect_readers();
   records::BatchScanner scanner(batches);
   while (const auto batch = scanner.next()) {
     records::set_leader_epoch(job.records.writable().subspan(batch->position, batch->bytes.size()), leader_epoch_);
-    store_.append(batch->bytes, log::facts_of(*batch));
+    store_.append(batch->bytes, log::facts_of(*batch), followers());
     appended_bytes_ += batch->bytes.size();
     above_watermark_.push_back({store_.end(), appended_bytes_});
   }

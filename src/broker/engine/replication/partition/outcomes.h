@@ -43,13 +43,6 @@ struct RecordError {
   std::string message;
 };
 
-// Where a batch lies in its segment, for a log that can share the blocks of a connection (docs/decisions/0011).
-struct AppendPlace {
-  std::uint32_t begin = 0;
-  std::uint32_t end = 0;
-  std::uint32_t block_bytes = 0;  // 0: it cannot
-};
-
 struct AppendOutcome {
   ErrorCode error = ErrorCode::none;
   Offset base_offset = no_offset;  // of a mirror append: the log end
@@ -57,14 +50,12 @@ struct AppendOutcome {
   Offset log_start_offset = no_offset;
   std::string message;
   std::vector<RecordError> record_errors;
-  AppendPlace place = {};
 };
 
 struct AppendOptions {
   Acks acks = Acks::all;
   Instant deadline = Instant::never();
   bool zstd_allowed = true;  // Produce v7 and above
-  Slice block = {};          // the large block that the records lie in, if any
   // Set for a mirror append, which needs Acks::all: the name that the topic's `highwater.mirror` must have.
   std::shared_ptr<const std::string> mirror = {};
 };
@@ -111,7 +102,6 @@ struct ReadOptions {
   std::string rack = {};
   // Allows records to be returned as a file range, for zero-copy sends.
   bool may_stay_in_file = false;
-  bool prefers_copy = false;     // see ReadLimits
   bool lacks_lease = false;      // set by the ReadProcessor: leaders that may have been replaced refuse the read
   ReadSessionId session = 0;     // set by the PartitionRouter
   std::uint64_t number = 0;      // likewise: of the read in its session, from 1

@@ -327,6 +327,9 @@ class Partition final : private StoreListener {
   io::Task<void> remove_resume_note();
   // mirror_append.cc
   void append_mirrored(AppendJob& job);
+  log::Followers followers() const {
+    return leader_->followers().empty() ? log::Followers::none : log::Followers::some;
+  }
   bool skips_marker(const log::BatchFacts& batch) const;
   // slow_append.cc
   records::ProduceTerms terms_of(const AppendJob& job) const;

@@ -93,11 +93,9 @@ class BacklogRig {
     REQUIRE(lost == 0);
   }
 
-  // Logs differ in the size of their records, and every other one writes ahead as a leader with followers does.
+  // Logs differ in the size of their records.
   io::Task<void> write(std::int32_t index) {
     while (is_writing) {
-      Partition* const partition = node->host_of(index).find(test_partition(index));
-      if (partition != nullptr && index % 2 == 0) partition->store().expect_readers();
       const std::string value = fmt::format("{:{}}", random_.next(), random_.between(100, 600 + (index * 400)));
       const auto outcome = co_await node->append(one_record(value), Acks::all, index);
       const bool is_acknowledged = outcome.error == ErrorCode::none;

@@ -56,20 +56,18 @@ io::Task<void> remove_segment_during_fetch(TestNode& node) {
   disk_of(node).conditions().cold_ppm = 0;
   co_await node.start(1, 1);
   co_await fetch_each_batch_of_second_segment(node);
-  (void)co_await begin_large_fetch(node, 101);  // only a second reader leaves a checked range
-  const auto reads_before = node.host().counters().store.reads_from_files;
-  // An offset within a batch makes the check wait for the disk.
+  const auto reads_before = node.host().counters().store.checked_runs;
   auto overtaken = begin_large_fetch(node, 101);
-  while (node.host().counters().store.reads_from_files == reads_before) co_await pause(node, Duration::from_us(1));
+  while (node.host().counters().store.checked_runs == reads_before) co_await pause(node, Duration::from_us(1));
   REQUIRE_FALSE(overtaken.is_ready());
   REQUIRE(overtaken_store(node).move_start(overtaken_segment_records).has_value());
   co_await overtaken_store(node).remove_below_start();
   const auto outcomes = co_await std::move(overtaken);
-  REQUIRE(first_base_offset(outcomes.front()) == 100);
+  REQUIRE(outcomes.front().error == ErrorCode::offset_out_of_range);
   co_await fetch_each_batch_of_second_segment(node);
 }
 
-TEST_CASE("a read of a segment that is removed meanwhile leaves the checked ranges of the next one alone") {
+TEST_CASE("a read of a segment that is removed meanwhile is out of range, and leaves the runs of the next one alone") {
   Rig rig;
   rig.run(write_two_equal_segments);
   rig.run(remove_segment_during_fetch);

@@ -44,8 +44,7 @@ SeenPartition look_at(Partition& partition, NodeId reader) {
 // Kafka's limits: the first partition that has data gives its first batch whole, later ones fit what is left (KIP-74).
 class Budget {
  public:
-  explicit Budget(const ReadOptions& options)
-      : left_(options.max_bytes), may_stay_in_file_(options.may_stay_in_file), prefers_copy_(options.prefers_copy) {}
+  explicit Budget(const ReadOptions& options) : left_(options.max_bytes), may_stay_in_file_(options.may_stay_in_file) {}
 
   ReadLimits limits(const ReadPart& part, Offset upper) const {
     ReadLimits limits;
@@ -53,7 +52,6 @@ class Budget {
     limits.upper = upper;
     limits.max_bytes = std::min(part.max_bytes, left_);
     limits.may_stay_in_file = may_stay_in_file_;
-    limits.prefers_copy = prefers_copy_;
     limits.first = used_ ? ReadLimits::FirstBatch::within_limit : ReadLimits::FirstBatch::whole;
     return limits;
   }
@@ -65,7 +63,6 @@ class Budget {
  private:
   std::size_t left_;
   bool may_stay_in_file_;
-  bool prefers_copy_;
   bool used_ = false;
 };
 
@@ -122,14 +119,13 @@ bool skip_lone_gap(const Partition& partition, const ReadOptions& options, ReadP
 }  // namespace
 
 ReadProcessor::ReadProcessor(io::Reactor& reactor, Logger logger, HostedPartitions& partitions, Deadlines& deadlines,
-                             FollowerMonitor& followers, LeaderLease& lease, FileReads& files)
+                             FollowerMonitor& followers, LeaderLease& lease)
     : reactor_(reactor),
       logger_(std::move(logger)),
       partitions_(partitions),
       deadlines_(deadlines),
       followers_(followers),
       lease_(lease),
-      files_(files),
       tasks_(reactor.ready()) {}
 
 void ReadProcessor::read(std::vector<ReadPart> parts, ReadOptions options, std::uint64_t watch,
@@ -375,7 +371,7 @@ io::Task<std::vector<ReadOutcome>> ReadProcessor::read_parts(std::vector<ReadPar
     }
     hosted.users.begin();
     const std::uint64_t version = partition.store().version();
-    CheckedRead checked(reactor_, files_, partitions_, hosted);
+    CheckedRead checked(reactor_, partitions_, hosted);
     auto found = co_await checked.read(limits, options.replica, options.isolation);
     hosted.users.end();
     // Local retention has removed the segment meanwhile, and its aborted transactions with it.

@@ -21,12 +21,10 @@
 
 namespace highwater::engine {
 
-class FileReads;
-
 class ReadProcessor final : private io::TurnEndHook {
  public:
   ReadProcessor(io::Reactor& reactor, Logger logger, HostedPartitions& partitions, Deadlines& deadlines,
-                FollowerMonitor& followers, LeaderLease& lease, FileReads& files);
+                FollowerMonitor& followers, LeaderLease& lease);
 
   // A non-zero `watch` identifies the read for cancel().
   void read(std::vector<ReadPart> parts, ReadOptions options, std::uint64_t watch,
@@ -105,7 +103,6 @@ class ReadProcessor final : private io::TurnEndHook {
   Deadlines& deadlines_;
   FollowerMonitor& followers_;
   LeaderLease& lease_;
-  FileReads& files_;
   quota::ReplicationThrottle leader_throttle_;
   std::uint64_t reads_ = 0;
   std::uint64_t partitions_read_ = 0;

@@ -27,7 +27,6 @@
 #include "broker/engine/replication/replica_manager/replica_mover.h"
 #include "broker/engine/replication/replica_manager/replica_opener.h"
 #include "broker/engine/replication/replica_manager/replica_remover.h"
-#include "broker/recovery/integrity/file_reads.h"
 #include "common/foundation/base/planted.h"
 
 namespace highwater::engine {
@@ -73,7 +72,6 @@ struct ReplicaManager::Impl final : PartitionEvents, ReplicaRemover::Listener {
         options(std::move(with_options)),
         sweeps_directories(deps.self == 0),
         log_dirs(deps.cores, deps.self, deps.directories),
-        file_reads(reactor, store, store_counters, deps.cores.count()),
         cleaner(reactor, logger, partitions, log_dirs, {deps.cores, deps.self, deps.cleaner_slots}, brokers),
         mirror_truncator({deps.cores, deps.self, partitions, set_aside, truncator, cleaner}) {
     tasks.spawn(close_idle_files());
@@ -183,7 +181,6 @@ struct ReplicaManager::Impl final : PartitionEvents, ReplicaRemover::Listener {
   StoreCounters store_counters;
   StoreShared store{reactor, options.open_files, options.tail_bytes, options.index_bytes,
                     options.scan_bytes / std::max<std::size_t>(options.directories.size(), 1)};
-  FileReads file_reads;
   replica::Brokers brokers;
   quota::ReplicationThrottle follower_throttle;
   replica::DiskState disk_state = replica::DiskState::unchecked;
@@ -198,7 +195,7 @@ struct ReplicaManager::Impl final : PartitionEvents, ReplicaRemover::Listener {
   AppendProcessor appends{reactor, partitions, deadlines};
   FollowerMonitor followers{
       reactor, partitions, {.lag_max = options.lag_max, .silence_max = options.follower_silence_max}};
-  ReadProcessor reads{reactor, logger, partitions, deadlines, followers, lease, file_reads};
+  ReadProcessor reads{reactor, logger, partitions, deadlines, followers, lease};
   SetAside set_aside{reactor, logger, partitions, set_aside_options(options, sweeps_directories)};
   LogStartUpdater log_starts{reactor, partitions, log_dirs};
 

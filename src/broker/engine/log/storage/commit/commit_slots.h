@@ -25,6 +25,7 @@ class CommitSlots {
     return std::max(open_files / background_share / directories, background_syncs_min);
   }
 
+  bool has_free() const { return free_ != 0; }
   bool try_take() {
     if (free_ == 0) return false;
     --free_;

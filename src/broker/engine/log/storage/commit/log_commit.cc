@@ -1,4 +1,5 @@
 // Append and group commit: how batches get to the tail, and from there to the files.
+#include <memory>
 #include <utility>
 
 #include "broker/engine/log/storage/log_store.h"
@@ -7,13 +8,14 @@
 namespace highwater::engine {
 
 using io::IoStatus;
+using Step = log::CommitStep;
 
-void LogStore::append(ByteView batch, const log::BatchFacts& facts, const Slice& block) {
+void LogStore::append(ByteView batch, const log::BatchFacts& facts, log::Followers followers) {
   HW_CHECK(state_ == State::ready);
   HW_CHECK(facts.size_bytes == batch.size());
   roller_.roll_if_due(facts);
   Segment& active = *segments_.back();
-  const Tail::Place place = tail_.append(batch, facts.base_offset, facts.last_offset, active.size, block);
+  const Tail::Place place = tail_.append(batch, facts.base_offset, facts.last_offset);
   active.note(facts, segment_rules());
   const log::Admission::Applied applied = admission_.apply(facts);
   if (applied.epochs_changed) epochs_dirty_ = true;
@@ -23,51 +25,65 @@ void LogStore::append(ByteView batch, const log::BatchFacts& facts, const Slice&
   }
   ++counters_.appended_batches;
   counters_.appended_bytes += batch.size();
-  committer_.stage(active, place, facts.last_offset + 1);
+  committer_.stage(active, place, facts.last_offset + 1, followers);
 }
 
 LogCommitter::LogCommitter(LogStore& store)
     : store_(store),
-      reactor_(store.reactor_),
-      slots_(
-          store.shared_.commits.try_emplace(&store.disk_, reactor_, store.shared_.files_per_directory).first->second) {}
+      reactor_(store.reactor()),
+      slots_(store.shared()
+                 .commits.try_emplace(&store.disk(), reactor_, store.shared().files_per_directory)
+                 .first->second) {}
 
-void LogCommitter::stage(Segment& segment, const Tail::Place& place, Offset end) {
+void LogCommitter::stage(Segment& segment, const Tail::Place& place, Offset end, log::Followers followers) {
+  followers_ = followers;
   unreported_bytes_ += place.length;
-  Staged* const last = staged_.empty() ? nullptr : &staged_.back();
+  staged_.bytes += place.length;
+  Staged* const last = staged_.list.empty() ? nullptr : &staged_.list.back();
   if (last != nullptr && last->segment == &segment && last->chunk.data() == place.chunk.data() &&
       last->start + last->length == place.start) {
     last->length += place.length;
     last->end = end;
   } else {
-    staged_.push_back({&segment, place.chunk, place.start, place.length, end});
+    staged_.list.push_back({&segment, place.chunk, place.start, place.length, end});
   }
-  if (commit_.is_idle() || commit_.allowed_ahead() != log::WriteAhead::none || ticket_ != nullptr)
-    reactor_.request_turn_end(*this);
+  if (commit_.is_idle() || followers == log::Followers::some || ticket_ != nullptr) reactor_.request_turn_end(*this);
 }
 
-bool LogCommitter::syncs_each_write() const { return store_.settings_.durability == configs::Durability::fsync; }
-
-void LogCommitter::report_progress() {
-  if (store_.ready()) store_.listener_.on_progress();
-}
+bool LogCommitter::syncs_each_write() const { return store_.settings().durability == configs::Durability::fsync; }
 
 bool LogCommitter::is_busy() const {
   return !commit_.is_idle() || is_syncing_sealed_ || commit_.is_syncing_in_background() || wants_segment();
 }
 
-// Besides flush(): what was written before space ran out, or before the durability became stricter.
-bool LogCommitter::wants_sync() const {
-  const bool behind = syncs_each_write() && commit_.durable_end() < commit_.written_end();
-  return behind || commit_.is_sync_requested() || !flushes_.empty() || has_too_many_unsynced() ||
-         commit_.is_flush_overdue();
+// One that was begun without anything to write into it.
+bool LogCommitter::wants_segment() const { return store_.ready() && !store_.segments().back()->on_disk; }
+
+// Null for a log that waits for no sync, or has no journal to choose.
+DiskQueue* LogCommitter::disk_queue() const {
+  return journal_ != nullptr && syncs_each_write() ? store_.disk().queue.get() : nullptr;
 }
 
-// One that was begun without anything to write into it.
-bool LogCommitter::wants_segment() const { return store_.ready() && !store_.segments_.back()->on_disk; }
-
-bool LogCommitter::wants_commit() const {
-  return store_.ready() && (!staged_.empty() || wants_sync() || wants_segment());
+log::CommitFacts LogCommitter::facts() const {
+  if (!store_.ready()) return {.is_ready = false};
+  const Segment& active = *store_.segments().back();
+  const std::vector<Staged>& oldest = kept_.list.empty() ? staged_.list : kept_.list;
+  const std::uint64_t large_bytes = store_.shared().large_write_bytes;
+  const DiskQueue* const queue = disk_queue();
+  return {.syncs_each_write = syncs_each_write(),
+          .wants_flush = !flushes_.empty() || has_too_many_unsynced(),
+          .has_file = active.on_disk,
+          .has_slot = slots_.has_free(),
+          .followers = followers_,
+          .end = store_.end(),
+          .staged_bytes = staged_.bytes,
+          .kept_bytes = kept_.bytes,
+          .kept_from = kept_.list.empty() ? commit_.written_end() : kept_from_,
+          .is_in_active_segment = oldest.empty() || oldest.front().segment == &active,
+          .journal_bytes_max = journal_bytes_max(),
+          .large_bytes = large_bytes != 0 ? large_bytes : UINT64_MAX,
+          .scheduled_bytes = queue != nullptr ? queue->scheduled_bytes() : UINT64_MAX,
+          .unsynced_bytes = queue != nullptr ? store_.unsynced_bytes() : 0};
 }
 
 void LogCommitter::resume() {
@@ -77,110 +93,162 @@ void LogCommitter::resume() {
 
 void LogCommitter::at_turn_end() {
   start_write_ahead();
-  if (ticket_ != nullptr && ticket_->is_waiting()) ticket_->resize(uncommitted_bytes());
-  if (!commit_.is_idle() || !wants_commit()) return;
-  commit_.begin();
-  store_.tasks_.spawn(commit_loop());
+  if (ticket_ != nullptr && ticket_->is_waiting()) ticket_->resize(commit_.uncommitted_bytes(facts()));
+  if (commit_.is_idle() && wants_commit()) store_.tasks().spawn(commit_loop());
+}
+
+// A write and a sync get a slot. One that the log has waited for is kept for this choice only.
+log::CommitStep LogCommitter::begin_step(log::CommitStep previous) {
+  const bool has_waited = previous == Step::wait_for_slot;
+  log::CommitFacts now = facts();
+  now.has_slot = now.has_slot || has_waited;
+  const Step step = commit_.next(now);
+  const bool uses_slot = step == Step::write || step == Step::write_for_journal || step == Step::sync;
+  if (uses_slot && !has_waited) slots_.try_take();
+  if (has_waited && !uses_slot) slots_.release();
+  return step;
 }
 
 io::Task<void> LogCommitter::commit_loop() {
-  while (wants_commit()) {
-    commit_began_ = reactor_.now();
-    IoStatus written;
-    if (!may_sync_in_background() && needs_round()) written = co_await wait_for_round();
-    if (written.has_value() && wants_commit()) written = co_await commit_group();
-    leave_round();
-    if (!written.has_value()) {
-      co_await end_background_sync();
-      co_await store_.write_failed(written.error());
+  commit_began_ = reactor_.now();
+  JournalEntry entry;
+  for (Step step = begin_step(Step::finish); step != Step::finish; step = begin_step(step)) {
+    if (step == Step::write || step == Step::sync || step == Step::roll_back) kept_ = {};
+    switch (step) {
+      case Step::collect:
+        co_await collect();
+        break;
+      case Step::wait_for_slot:
+        co_await slots_.wait();
+        break;
+      case Step::write_for_journal:
+        keep_staged();
+        entry = plan_entry();
+        [[fallthrough]];
+      case Step::write:
+        co_await write_staged();
+        break;
+      case Step::journal:
+        co_await commit_to_journal(entry);
+        break;
+      case Step::sync:
+        co_await sync_written();
+        break;
+      case Step::sync_in_background:
+        store_.tasks().spawn(sync_in_background());
+        break;
+      case Step::wait_for_write_ahead:
+        co_await wait_for_write_ahead();
+        break;
+      case Step::roll_back:
+        leave_round();
+        co_await end_background_sync();
+        co_await store_.write_failed(write_error_);
+        break;
+      case Step::end_group:
+      case Step::finish:
+        end_group();
+        break;
     }
-    schedule_flush();
-    report_progress();
   }
-  commit_.finish();
-  ahead_.small.clear();
+  kept_ = {};
   resume();
   store_.wake_idle_waiters();
 }
 
-// Writes what is staged, and makes it durable if that is due. The result is that of the writes.
-io::Task<IoStatus> LogCommitter::commit_group() {
-  if (!slots_.try_take()) co_await slots_.wait();
-  const bool is_background = wants_commit() && ticket_ == nullptr && may_sync_in_background();
-  if (is_background || !wants_commit()) {
-    slots_.release();
-    if (is_background) store_.tasks_.spawn(sync_in_background(commit_.begin_background_sync()));
-    co_return IoStatus{};
-  }
-  const Offset end = store_.end();
-  const bool sync = syncs_each_write() || wants_sync();
-  std::optional<JournalWrite> small = plan_journal_write();
-  std::vector<Staged> group = std::exchange(staged_, {});
-  commit_.begin_writing();
-  auto written = co_await write_group(std::move(group));
-  commit_.end_step();
-  slots_.release();
-  if (!written.has_value() || !sync || !store_.ready()) co_return written;
-  commit_.on_written(end);  // after a truncation, the log may end beyond its last batch
-  report_progress();        // the disks of leader and followers work at the same time
-  if (small.has_value()) {
-    const bool is_committed = co_await commit_to_journal(std::move(*small));
-    if (commit_.is_writing_ahead()) report_progress();
-    if (commit_.is_writing_ahead() || !ahead_.status.has_value()) written = co_await end_write_ahead();
-    if (!is_committed || !written.has_value()) ahead_.small.clear();
-    if (is_committed || !written.has_value()) co_return written;
-  }
-  if (!slots_.try_take()) co_await slots_.wait();
-  if (store_.ready()) written = co_await sync_written();
-  slots_.release();
-  co_return written;
+io::Task<void> LogCommitter::collect() {
+  ticket_ = std::make_unique<DiskQueue::Ticket>(*disk_queue(), commit_.uncommitted_bytes(facts()));
+  auto granted = ticket_->wait();
+  start_write_ahead();
+  const disk::Route route = co_await std::move(granted);
+  commit_.on_round(route == disk::Route::journal ? log::Round::to_journal : log::Round::to_segment);
 }
 
-io::Task<IoStatus> LogCommitter::write_group(std::vector<Staged> group) {
-  std::span<const Staged> rest(group);
-  while (!rest.empty()) {
+void LogCommitter::leave_round() {
+  ticket_.reset();
+  commit_.leave_round();
+}
+
+void LogCommitter::note_durable() {
+  answer_flushes();
+  const std::uint64_t bytes = std::exchange(unreported_bytes_, 0);
+  if (DiskQueue* const queue = disk_queue()) queue->note_durable(bytes, reactor_.now() - commit_began_);
+  leave_round();
+}
+
+void LogCommitter::end_group() {
+  leave_round();
+  schedule_flush();
+  store_.report_progress();
+  commit_began_ = reactor_.now();
+}
+
+void LogCommitter::keep_staged() {
+  if (kept_.list.empty()) kept_from_ = commit_.written_end();
+  kept_.list.insert(kept_.list.end(), staged_.list.begin(), staged_.list.end());
+  kept_.bytes += staged_.bytes;
+}
+
+void LogCommitter::start_write_ahead() {
+  if (followers_ == log::Followers::some && commit_.begin_write_ahead(facts())) store_.tasks().spawn(write_ahead());
+}
+
+io::Task<void> LogCommitter::write_ahead() {
+  do {
+    slots_.try_take();
+    keep_staged();
+    co_await write_staged();
+  } while (commit_.begin_write_ahead(facts()));
+  if (write_ahead_ended_.pending()) write_ahead_ended_.complete({});
+}
+
+io::Future<io::Done> LogCommitter::wait_for_write_ahead() {
+  auto [promise, ended] = reactor_.make_future<io::Done>();
+  write_ahead_ended_ = std::move(promise);
+  store_.report_progress();
+  return std::move(ended);
+}
+
+// One call for each segment. It releases the caller's slot.
+io::Task<void> LogCommitter::write_staged() {
+  const Pieces group = std::exchange(staged_, {});
+  IoStatus done;
+  for (std::span<const Staged> rest(group.list); !rest.empty() && done.has_value();) {
     Segment& segment = *rest.front().segment;
     std::size_t count = 1;
     while (count < rest.size() && rest[count].segment == &segment) ++count;
-    if (!segment.on_disk) {
-      auto begun = co_await store_.roller_.begin_segment(segment);
-      if (!begun.has_value()) co_return begun;
-    }
-    auto wrote = co_await write_run(rest.first(count));
-    if (!wrote.has_value()) co_return wrote;
+    if (!segment.on_disk) done = co_await store_.roller().begin_segment(segment);
+    if (done.has_value()) done = co_await write_run(rest.first(count));
     rest = rest.subspan(count);
   }
-  if (!staged_.empty() || !wants_segment()) co_return IoStatus{};
-  auto begun = co_await store_.roller_.begin_segment(*store_.segments_.back());
-  co_return begun;
+  // A roll syncs, which must not overlap the step that a write ahead runs beside.
+  if (done.has_value() && staged_.list.empty() && wants_segment() && !commit_.is_writing_ahead())
+    done = co_await store_.roller().begin_segment(*store_.segments().back());
+  slots_.release();
+  if (!done.has_value()) write_error_ = done.error();
+  commit_.on_write_ended(done.has_value() ? log::WriteResult::written : log::WriteResult::failed);
+  // Followers fetch while this disk syncs.
+  if (done.has_value() && (syncs_each_write() || commit_.needs_durability())) store_.report_progress();
 }
 
 io::Task<IoStatus> LogCommitter::write_run(std::span<const Staged> run) {
-  const DiskActivity::Operation operation(store_.disk_, DiskActivity::Operation::Kind::write);
+  const DiskActivity::Operation operation(store_.disk(), DiskActivity::Operation::Kind::write);
   Segment& segment = *run.front().segment;
   std::uint64_t bytes = 0;
   for (const Staged& piece : run) bytes += piece.length;
   auto file = co_await segment.log.use();
   if (!file.has_value()) co_return std::unexpected(file.error());
-  was_last_write_large_ = is_large_write(bytes);
-  const bool wants_direct = was_last_write_large_ && reactor_.now() >= readers_until_;
-  if (wants_direct) co_await segment.log.open_direct();
-  IoStatus wrote;
-  if (wants_direct && file->direct() != nullptr) {
-    wrote = co_await write_past_cache(*file, run);
-  } else {
-    std::vector<Slice> slices;
-    slices.reserve(run.size());
-    for (const Staged& piece : run) slices.push_back(piece.chunk.part(piece.start, piece.length));
-    wrote = co_await (*file)->write(segment.written, std::move(slices));
-  }
+  std::vector<Slice> slices;
+  slices.reserve(run.size());
+  for (const Staged& piece : run) slices.push_back(piece.chunk.part(piece.start, piece.length));
+  const IoStatus wrote = co_await (*file)->write(segment.written, std::move(slices));
   if (!wrote.has_value()) co_return wrote;
-  ++store_.counters_.writes;
+  ++store_.counters().writes;
   segment.written += bytes;
   if (!syncs_each_write()) write_back(segment, segment.written - bytes, segment.written);
-  store_.shared_.written.add(bytes);
+  store_.shared().written.add(bytes);
   commit_.on_written(run.back().end);
-  store_.tail_.written_up_to(commit_.written_end());
+  store_.tail().written_up_to(commit_.written_end());
   co_return wrote;
 }
 

@@ -1,14 +1,13 @@
-// Takes the appends of one log from its tail to the disk. It drives machines/log/commit.h.
+// Takes the appends of one log from its tail to the disk. It carries out the steps of machines/log/commit.h.
 //
 // Group commit: what is appended while a write is under way leaves with the next one. In fsync durability each write is
 // followed by an entry in the journal if it is small, else by its fdatasync; in page-cache durability only flush(),
 // flush.messages, flush.ms, a roll and a close sync. While the disk has a backlog, its scheduler (disk_queue.h) decides
-// when a write is made durable, and in which of the two ways.
+// when a write that is not large is made durable, and in which of the two ways.
 #pragma once
 
 #include <cstdint>
 #include <memory>
-#include <optional>
 #include <span>
 #include <vector>
 
@@ -35,9 +34,9 @@ class LogCommitter final : private io::TurnEndHook {
   void on_truncated(Offset end) { commit_.on_truncated(end); }
 
   // The loop and its writes: log_commit.cc.
-  void stage(Segment& segment, const Tail::Place& place, Offset end);
-  void drop_staged() { staged_.clear(); }
-  bool wants_commit() const;
+  void stage(Segment& segment, const Tail::Place& place, Offset end, log::Followers followers);
+  void drop_staged() { staged_ = {}; }
+  bool wants_commit() const { return commit_.wants_commit(facts()); }
   void resume();
   // Including syncs in the background, and a new segment without a file.
   bool is_busy() const;
@@ -61,8 +60,6 @@ class LogCommitter final : private io::TurnEndHook {
   void fail_flushes(StoreError error, Offset above = no_offset);
   Offset committed_end() const;
 
-  // For the next seconds large writes go through the page cache too.
-  void expect_readers();
   void leave_round();
 
  private:
@@ -73,44 +70,43 @@ class LogCommitter final : private io::TurnEndHook {
     std::size_t length = 0;
     Offset end = 0;  // one past its last batch
   };
+  struct Pieces {
+    std::vector<Staged> list;
+    std::uint64_t bytes = 0;
+  };
   struct FlushWaiter {
     Offset end;
     io::Promise<Result<void, StoreError>> promise;
   };
-  struct JournalWrite {
-    JournalEntry entry;
-    std::vector<Slice> batches;
-  };
-  struct WrittenAhead {
-    io::IoStatus status;  // commit_loop() handles a failure after its sync
-    io::Promise<io::Done> ended;
-    std::vector<Staged> small;  // from the durable to the written end, for the next entry in the journal
-  };
 
   void at_turn_end() override;
   bool syncs_each_write() const;
-  bool wants_sync() const;
   bool wants_segment() const;
-  void report_progress();
+  log::CommitFacts facts() const;
+  log::CommitStep begin_step(log::CommitStep previous);
   io::Task<void> commit_loop();
-  io::Task<io::IoStatus> commit_group();
-  io::Task<io::IoStatus> write_group(std::vector<Staged> group);
+  io::Task<void> collect();
+  void end_group();
+  void keep_staged();
+  io::Task<void> write_staged();
   io::Task<io::IoStatus> write_run(std::span<const Staged> run);
+  void start_write_ahead();
+  io::Task<void> write_ahead();
+  io::Future<io::Done> wait_for_write_ahead();
+  DiskQueue* disk_queue() const;
+  void note_durable();
 
-  io::Task<io::IoStatus> sync_written();
+  io::Task<void> sync_written();
   io::Task<io::IoStatus> sync_all();
   io::Task<io::IoStatus> sync_segments(io::SyncKind kind);
   io::Task<void> sync_sealed();
   void sync_failed(io::IoError error);
 
-  bool suits_journal(std::uint64_t bytes) const;
-  bool may_continue_in_journal() const;
-  std::optional<JournalWrite> plan_journal_write();
-  io::Task<bool> commit_to_journal(JournalWrite write);
-  bool has_small_write() const;
+  std::uint64_t journal_bytes_max() const;
+  JournalEntry plan_entry() const;
+  io::Task<void> commit_to_journal(JournalEntry entry);
   void write_back(Segment& segment, std::uint64_t from, std::uint64_t to);
-  bool may_sync_in_background() const;
-  io::Task<void> sync_in_background(log::SyncRequest request);
+  io::Task<void> sync_in_background();
   io::Task<void> end_background_sync();
 
   bool has_too_many_unsynced() const;
@@ -118,41 +114,23 @@ class LogCommitter final : private io::TurnEndHook {
   void schedule_flush();
   io::Task<void> flush_at(Instant due);
 
-  // A disk with a backlog: log_backlog.cc.
-  DiskQueue* disk_queue() const;
-  bool has_disk_backlog() const;
-  std::uint64_t uncommitted_bytes() const;
-  bool needs_round() const;
-  io::Task<io::IoStatus> wait_for_round();
-  void note_committed();
-
-  // Large writes, and writes ahead: log_large_writes.cc.
-  bool is_large_write(std::uint64_t bytes) const;
-  bool continues_large_writes(std::uint64_t bytes) const;
-  bool has_large_write() const;
-  log::WriteAhead ahead_for_readers() const;
-  bool may_write_ahead() const;
-  void start_write_ahead();
-  io::Task<void> write_ahead();
-  io::Task<io::IoStatus> end_write_ahead();
-  io::Task<io::IoStatus> write_past_cache(PooledFile::Use& file, std::span<const Staged> run);
-
   LogStore& store_;
   io::Reactor& reactor_;
   CommitSlots& slots_;
   log::Commit commit_;
-  std::vector<Staged> staged_;
-  WrittenAhead ahead_;
+  Pieces staged_;
+  Pieces kept_;  // for the next entry in the journal
+  Offset kept_from_ = 0;
+  io::Promise<io::Done> write_ahead_ended_;
   std::vector<FlushWaiter> flushes_;
   std::unique_ptr<JournaledLog> journal_;      // null if the log has no journal
   std::unique_ptr<DiskQueue::Ticket> ticket_;  // while the log waits for a round or is in one
-  std::optional<disk::Route> route_;           // in a round
-  Instant readers_until_;
   Instant commit_began_;
   Instant flush_timer_ = Instant::never();
-  std::uint64_t unreported_bytes_ = 0;  // appended since note_committed()
-  std::uint32_t write_back_phase_ = 0;  // bytes
-  bool was_last_write_large_ = false;
+  std::uint64_t unreported_bytes_ = 0;            // appended since note_committed()
+  std::uint32_t write_back_phase_ = 0;            // bytes
+  io::IoError write_error_ = io::IoError::other;  // of the last failed write
+  log::Followers followers_ = log::Followers::none;
   bool is_syncing_sealed_ = false;
 };
 

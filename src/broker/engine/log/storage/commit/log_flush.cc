@@ -13,7 +13,7 @@ constexpr std::int64_t flush_ms_max = 1'000'000'000'000;  // 31 years; anything 
 }  // namespace
 
 bool LogCommitter::has_too_many_unsynced() const {
-  return commit_.undurable_records() >= store_.settings_.flush_messages;
+  return commit_.undurable_records() >= store_.settings().flush_messages;
 }
 
 Offset LogCommitter::committed_end() const {
@@ -22,10 +22,9 @@ Offset LogCommitter::committed_end() const {
 
 io::Future<Result<void, StoreError>> LogCommitter::flush() {
   using Answer = Result<void, StoreError>;
-  if (store_.state_ == LogStore::State::fenced) return io::Future<Answer>::ready(std::unexpected(StoreError::fenced));
-  if (store_.state_ == LogStore::State::closed) return io::Future<Answer>::ready(std::unexpected(StoreError::closed));
-  if (store_.state_ == LogStore::State::repairing)
-    return io::Future<Answer>::ready(std::unexpected(StoreError::rolled_back));
+  if (store_.fenced()) return io::Future<Answer>::ready(std::unexpected(StoreError::fenced));
+  if (store_.is_closed()) return io::Future<Answer>::ready(std::unexpected(StoreError::closed));
+  if (!store_.ready()) return io::Future<Answer>::ready(std::unexpected(StoreError::rolled_back));
   if (commit_.durable_end() == store_.end()) return io::Future<Answer>::ready({});
   auto [promise, future] = reactor_.make_future<Answer>();
   flushes_.push_back({store_.end(), std::move(promise)});
@@ -51,12 +50,12 @@ void LogCommitter::fail_flushes(StoreError error, Offset above) {
 
 // One timer runs from the oldest write that no timer has covered. Only a shorter flush.ms replaces it.
 void LogCommitter::schedule_flush() {
-  if (store_.settings_.flush_ms > flush_ms_max || syncs_each_write()) return;
+  if (store_.settings().flush_ms > flush_ms_max || syncs_each_write()) return;
   if (!store_.ready() || !commit_.needs_flush_timer()) return;
-  const Instant due = reactor_.now() + Duration::from_ms(std::max<std::int64_t>(store_.settings_.flush_ms, 0));
+  const Instant due = reactor_.now() + Duration::from_ms(std::max<std::int64_t>(store_.settings().flush_ms, 0));
   if (due >= flush_timer_) return;
   flush_timer_ = due;
-  store_.tasks_.spawn(flush_at(due));
+  store_.tasks().spawn(flush_at(due));
 }
 
 io::Task<void> LogCommitter::flush_at(Instant due) {

@@ -56,7 +56,7 @@ TEST_CASE("five requests in flight cost two syncs, and followers can fetch them 
     const std::uint64_t blocks = journal_of(p).counters().blocks;
     const std::uint64_t syncs = p.counters.syncs;
     p.disk.conditions().sync_min = p.disk.conditions().sync_max = Duration::from_ms(100);
-    p.store.expect_readers();
+    p.followers = log::Followers::some;
     for (Offset end = 3; end <= 7; ++end) {
       p.append(1, 0, 16'000);
       co_await pass_ms(p, 10);
@@ -76,7 +76,7 @@ TEST_CASE("a write that finds no space while the journal syncs is taken back, an
   run_in_one_segment([](StoreProgram& p) -> io::Task<void> {
     co_await open_with_journal(p);
     p.disk.conditions().sync_min = p.disk.conditions().sync_max = Duration::from_ms(100);
-    p.store.expect_readers();
+    p.followers = log::Followers::some;
     for (int i = 0; i < 3; ++i) {
       if (i == 2) p.disk.conditions().full_under = "/log";
       p.append(1);

@@ -26,7 +26,7 @@ constexpr Duration seal_retry_pause = Duration::from_seconds(1);
 }  // namespace
 
 LogRoller::~LogRoller() {
-  if (is_sealing_) --store_.shared_.sealing_logs;
+  if (is_sealing_) --store_.shared().sealing_logs;
 }
 
 void LogRoller::on_opened(Offset recovery_point) {
@@ -36,7 +36,7 @@ void LogRoller::on_opened(Offset recovery_point) {
 Offset LogRoller::claim_recovery_point() const {
   Offset point = store_.synced_end();
   if (has_unsealed()) {
-    const Segment& oldest = *store_.segments_[store_.segments_.size() - 1 - count_unsealed()];
+    const Segment& oldest = *store_.segments()[store_.segments().size() - 1 - count_unsealed()];
     if (point >= store_.segment_after(oldest.base)->base) point = oldest.base;
   }
   claimed_point_ = std::max(claimed_point_, point);
@@ -49,8 +49,8 @@ std::int64_t LogRoller::segment_ms() const {
 }
 
 void LogRoller::roll_if_due(const log::BatchFacts& facts) {
-  if (facts.base_offset > store_.end() && facts.magic == records::current_magic) store_.extents_.note_gap();
-  const Segment& active = *store_.segments_.back();
+  if (facts.base_offset > store_.end() && facts.magic == records::current_magic) store_.extents().note_gap();
+  const Segment& active = *store_.segments().back();
   const SegmentRules rules = store_.segment_rules();
   log::ActiveSegment state;
   state.base_offset = active.base;
@@ -62,18 +62,18 @@ void LogRoller::roll_if_due(const log::BatchFacts& facts) {
   state.time_index = active.time_index_full(rules) ? log::IndexRoom::full : log::IndexRoom::left;
   const log::IncomingAppend incoming{facts.size_bytes, facts.max_timestamp, facts.last_offset};
   const log::RollLimits limits{store_.settings().segment_bytes, segment_ms()};
-  if (log::decide_roll(state, incoming, limits, store_.reactor_.wall_now()) == log::RollReason::stay) return;
+  if (log::decide_roll(state, incoming, limits, store_.reactor().wall_now()) == log::RollReason::stay) return;
   // An empty segment is never followed by another of the same base.
   if (active.size != 0) roll(log::base_of_new_segment(facts.base_offset, store_.end()));
 }
 
 // Many producers are encoded in steps (rule L1), unless segments are so short that the next one begins meanwhile.
 void LogRoller::roll(Offset base) {
-  ++store_.counters_.rolls;
+  ++store_.counters().rolls;
   store_.add_segment(base);
   while (step_snapshot()) {
   }
-  Segment& segment = *store_.segments_.back();
+  Segment& segment = *store_.segments().back();
   log::ProducerTable& producers = store_.admission().mutable_producers();
   if (producers.size() <= producers_per_step) {
     segment.start_snapshot = Slice::copy_of(log::encode_snapshot(producers));
@@ -85,12 +85,12 @@ void LogRoller::roll(Offset base) {
 io::Task<bool> LogRoller::roll_at(Offset offset) {
   co_await store_.idle();
   if (!store_.ready() || store_.end() != offset) co_return false;
-  if (store_.segments_.back()->base != offset) {
+  if (store_.segments().back()->base != offset) {
     roll(offset);
-    store_.committer_.resume();
+    store_.committer().resume();
     co_await store_.idle();
   }
-  const Segment& active = *store_.segments_.back();
+  const Segment& active = *store_.segments().back();
   const bool has_begun = store_.ready() && active.base >= offset && active.on_disk && !has_unsealed();
   co_return has_begun;
 }
@@ -114,43 +114,43 @@ io::Task<Slice> LogRoller::encode_producers() {
   log::ProducerTable& producers = store_.admission().mutable_producers();
   log::SnapshotDraft draft(producers);
   while (draft.step(producers, producers_per_step))
-    if (producers.size() > producers_per_step) co_await store_.reactor_.sleep_until(store_.reactor_.now());
+    if (producers.size() > producers_per_step) co_await store_.reactor().sleep_until(store_.reactor().now());
   co_return draft.finish();
 }
 
 io::Task<IoStatus> LogRoller::begin_segment(Segment& segment) {
   // The other logs of the round must not wait for these syncs.
-  store_.committer_.leave_round();
-  const DiskActivity::Operation operation(store_.disk_, DiskActivity::Operation::Kind::sync);
+  store_.committer().leave_round();
+  const DiskActivity::Operation operation(store_.disk(), DiskActivity::Operation::Kind::sync);
   // Once the new file exists, a replay ignores the entries for the old one, and recovery takes a gap for damage.
-  HW_CO_TRY(co_await store_.committer_.sync_before_roll());
+  HW_CO_TRY(co_await store_.committer().sync_before_roll());
   while (drafting_.has_value() && &drafting_->segment == &segment && step_snapshot())
-    co_await store_.reactor_.sleep_until(store_.reactor_.now());
+    co_await store_.reactor().sleep_until(store_.reactor().now());
   const bool seals_later = may_seal_later(segment);
   if (!seals_later) HW_CO_TRY(co_await seal_below(segment.base));
   // Apache Kafka recovers the segments without an index first, and then ignores the lower epochs of the others
   // (LogSegment.recover). Only a new log is sure to have no index. Nothing is written unless the epochs have changed.
-  const bool is_new = store_.loaded_.is_bare && !store_.epochs_on_disk_;
+  const bool is_new = store_.loaded().is_bare && !store_.has_epochs_file();
   if (!seals_later || !is_new) HW_CO_TRY(co_await store_.save_epochs());
-  if (!seals_later || !store_.extents_.may_save_late()) HW_CO_TRY(co_await store_.extents_.save());
+  if (!seals_later || !store_.extents().may_save_late()) HW_CO_TRY(co_await store_.extents().save());
   HW_CO_TRY(co_await segment.log.use(io::OpenMode::create_truncate));
   ++created_files_;
   if (!seals_later) HW_CO_TRY(co_await sync_names());
   segment.on_disk = true;
-  if (seals_later && !std::exchange(has_task_, true)) store_.tasks_.spawn(seal_later());
+  if (seals_later && !std::exchange(has_task_, true)) store_.tasks().spawn(seal_later());
   co_return IoStatus{};
 }
 
 io::Task<IoStatus> LogRoller::sync_names() {
   const std::uint32_t covered = created_files_;
-  if (named_files_ != covered) HW_CO_TRY(co_await store_.shared_.files.sync_directory(store_.directory_));
+  if (named_files_ != covered) HW_CO_TRY(co_await store_.shared().files.sync_directory(store_.directory()));
   named_files_ = covered;
   co_return IoStatus{};
 }
 
 // Without the active segment. Segments are sealed in order, so these lie just before it.
 std::size_t LogRoller::count_unsealed() const {
-  const auto& segments = store_.segments_;
+  const auto& segments = store_.segments();
   std::size_t count = 0;
   while (count + 1 < segments.size() && !segments[segments.size() - 2 - count]->sealed) ++count;
   return count;
@@ -158,7 +158,7 @@ std::size_t LogRoller::count_unsealed() const {
 
 // Null unless its successor has a file, or begins at or below `limit`.
 Segment* LogRoller::next_to_seal(Offset limit) const {
-  const auto& segments = store_.segments_;
+  const auto& segments = store_.segments();
   const std::size_t next = segments.size() - count_unsealed();
   if (next == segments.size()) return nullptr;
   return segments[next]->on_disk || segments[next]->base <= limit ? segments[next - 1].get() : nullptr;
@@ -166,17 +166,17 @@ Segment* LogRoller::next_to_seal(Offset limit) const {
 
 // A log that seals in the background holds a descriptor without a commit slot.
 bool LogRoller::may_seal_later(const Segment& next) const {
-  const StoreShared& shared = store_.shared_;
+  const StoreShared& shared = store_.shared();
   const bool is_short_of_space = has_task_ && !is_sealing_;
   return claimed_point_ < next.base && has_unsealed() && count_unsealed() <= unsealed_segments_max &&
          !is_short_of_space && shared.sealing_logs < CommitSlots::background_syncs_max(shared.files_per_directory, 1);
 }
 
 io::Task<void> LogRoller::seal_later() {
-  while (next_to_seal() != nullptr && !store_.fenced() && store_.state_ != LogStore::State::closed) {
+  while (next_to_seal() != nullptr && !store_.fenced() && !store_.is_closed()) {
     bool is_sealed = false;
     if (store_.ready() && !is_sealing_) is_sealed = co_await seal_closed();
-    if (!is_sealed) co_await store_.reactor_.sleep_until(store_.reactor_.now() + seal_retry_pause);
+    if (!is_sealed) co_await store_.reactor().sleep_until(store_.reactor().now() + seal_retry_pause);
   }
   has_task_ = false;
 }
@@ -185,10 +185,10 @@ io::Task<bool> LogRoller::seal_closed() {
   const IoStatus sealed = co_await seal_below(no_offset);
   if (sealed.has_value()) co_return true;
   if (sealed.error() == io::IoError::no_space) {
-    ++store_.disk_.no_space;
-  } else if (sealed.error() != io::IoError::too_many_files && store_.state_ != LogStore::State::closed) {
+    ++store_.disk().no_space;
+  } else if (sealed.error() != io::IoError::too_many_files && !store_.is_closed()) {
     store_.fence(
-        fmt::format("sealing a segment of {} failed: {}", store_.directory_, io::io_error_text(sealed.error())));
+        fmt::format("sealing a segment of {} failed: {}", store_.directory(), io::io_error_text(sealed.error())));
   }
   co_return false;
 }
@@ -196,11 +196,11 @@ io::Task<bool> LogRoller::seal_closed() {
 io::Task<IoStatus> LogRoller::seal_below(Offset limit) {
   while (is_sealing_) co_await store_.next_idle_check();
   is_sealing_ = true;
-  ++store_.shared_.sealing_logs;
+  ++store_.shared().sealing_logs;
   IoStatus done;
   for (Segment* segment = next_to_seal(limit); segment != nullptr && done.has_value(); segment = next_to_seal(limit))
     done = co_await seal(*segment);
-  --store_.shared_.sealing_logs;
+  --store_.shared().sealing_logs;
   is_sealing_ = false;
   store_.wake_idle_waiters();
   co_return done;
@@ -209,27 +209,27 @@ io::Task<IoStatus> LogRoller::seal_below(Offset limit) {
 // The segment and its successor stay meanwhile: a truncation waits, and nothing else removes an unsealed segment.
 io::Task<IoStatus> LogRoller::seal(Segment& segment) {
   if (store_.fenced()) co_return std::unexpected(io::IoError::media);
-  const DiskActivity::Operation operation(store_.disk_, DiskActivity::Operation::Kind::sync);
+  const DiskActivity::Operation operation(store_.disk(), DiskActivity::Operation::Kind::sync);
   Segment& next = *store_.segment_after(segment.base);
   segment.finish_times();
   HW_CO_TRY(co_await save_snapshot(next));
   HW_CO_TRY(co_await store_.save_epochs());
-  HW_CO_TRY(co_await store_.extents_.save());
-  ++store_.disk_.progress;
+  HW_CO_TRY(co_await store_.extents().save());
+  ++store_.disk().progress;
   const std::uint32_t covered = created_files_;
   HW_CO_TRY(co_await store_.write_indexes(segment));  // syncs the folder
   named_files_ = covered;
   next.start_snapshot = {};
   segment.sealed = true;
   segment.indexes_are_loaded(Segment::Eviction::allowed);
-  if (segment.synced != segment.written) store_.committer_.sync_sealed_later();
+  if (segment.synced != segment.written) store_.committer().sync_sealed_later();
   co_return IoStatus{};
 }
 
 // replace_file() would sync twice on the file thread, where the new files of other logs wait.
 io::Task<IoStatus> LogRoller::save_snapshot(Segment& segment) {
   if (segment.start_snapshot.empty()) co_return IoStatus{};
-  OpenFiles& files = store_.shared_.files;
+  OpenFiles& files = store_.shared().files;
   const std::string path = segment.path(suffix::snapshot);
   const std::string temporary = path + ".tmp";
   HW_CO_TRY(co_await files.write_file(temporary, segment.start_snapshot));

@@ -20,40 +20,22 @@ void LogCommitter::request_sync(log::SyncRequest request) {
 }
 
 void LogCommitter::sync_failed(IoError error) {
-  store_.fence(fmt::format("syncing {} failed: {}", store_.directory_, io::io_error_text(error)));
+  store_.fence(fmt::format("syncing {} failed: {}", store_.directory(), io::io_error_text(error)));
 }
 
-// Makes what is written durable, and goes on while large writes follow each other. A failed sync fences the log;
-// the result is that of the writes that ran meanwhile.
-io::Task<IoStatus> LogCommitter::sync_written() {
-  for (;;) {
-    const Offset end = commit_.written_end();
-    commit_.begin_syncing(ticket_ != nullptr ? ahead_for_readers() : log::WriteAhead::large);
-    start_write_ahead();
-    IoStatus synced;
-    {
-      const DiskActivity::Operation operation(store_.disk_, DiskActivity::Operation::Kind::sync);
-      synced = co_await sync_all();
-    }
-    if (synced.has_value()) {
-      commit_.on_synced();
-      note_segments_synced();
-      answer_flushes();
-      note_committed();
-      if (commit_.is_writing_ahead()) report_progress();
-    } else {
-      commit_.end_step();
-      sync_failed(synced.error());
-    }
-    const bool is_last = ticket_ != nullptr || has_disk_backlog();
-    leave_round();
-    // What was written meanwhile is synced at once, not after the write that is under way.
-    if (is_last || !commit_.is_writing_ahead() || commit_.written_end() <= end || !store_.ready()) {
-      auto written = co_await end_write_ahead();
-      if (!written.has_value()) ahead_.small.clear();
-      if (is_last || !written.has_value() || commit_.written_end() <= end || !has_large_write()) co_return written;
-    }
-    report_progress();
+// It releases the caller's slot.
+io::Task<void> LogCommitter::sync_written() {
+  start_write_ahead();
+  const DiskActivity::Operation operation(store_.disk(), DiskActivity::Operation::Kind::sync);
+  const IoStatus synced = co_await sync_all();
+  slots_.release();
+  if (synced.has_value()) {
+    commit_.on_synced();
+    note_segments_synced();
+    note_durable();
+  } else {
+    commit_.end_step();
+    sync_failed(synced.error());
   }
 }
 
@@ -77,12 +59,12 @@ io::Task<IoStatus> LogCommitter::sync_segment(Segment& segment, io::SyncKind kin
     const auto valid = co_await scanner.check(offsets_within(segment.base, INT64_MAX));
     if (!valid.has_value() || valid->fault.has_value()) co_return std::unexpected(IoError::media);
   }
-  ++store_.counters_.syncs;
-  if (is_in_round) ++store_.counters_.group_syncs;
-  ++store_.disk_.progress;
-  store_.counters_.sync_latency.record(reactor_.now() - started);
+  ++store_.counters().syncs;
+  if (is_in_round) ++store_.counters().group_syncs;
+  ++store_.disk().progress;
+  store_.counters().sync_latency.record(reactor_.now() - started);
   const bool is_awaited = syncs_each_write() && !commit_.is_syncing_in_background();
-  if (is_awaited && store_.disk_.budget != nullptr) store_.disk_.budget->sync_times().record(started, reactor_.now());
+  if (is_awaited && store_.disk().budget != nullptr) store_.disk().budget->sync_times().record(started, reactor_.now());
   segment.synced = std::max(segment.synced, covered);
   co_return IoStatus{};
 }
@@ -97,8 +79,8 @@ io::Task<IoStatus> LogCommitter::sync_all() {
 }
 
 io::Task<IoStatus> LogCommitter::sync_segments(io::SyncKind kind) {
-  for (std::size_t i = 0; i < store_.segments_.size();) {
-    Segment& segment = *store_.segments_[i];
+  for (std::size_t i = 0; i < store_.segments().size();) {
+    Segment& segment = *store_.segments()[i];
     if (!segment.on_disk || segment.synced == segment.written) {
       ++i;
       continue;
@@ -108,9 +90,9 @@ io::Task<IoStatus> LogCommitter::sync_segments(io::SyncKind kind) {
     if (!synced.has_value()) co_return synced;
     i = store_.number_after(base);
   }
-  auto named = co_await store_.roller_.sync_names();
+  auto named = co_await store_.roller().sync_names();
   // A lack of descriptors says nothing about the folder, and each attempt waits for one.
-  while (!named.has_value() && named.error() == IoError::too_many_files) named = co_await store_.roller_.sync_names();
+  while (!named.has_value() && named.error() == IoError::too_many_files) named = co_await store_.roller().sync_names();
   co_return named;
 }
 
@@ -127,7 +109,7 @@ io::Task<IoStatus> LogCommitter::sync_before_roll() {
 }
 
 void LogCommitter::sync_sealed_later() {
-  if (!std::exchange(is_syncing_sealed_, true)) store_.tasks_.spawn(sync_sealed());
+  if (!std::exchange(is_syncing_sealed_, true)) store_.tasks().spawn(sync_sealed());
 }
 
 // Page-cache durability: a rolled segment is synced behind the back of the appends, oldest first, and the recovery
@@ -135,10 +117,10 @@ void LogCommitter::sync_sealed_later() {
 io::Task<void> LogCommitter::sync_sealed() {
   for (bool again = true; again && store_.ready();) {
     again = false;
-    for (std::size_t i = 0; i + 1 < store_.segments_.size(); ++i) {
-      Segment& segment = *store_.segments_[i];
+    for (std::size_t i = 0; i + 1 < store_.segments().size(); ++i) {
+      Segment& segment = *store_.segments()[i];
       if (!segment.sealed || segment.synced == segment.written) continue;
-      const Offset next_base = store_.segments_[i + 1]->base;
+      const Offset next_base = store_.segments()[i + 1]->base;
       auto synced = co_await sync_segment(segment);
       if (!synced.has_value()) {
         store_.fence(fmt::format("syncing {} failed: {}", segment.log.path(), io::io_error_text(synced.error())));

@@ -1,12 +1,11 @@
 // The newest batches of one log in memory: what is on its way to the file, and what was written lately, so that tailing
-// readers are served without the file. Bytes are copied in once, or stay in the block that they were received into, and
-// are handed out as counted slices. All logs of a core share one budget; written chunks of the log that was appended to
+// readers are served without the file. Bytes are copied in once, and handed out as counted slices.
+// All logs of a core share one budget; written chunks of the log that was appended to
 // longest ago go first.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
-#include <memory>
 #include <optional>
 #include <vector>
 
@@ -16,10 +15,6 @@
 #include "common/foundation/base/slice.h"
 #include "common/foundation/base/vector_queue.h"
 
-namespace highwater::io {
-class PageWatch;
-}  // namespace highwater::io
-
 namespace highwater::engine {
 
 class Tail;
@@ -28,8 +23,8 @@ class Tail;
 class TailMemory {
  public:
   // `limit` counts chunks of all tails; unwritten bytes may exceed it, since they cannot be thrown away: whoever admits
-  // appends bounds those. A log keeps `per_log` bytes, or half of `limit` while the page cache lacks them.
-  TailMemory(std::size_t limit, std::size_t per_log);
+  // appends bounds those. A log keeps `per_log` bytes.
+  TailMemory(std::size_t limit, std::size_t per_log) : limit_(limit), per_log_(per_log) {}
 
   std::size_t used() const { return used_; }
   // With the chunks that it keeps for reuse.
@@ -45,7 +40,6 @@ class TailMemory {
 
   std::size_t limit_;
   std::size_t per_log_;
-  std::size_t block_bytes_;  // of large blocks; 0 if the limit is too low for them
   std::size_t used_ = 0;
   std::vector<Slice> spare_;
   Tail* oldest_ = nullptr;  // of the tails that may have something to give up
@@ -58,9 +52,6 @@ struct LogRead {
   FilePart file;  // instead of slices, when it is much and the page cache holds it
   std::size_t bytes = 0;
   Offset next_offset = no_offset;  // one past the last batch; of an empty read: where it looked
-  // Of a large copy that the caller checks: a watch that began before the bytes were read, and where they lie.
-  std::shared_ptr<const io::PageWatch> pages = {};
-  std::uint64_t position = 0;
 };
 
 struct ReadLimits {
@@ -72,9 +63,7 @@ struct ReadLimits {
   bool may_stay_in_file = false;  // nobody will look at the bytes, they are only sent: LogRead::file
   // The caller checks the batches and has damage repaired, so an unreadable block does not fence the log.
   bool is_checked = false;
-  bool must_copy = false;     // the caller has to see even the batches that this process wrote
-  bool is_repeated = false;   // another fetch has had these batches, so more may come: LogRead::pages
-  bool prefers_copy = false;  // the bytes will be encrypted, so a copy that exists anyway is cheaper than the file
+  bool must_copy = false;  // the caller has to see even the batches that this process wrote
 };
 
 class Tail {
@@ -90,22 +79,13 @@ class Tail {
     std::size_t start = 0;
     std::size_t length = 0;
   };
-  // `position` is that of the batch in its file. Large chunks are laid out so that direct writes need no copy.
-  // If the batch lies in `block`, a large block (large_block.h) in which it never changes again, the tail may share
-  // that instead of copying. All of the block then counts against the budget.
-  Place append(ByteView batch, Offset base, Offset last, std::uint64_t position, const Slice& block = {});
-  // The size of the large blocks that it uses; 0 unless it holds much that was written directly.
-  std::size_t large_block_bytes() const;
-  // Whether the address of that place and `position` are known to be equal modulo io::direct_unit.
-  static bool is_aligned(const Slice& chunk, std::size_t start, std::uint64_t position);
+  Place append(ByteView batch, Offset base, Offset last);
 
   // Nothing when the tail does not reach back to `limits.from`.
   std::optional<LogRead> read(const ReadLimits& limits) const;
 
   // Batches below `end` are in the file: they may go when memory is short.
   void written_up_to(Offset end);
-  // The page cache lacks batches below `end`.
-  void uncached_up_to(Offset end) { uncached_ = end; }
   void truncate_to(Offset end);
   // What begins below `offset` is read from the file from now on.
   void forget_below(Offset offset);
@@ -117,7 +97,6 @@ class Tail {
     Slice block;
     std::size_t used = 0;
     std::size_t batches = 0;
-    bool is_shared = false;  // a connection fills it, so nothing is copied into it
   };
   struct Batch {
     Offset base;
@@ -130,11 +109,6 @@ class Tail {
   const Chunk& chunk_of(const Batch& batch) const {
     return chunks_[static_cast<std::size_t>(batch.chunk - first_chunk_)];
   }
-  bool share(ByteView batch, std::uint64_t position, const Slice& block);
-  void copy(ByteView batch, std::uint64_t position);
-  bool may_add_large_block() const;
-  void add_chunk(std::size_t needed, std::uint64_t position);
-  bool holds_uncached() const { return !batches_.empty() && batches_.front().base < uncached_; }
   bool drop_oldest_written();
 
   TailMemory& memory_;
@@ -142,9 +116,7 @@ class Tail {
   VectorQueue<Batch> batches_;
   std::uint64_t first_chunk_ = 0;
   std::size_t bytes_ = 0;
-  std::uint64_t since_large_block_ = 0;  // bytes appended since the last one was added
   Offset written_ = 0;
-  Offset uncached_ = 0;
   Tail* older_ = nullptr;
   Tail* newer_ = nullptr;
   bool listed_ = false;

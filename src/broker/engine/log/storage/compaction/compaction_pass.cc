@@ -168,11 +168,11 @@ struct CompactionPass::Output {
 
 CompactionPass::CompactionPass(LogStore& store, CompactionGuide& guide, const Terms& terms)
     : store_(store),
-      reactor_(store.reactor_),
+      reactor_(store.reactor()),
       guide_(guide),
       pacer_(reactor_, store.disk()),
       terms_(terms),
-      cuts_(store.cuts_),
+      cuts_(store.cuts()),
       work_(std::make_shared<Work>()) {}
 
 bool CompactionPass::stop(End why, std::string trouble) {
@@ -183,7 +183,7 @@ bool CompactionPass::stop(End why, std::string trouble) {
 
 // Of a log that was cut meanwhile nothing can be told.
 bool CompactionPass::failed(const std::string& what, IoError error) {
-  if (cuts_ != store_.cuts_ || !store_.ready()) return stop(End::cut_short);
+  if (cuts_ != store_.cuts() || !store_.ready()) return stop(End::cut_short);
   if (error == IoError::no_space || error == IoError::too_many_files) return stop(End::no_room);
   store_.fence(fmt::format("compacting {} failed: {}", what, io::io_error_text(error)));
   return stop(End::fenced);
@@ -191,14 +191,14 @@ bool CompactionPass::failed(const std::string& what, IoError error) {
 
 // A block that cannot be read is damage, which is repaired.
 bool CompactionPass::read_failed(const Segment& segment, IoError error) {
-  if (error != IoError::media || cuts_ != store_.cuts_ || !store_.ready()) return failed(segment.log.path(), error);
+  if (error != IoError::media || cuts_ != store_.cuts() || !store_.ready()) return failed(segment.log.path(), error);
   return stop(End::unreadable, fmt::format("{} cannot be read: {}", segment.log.path(), io::io_error_text(error)));
 }
 
 // What was appended during the pass counts too, or a slow pass would never notice that it falls behind.
 double CompactionPass::urgency() const {
   std::uint64_t dirty_bytes = terms_.dirty.dirty_bytes;
-  for (auto at = store_.segments_.rbegin(); at != store_.segments_.rend() && (*at)->base >= terms_.dirty.end; ++at)
+  for (auto at = store_.segments().rbegin(); at != store_.segments().rend() && (*at)->base >= terms_.dirty.end; ++at)
     dirty_bytes += (*at)->size;
   return log::compaction_urgency(terms_.dirty.clean_bytes, dirty_bytes);
 }
@@ -206,7 +206,7 @@ double CompactionPass::urgency() const {
 io::Task<bool> CompactionPass::go_on(std::uint64_t bytes) {
   co_await pacer_.pause(urgency());
   const bool may = co_await guide_.after(bytes);
-  if (may && store_.ready() && cuts_ == store_.cuts_) co_return true;
+  if (may && store_.ready() && cuts_ == store_.cuts()) co_return true;
   co_return stop(End::cut_short);
 }
 
@@ -235,7 +235,7 @@ io::Task<CompactionPass::Report> CompactionPass::run() {
     sieve.end_keys();
     Segments segments;
     Offset end = terms_.dirty.end;
-    for (const auto& segment : store_.segments_) {
+    for (const auto& segment : store_.segments()) {
       if (segment->base >= sieve.known_end()) {
         end = std::min(end, segment->base);
         break;
@@ -256,7 +256,7 @@ io::Task<CompactionPass::Report> CompactionPass::run() {
     report_.utilization = sieve.keys().utilization();
   }
   co_await io::on_worker(reactor_, work_, &Work::end);  // large memory goes where it came from
-  if (goes_on && cuts_ == store_.cuts_) report_.end = End::done;
+  if (goes_on && cuts_ == store_.cuts()) report_.end = End::done;
   co_return std::move(report_);
 }
 
@@ -315,7 +315,7 @@ io::Task<bool> CompactionPass::check_transactions() {
       if (!goes_on) co_return false;
     }
   }
-  co_return cuts_ == store_.cuts_ || stop(End::cut_short);
+  co_return cuts_ == store_.cuts() || stop(End::cut_short);
 }
 
 namespace {
@@ -335,7 +335,7 @@ std::uint64_t bytes_of(const std::vector<records::RawBatch>& batches) {
 
 // After the last window. What the worker found in one is told with its place in the file.
 bool CompactionPass::ended_well(Segment& segment, const SegmentScanner& scanner) {
-  if (cuts_ != store_.cuts_) return stop(End::cut_short);
+  if (cuts_ != store_.cuts()) return stop(End::cut_short);
   std::string trouble;
   if (work_->trouble.has_value()) {
     const std::uint64_t window_start = scanner.batch_position() - work_->batches.back().raw.position;
@@ -350,9 +350,9 @@ bool CompactionPass::ended_well(Segment& segment, const SegmentScanner& scanner)
 
 io::Task<bool> CompactionPass::note_keys_of(Segment& segment) {
   const Segment::Pin pin(segment);
-  auto loaded = co_await store_.reader_.load_indexes(segment);
+  auto loaded = co_await store_.reader().load_indexes(segment);
   if (!loaded.has_value()) co_return read_failed(segment, loaded.error());
-  const auto start = co_await store_.reader_.look_up(segment, terms_.dirty.begin);
+  const auto start = co_await store_.reader().look_up(segment, terms_.dirty.begin);
   if (!start.has_value()) co_return read_failed(segment, start.error());
   pacer_.begin_reading(segment.log.if_open(), segment.written);
   SegmentScanner scanner(reactor_, segment.log, start->position, segment.written, scan_window_bytes,
@@ -380,8 +380,8 @@ io::Task<bool> CompactionPass::note_keys_of(Segment& segment) {
 io::Task<bool> CompactionPass::compact_group(std::span<const log::ClosedSegment> group, Offset end) {
   const Offset base = group.front().base;
   Output output;
-  output.segment = std::make_unique<Segment>(Segment::Deps{store_.shared_.files, store_.shared_.indexes},
-                                             store_.directory_, base, reactor_.wall_now());
+  output.segment = std::make_unique<Segment>(Segment::Deps{store_.shared().files, store_.shared().indexes},
+                                             store_.directory(), base, reactor_.wall_now());
   output.segment->indexes_are_loaded(Segment::Eviction::never);
   output.end = base;
   if (group.size() == 1) output.same = find(base);
@@ -393,7 +393,7 @@ io::Task<bool> CompactionPass::compact_group(std::span<const log::ClosedSegment>
   if (!goes_on) {
     if (output.writing.has_value()) (void)co_await std::move(*output.writing);
     output.file.reset();
-    co_await store_.replacer_.remove_cleaned(base);
+    co_await store_.replacer().remove_cleaned(base);
     co_return false;
   }
   SegmentReplacer::Replacement fresh;
@@ -402,14 +402,14 @@ io::Task<bool> CompactionPass::compact_group(std::span<const log::ClosedSegment>
   fresh.file = std::move(output.file);
   fresh.covered_end = output.end;
   fresh.cuts = cuts_;
-  const bool replaced = co_await store_.replacer_.replace_segments(std::move(fresh));
+  const bool replaced = co_await store_.replacer().replace_segments(std::move(fresh));
   if (!replaced) co_return stop(store_.fenced() ? End::fenced : End::cut_short);
   co_return true;
 }
 
 io::Task<bool> CompactionPass::open(Output& output) {
   std::string path = output.segment->path(suffix::log).append(suffix::cleaned);
-  auto file = co_await store_.shared_.files.open(path, io::OpenMode::create_truncate);
+  auto file = co_await store_.shared().files.open(path, io::OpenMode::create_truncate);
   if (!file.has_value()) co_return failed(path, file.error());
   output.file = std::move(*file);
   // Nobody has asked for the new segment yet: it should not displace from the page cache what consumers read.
@@ -431,7 +431,7 @@ io::Task<bool> CompactionPass::sift_all(std::span<const log::ClosedSegment> grou
 
 io::Task<bool> CompactionPass::sift_segment(Segment& segment, Offset end, Output& output) {
   const Segment::Pin pin(segment);
-  auto modified = co_await store_.times_.modified_at(segment);
+  auto modified = co_await store_.times().modified_at(segment);
   if (!modified.has_value()) co_return failed(segment.log.path(), modified.error());
   output.modified = *modified;
   expect_aborted(segment.base, end);
@@ -533,9 +533,9 @@ io::Task<bool> CompactionPass::copy_same(Output& output) {
   bool goes_on = co_await open(output);
   for (std::uint64_t position = 0; goes_on && position < output.segment->size;) {
     const auto length = std::min<std::uint64_t>(SegmentScanner::window_bytes, output.segment->size - position);
-    auto bytes = co_await store_.reader_.read_bytes(old, position, static_cast<std::size_t>(length));
+    auto bytes = co_await store_.reader().read_bytes(old, position, static_cast<std::size_t>(length));
     if (!bytes.has_value()) co_return read_failed(old, bytes.error());
-    if (bytes->size() != length && cuts_ != store_.cuts_) co_return stop(End::cut_short);
+    if (bytes->size() != length && cuts_ != store_.cuts()) co_return stop(End::cut_short);
     if (bytes->size() != length)
       co_return stop(End::damaged, fmt::format("{} ends at byte {}", old.log.path(), position + bytes->size()));
     work_->pieces.push_back(std::move(*bytes));
@@ -557,7 +557,7 @@ io::Task<bool> CompactionPass::finish(Output& output) {
   if (goes_on) goes_on = co_await end_write(output);
   if (!goes_on) co_return false;
   segment.finish_times();
-  OpenFiles& files = store_.shared_.files;
+  OpenFiles& files = store_.shared().files;
   const auto cleaned = [&segment](std::string_view kind) { return segment.path(kind).append(suffix::cleaned); };
   // Retention uses this time where records have no timestamps. If it cannot be set, the file is kept longer, no more.
   (void)co_await output.file->set_modified(output.modified);

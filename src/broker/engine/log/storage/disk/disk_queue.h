@@ -58,8 +58,8 @@ class DiskQueue final : private io::TurnEndHook {
   ~DiskQueue();
 
   bool has_backlog() const { return has_backlog_; }
-  // Whether a write of that size needs a ticket now.
-  bool schedules(std::uint64_t bytes) const { return has_backlog_ && bytes >= shared_->sizes_.scheduled(); }
+  // From this size on, a write needs a ticket now.
+  std::uint64_t scheduled_bytes() const { return has_backlog_ ? shared_->sizes_.scheduled() : UINT64_MAX; }
   void note_durable(std::uint64_t bytes, Duration latency);
   void note_written_back(std::uint64_t bytes) { finished_.written_back_bytes += static_cast<double>(bytes); }
   io::Future<io::Done> admit_background(std::uint64_t bytes);

@@ -44,7 +44,7 @@ void OpenFiles::evict(PooledFile& file) {
 }
 
 void OpenFiles::close_idle() {
-  for (PooledFile* file = oldest_; file != nullptr && open_ + open_direct_ > limit_;) {
+  for (PooledFile* file = oldest_; file != nullptr && open_ > limit_;) {
     PooledFile* next = file->newer_;
     // The newest is the one that is being opened for somebody.
     if (file->uses_ == 0 && file != newest_) evict(*file);
@@ -64,7 +64,7 @@ bool OpenFiles::continue_sweep(std::size_t count_max) {
     if (file.in_use()) continue;
     const bool is_due = sweep_ - file.used_in_sweep_ > sweeps_before_sync;
     if (file.sync_check_ && !file.sync_check_(is_due ? PooledFile::Sync::due : PooledFile::Sync::not_due)) continue;
-    if (close_listener_ == nullptr || !close_listener_->wants_open(file)) file.close();
+    file.close();
   }
   return true;
 }
@@ -134,24 +134,9 @@ PooledFile::~PooledFile() {
 void PooledFile::close() {
   if (file_ == nullptr) return;
   HW_CHECK(uses_ == 0);
-  if (pool_.close_listener_ != nullptr) pool_.close_listener_->on_close(*this);
   pool_.forget(*this);
   file_.reset();
   note_disk_read();  // by the next open, the path may name another file
-  if (direct_ != nullptr) --pool_.open_direct_;
-  direct_.reset();
-}
-
-io::Task<void> PooledFile::open_direct() {
-  HW_CHECK(uses_ != 0);
-  if (direct_ != nullptr || lacks_direct_) co_return;
-  auto opened = co_await pool_.files_.open(path_, io::OpenMode::read_write);
-  if (!opened.has_value()) co_return;
-  lacks_direct_ = !(*opened)->begin_direct_writes();
-  if (lacks_direct_) co_return;
-  direct_ = std::move(*opened);
-  ++pool_.open_direct_;
-  pool_.close_idle();
 }
 
 PooledFile::Use PooledFile::adopt(std::unique_ptr<io::File> file) {

@@ -30,17 +30,6 @@ class OpenFiles {
   OpenFiles& operator=(const OpenFiles&) = delete;
 
   io::FileSystem& file_system() { return files_; }
-
-  // For whoever keeps something about open files.
-  class CloseListener {
-   public:
-    virtual ~CloseListener() = default;
-    // A sweep leaves such a file open. The limit does not.
-    virtual bool wants_open(const PooledFile& file) const = 0;
-    // Before the file is closed.
-    virtual void on_close(PooledFile& file) = 0;
-  };
-  void set_close_listener(CloseListener* listener) { close_listener_ = listener; }
   std::size_t open_count() const { return open_; }
 
   // A sweep closes the files that were not used since the sweep before began. Those with unsynced writes stay open,
@@ -78,8 +67,6 @@ class OpenFiles {
   std::size_t limit_;
   ScanMemory* scans_;
   std::size_t open_ = 0;
-  std::size_t open_direct_ = 0;  // second descriptors of open files
-  CloseListener* close_listener_ = nullptr;
   PooledFile* oldest_ = nullptr;
   PooledFile* newest_ = nullptr;
   PooledFile* next_swept_ = nullptr;
@@ -107,8 +94,6 @@ class PooledFile {
     }
     io::File* operator->() const { return file_->file_.get(); }
     io::File& operator*() const { return *file_->file_; }
-    // Null unless open_direct() has succeeded.
-    io::File* direct() const { return file_->direct_.get(); }
 
    private:
     PooledFile* file_;
@@ -117,10 +102,6 @@ class PooledFile {
   // Opens it when it is not open; `mode` counts only then. IoError::too_many_files says nothing about this file.
   // A file that may not be written is opened for reading: a closed segment shares its mode with its links in a backup.
   io::Task<io::IoResult<Use>> use(io::OpenMode mode = io::OpenMode::read_write);
-
-  // Opens a second descriptor, for direct writes, if the file system offers them and a descriptor is free. It is closed
-  // with the first. Only for the one writer, while it holds a Use.
-  io::Task<void> open_direct();
 
   // For a buffer that is filled from this file. Reserve before use(), and hold no other lease.
   io::Future<io::MemoryPool::Lease> reserve_buffer(std::size_t bytes) {
@@ -155,8 +136,6 @@ class PooledFile {
   OpenFiles& pool_;
   std::string path_;
   std::unique_ptr<io::File> file_;
-  std::unique_ptr<io::File> direct_;
-  bool lacks_direct_ = false;
   bool is_write_protected_ = false;
   bool had_disk_read_ = false;
   bool was_closed_unsynced_ = false;

@@ -77,17 +77,17 @@ bool has_closing_files(std::span<const io::DirectoryEntry> folder, Offset base, 
 io::Task<void> distrust_files(LogStore& store, OpenPlan plan) { return LogLoader::distrust_files(store, plan); }
 
 io::Task<void> LogLoader::distrust_files(LogStore& store, OpenPlan plan) {
-  for (const auto& segment : store.segments_)
+  for (const auto& segment : store.segments())
     if (segment->written != 0) segment->log.note_disk_read();
-  store.txn_index_check_.distrust_below(store.end());
-  co_await store.extents_.load(plan);
+  store.txn_index_check().distrust_below(store.end());
+  co_await store.extents().load(plan);
 }
 
 LogLoader::LogLoader(LogStore& store, OpenPlan plan)
     : store_(store),
       evidence_{.plan = plan,
-                .syncs_each_write = store.settings_.durability == configs::Durability::fsync,
-                .is_compacted = plan.was_compacted || store.settings_.cleanup_compact,
+                .syncs_each_write = store.settings().durability == configs::Durability::fsync,
+                .is_compacted = plan.was_compacted || store.settings().cleanup_compact,
                 .is_tiered = store.is_tiered()} {}
 
 OpenFailure LogLoader::broken(const std::string& path, IoError error) {
@@ -103,7 +103,7 @@ OpenFailure LogLoader::broken(const Segment& segment, IoError error) {
 }
 
 OpenFailure LogLoader::broken_in_any_segment(IoError error) const {
-  OpenFailure failure = broken(store_.directory_, error);
+  OpenFailure failure = broken(store_.directory(), error);
   failure.is_in_any_segment = true;
   return failure;
 }
@@ -119,7 +119,7 @@ io::Task<Loaded<OpenReport>> LogLoader::open() {
       report = std::unexpected(std::move(done.error()));
       break;
     }
-    store_.segments_.clear();
+    store_.segments().clear();
     report_.recovered_segments = 0;
     evidence_.plan = given;
     // The batch that was cut has confirmed the offset of the one before it.
@@ -130,17 +130,17 @@ io::Task<Loaded<OpenReport>> LogLoader::open() {
     OpenFailure failure = co_await refuse_bad_block(std::move(report.error()));
     report = std::unexpected(std::move(failure));
   }
-  store_.roller_.on_opened(given.recovery_point);
-  store_.state_ = report.has_value() ? LogStore::State::ready : LogStore::State::fenced;
+  store_.roller().on_opened(given.recovery_point);
+  report.has_value() ? store_.set_ready() : store_.on_open_failed();
   co_return report;
 }
 
 // A bad block damages one log, which a peer can repair. As doubt it would fail the directory at every start.
 io::Task<OpenFailure> LogLoader::refuse_bad_block(OpenFailure failure) {
-  for (std::size_t i = store_.segments_.size(); i-- > 0;) {
-    Segment& segment = *store_.segments_[i];
+  for (std::size_t i = store_.segments().size(); i-- > 0;) {
+    Segment& segment = *store_.segments()[i];
     if (!failure.is_in_any_segment && failure.segment != segment.base) continue;
-    const auto block = co_await find_bad_block(store_.reactor_, segment);
+    const auto block = co_await find_bad_block(store_.reactor(), segment);
     if (!block.has_value()) continue;
     evidence_.segment = recovery::SegmentEvidence{.base = segment.base,
                                                   .valid_bytes = block->position,
@@ -159,41 +159,41 @@ bool LogLoader::is_listed(std::string_view name) const {
 }
 
 bool LogLoader::uses_closing_files() const {
-  const bool is_bare = store_.loaded_.is_bare && store_.segments_.front()->written <= bare_log_bytes_max;
+  const bool is_bare = store_.loaded().is_bare && store_.segments().front()->written <= bare_log_bytes_max;
   return plan().was_closed_cleanly && !(is_bare && plan().finds_losses);
 }
 
 io::Task<Loaded<OpenReport>> LogLoader::load() {
-  OpenFiles& files = store_.shared_.files;
-  auto listed = co_await files.list(store_.directory_);
+  OpenFiles& files = store_.shared().files;
+  auto listed = co_await files.list(store_.directory());
   if (!listed.has_value() && listed.error() == IoError::not_found) {
     auto made = co_await make_directory();
-    if (!made.has_value()) co_return std::unexpected(broken(store_.directory_, made.error()));
+    if (!made.has_value()) co_return std::unexpected(broken(store_.directory(), made.error()));
     listed = std::vector<io::DirectoryEntry>{};
   }
-  if (!listed.has_value()) co_return std::unexpected(broken(store_.directory_, listed.error()));
+  if (!listed.has_value()) co_return std::unexpected(broken(store_.directory(), listed.error()));
   if (std::ranges::find(*listed, time_index_note_name, &io::DirectoryEntry::name) != listed->end()) {
     const auto note =
-        co_await files.read_file(join_path(store_.directory_, time_index_note_name), time_index_note_bytes_max);
+        co_await files.read_file(join_path(store_.directory(), time_index_note_name), time_index_note_bytes_max);
     if (note.has_value()) time_index_note_ = as_text(note->view());
   }
   is_folder_changed_ = false;
   HW_CO_TRY(co_await clean_up(*listed));
 
-  if (is_folder_changed_) listed = co_await files.list(store_.directory_);
-  if (!listed.has_value()) co_return std::unexpected(broken(store_.directory_, listed.error()));
+  if (is_folder_changed_) listed = co_await files.list(store_.directory());
+  if (!listed.has_value()) co_return std::unexpected(broken(store_.directory(), listed.error()));
   folder_ = std::move(*listed);
-  if (!is_listed(extents_name)) store_.extents_.note_no_file();
+  if (!is_listed(extents_name)) store_.extents().note_no_file();
   std::vector<Offset> bases;
-  store_.loaded_.is_bare = !is_listed(epoch_checkpoint_name);
+  store_.loaded().is_bare = !is_listed(epoch_checkpoint_name);
   for (const io::DirectoryEntry& entry : folder_) {
     const auto name = parse_offset_file_name(entry.name);
-    if (name.has_value() && (name->suffix != suffix::log || name->offset != 0)) store_.loaded_.is_bare = false;
+    if (name.has_value() && (name->suffix != suffix::log || name->offset != 0)) store_.loaded().is_bare = false;
     if (name.has_value() && name->suffix == suffix::log && !entry.is_directory) bases.push_back(name->offset);
     if (entry.name == suspect_marker_name) report_.has_suspect_marker = true;
-    if (entry.name == local_start_name) store_.start_.note_local_start_file();
+    if (entry.name == local_start_name) store_.log_start().note_local_start_file();
   }
-  if (store_.start_.has_local_start_file()) {
+  if (store_.log_start().has_local_start_file()) {
     HW_CO_TRY(co_await load_local_start(bases));
   }
   if (bases.empty()) {
@@ -218,59 +218,59 @@ io::Task<Loaded<OpenReport>> LogLoader::load() {
   }
   if (!end.has_value()) co_return std::unexpected(end.error());
   if (must_reload()) co_return report_;
-  if (store_.segments_.back()->log.is_write_protected()) {
-    HW_CO_TRY(co_await make_writable(*store_.segments_.back()));
+  if (store_.segments().back()->log.is_write_protected()) {
+    HW_CO_TRY(co_await make_writable(*store_.segments().back()));
   }
-  if (*end < std::max(log_start, store_.start_.local_floor())) {
+  if (*end < std::max(log_start, store_.log_start().local_floor())) {
     end = co_await restart_above_end(log_start, *end);
     if (!end.has_value()) co_return std::unexpected(end.error());
     co_return report_;
   }
   if (uses_closing_files()) {
-    log::EpochCache known = store_.admission_.epochs();
-    store_.admission_ = log::Admission(log_start, *end);
-    store_.admission_.mutable_epochs() = std::move(known);
-    auto producers = co_await store_.truncation_.rebuild_producers(&folder_);
+    log::EpochCache known = store_.admission().epochs();
+    store_.admission() = log::Admission(log_start, *end);
+    store_.admission().mutable_epochs() = std::move(known);
+    auto producers = co_await store_.truncation().rebuild_producers(&folder_);
     if (!producers.has_value()) co_return std::unexpected(broken_in_any_segment(producers.error()));
-  } else if (store_.admission_.advance_start(log_start)) {
-    store_.epochs_dirty_ = true;
+  } else if (store_.admission().advance_start(log_start)) {
+    store_.note_epochs_changed();
   }
   // The crash may have come before a segment was sealed, and the next recovery will not read that segment again.
   const bool has_sealed = report_.recovered_segments > 1;
-  if (has_sealed) store_.epochs_dirty_ = true;
+  if (has_sealed) store_.note_epochs_changed();
   co_await fit_epochs(log_start, *end);
   if (has_sealed) {
     const auto saved = co_await store_.save_epochs();
-    if (!saved.has_value()) co_return std::unexpected(broken(store_.directory_, saved.error()));
+    if (!saved.has_value()) co_return std::unexpected(broken(store_.directory(), saved.error()));
   }
-  store_.committer_.reset(*end);
-  if (has_closing_files(folder_, store_.segments_.back()->base, *end)) store_.closed_end_ = *end;
-  store_.start_.set_files_begin(store_.segments_.front()->base);
-  store_.tail_.written_up_to(*end);
+  store_.committer().reset(*end);
+  if (has_closing_files(folder_, store_.segments().back()->base, *end)) store_.loaded().closed_end = *end;
+  store_.log_start().set_files_begin(store_.segments().front()->base);
+  store_.tail().written_up_to(*end);
   co_return report_;
 }
 
 // The segments that held the start are gone from the disk; Kafka begins anew where the log is said to start.
 io::Task<Loaded<Offset>> LogLoader::restart_above_end(Offset log_start, Offset end) {
-  RemoteHistory history{log_start, std::max(log_start, store_.start_.local_floor())};
+  RemoteHistory history{log_start, std::max(log_start, store_.log_start().local_floor())};
   if (local_start_.has_value()) history.epochs = local_start_->epochs;
-  store_.logger_.warn("The log {} ends at {}, below its start {}: it begins anew there", store_.directory_, end,
-                      history.end);
-  store_.state_ = LogStore::State::ready;
+  store_.logger().warn("The log {} ends at {}, below its start {}: it begins anew there", store_.directory(), end,
+                       history.end);
+  store_.set_ready();
   auto restarted = co_await store_.restart_at(std::move(history));
   if (!restarted.has_value())
-    co_return std::unexpected(OpenFailure{{fmt::format("{} cannot begin anew", store_.directory_)}});
+    co_return std::unexpected(OpenFailure{{fmt::format("{} cannot begin anew", store_.directory())}});
   co_return store_.end();
 }
 
 io::Task<Loaded<void>> LogLoader::load_start() {
-  store_.admission_ = log::Admission(store_.segments_.front()->base, store_.segments_.front()->base);
+  store_.admission() = log::Admission(store_.segments().front()->base, store_.segments().front()->base);
   auto loaded = co_await load_epochs();
   if (!loaded.has_value()) co_return loaded;
-  log::EpochCache epochs = store_.admission_.epochs();
-  const Offset first = store_.segments_.front()->base;
+  log::EpochCache epochs = store_.admission().epochs();
+  const Offset first = store_.segments().front()->base;
   recovery::StartEvidence start{.first_segment = first};
-  if (store_.epochs_on_disk_ && epochs.earliest().has_value())
+  if (store_.has_epochs_file() && epochs.earliest().has_value())
     start.first_epoch_start = epochs.earliest()->start_offset;
   // On a full disk, 1.0.0 deletes segments and leaves the epochs as they are.
   const auto deleted = deleted_logs_.lower_bound(start.first_epoch_start.value_or(first));
@@ -284,51 +284,51 @@ io::Task<Loaded<void>> LogLoader::load_start() {
   evidence_.start = std::move(start);
   const recovery::Verdict verdict = recovery::decide(evidence_);
   if (std::max(verdict.checkpointed_start, first) != std::max(plan().log_start, first))
-    store_.logger_.warn("{} starts at offset {}, although {} says {}; that entry is damaged or outdated",
-                        store_.directory_, std::max(verdict.checkpointed_start, first), log_start_checkpoint_name,
-                        plan().log_start);
+    store_.logger().warn("{} starts at offset {}, although {} says {}; that entry is damaged or outdated",
+                         store_.directory(), std::max(verdict.checkpointed_start, first), log_start_checkpoint_name,
+                         plan().log_start);
   loaded = co_await carry_out(verdict, nullptr);
   if (!loaded.has_value()) co_return loaded;
   evidence_.plan.log_start = verdict.local_start;
-  const Offset local_start = std::max(verdict.local_start, store_.segments_.front()->base);
+  const Offset local_start = std::max(verdict.local_start, store_.segments().front()->base);
   const Offset log_start = store_.is_tiered() ? verdict.log_start : local_start;
-  store_.start_.set_local_floor(log_start < local_start ? local_start : 0);
-  store_.admission_ = log::Admission(log_start, log_start);
-  store_.admission_.mutable_epochs() = std::move(epochs);
+  store_.log_start().set_local_floor(log_start < local_start ? local_start : 0);
+  store_.admission() = log::Admission(log_start, log_start);
+  store_.admission().mutable_epochs() = std::move(epochs);
   co_return loaded;
 }
 
 io::Task<Loaded<void>> LogLoader::create_first_segment(Offset base) {
-  const std::string path = join_path(store_.directory_, offset_file_name(base, suffix::log));
-  auto created = co_await store_.shared_.files.replace_file(path, Slice());
+  const std::string path = join_path(store_.directory(), offset_file_name(base, suffix::log));
+  auto created = co_await store_.shared().files.replace_file(path, Slice());
   if (!created.has_value()) co_return std::unexpected(broken(path, created.error()));
   std::vector<Offset> bases{base};
-  for (const auto& segment : store_.segments_) bases.push_back(segment->base);
-  store_.segments_.clear();
+  for (const auto& segment : store_.segments()) bases.push_back(segment->base);
+  store_.segments().clear();
   co_return co_await open_segments(std::move(bases));
 }
 
 io::Task<Loaded<void>> LogLoader::remove_orphans() {
   for (const std::string& orphan : std::exchange(first_orphans_, {})) {
-    HW_CO_TRY(co_await remove(join_path(store_.directory_, orphan)));
+    HW_CO_TRY(co_await remove(join_path(store_.directory(), orphan)));
   }
   co_return Loaded<void>{};
 }
 
 io::Task<void> LogLoader::fit_epochs(Offset start, Offset end) {
-  log::EpochCache& known = store_.admission_.mutable_epochs();
+  log::EpochCache& known = store_.admission().mutable_epochs();
   // Ours have a checksum, and no batch could bring them back.
   if (local_start_.has_value() && start < local_start_->local_start && !local_start_->epochs.entries().empty()) {
     known = join_epochs(local_start_->epochs, local_start_->local_start, known);
-    store_.epochs_dirty_ = true;
+    store_.note_epochs_changed();
   }
   const bool beyond = known.truncate_from_end(end);
-  if (plan().was_closed_cleanly && !store_.epochs_dirty_) store_.loaded_.epochs = known;
+  if (plan().was_closed_cleanly && !store_.has_unsaved_epochs()) store_.loaded().epochs = known;
   const bool below = known.truncate_from_start(start);
-  if (beyond || below) store_.epochs_dirty_ = true;
+  if (beyond || below) store_.note_epochs_changed();
   if (local_start_.has_value() && !store_.is_tiered() && local_start_->log_start < local_start_->local_start) {
-    store_.logger_.info("{} starts at its local start {}, because remote storage was disabled", store_.directory_,
-                        start);
+    store_.logger().info("{} starts at its local start {}, because remote storage was disabled", store_.directory(),
+                         start);
     TieredLog tiered(store_);
     (void)co_await tiered.save();
   }
@@ -340,10 +340,10 @@ io::Task<void> LogLoader::fit_epochs(Offset start, Offset end) {
 
 // A log whose name a power cut takes away was never there, whatever was synced inside.
 io::Task<io::IoStatus> LogLoader::make_directory() {
-  OpenFiles& files = store_.shared_.files;
-  HW_CO_TRY(co_await files.file_system().make_directories(store_.directory_));
-  const std::size_t slash = store_.directory_.rfind('/');
-  std::string parent = slash == 0 || slash == std::string::npos ? "/" : store_.directory_.substr(0, slash);
+  OpenFiles& files = store_.shared().files;
+  HW_CO_TRY(co_await files.file_system().make_directories(store_.directory()));
+  const std::size_t slash = store_.directory().rfind('/');
+  std::string parent = slash == 0 || slash == std::string::npos ? "/" : store_.directory().substr(0, slash);
   if (slash == std::string::npos) parent = ".";
   co_return co_await files.sync_directory(std::move(parent));
 }
@@ -353,31 +353,31 @@ io::Task<Loaded<void>> LogLoader::make_new() {
   const recovery::Verdict verdict = recovery::decide(evidence_);
   HW_CO_TRY(co_await carry_out(verdict, nullptr));
   const Offset start = verdict.local_start;
-  store_.admission_ = log::Admission(start, start);
-  store_.committer_.reset(start);
+  store_.admission() = log::Admission(start, start);
+  store_.committer().reset(start);
   store_.add_segment(start);
-  store_.start_.set_files_begin(start);
-  auto begun = co_await store_.roller_.begin_segment(*store_.segments_.back());
-  if (!begun.has_value()) co_return std::unexpected(broken(store_.directory_, begun.error()));
+  store_.log_start().set_files_begin(start);
+  auto begun = co_await store_.roller().begin_segment(*store_.segments().back());
+  if (!begun.has_value()) co_return std::unexpected(broken(store_.directory(), begun.error()));
   co_return Loaded<void>{};
 }
 
 io::Task<Loaded<void>> LogLoader::remove(std::string path) {
   is_folder_changed_ = true;
-  auto removed = co_await store_.shared_.files.file_system().remove(path);
+  auto removed = co_await store_.shared().files.file_system().remove(path);
   if (removed.has_value() || removed.error() == IoError::not_found) co_return Loaded<void>{};
   co_return std::unexpected(broken(path, removed.error()));
 }
 
 io::Task<Loaded<void>> LogLoader::sync_folder() {
-  const auto synced = co_await store_.shared_.files.sync_directory(store_.directory_);
-  if (!synced.has_value()) co_return std::unexpected(broken(store_.directory_, synced.error()));
+  const auto synced = co_await store_.shared().files.sync_directory(store_.directory());
+  if (!synced.has_value()) co_return std::unexpected(broken(store_.directory(), synced.error()));
   co_return Loaded<void>{};
 }
 
 io::Task<Loaded<ValidPrefix>> LogLoader::check(Segment& segment, std::uint64_t position, BatchRules rules,
                                                SegmentScanner::Visitor visit) {
-  SegmentScanner scanner(store_.reactor_, segment.log, position, segment.written);
+  SegmentScanner scanner(store_.reactor(), segment.log, position, segment.written);
   const auto valid = co_await scanner.check(std::move(rules), std::move(visit));
   if (!valid.has_value()) co_return std::unexpected(broken(segment, valid.error()));
   co_return *valid;
@@ -387,17 +387,17 @@ io::Task<Loaded<void>> LogLoader::open_segments(std::vector<Offset> bases) {
   std::ranges::sort(bases);
   for (const Offset base : bases) {
     store_.add_segment(base);
-    Segment& segment = *store_.segments_.back();
+    Segment& segment = *store_.segments().back();
     const auto size = co_await size_of(segment.log);
     if (!size.has_value()) co_return std::unexpected(broken(segment, size.error()));
     segment.on_disk = true;
     segment.size = segment.written = segment.synced = *size;
     segment.largest_is_counted = false;
   }
-  for (std::size_t i = 0; i + 1 < store_.segments_.size(); ++i) {
-    store_.segments_[i]->sealed = true;
-    store_.segments_[i]->forget_indexes();
-    if (recovery::finds_losses(plan())) store_.segments_[i]->origin = Segment::Origin::unchecked;
+  for (std::size_t i = 0; i + 1 < store_.segments().size(); ++i) {
+    store_.segments()[i]->sealed = true;
+    store_.segments()[i]->forget_indexes();
+    if (recovery::finds_losses(plan())) store_.segments()[i]->origin = Segment::Origin::unchecked;
   }
   co_return Loaded<void>{};
 }
@@ -406,8 +406,8 @@ io::Task<Loaded<void>> LogLoader::open_segments(std::vector<Offset> bases) {
 // damaged or gone is made anew. (Apache Kafka takes the whole directory away, and an empty file for one without
 // epochs.)
 io::Task<Loaded<void>> LogLoader::load_epochs() {
-  const std::string path = join_path(store_.directory_, epoch_checkpoint_name);
-  auto text = co_await store_.shared_.files.read_file(path, epoch_file_bytes_max);
+  const std::string path = join_path(store_.directory(), epoch_checkpoint_name);
+  auto text = co_await store_.shared().files.read_file(path, epoch_file_bytes_max);
   const bool is_missing = !text.has_value() && text.error() == IoError::not_found;
   const bool is_too_long = !text.has_value() && text.error() == IoError::other;
   if (!text.has_value() && !is_missing && !is_too_long) co_return std::unexpected(broken(path, text.error()));
@@ -415,19 +415,19 @@ io::Task<Loaded<void>> LogLoader::load_epochs() {
   if (is_too_long) epochs = failure(fmt::format("it is longer than {} bytes, or no file", epoch_file_bytes_max));
   if (text.has_value()) epochs = log::EpochCache::from_checkpoint_text(as_text(text->view()));
   if (epochs.has_value()) {
-    store_.admission_.mutable_epochs() = std::move(*epochs);
-    store_.epochs_on_disk_ = true;
+    store_.admission().mutable_epochs() = std::move(*epochs);
+    store_.note_epochs_file();
     co_return Loaded<void>{};
   }
-  store_.epochs_dirty_ = true;
+  store_.note_epochs_changed();
   // A log that was killed before its first segment was sealed never had one, and recovery reads all of it. Of an empty
   // log there is nothing to tell.
-  const bool is_read_whole = store_.segments_.size() == 1 || plan().recovery_point < store_.segments_[1]->base;
+  const bool is_read_whole = store_.segments().size() == 1 || plan().recovery_point < store_.segments()[1]->base;
   const bool is_young = is_missing && !uses_closing_files() && is_read_whole;
-  if (is_young || store_.segments_.front()->size == 0) co_return Loaded<void>{};
-  store_.logger_.warn("{} cannot be used: {}; making it anew from the log", path, epochs.error().text);
+  if (is_young || store_.segments().front()->size == 0) co_return Loaded<void>{};
+  store_.logger().warn("{} cannot be used: {}; making it anew from the log", path, epochs.error().text);
   epochs_are_new_ = true;
-  for (std::size_t i = 0; i < store_.segments_.size(); ++i) {
+  for (std::size_t i = 0; i < store_.segments().size(); ++i) {
     HW_CO_TRY(co_await read_epochs(i));
   }
   co_return Loaded<void>{};
@@ -436,10 +436,10 @@ io::Task<Loaded<void>> LogLoader::load_epochs() {
 // Epochs only rise: a segment that begins in the epoch in which the next one begins is not read to its end. What is
 // behind a damaged batch does not count.
 io::Task<Loaded<void>> LogLoader::read_epochs(std::size_t number) {
-  Segment& segment = *store_.segments_[number];
+  Segment& segment = *store_.segments()[number];
   auto first = co_await first_batch(segment, 0, segment.base);
   if (!first.has_value()) co_return std::unexpected(first.error());
-  log::EpochCache& epochs = store_.admission_.mutable_epochs();
+  log::EpochCache& epochs = store_.admission().mutable_epochs();
   const auto note = [&epochs](const log::BatchFacts& batch) {
     if (batch.magic == records::current_magic && batch.leader_epoch >= 0 &&
         (!epochs.latest().has_value() || batch.leader_epoch > epochs.latest()->epoch))
@@ -447,8 +447,8 @@ io::Task<Loaded<void>> LogLoader::read_epochs(std::size_t number) {
   };
   if (!first->has_value()) co_return Loaded<void>{};
   note(**first);
-  if (number + 1 < store_.segments_.size()) {
-    Segment& next = *store_.segments_[number + 1];
+  if (number + 1 < store_.segments().size()) {
+    Segment& next = *store_.segments()[number + 1];
     auto follower = co_await first_batch(next, 0, next.base);
     if (!follower.has_value()) co_return std::unexpected(follower.error());
     if (follower->has_value() && (*follower)->leader_epoch == (*first)->leader_epoch) co_return Loaded<void>{};
@@ -464,10 +464,10 @@ io::Task<Loaded<void>> LogLoader::read_epochs(std::size_t number) {
 // Of that many segments from the first on.
 io::Task<Loaded<void>> LogLoader::load_aborted(std::size_t segments) {
   for (std::size_t i = 0; i < segments; ++i) {
-    Segment& segment = *store_.segments_[i];
+    Segment& segment = *store_.segments()[i];
     if (!is_listed(offset_file_name(segment.base, suffix::txn_index))) continue;
     const std::string path = segment.path(suffix::txn_index);
-    auto content = co_await store_.shared_.files.read_file(path, txn_index_bytes_max);
+    auto content = co_await store_.shared().files.read_file(path, txn_index_bytes_max);
     if (!content.has_value() && content.error() == IoError::not_found) continue;
     if (!content.has_value()) co_return std::unexpected(broken(path, content.error()));
     segment.aborted_on_disk = true;
@@ -475,7 +475,7 @@ io::Task<Loaded<void>> LogLoader::load_aborted(std::size_t segments) {
     if (good && std::ranges::none_of(segment.aborted.entries(),
                                      [&segment](const AbortedTxn& txn) { return txn.last_offset < segment.base; }))
       continue;
-    store_.logger_.warn("{} is no index of aborted transactions of this segment; making it anew", path);
+    store_.logger().warn("{} is no index of aborted transactions of this segment; making it anew", path);
     HW_CO_TRY(co_await rebuild_aborted(i));
   }
   co_return Loaded<void>{};
@@ -483,12 +483,12 @@ io::Task<Loaded<void>> LogLoader::load_aborted(std::size_t segments) {
 
 // Also below the recovery point, where nothing of the log itself changes.
 io::Task<Loaded<void>> LogLoader::rebuild_aborted(std::size_t number) {
-  auto& segments = store_.segments_;
+  auto& segments = store_.segments();
   Segment& segment = *segments[number];
   segment.aborted.clear();
-  log::Admission scratch(std::min(store_.admission_.log_start(), segment.base), segment.base);
-  ProducerRebuild::Deps deps{store_.reactor_, store_.shared_.files, store_.logger_};
-  ProducerRebuild rebuild(deps, store_.directory_, store_.shared_.producer_expiration_ms);
+  log::Admission scratch(std::min(store_.admission().log_start(), segment.base), segment.base);
+  ProducerRebuild::Deps deps{store_.reactor(), store_.shared().files, store_.logger()};
+  ProducerRebuild rebuild(deps, store_.directory(), store_.shared().producer_expiration_ms);
   auto producers = co_await rebuild.run(scratch, segments, segment.base);
   if (!producers.has_value()) co_return std::unexpected(broken_in_any_segment(producers.error()));
   const auto visit = [&](const records::RawBatch&, const log::BatchFacts& facts) {
@@ -497,7 +497,7 @@ io::Task<Loaded<void>> LogLoader::rebuild_aborted(std::size_t number) {
   };
   HW_CO_TRY(co_await check(segment, 0, framing_only(), visit));
   const std::string path = segment.path(suffix::txn_index);
-  auto saved = co_await store_.shared_.files.replace_file(path, Slice::copy_of(segment.aborted.encode()));
+  auto saved = co_await store_.shared().files.replace_file(path, Slice::copy_of(segment.aborted.encode()));
   if (!saved.has_value()) co_return std::unexpected(broken(path, saved.error()));
   co_return Loaded<void>{};
 }

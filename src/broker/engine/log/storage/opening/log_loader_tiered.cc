@@ -18,20 +18,20 @@ constexpr std::size_t local_start_bytes_max = std::size_t{64} << 20;
 
 // The file is only evidence, so a log opens without it.
 io::Task<Loaded<void>> LogLoader::load_local_start(std::vector<Offset>& bases) {
-  std::string path = join_path(store_.directory_, local_start_name);
-  const auto file = co_await store_.shared_.files.read_file(path, local_start_bytes_max);
+  std::string path = join_path(store_.directory(), local_start_name);
+  const auto file = co_await store_.shared().files.read_file(path, local_start_bytes_max);
   if (!file.has_value() && file.error() == io::IoError::too_many_files)
     co_return std::unexpected(broken(path, file.error()));
   if (file.has_value()) local_start_ = decode_local_start(file->view());
   if (!local_start_.has_value()) {
-    store_.logger_.warn("{} is damaged; the local log starts at its first segment", path);
+    store_.logger().warn("{} is damaged; the local log starts at its first segment", path);
     auto removed = co_await remove(std::move(path));
     co_return removed;
   }
   if (!bases.empty() || !store_.is_tiered()) co_return Loaded<void>{};
   // A crash has interrupted a restart. If the segments are lost instead, the recovery point shows it.
-  path = join_path(store_.directory_, offset_file_name(local_start_->local_start, suffix::log));
-  const auto created = co_await store_.shared_.files.replace_file(path, Slice());
+  path = join_path(store_.directory(), offset_file_name(local_start_->local_start, suffix::log));
+  const auto created = co_await store_.shared().files.replace_file(path, Slice());
   if (!created.has_value()) co_return std::unexpected(broken(path, created.error()));
   bases.push_back(local_start_->local_start);
   co_return Loaded<void>{};
@@ -39,7 +39,7 @@ io::Task<Loaded<void>> LogLoader::load_local_start(std::vector<Offset>& bases) {
 
 // A power cut may have brought back any subset of them, and recovery must not rebuild producers across such gaps.
 io::Task<Loaded<void>> LogLoader::remove_uploaded() {
-  auto& segments = store_.segments_;
+  auto& segments = store_.segments();
   std::vector<std::string> paths;
   while (segments.size() > 1 && segments[1]->base <= local_start_->local_start) {
     store_.retire(std::move(segments.front()), paths);

@@ -5,7 +5,6 @@
 
 #include "broker/engine/log/storage/files/file_names.h"
 #include "broker/engine/log/storage/log_store.h"
-#include "broker/engine/log/storage/reading/log_send.h"
 #include "broker/engine/log/storage/segments/foreign_segment.h"
 #include "broker/engine/log/storage/segments/segment_scanner.h"
 #include "broker/machines/log/limits.h"
@@ -36,7 +35,6 @@ io::Task<Result<LogRead, StoreError>> LogReader::read(ReadLimits limits) {
   auto at_once = try_read(limits);
   if (at_once.has_value()) co_return std::move(*at_once);
   ++store_.counters().reads_from_files;
-  control_.expect_readers();
   Offset look_from = limits.from;
   for (;;) {
     Segment* segment = store_.segment_at(look_from);
@@ -168,18 +166,6 @@ io::Task<io::IoResult<Slice>> LogReader::read_bytes(Segment& segment, std::uint6
   co_return bytes;
 }
 
-std::optional<Slice> LogReader::copy_buffered(const Segment& segment, std::uint64_t position,
-                                              std::size_t length) const {
-  ReadAheadBuffers* const buffers = store_.shared().read_ahead;
-  return buffers != nullptr ? buffers->copy(store_, segment, position, length) : std::nullopt;
-}
-
-io::Task<io::IoResult<Slice>> LogReader::read_header(Segment& segment, std::uint64_t position) {
-  if (auto buffered = copy_buffered(segment, position, records::batch_header_size)) co_return std::move(*buffered);
-  auto bytes = co_await read_bytes(segment, position, records::batch_header_size);
-  co_return bytes;
-}
-
 namespace {
 
 // What of `window`, whose first byte is a batch's, answers the read.
@@ -217,31 +203,11 @@ Cut cut_window(ByteView window, const ReadLimits& limits) {
   return cut;
 }
 
-// The file, if the caller checks so many bytes and may then send them from there.
-io::File* file_to_send(const Segment& segment, std::size_t bytes, const ReadLimits& limits) {
-  return limits.is_checked && limits.may_stay_in_file && bytes >= sent_from_file_min ? segment.log.if_open() : nullptr;
-}
-
-std::unique_ptr<io::PageWatch> watch_window(const Segment& segment, std::uint64_t position, std::size_t length,
-                                            const ReadLimits& limits) {
-  io::File* const file = file_to_send(segment, length, limits);
-  return file != nullptr && limits.is_repeated ? file->watch(position, length) : nullptr;
-}
-
-// The caller gets both: it checks the copy, and can then send the pages, which saves a second copy.
-void add_file_part(const Segment& segment, const ReadLimits& limits, LogRead& read) {
-  io::File* const file = file_to_send(segment, read.bytes, limits);
-  if (file != nullptr && !limits.prefers_copy)
-    read.file = file->cached_part(read.position, read.bytes).value_or(FilePart{});
-}
-
 }  // namespace
 
 // The batches before an unreadable block are still served.
-io::Task<io::IoResult<LogReader::Window>> LogReader::read_window(Segment& segment, std::uint64_t position,
-                                                                 std::size_t length, ReadLimits limits) {
-  if (auto buffered = copy_buffered(segment, position, length)) co_return Window{std::move(*buffered)};
-  std::unique_ptr<io::PageWatch> pages = watch_window(segment, position, length, limits);
+io::Task<io::IoResult<Slice>> LogReader::read_window(Segment& segment, std::uint64_t position, std::size_t length,
+                                                     ReadLimits limits) {
   auto bytes = co_await read_bytes(segment, position, length);
   if (!bytes.has_value() && bytes.error() == IoError::media && limits.is_checked) {
     auto file = co_await segment.log.use();
@@ -250,8 +216,7 @@ io::Task<io::IoResult<LogReader::Window>> LogReader::read_window(Segment& segmen
     if (!read.has_value()) co_return std::unexpected(read.error());
     bytes = std::move(read->bytes);
   }
-  if (!bytes.has_value()) co_return std::unexpected(bytes.error());
-  co_return Window{.bytes = std::move(*bytes), .pages = std::move(pages), .is_from_cache = true};
+  co_return bytes;
 }
 
 // Ours and newer versions of Kafka name the last offset of that very batch. Older ones may name a later one, and then
@@ -278,7 +243,7 @@ io::Task<io::IoResult<LogReader::BatchPlace>> LogReader::look_up(Segment& segmen
   while (entry.position != 0 && !has_header()) entry = segment.offsets.lookup(entry.offset - 1);
   BatchPlace place{entry.position, {}};
   if (!has_header()) co_return place;
-  auto bytes = co_await read_header(segment, place.position);
+  auto bytes = co_await read_bytes(segment, place.position, records::batch_header_size);
   if (!bytes.has_value()) co_return std::unexpected(bytes.error());
   if (bytes->size() < records::batch_header_size) co_return place;
   place.header = std::move(*bytes);
@@ -296,7 +261,7 @@ io::Task<io::IoResult<LogReader::BatchPlace>> LogReader::look_up(Segment& segmen
 io::Task<io::IoResult<std::uint64_t>> LogReader::skip_large_batches(Segment& segment, BatchPlace place, Offset from) {
   while (place.position + records::batch_header_size <= segment.written) {
     if (place.header.empty()) {
-      auto bytes = co_await read_header(segment, place.position);
+      auto bytes = co_await read_bytes(segment, place.position, records::batch_header_size);
       if (!bytes.has_value()) co_return std::unexpected(bytes.error());
       if (bytes->size() < records::batch_header_size) break;
       place.header = std::move(*bytes);
@@ -349,15 +314,12 @@ io::Task<io::IoResult<LogRead>> LogReader::read_segment(Segment& segment, ReadLi
     const auto length = static_cast<std::size_t>(std::min<std::uint64_t>(left, limits.max_bytes + slack));
     auto window = co_await read_window(segment, position, length, limits);
     if (!window.has_value()) co_return std::unexpected(window.error());
-    const Slice& bytes = window->bytes;
+    const Slice& bytes = *window;
     const Cut cut = cut_window(bytes.view(), limits);
     if (cut.end > cut.start) {
       result.bytes = cut.end - cut.start;
       result.slices.push_back(bytes.part(cut.start, result.bytes));
       result.next_offset = cut.next_offset;
-      result.position = position + cut.start;
-      result.pages = std::move(window->pages);
-      if (window->is_from_cache) add_file_part(segment, limits, result);
       co_return result;
     }
     const Segment* next = store_.segment_after(segment.base);

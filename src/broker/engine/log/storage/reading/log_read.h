@@ -4,24 +4,12 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <memory>
 #include <optional>
 
 #include "broker/engine/log/storage/commit/tail.h"
 #include "broker/engine/log/storage/store_control.h"
 
 namespace highwater::engine {
-
-// Bytes of segments that were read for coming fetches, and that the page cache does not have.
-class ReadAheadBuffers {
- public:
-  // Nothing if it has none of the range, or the rest would have to come from the disk.
-  virtual std::optional<Slice> copy(const LogStore& store, const Segment& segment, std::uint64_t position,
-                                    std::size_t length) = 0;
-
- protected:
-  ~ReadAheadBuffers() = default;
-};
 
 class LogReader {
  public:
@@ -42,8 +30,6 @@ class LogReader {
   io::Task<io::IoResult<Slice>> read_bytes(Segment& segment, std::uint64_t position, std::size_t length);
 
  private:
-  std::optional<Slice> copy_buffered(const Segment& segment, std::uint64_t position, std::size_t length) const;
-  io::Task<io::IoResult<Slice>> read_header(Segment& segment, std::uint64_t position);
   io::Task<void> check_origin(Segment& segment, Slice offset_index, Slice time_index);
   io::Task<io::IoResult<bool>> is_indexed_batch(Segment& segment, OffsetPosition entry, Slice header);
   io::Task<io::IoResult<std::uint64_t>> skip_large_batches(Segment& segment, BatchPlace place, Offset from);
@@ -54,13 +40,8 @@ class LogReader {
   io::Task<io::IoResult<std::optional<std::uint64_t>>> find_first(Segment& segment, std::uint64_t position,
                                                                   Offset from);
   OffsetPosition end_of_read(const Segment& segment, std::uint64_t position, const ReadLimits& limits) const;
-  struct Window {
-    Slice bytes;
-    std::unique_ptr<io::PageWatch> pages = {};
-    bool is_from_cache = false;  // otherwise a check of the bytes says nothing about the cached pages
-  };
-  io::Task<io::IoResult<Window>> read_window(Segment& segment, std::uint64_t position, std::size_t length,
-                                             ReadLimits limits);
+  io::Task<io::IoResult<Slice>> read_window(Segment& segment, std::uint64_t position, std::size_t length,
+                                            ReadLimits limits);
 
   const LogStore& store_;
   StoreControl& control_;

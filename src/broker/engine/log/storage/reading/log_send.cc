@@ -22,6 +22,10 @@ constexpr std::int64_t segment_age_max_ms = 15 * 60 * 1000;
 
 }  // namespace
 
+bool has_own_pages(const Segment& segment, WallTime now) {
+  return now.ms - segment.created.ms <= segment_age_max_ms && !segment.log.had_disk_read();
+}
+
 OffsetPosition LogReader::end_of_read(const Segment& segment, std::uint64_t position, const ReadLimits& limits) const {
   OffsetPosition end{store_.limit_of(segment), static_cast<std::uint32_t>(segment.written)};
   // An entry names the last offset of the batch at its position: whatever lies before that is below the limit.
@@ -55,8 +59,7 @@ io::Task<io::IoResult<std::optional<std::uint64_t>>> LogReader::find_first(Segme
 io::Task<io::IoResult<LogRead>> LogReader::point_into_file(Segment& segment, ReadLimits limits) {
   LogRead result;
   result.next_offset = limits.from;
-  const bool is_recent = store_.reactor().wall_now().ms - segment.created.ms <= segment_age_max_ms;
-  if (!is_recent || segment.log.had_disk_read() || segment.written < sent_from_file_min) co_return result;
+  if (!has_own_pages(segment, store_.reactor().wall_now()) || segment.written < sent_from_file_min) co_return result;
   auto file = co_await segment.log.use();
   if (!file.has_value()) co_return std::unexpected(file.error());
   const std::uint32_t indexed = segment.offsets.lookup(limits.from).position;

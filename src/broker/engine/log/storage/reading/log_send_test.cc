@@ -77,15 +77,6 @@ io::Task<void> read_large_runs(StoreProgram& p) {
   auto again = co_await p.store.read(large_read(300, 700));
   REQUIRE(again.has_value());
   CHECK(again->file.file == nullptr);
-  // A caller that checks gets a copy, and the same bytes as a part of the file.
-  ReadLimits checked = large_read(300, 700);
-  checked.is_checked = true;
-  auto both = co_await p.store.read(checked);
-  REQUIRE(both.has_value());
-  REQUIRE(both->slices.size() == 1);
-  REQUIRE(both->file.length == both->bytes);
-  const bool are_equal = as_text(bytes_of(both->file).view()) == as_text(both->slices[0].view());
-  CHECK(are_equal);
 }
 
 }  // namespace

@@ -102,8 +102,8 @@ io::Task<bool> TieredLog::drop_local(Offset end) {
   const bool is_passed_on = co_await pass_on_lost_snapshot(end);
   if (end <= store_.local_start()) co_return true;
   if (!is_passed_on || !may_drop()) co_return false;
-  store_.start_.set_local_floor(end);
-  store_.tail_.forget_below(end);
+  store_.log_start().set_local_floor(end);
+  store_.tail().forget_below(end);
   const auto saved = co_await save();
   // Removing segments is what frees a full disk, so it goes on without the file.
   if (!saved.has_value()) (void)co_await remove_file();
@@ -113,7 +113,7 @@ io::Task<bool> TieredLog::drop_local(Offset end) {
 // Records of message formats 0 and 1 have no epoch either, so the first batch is read.
 io::Task<Offset> TieredLog::start_with_epoch() {
   const Offset start = store_.start();
-  const Offset first = store_.admission_.epochs().earliest().value_or(log::EpochEntry()).start_offset;
+  const Offset first = store_.admission().epochs().earliest().value_or(log::EpochEntry()).start_offset;
   const bool is_candidate = start == store_.local_start() && start < first && first < store_.written_end();
   // An empty first segment stands for lost records.
   if (!is_candidate || store_.segment_at(start)->size == 0) co_return no_offset;
@@ -129,39 +129,39 @@ io::Task<Offset> TieredLog::start_with_epoch() {
 io::Task<io::IoResult<std::int64_t>> TieredLog::newest_timestamp(Offset offset) {
   Segment& segment = *store_.segment_at(offset);
   const Segment::Pin pin(segment);
-  auto newest = co_await store_.times_.newest_in(segment);
+  auto newest = co_await store_.times().newest_in(segment);
   co_return newest;
 }
 
 void TieredLog::restore_epochs(log::EpochCache remote, Offset end) {
-  log::EpochCache& known = store_.admission_.mutable_epochs();
+  log::EpochCache& known = store_.admission().mutable_epochs();
   known = join_epochs(std::move(remote), end, known);
   known.truncate_from_start(store_.start());
-  store_.epochs_dirty_ = true;
+  store_.note_epochs_changed();
   // If these writes fail, the epochs are restored again after the next start.
-  store_.tasks_.spawn(store_.record_start());
-  store_.tasks_.spawn(store_.start_.record_local_start());
+  store_.tasks().spawn(store_.record_start());
+  store_.tasks().spawn(store_.log_start().record_local_start());
 }
 
 io::NewFile TieredLog::file() {
-  store_.start_.note_local_start_file();
-  LocalStart content{store_.start(), store_.local_start(), store_.admission_.epochs()};
+  store_.log_start().note_local_start_file();
+  LocalStart content{store_.start(), store_.local_start(), store_.admission().epochs()};
   content.epochs.truncate_from_end(content.local_start);
-  return {join_path(store_.directory_, local_start_name), encode_local_start(content)};
+  return {join_path(store_.directory(), local_start_name), encode_local_start(content)};
 }
 
 // Calls on one path keep their order, so the newest content wins.
 io::Task<io::IoStatus> TieredLog::save() {
   io::NewFile next = file();
   const auto saved =
-      co_await store_.shared_.files.file_system().replace_file(std::move(next.path), std::move(next.content));
+      co_await store_.shared().files.file_system().replace_file(std::move(next.path), std::move(next.content));
   co_return saved;
 }
 
 io::Task<io::IoStatus> TieredLog::remove_file() {
-  if (!store_.start_.has_local_start_file()) co_return io::IoStatus{};
-  auto done = co_await store_.shared_.files.file_system().remove(join_path(store_.directory_, local_start_name));
-  if (done.has_value()) done = co_await store_.shared_.files.sync_directory(store_.directory_);
+  if (!store_.log_start().has_local_start_file()) co_return io::IoStatus{};
+  auto done = co_await store_.shared().files.file_system().remove(join_path(store_.directory(), local_start_name));
+  if (done.has_value()) done = co_await store_.shared().files.sync_directory(store_.directory());
   co_return done.has_value() || done.error() != io::IoError::not_found ? done : io::IoStatus{};
 }
 

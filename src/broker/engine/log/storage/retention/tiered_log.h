@@ -45,7 +45,7 @@ class TieredLog {
   // The epochs of the offsets below `end`, which is at or below the local start, from a remote segment.
   void restore_epochs(log::EpochCache remote, Offset end);
 
-  log::RetentionLimits local_retention() const { return store_.expiry_.retention_limits(); }
+  log::RetentionLimits local_retention() const { return store_.expiry().retention_limits(); }
   // The newest timestamp of the segment that holds `offset`, as retention counts it.
   io::Task<io::IoResult<std::int64_t>> newest_timestamp(Offset offset);
 

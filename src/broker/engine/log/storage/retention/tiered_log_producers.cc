@@ -34,17 +34,17 @@ bool is_removed(const io::IoStatus& removed) {
 }  // namespace
 
 bool TieredLog::are_remote_aborts_checked() const {
-  return store_.txn_index_check_.checked_until(txn_check_offset()) > txn_check_offset();
+  return store_.txn_index_check().checked_until(txn_check_offset()) > txn_check_offset();
 }
 
 void TieredLog::distrust_remote_aborts() {
-  if (are_remote_aborts_checked()) store_.txn_index_check_.distrust_below(store_.end());
+  if (are_remote_aborts_checked()) store_.txn_index_check().distrust_below(store_.end());
 }
 
 io::Task<TieredLog::Snapshot> TieredLog::load_first_snapshot(log::ProducerTable& into) {
   const Offset first = store_.first_segment_base();
   const auto content =
-      co_await store_.shared_.files.read_file(store_.segments_.front()->path(suffix::snapshot), snapshot_bytes_max);
+      co_await store_.shared().files.read_file(store_.segments().front()->path(suffix::snapshot), snapshot_bytes_max);
   if (first != store_.first_segment_base()) co_return Snapshot::unknown;
   if (!content.has_value() && content.error() == io::IoError::too_many_files) co_return Snapshot::unknown;
   if (content.has_value() && log::load_snapshot(content->view(), first, {}, 0, into).has_value())
@@ -60,13 +60,13 @@ io::Task<bool> TieredLog::pass_on_lost_snapshot(Offset first) {
   const Snapshot snapshot = co_await load_first_snapshot(producers);
   if (snapshot != Snapshot::lost) co_return snapshot == Snapshot::sound;
   // The flag keeps restore_producers() from writing the file again.
-  if (!store_.start_.begin_removal()) co_return false;
-  OpenFiles& files = store_.shared_.files;
+  if (!store_.log_start().begin_removal()) co_return false;
+  OpenFiles& files = store_.shared().files;
   auto removed =
-      co_await files.file_system().remove(join_path(store_.directory_, offset_file_name(first, suffix::snapshot)));
-  if (is_removed(removed)) removed = co_await files.sync_directory(store_.directory_);
-  store_.start_.end_removal();
-  store_.txn_index_check_.distrust_below(store_.end());
+      co_await files.file_system().remove(join_path(store_.directory(), offset_file_name(first, suffix::snapshot)));
+  if (is_removed(removed)) removed = co_await files.sync_directory(store_.directory());
+  store_.log_start().end_removal();
+  store_.txn_index_check().distrust_below(store_.end());
   co_return removed.has_value();
 }
 
@@ -74,14 +74,14 @@ io::Task<bool> TieredLog::pass_on_lost_snapshot(Offset first) {
 io::Task<Result<bool>> TieredLog::restore_producers(RemoteHistory history, std::function<bool()> is_wanted) {
   const Offset first = history.end;
   const std::uint64_t version = store_.version();
-  const std::uint64_t cuts = store_.cuts_;
+  const std::uint64_t cuts = store_.cuts();
   const auto may_go_on = [&] {
     return is_wanted() && store_.ready() && !store_.is_removing() && !store_.is_replacing() &&
            store_.version() == version && store_.first_segment_base() == first && !store_.has_segments_below_start();
   };
   log::ProducerTable producers;
-  const auto loaded = log::load_snapshot(history.producers.view(), first, store_.reactor_.expiry_now(),
-                                         store_.shared_.producer_expiration_ms, producers);
+  const auto loaded = log::load_snapshot(history.producers.view(), first, store_.reactor().expiry_now(),
+                                         store_.shared().producer_expiration_ms, producers);
   if (!loaded.has_value()) co_return failure("the remote producer snapshot is invalid");
   Result<void> done = co_await remove_closing_snapshots();
   for (Offset saved = first;;) {
@@ -94,41 +94,41 @@ io::Task<Result<bool>> TieredLog::restore_producers(RemoteHistory history, std::
     } else if (next == nullptr) {
       break;
     } else if (!next->on_disk || !next->start_snapshot.empty()) {  // the roll has yet to write its own snapshot
-      co_await store_.reactor_.sleep_until(store_.reactor_.now() + roll_pause);
+      co_await store_.reactor().sleep_until(store_.reactor().now() + roll_pause);
     } else {
       saved = next->base;
       done = co_await save_snapshot(saved, Slice::copy_of(log::encode_snapshot(producers)));
     }
   }
-  store_.admission_.mutable_producers().take_producers(std::move(producers));
+  store_.admission().mutable_producers().take_producers(std::move(producers));
   // The next check corrects the transaction indexes. It sees only the markers that are in the files.
-  store_.txn_index_check_.distrust_below(store_.end());
+  store_.txn_index_check().distrust_below(store_.end());
   const auto flushed = co_await store_.flush();
   if (!flushed.has_value() || !may_go_on()) co_return false;
   done = co_await save_snapshot(first, std::move(history.producers));
   if (!done.has_value()) co_return std::unexpected(done.error());
-  if (store_.cuts_ == cuts || store_.first_segment_base() != first) co_return true;
+  if (store_.cuts() == cuts || store_.first_segment_base() != first) co_return true;
   // A truncation may have rebuilt the producers before the file was there.
-  (void)co_await store_.shared_.files.file_system().remove(store_.segments_.front()->path(suffix::snapshot));
+  (void)co_await store_.shared().files.file_system().remove(store_.segments().front()->path(suffix::snapshot));
   distrust_remote_aborts();
   co_return false;
 }
 
 // A clean stop leaves one that belongs to no segment.
 io::Task<Result<void>> TieredLog::remove_closing_snapshots() {
-  OpenFiles& files = store_.shared_.files;
-  const auto listed = co_await files.list(store_.directory_);
-  if (!listed.has_value()) co_return file_failure(store_.directory_, listed.error());
+  OpenFiles& files = store_.shared().files;
+  const auto listed = co_await files.list(store_.directory());
+  if (!listed.has_value()) co_return file_failure(store_.directory(), listed.error());
   for (const io::DirectoryEntry& entry : *listed) {
     const auto name = parse_offset_file_name(entry.name);
     if (!name.has_value() || name->suffix != suffix::snapshot || !store_.ready()) continue;
     if (store_.segment_base_of(name->offset) == name->offset) continue;
-    const std::string path = join_path(store_.directory_, entry.name);
+    const std::string path = join_path(store_.directory(), entry.name);
     const auto removed = co_await files.file_system().remove(path);
     if (!is_removed(removed)) co_return file_failure(path, removed.error());
   }
-  const auto synced = co_await files.sync_directory(store_.directory_);
-  if (!synced.has_value()) co_return file_failure(store_.directory_, synced.error());
+  const auto synced = co_await files.sync_directory(store_.directory());
+  if (!synced.has_value()) co_return file_failure(store_.directory(), synced.error());
   co_return Result<void>{};
 }
 
@@ -137,7 +137,7 @@ io::Task<Result<void>> TieredLog::replay_some(log::ProducerTable& producers, Off
   const Offset from = producers.end_offset();
   const Segment::Extent extent = store_.segment_at(from)->extent;
   const auto unreadable = [this, from] {
-    return failure(fmt::format("{} cannot be read from offset {} on", store_.directory_, from));
+    return failure(fmt::format("{} cannot be read from offset {} on", store_.directory(), from));
   };
   const ReadLimits limits{.from = from,
                           .upper = upper,
@@ -158,14 +158,14 @@ io::Task<Result<void>> TieredLog::replay_some(log::ProducerTable& producers, Off
     }
   }
   if (producers.end_offset() == from) co_return unreadable();
-  if (producers.end_offset() < upper) co_await store_.reactor_.sleep_until(store_.reactor_.now());  // rule L1
+  if (producers.end_offset() < upper) co_await store_.reactor().sleep_until(store_.reactor().now());  // rule L1
   co_return Result<void>{};
 }
 
 // Calls on one path keep their order, so a later removal of the segment wins.
 io::Task<Result<void>> TieredLog::save_snapshot(Offset base, Slice content) {
-  const std::string path = join_path(store_.directory_, offset_file_name(base, suffix::snapshot));
-  const auto saved = co_await store_.shared_.files.file_system().replace_file(path, std::move(content));
+  const std::string path = join_path(store_.directory(), offset_file_name(base, suffix::snapshot));
+  const auto saved = co_await store_.shared().files.file_system().replace_file(path, std::move(content));
   if (!saved.has_value()) co_return file_failure(path, saved.error());
   co_return Result<void>{};
 }

@@ -60,22 +60,25 @@ std::optional<Fault> fault_of(const records::RawBatch& batch, Offset next, const
   return std::nullopt;
 }
 
+bool SoundPrefix::add(const records::RawBatch& batch, const BatchRules& rules) {
+  const Offset next = added_bytes_ == 0 ? rules.base : added_end_;
+  has_fault = fault_of(batch, next, rules).has_value();
+  if (has_fault) return false;
+  const log::BatchFacts facts = log::facts_of(batch);
+  const bool is_confirmed = added_bytes_ == 0 || facts.base_offset == next;
+  bytes = added_bytes_ + (is_confirmed ? batch.bytes.size() : 0);
+  next_offset = is_confirmed ? facts.last_offset + 1 : next;
+  has_transactions = has_transactions || facts.scope == log::BatchScope::transactional;
+  has_fault = !is_confirmed && rules.misses_offsets(next, facts);
+  added_bytes_ += batch.bytes.size();
+  added_end_ = facts.last_offset + 1;
+  return !has_fault;
+}
+
 SoundPrefix sound_prefix(ByteView batches, const BatchRules& rules) {
   SoundPrefix sound;
-  Offset next = rules.base;
   records::BatchScanner scanner(batches);
-  while (const auto batch = scanner.next()) {
-    sound.has_fault = fault_of(*batch, next, rules).has_value();
-    if (sound.has_fault) break;
-    const log::BatchFacts facts = log::facts_of(*batch);
-    const bool is_confirmed = batch->position == 0 || facts.base_offset == next;
-    sound.bytes = is_confirmed ? scanner.position() : batch->position;
-    sound.next_offset = is_confirmed ? facts.last_offset + 1 : next;
-    sound.has_transactions = sound.has_transactions || facts.scope == log::BatchScope::transactional;
-    sound.has_fault = !is_confirmed && rules.misses_offsets(next, facts);
-    if (sound.has_fault) break;
-    next = facts.last_offset + 1;
-  }
+  for (auto batch = scanner.next(); batch.has_value() && sound.add(*batch, rules);) batch = scanner.next();
   return sound;
 }
 

@@ -68,14 +68,22 @@ std::string_view text_of(Fault fault);
 // `next` is the offset after the previous batch.
 std::optional<Fault> fault_of(const records::RawBatch& batch, Offset next, const BatchRules& rules);
 
-struct SoundPrefix {
+// The batches of a read that may be served. One that follows a gap counts only once its successor confirms its offset;
+// the caller vouches for the offset of the first.
+class SoundPrefix {
+ public:
+  // The read's batches, in order. False after a fault, which ends the prefix.
+  bool add(const records::RawBatch& batch, const BatchRules& rules);
+
   std::size_t bytes = 0;
   Offset next_offset = no_offset;
   bool has_fault = false;  // behind it
   bool has_transactions = false;
+
+ private:
+  std::size_t added_bytes_ = 0;
+  Offset added_end_ = no_offset;
 };
-// The batches of a read that may be served. One that follows a gap counts only once its successor confirms its offset;
-// the caller vouches for the offset of the first.
 SoundPrefix sound_prefix(ByteView batches, const BatchRules& rules);
 
 }  // namespace highwater::engine

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "broker/engine/log/storage/files/open_files.h"
-#include "broker/engine/log/storage/reading/fetch_history.h"
+#include "broker/engine/log/storage/reading/shared_runs.h"
 #include "broker/engine/log/storage/segments/segment_index.h"
 #include "broker/engine/log/storage/transactions/txn_index.h"
 #include "broker/machines/log/batch_facts.h"
@@ -72,7 +72,7 @@ class Segment {
   PooledFile log;
   OffsetIndex offsets;
   TimeIndex times;
-  FetchHistory fetched;
+  SharedRuns runs;
   TxnIndex aborted;
   bool aborted_on_disk = false;  // there is a file of them
   Slice start_snapshot;          // producers when it was begun, until the file is written

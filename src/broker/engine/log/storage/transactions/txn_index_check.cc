@@ -53,7 +53,7 @@ void TxnIndexCheck::distrust_below(Offset end) {
   distrusted_end_ = std::max(distrusted_end_, end);
   checked_.clear();
   obstacle_.reset();
-  for (const auto& segment : store_.segments_) {
+  for (const auto& segment : store_.segments()) {
     const Segment* next = store_.segment_after(segment->base);
     segment->aborted.keep_possible(segment->base, next != nullptr ? next->base : store_.end());
   }
@@ -78,11 +78,11 @@ void TxnIndexCheck::note_checked(Offset from, Offset until) {
 }
 
 io::Task<TxnIndexCheck::Checked> TxnIndexCheck::check(Offset from, Instant deadline) {
-  io::Reactor& reactor = store_.reactor_;
+  io::Reactor& reactor = store_.reactor();
   while (checked_until(from) == from && reactor.now() < deadline) {
     if (obstacle_.has_value() && obstacle_->from == from && reactor.now() < obstacle_->expires)
       co_return Checked{from, obstacle_->segment};
-    if (!std::exchange(is_running_, true)) store_.tasks_.spawn(run(from));
+    if (!std::exchange(is_running_, true)) store_.tasks().spawn(run(from));
     co_await reactor.sleep_until(reactor.now() + poll_pause);
   }
   co_return Checked{checked_until(from)};
@@ -95,12 +95,12 @@ void TxnIndexCheck::check_with(const TxnOutcomes& whole_log) {
     return note_checked(0, whole_log.end());
   }
   // The local batches alone do not show the transactions that began in remote records.
-  if (!std::exchange(is_running_, true)) store_.tasks_.spawn(run(store_.first_segment_base()));
+  if (!std::exchange(is_running_, true)) store_.tasks().spawn(run(store_.first_segment_base()));
 }
 
 bool TxnIndexCheck::agrees(const TxnOutcomes& outcomes) const {
   std::vector<const TxnIndex*> indexes;
-  for (const auto& segment : store_.segments_) indexes.push_back(&segment->aborted);
+  for (const auto& segment : store_.segments()) indexes.push_back(&segment->aborted);
   return outcomes.agrees_with(indexes, store_.first_segment_base());
 }
 
@@ -126,7 +126,7 @@ io::Task<void> TxnIndexCheck::run(Offset from) {
     end = co_await rebuild(scan);
   }
   if (end == End::damaged)
-    obstacle_ = Obstacle{checked_until(from), scan.segment, store_.reactor_.now() + obstacle_time};
+    obstacle_ = Obstacle{checked_until(from), scan.segment, store_.reactor().now() + obstacle_time};
   is_running_ = false;
 }
 
@@ -172,8 +172,8 @@ io::Task<TxnIndexCheck::End> TxnIndexCheck::read_segment(Scan& scan, const Segme
   const Offset limit = store_.limit_of(segment);
   const bool may_end_early = segment.extent == Segment::Extent::trusted || limit <= store_.local_start();
   if (segment.extent == Segment::Extent::changed) co_return End::damaged;
-  PooledFile file(store_.shared_.files, segment.log.path());
-  SegmentScanner scanner(store_.reactor_, file, position, segment.written);
+  PooledFile file(store_.shared().files, segment.log.path());
+  SegmentScanner scanner(store_.reactor(), file, position, segment.written);
   for (Offset next = base;;) {
     const auto more = co_await scanner.load();
     const bool is_there = store_.segment_at(base)->base == base;
@@ -205,15 +205,15 @@ io::Task<TxnIndexCheck::End> TxnIndexCheck::rebuild(Scan& scan) {
   const End end = co_await read_log(scan);
   if (end != End::enough) co_return end;
   if (scan.checked_from != 0 && scan.from != store_.first_segment_base()) co_return End::log_changed;
-  store_.logger_.warn("The transaction indexes of {} do not match its markers; rebuilding them", store_.directory_);
+  store_.logger().warn("The transaction indexes of {} do not match its markers; rebuilding them", store_.directory());
   const std::vector<AbortedTxn> aborted = scan.outcomes.aborted();
-  for (const auto& segment : store_.segments_) {
+  for (const auto& segment : store_.segments()) {
     const auto first = std::ranges::lower_bound(aborted, segment->base, {}, &AbortedTxn::last_offset);
     const auto past = std::ranges::lower_bound(aborted, store_.limit_of(*segment), {}, &AbortedTxn::last_offset);
     segment->aborted.replace_below(scan.outcomes.end(), std::span(first, std::max(first, past)));
     segment->indexes_have_changed();
   }
-  ++store_.cuts_;  // ends a compaction pass that has the old entries
+  store_.note_cut();  // ends a compaction pass that has the old entries
   note_checked(scan.checked_from, scan.outcomes.end());
   if (!store_.is_removing() && !store_.is_replacing()) co_await write_files();
   co_return end;
@@ -221,18 +221,18 @@ io::Task<TxnIndexCheck::End> TxnIndexCheck::rebuild(Scan& scan) {
 
 // A file that is not written is found to be wrong again after the next start.
 io::Task<void> TxnIndexCheck::write_files() {
-  store_.replacer_.begin();
+  store_.replacer().begin();
   for (Segment* at = store_.segment_after(no_offset); at != nullptr && at->sealed && store_.ready();) {
     const Offset base = at->base;
     if (at->has_aborted_file()) {
       at->aborted_on_disk = true;
       const std::string path = at->path(suffix::txn_index);
-      const auto saved = co_await store_.shared_.files.replace_file(path, Slice::copy_of(at->aborted.encode()));
-      if (!saved.has_value()) store_.logger_.warn("Writing {} failed: {}", path, io::io_error_text(saved.error()));
+      const auto saved = co_await store_.shared().files.replace_file(path, Slice::copy_of(at->aborted.encode()));
+      if (!saved.has_value()) store_.logger().warn("Writing {} failed: {}", path, io::io_error_text(saved.error()));
     }
     at = store_.segment_after(base);
   }
-  store_.replacer_.end();
+  store_.replacer().end();
 }
 
 }  // namespace highwater::engine

@@ -1,7 +1,7 @@
-// Chooses the size of disk reads while producers use the same disk. A sync may have to wait for the read that is under
-// way, so that read should be short. But on a disk with a long latency, larger reads take hardly longer, and small
-// ones could keep a follower from ever catching up. So the size doubles as long as a read takes at most a millisecond,
-// or half as long again as the smallest. Pure.
+// Chooses the size of the reads of a slow disk, which producers use too. A sync may have to wait for the read that is
+// under way, so that read should be short. But on a disk with a long latency, larger reads take hardly longer, and
+// small ones could keep a follower from ever catching up. So the size doubles as long as a read takes at most a
+// millisecond, or half as long again as the smallest. Pure.
 #pragma once
 
 #include <algorithm>
@@ -10,7 +10,7 @@
 
 #include "common/foundation/base/time.h"
 
-namespace highwater::engine {
+namespace highwater::io {
 
 class ReadSizer {
  public:
@@ -54,4 +54,4 @@ class ReadSizer {
   std::uint64_t next_probe_ = probe_again_after;
 };
 
-}  // namespace highwater::engine
+}  // namespace highwater::io

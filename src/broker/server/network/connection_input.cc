@@ -1,0 +1,123 @@
+// Reads a connection's frames, as far as memory allows.
+#include <algorithm>
+#include <utility>
+
+#include "broker/server/network/connection.h"
+#include "broker/server/network/foreign_beginning.h"
+#include "broker/server/network/limits.h"
+#include "broker/server/network/login.h"
+
+namespace highwater::server {
+namespace {
+
+// A waiting request takes several times the size of a tiny frame, so little is read ahead of a login.
+constexpr std::size_t read_bytes_before_login = 1 << 10;
+
+}  // namespace
+
+bool Connection::may_read() const {
+  if (awaits_login() && !waiting_.empty()) return false;
+  return !input_ended_ && !muted_ && !destination_ && waiting_bytes_ < waiting_bytes_max &&
+         in_flight_bytes_ < in_flight_bytes_max && in_flight_ < in_flight_requests_max &&
+         unsent_.bytes() < unsent_bytes_max && memory_allows();
+}
+
+bool Connection::lacks_request_memory() const {
+  return is_produce(last_started_) ? room_.memory.bytes_full() : room_.memory.other_bytes_full();
+}
+
+bool Connection::memory_allows() const {
+  // Writes wait for the report that follows a pipelined fetch.
+  const bool is_occupied = (in_flight_ > 0 && !peer_.waiting_fetch) || !waiting_.empty();
+  if (room_.memory.requests_full() && is_occupied) return false;
+  if (!lacks_request_memory() || room_.finishing == this) return true;
+  return room_.finishing == nullptr && frames_.frame_begun();
+}
+
+Connection::Left Connection::read_what_is_there() {
+  std::size_t total = 0;
+  if (lacks_request_memory()) room_.finishing = this;
+  while (total < turn_bytes_max && !input_ended_) {
+    if (!room_.scratch.sole_owner()) room_.scratch = Slice::allocate(scratch_bytes);
+    MutableBytes space = frames_.space(room_.scratch);
+    if (awaits_login()) space = space.first(std::min(space.size(), read_bytes_before_login));
+    const io::IoResult<std::optional<std::size_t>> got = socket_->try_read(space);
+    if (!got || !got->has_value() || **got == 0) {
+      frames_.settle();
+      if (!got) {
+        close();
+      } else if (got->has_value()) {
+        end_of_stream();
+      }
+      return Left::nothing;
+    }
+    const std::size_t count = **got;
+    total += count;
+    room_.counters.bytes_in += count;
+    last_active_ = room_.reactor.now();
+    frames_.filled(count);
+    bool completed = false;
+    while (std::optional<Slice> frame = frames_.next()) {
+      take_frame(std::move(*frame));
+      completed = true;
+    }
+    frames_.settle();
+    if (frames_.broken()) {
+      refuse(size_refused(frames_.broken_size()) +
+             (awaits_login() ? " (the limit before a login is sasl.server.max.receive.size)" : ""));
+    }
+    if (!frames_.frame_begun()) {
+      frame_begun_ = Instant::never();
+    } else if (frame_begun_ == Instant::never()) {
+      frame_begun_ = room_.reactor.now();
+    }
+    if (count < space.size()) return Left::nothing;
+    if (completed && awaits_login()) break;
+  }
+  return Left::perhaps_more;
+}
+
+void Connection::take_frame(Slice frame) {
+  const Instant first_byte = std::min(std::exchange(frame_begun_, Instant::never()), last_active_);
+  if (input_ended_) return;
+  // Raw messages alternate with responses. What follows one directly is a request: GSSAPI's last has no response.
+  if (login_ != nullptr && login_->expects_raw_message() && in_flight_ == 0 && waiting_.empty()) {
+    waiting_bytes_ += frame.size();
+    return waiting_.push_back(
+        {.frame = Slice::copy_of(frame.view()), .received = last_active_, .first_byte = first_byte});
+  }
+  std::optional<RequestHeader> header = read_request_header(frame.view());
+  if (!header) return refuse("a request header cannot be read");
+  Waiting request{std::move(frame),     *header,      room_.handlers.find(*header, peer_.listener->kind),
+                  frames_.in_scratch(), last_active_, first_byte};
+  if (request.handler == nullptr) {
+    const bool falls_back = header->api != nullptr && header->api->key == api::ApiKey::api_versions;
+    if (!falls_back) {
+      return refuse("API key " + std::to_string(header->key) + " in version " + std::to_string(header->version) +
+                    " is not served on listener " + peer_.listener->name);
+    }
+  }
+  // What may last keeps its own bytes and not those of its neighbours.
+  if (request.handler == nullptr || request.handler->direct == nullptr) request.leave_scratch();
+  waiting_bytes_ += request.bytes();
+  waiting_.push_back(std::move(request));
+}
+
+void Connection::Waiting::leave_scratch() {
+  if (!std::exchange(in_scratch, false)) return;
+  frame = Slice::copy_of(frame.view());
+  header = *read_request_header(frame.view());
+}
+
+void Connection::keep_what_waits() {
+  for (Waiting& request : waiting_) request.leave_scratch();
+}
+
+void Connection::end_of_stream() {
+  input_ended_ = true;
+  // Nobody will read an answer; only records on their way, and requests behind them, are still worth something.
+  if (in_flight_ > 0 && !only_produce_in_flight_) return close();
+  close_when_sent();
+}
+
+}  // namespace highwater::server

@@ -1,0 +1,48 @@
+// The responses of one connection that its socket has not taken yet, in order.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <utility>
+#include <vector>
+
+#include "common/foundation/base/file_part.h"
+#include "common/io/memory_pool.h"
+#include "common/io/socket.h"
+
+namespace highwater::server {
+
+class SendQueue {
+ public:
+  bool empty() const { return pieces_.empty(); }
+  std::size_t bytes() const { return bytes_; }
+  std::size_t memory() const { return memory_; }  // the part that is not in files
+  std::size_t listing_memory() const;             // the part of that which ListingMemory counts
+  // Positions in the stream of all responses.
+  std::uint64_t sent() const { return sent_; }
+  std::uint64_t end() const { return sent_ + bytes_; }
+
+  void add(Piece piece);
+  // Keeps the lease until everything that was added so far is sent.
+  void hold_listing(io::MemoryPool::Lease lease) { listings_.push_back({std::move(lease), end()}); }
+  void release_listings() { listings_.clear(); }
+  // One call to the socket: as many pieces of memory as there are in a row, and the part of a file behind them.
+  io::IoResult<std::size_t> send_some(io::Socket& socket);
+
+ private:
+  struct Listing {
+    io::MemoryPool::Lease lease;
+    std::uint64_t end = 0;
+  };
+
+  void remove(std::size_t bytes);
+
+  std::vector<Piece> pieces_;
+  std::size_t first_ = 0;  // the pieces before it are sent
+  std::vector<Listing> listings_;
+  std::size_t bytes_ = 0;
+  std::size_t memory_ = 0;
+  std::uint64_t sent_ = 0;
+};
+
+}  // namespace highwater::server
