@@ -1,9 +1,7 @@
 #include <cstdint>
 
 #include "broker/node/monitoring/node_metrics.h"
-
-// jemalloc's; null in a program with another allocator.
-extern "C" [[gnu::weak]] int mallctl(const char* name, void* old, std::size_t* old_size, void* value, std::size_t size);
+#include "common/foundation/base/allocator.h"
 
 namespace highwater::node::monitoring {
 namespace {

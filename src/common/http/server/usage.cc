@@ -5,8 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-// jemalloc's; null in a program with another allocator.
-extern "C" [[gnu::weak]] int mallctl(const char* name, void* old, std::size_t* old_size, void* value, std::size_t size);
+#include "common/foundation/base/allocator.h"
 
 namespace highwater::http {
 namespace {

@@ -15,6 +15,7 @@ constexpr std::size_t loop_budget_bytes = std::size_t{64} << 10;
 constexpr std::size_t offloaded_bytes_min = std::size_t{2} << 10;
 constexpr std::size_t group_bytes_max = std::size_t{128} << 10;
 constexpr std::size_t offloaded_work_max = std::size_t{16} << 20;  // decompressed
+constexpr Duration context_period = Duration::from_seconds(10);
 
 }  // namespace
 
@@ -51,6 +52,10 @@ bool ValidationThread::should_offload(ByteView records, const records::TopicRule
   if (codec != records::Codec::zstd && codec != records::Codec::gzip) return false;
   if (rules.compression.value_or(codec) != codec) return false;
   if (reactor_.now() - budget_renewed_ >= loop_budget_period) {
+    // zstd's buffers stay as large as the largest batch has made them.
+    if (reactor_.now().nanoseconds / context_period.nanoseconds !=
+        budget_renewed_.nanoseconds / context_period.nanoseconds)
+      contexts_ = std::make_shared<compress::ContextShelf>();
     budget_renewed_ = reactor_.now();
     loop_bytes_ = 0;
   }

@@ -27,6 +27,7 @@
 #include "broker/engine/replication/replica_manager/replica_mover.h"
 #include "broker/engine/replication/replica_manager/replica_opener.h"
 #include "broker/engine/replication/replica_manager/replica_remover.h"
+#include "common/foundation/base/allocator.h"
 #include "common/foundation/base/planted.h"
 
 namespace highwater::engine {
@@ -230,6 +231,10 @@ io::Task<void> ReplicaManager::Impl::close_idle_files() {
     co_await reactor.sleep_until(reactor.now() + sweep_interval);
     store.files.begin_sweep();
     while (store.files.continue_sweep(files_per_slice)) co_await reactor.sleep_until(reactor.now());
+    // zstd's buffers stay as large as the largest batch has made them. Lent ones come back to the new shelf.
+    std::destroy_at(&store.shelf);
+    std::construct_at(&store.shelf);
+    release_idle_memory();
   }
 }
 

@@ -1,0 +1,19 @@
+// jemalloc's controls.
+#pragma once
+
+#include <cstddef>
+
+// Null in a program with another allocator.
+extern "C" [[gnu::weak]] int mallctl(const char* name, void* old, std::size_t* old_size, void* value, std::size_t size);
+
+namespace highwater {
+
+// Empties this thread's cache, and releases the pages that have been free for long. jemalloc does the latter only when
+// an arena is used, so those of idle threads would stay.
+inline void release_idle_memory() {
+  if (mallctl == nullptr) return;
+  mallctl("thread.tcache.flush", nullptr, nullptr, nullptr, 0);
+  mallctl("arena.4096.decay", nullptr, nullptr, nullptr, 0);  // 4096: MALLCTL_ARENAS_ALL
+}
+
+}  // namespace highwater
