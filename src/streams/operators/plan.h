@@ -73,6 +73,9 @@ struct TopicSpec {
   std::size_t key_suffix_bytes = 0;  // of a source: the window, which partitioners leave out
 };
 
+// Called on the processing threads. The record is null if an operator has held the event back.
+using DropObserver = std::function<void(DropCause, const kafka::Received* record)>;
+
 struct GraphBody {
   std::vector<NodeSpec> nodes;  // parents first
   std::vector<StoreDefinition> stores;
@@ -81,6 +84,7 @@ struct GraphBody {
   GraphScope scope;  // the current one
   bool ignores_outliers = false;
   bool allows_missing_sources = false;
+  DropObserver on_drop;  // may be empty
 
   NodeSpec& operator[](NodeId id) { return nodes[std::to_underlying(id)]; }
   const NodeSpec& operator[](NodeId id) const { return nodes[std::to_underlying(id)]; }

@@ -154,7 +154,9 @@ void Task::process(std::size_t input, std::int64_t order_time) {
   for (const PreparedSource& source : sources_[input]) {
     if (source.event == nullptr || error_) continue;
     if (!advance_time(*source.event, order_time)) return;
+    current_record_ = source.event->origin;
     source.node->forward(*source.event);
+    current_record_ = nullptr;
   }
   finish_record();
 }
@@ -168,12 +170,14 @@ std::size_t Task::process_batch(PreparedSource& source, std::span<const kafka::R
   for (std::size_t i = 0; i < count; ++i) {
     if (jumps(current_input_, events[i].timestamp) || !advance_time(events[i], -1)) return i;
     const bool is_rejected = (selection.rejected >> i & 1) != 0;
+    current_record_ = events[i].origin;
     if ((selection.accepted >> i & 1) != 0) {
       events[i].value = values[i];
       source.filter->forward(events[i]);
     } else if (!is_rejected) {
       source.node->forward(events[i]);
     }
+    current_record_ = nullptr;
     finish_record();
     if (error_) return i;
     if (!is_rejected && is_over()) return i + 1;
@@ -281,6 +285,7 @@ void Task::drop(DropCause cause) {
   ++(counters_.drops.*counts.at(std::to_underlying(cause)));
   ++counters_.dropped;
   if (cause == DropCause::late) ++counters_.late;
+  if (plan_.graph.on_drop) plan_.graph.on_drop(cause, current_record_);
 }
 
 void Task::fail(std::string text) {

@@ -295,6 +295,7 @@ class Task {
   Watermark watermark_;
   TaskCounters counters_;
   std::size_t current_input_ = 0;
+  const kafka::Received* current_record_ = nullptr;  // while its event is forwarded
   bool wants_commit_ = false;
   bool has_closed_ = false;
   bool has_passed_outlier_ = false;

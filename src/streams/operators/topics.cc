@@ -217,6 +217,10 @@ NodeId route_by_input_key(Graph& graph, NodeId stream, const StoreSpec& rows, st
                         {.name = rows.name, .partitions = partitions, .may_be_ordered = true}, rows.format, place);
 }
 
+void observe_drops(Graph& graph, DropObserver observer) {
+  const_cast<GraphBody&>(graph.body()).on_drop = std::move(observer);
+}
+
 NodeId Graph::source(std::string topic, Format format, TimestampExtractor timestamp) {
   const std::size_t index = body_->add_topic({std::move(topic)});
   body_->topics[index].key_suffix_bytes = window_suffix_bytes(format.window);

@@ -20,4 +20,6 @@ using KeyPartitioner = std::int32_t (*)(std::string_view key, std::int32_t count
 NodeId route_by_input_key(Graph& graph, NodeId stream, const StoreSpec& rows, std::int32_t partitions,
                           KeyPartitioner partitioner);
 
+void observe_drops(Graph& graph, DropObserver observer);
+
 }  // namespace highwater::streams
