@@ -18,7 +18,7 @@ void note_unchecked_owners(std::span<const usage::Dependent> dependents, client:
   using client::health::examples_max;
   std::size_t count = 0;
   for (const usage::Dependent& work : dependents) {
-    if (!work.warning) continue;
+    if (!work.warning || work.warning->condition == "expiring") continue;
     cluster.skipped.insert("owners");
     const bool is_service = work.kind == usage::Kind::service;
     if (!is_service && ++count > examples_max) continue;
@@ -60,6 +60,10 @@ std::vector<std::string> add_work_problems(std::span<const usage::Dependent> dep
           "List them with highwater connector list, or SHOW QUERIES", rest);
   }
   note_unchecked_owners(dependents, cluster, notes);
+  for (std::size_t count = 0; const usage::Dependent& work : dependents)
+    if (work.warning && work.warning->condition == "expiring" && ++count <= examples_max)
+      notes.push_back(
+          printable(fmt::format("{}: {}. {}", usage::label_of(work), work.warning->reason, work.warning->remedy)));
   for (const usage::Gap& gap : gaps) {
     if (gap.is_failure) {
       problems.push_back({.code = "service_unreachable",

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <set>
 
+#include "connect/runtime/config/copy_topics.h"
 #include "connect/runtime/config/merged_tables.h"
 
 namespace highwater::connect {
@@ -12,12 +13,6 @@ namespace {
 
 constexpr char copy_key[] = "highwater.copy";
 constexpr std::size_t max_checked_topics = 1000;
-
-bool declares_copy(const Config& own) {
-  if (own.has(copy_key)) return own.flag(copy_key);
-  return own.has("skipped.operations") ? own.text("skipped.operations") == "none"
-                                       : own.text("truncate.handling.mode") == "include";
-}
 
 // One of those below the connector's prefix; empty if there is none, or if Kafka does not tell.
 std::string find_compacted_topic(const TaskEnvironment& environment, const ConnectorConfig& parsed) {

@@ -1,7 +1,10 @@
 // GET /highwater/uses: the topics of all connectors and of the worker itself (docs/formats/topic-use.md).
+#include <fmt/core.h>
+
 #include "common/foundation/base/text.h"
 #include "common/foundation/base/try.h"
 #include "connect/api/kafka_source.h"
+#include "connect/runtime/config/copy_topics.h"
 #include "connect/runtime/config/topic_roles.h"
 #include "connect/runtime/rest/api.h"
 
@@ -17,10 +20,14 @@ struct ClusterTopics {
   std::set<std::string> names;
 };
 
+kafka::Result<kafka::Admin> open_worker_admin(const Api& api) {
+  return kafka::Admin::open(with_defaults(api.environment().worker.admin,
+                                          {{"default.api.timeout.ms", "5000"}, {"request.timeout.ms", "5000"}}),
+                            api.context().runtime());
+}
+
 ApiResult<ClusterTopics> list_cluster_topics(const Api& api) {
-  auto admin = kafka::Admin::open(with_defaults(api.environment().worker.admin,
-                                                {{"default.api.timeout.ms", "5000"}, {"request.timeout.ms", "5000"}}),
-                                  api.context().runtime());
+  auto admin = open_worker_admin(api);
   if (!admin) return api_error(500, admin.error().text);
   const auto cluster = admin->describe_cluster();
   const auto topics = cluster ? admin->list_topics() : std::unexpected(cluster.error());
@@ -42,8 +49,44 @@ ApiResult<> add_mirrored_topics(const Api& api, Dependent& mirror) {
   return {};
 }
 
-ApiResult<Dependent> describe_use(const Api& api, const std::string& name, const ConnectorState& state,
-                                  const ClusterTopics& cluster) {
+ApiResult<std::set<std::string>> describable_topics(const services::User& user,
+                                                    const std::vector<std::string>& topics) {
+  const auto allowed = user.may_each(api::AclOperation::describe, api::AclResource::topic, topics);
+  if (!allowed) return api_error(503, allowed.error().text);
+  std::set<std::string> describable;
+  for (std::size_t index = 0; index < topics.size(); ++index)
+    if ((*allowed)[index]) describable.insert(topics[index]);
+  return describable;
+}
+
+// It names no topic that the caller may not describe.
+std::optional<usage::Trouble> expiry_warning(const Api& api, const services::User& user, const Config& own,
+                                             const Dependent& source) {
+  std::vector<std::string> written;
+  for (const usage::TopicRole& use : source.topics)
+    if (use.role == usage::Role::writes && holds_copied_rows(own, use.topic) && written.size() < max_asked_topics)
+      written.push_back(use.topic);
+  if (written.empty()) return std::nullopt;
+  const auto topics = describable_topics(user, written);
+  auto admin = open_worker_admin(api);
+  if (!topics || topics->empty() || !admin) return std::nullopt;
+  std::vector<std::string> expiring;
+  for (auto& [topic, settings] : admin->describe_settings_of(kafka::Owner::topic, *topics)) {
+    if (!settings || !(*settings)["cleanup.policy"].value.value_or("").contains("delete")) continue;
+    const auto is_limited = [&](const char* key) { return (*settings)[key].value.value_or("-1") != "-1"; };
+    if (is_limited("retention.ms") || is_limited("retention.bytes")) expiring.push_back(topic);
+  }
+  if (expiring.empty()) return std::nullopt;
+  const std::string others = expiring.size() > 1 ? fmt::format(" and {} more", expiring.size() - 1) : "";
+  return usage::Trouble{
+      "expiring",
+      fmt::format("Retention deletes its events from topic {}{}, so a later view or sink would lack rows", expiring[0],
+                  others),
+      fmt::format("To keep them, run: highwater topic alter {} -c retention.ms=-1 -c retention.bytes=-1", expiring[0])};
+}
+
+ApiResult<Dependent> describe_use(const Api& api, const services::User& user, const std::string& name,
+                                  const ConnectorState& state, const ClusterTopics& cluster) {
   const TaskEnvironment& environment = api.environment();
   const ConnectorConfig parsed = parse_connector_config(state.config, environment.worker);
   const Json status = connector_status(api, name, state);
@@ -58,6 +101,7 @@ ApiResult<Dependent> describe_use(const Api& api, const std::string& name, const
       .topics = topic_roles(state.config, parsed,
                             {cluster.names, environment.statuses.topics(name), environment.worker.tracks_topics})};
   dependent.warning = usage::parse_trouble(api.owners().work_warning(name, state));
+  if (!dependent.warning) dependent.warning = expiry_warning(api, user, parsed.own, dependent);
   if (is_mirror && parsed.type->name.starts_with("io.highwater.")) HW_TRY(add_mirrored_topics(api, dependent));
   return dependent;
 }
@@ -79,16 +123,6 @@ void add_worker_use(const Api& api, usage::Report& report) {
                 {worker.offset_topic.topic, usage::Role::needs, "offsets"},
                 {worker.status_topic.topic, usage::Role::needs, "statuses"}};
   report.dependents.push_back(std::move(own));
-}
-
-ApiResult<std::set<std::string>> describable_topics(const services::User& user,
-                                                    const std::vector<std::string>& topics) {
-  const auto allowed = user.may_each(api::AclOperation::describe, api::AclResource::topic, topics);
-  if (!allowed) return api_error(503, allowed.error().text);
-  std::set<std::string> describable;
-  for (std::size_t index = 0; index < topics.size(); ++index)
-    if ((*allowed)[index]) describable.insert(topics[index]);
-  return describable;
 }
 
 // For a caller on a mirror's source cluster, who must know which topics the report would leave out.
@@ -113,7 +147,7 @@ Reply get_uses(Api& api, const http::Request& request) {
   usage::Report report{.service = usage::Service::connect, .cluster_id = cluster.cluster_id};
   add_worker_use(api, report);
   for (const auto& [name, state] : all) {
-    HW_ASSIGN(Dependent dependent, describe_use(api, name, *state, cluster));
+    HW_ASSIGN(Dependent dependent, describe_use(api, user, name, *state, cluster));
     dependent.is_hidden = !visible.contains(name);
     if (!dependent.source_cluster_id.empty()) report.mirrored_clusters.insert(dependent.source_cluster_id);
     report.dependents.push_back(std::move(dependent));

@@ -17,6 +17,7 @@
 #include "connect/api/capture_task.h"
 #include "connect/api/kafka_source.h"
 #include "connect/api/value_text.h"
+#include "connect/runtime/config/copy_topics.h"
 #include "connect/runtime/config/merged_tables.h"
 #include "connect/runtime/tasks/source_commits.h"
 #include "connect/runtime/tasks/source_offsets.h"
@@ -546,13 +547,26 @@ class SourceRunner final : public TaskRunner, public KafkaSourceContext {
     if (!topic_ids_.try_emplace(topic).second) return {};
     has_new_topic_ = true;
     const auto& rules = config().topic_rules;
+    const bool is_copied = holds_copied_rows(config().own, topic);
+    if (rules.empty() && is_copied) create_copy_topic(topic);
     if (rules.empty()) return {};
     const auto rule = std::ranges::find_if(rules, [&](const TopicRule& known) {
       return matches_any(known.include, topic) && !matches_any(known.exclude, topic);
     });
     kafka::NewTopic wanted = (rule == rules.end() ? rules.back() : *rule).topic;
     wanted.name = topic;
+    if (is_copied) keep_all_events(wanted);
     return ensure_topic(config().admin, environment_.runtime, std::move(wanted));
+  }
+
+  // With the producer's rights, with which the brokers would otherwise create it.
+  void create_copy_topic(const std::string& topic) {
+    if (!environment_.worker.creates_topics) return;
+    kafka::NewTopic wanted{.name = topic};
+    keep_all_events(wanted);
+    if (const auto created = ensure_topic(config().producer, environment_.runtime, std::move(wanted)); !created)
+      log().warn("Topic {} may get the brokers' retention, and then lose rows of the copy: {}", topic,
+                 created.error().text);
   }
 
   TaskResult<> begin_transaction() {
