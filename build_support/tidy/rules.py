@@ -163,6 +163,17 @@ def version_numbers(source):
         yield Finding("version-number", source.path, number, "compares a version: a named predicate in protocol/api says what it means")
 
 
+def sql_rules(source):
+    """What a query means is decided in one table. Everything else asks for a rule by its name."""
+    if not source.path.startswith("src/sql/") or source.path.startswith("src/sql/plan/rules.") or not is_cpp(source) or is_test(source):
+        return
+    compares = r"(?:[=!<>]=|\s[<>])\s*"
+    pattern = (rf"(?:\bcase\s+|{compares})(?:PlanVersion|Dialect)::|\b(?:PlanVersion::\w+|rules\W{{1,3}}(?:version|dialect))\s*{compares}"
+               r"|\bswitch\s*\(.*\brules\W{1,3}(?:version|dialect)\b")
+    for number in each_code_line(source, pattern):
+        yield Finding("sql-rules", source.path, number, "compares a plan's version or dialect: add a named rule to src/sql/plan/rules.cc")
+
+
 def silent_default(source):
     if not product(source) or not is_cpp(source):
         return

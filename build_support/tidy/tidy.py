@@ -94,7 +94,8 @@ def check(root, paths, only=()):
         findings += rules.unordered_iteration(one, by_path)
         findings += rules.links(one, lambda path: os.path.exists(os.path.join(root, path)))
         for rule in (rules.outside_world, rules.sleeping, rules.coroutine_shape, rules.headers, rules.errors_are_values,
-                     rules.version_numbers, rules.silent_default, rules.names, rules.unfinished, rules.this_tree_alone, error_text):
+                     rules.version_numbers, rules.sql_rules, rules.silent_default, rules.names, rules.unfinished, rules.this_tree_alone,
+                     error_text):
             findings += rule(one)
     return sources, findings
 

@@ -12,12 +12,13 @@ highwater_module(sql/functions
 highwater_module(sql/expression DEPS serde/datetime sql/functions sql/syntax sql/types)
 highwater_module(sql/catalog COLD DEPS common/foundation/json sql/expression sql/syntax sql/types)
 highwater_module(sql/formats DEPS common/foundation/json serde/cdc serde/plain serde/registry sql/catalog sql/types streams/operators)
-highwater_module(sql/plan COLD DEPS sql/catalog sql/expression sql/syntax)
+highwater_module(sql/plan COLD DEPS sql/catalog sql/expression sql/syntax sql/types)
 highwater_module(sql/execution
   DEPS client/internal common/foundation/crypto common/foundation/json serde/cdc serde/datetime sql/catalog sql/expression sql/formats
     sql/plan sql/syntax streams/operators
   LIBRARIES PkgConfig::XXHASH)
-highwater_module(sql/engine COLD DEPS common/foundation/crypto sql/catalog sql/execution sql/expression sql/formats sql/plan sql/syntax)
+highwater_module(sql/engine COLD DEPS common/foundation/crypto sql/catalog sql/execution sql/expression sql/formats sql/plan sql/syntax
+  sql/types)
 highwater_module(sql/pull
   DEPS serde/datetime sql/catalog sql/execution sql/expression sql/formats sql/plan sql/syntax sql/types)
 highwater_module(sql/pgwire COLD PARSER
@@ -28,8 +29,8 @@ highwater_module(sql/runtime
   DEPS client/internal common/foundation/crypto common/foundation/regex common/http common/io/linux common/machines/supervisor
     common/protocol/api service/host service/topic_log sql/catalog sql/engine sql/execution sql/formats sql/plan sql/pull sql/syntax
     streams/driver streams/operators streams/runtime
-  COLD_FILES capture_sample catch_up cluster command_.* persistent_queries processing_guarantee query_properties query_supervisor replacements server_group
-    settings source_routes staged_rows)
+  COLD_FILES answer_watch capture_sample catch_up cluster command_.* persistent_queries processing_guarantee query_properties query_supervisor replacements server_group
+    settings source_routes spill_file staged_rows)
 highwater_module(sql/server COLD
   DEPS cli/usage/admin cli/usage/map
     common/foundation/crypto common/foundation/json common/foundation/metrics common/http common/http/server common/io/linux

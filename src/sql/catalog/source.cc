@@ -128,9 +128,12 @@ Json source_to_json(const Source& source) {
   if (source.is_view) json.add("view", true);
   if (source.has_envelope) json.add("envelope", "DEBEZIUM");
   Json types = Json::object();
-  for (const Column& column : source.columns)
-    if (const std::string name = database_type_name(column.type.database_type()); !name.empty())
-      types.add(column.name, name);
+  for (const Column& column : source.columns) {
+    const bool is_of_elements =
+        column.type.is(TypeKind::array) && column.type.element().database_type().is_computable();
+    const std::string name = database_type_name((is_of_elements ? column.type.element() : column.type).database_type());
+    if (!name.empty()) types.add(column.name, name);
+  }
   if (types.size() > 0) json.add("databaseTypes", std::move(types));
   return json;
 }

@@ -98,6 +98,7 @@ struct Source {
   bool skips_versions = false;         // its topic may lack versions of a row, because no lookup had asked for them
   std::set<std::string> time_columns;  // of a stream: its queries write the record's timestamp there
   bool is_final = false;               // a table whose rows are written once
+  bool has_postgres_types = false;     // a view whose query has PostgreSQL's rules
 
   const Column* find(std::string_view column) const;
   Columns columns_of(RecordPart part) const;

@@ -8,6 +8,7 @@
 
 #include "sql/engine/compatibility.h"
 #include "sql/plan/change_events.h"
+#include "sql/types/database_type.h"
 
 namespace highwater::sql {
 namespace {
@@ -19,6 +20,11 @@ std::string_view difference_of(DatabaseType::Kind kind) {
     case none:
     case padded:
     case uuid:
+    case instant:
+    case local_time:
+    case duration:
+    case real:
+    case varying_scale:
       break;
     case unknown:
       return "no event has shown the database's type yet, so comparisons may differ. Once the topic has one, declare "
@@ -31,7 +37,8 @@ std::string_view difference_of(DatabaseType::Kind kind) {
     case money:
       return "the database rounds products and quotients of money to cents. Use ROUND() here.";
     case interval:
-      return "here an interval is its microseconds or its text, so months compare differently.";
+      return "here an interval has no months, which compare differently. Outside views and PostgreSQL's protocol, it "
+             "is a number of microseconds, or a text.";
     case opaque:
       return "the database compares what the values mean, but here their text is compared.";
     case mysql_text:
@@ -57,7 +64,8 @@ std::vector<std::string> column_warnings(const Source& table, const Columns& col
 
 SqlResult<void> add_database_types(Source& table, const Source* existing, Environment& environment) {
   for (Column& column : table.columns)
-    if (const Column* before = existing != nullptr ? existing->find(column.name) : nullptr)
+    if (const Column* before = existing != nullptr ? existing->find(column.name) : nullptr;
+        before != nullptr && !column.type.database_type().is_computable())
       column.type = column.type.with_database_type(before->type.database_type());
   HW_ASSIGN(const std::optional<Columns> sampled, environment.captured_columns(table));
   table.columns = sampled.value_or(table.columns);
@@ -68,6 +76,14 @@ SqlResult<void> add_database_types(Source& table, const Source* existing, Enviro
   return {};
 }
 
+std::string rounded_keys(const Source& table) {
+  std::string names;
+  for (const Column& key : table.columns_of(RecordPart::key))
+    if (key.type.is(TypeKind::timestamp) || key.type.is(TypeKind::time) || has_varying_scale(key.type))
+      names += (names.empty() ? "" : ", ") + quote_identifier(key.name);
+  return names;
+}
+
 std::vector<std::string> captured_table_warnings(const Source& table) {
   using Kind = DatabaseType::Kind;
   std::vector<std::string> warnings = column_warnings(table, table.columns);
@@ -75,7 +91,9 @@ std::vector<std::string> captured_table_warnings(const Source& table) {
     return std::ranges::any_of(table.columns, [&](const Column& column) { return column.type.contains(kind); });
   };
   const auto count = [&](Kind kind) {
-    return std::ranges::count(table.columns, kind, [](const Column& it) { return it.type.database_type().kind; });
+    return std::ranges::count(table.columns, kind, [](const Column& it) {
+      return it.type.database_type().is_computable() ? Kind::none : it.type.database_type().kind;
+    });
   };
   if (has_type(TypeKind::string)) {
     warnings.emplace_back(
@@ -92,6 +110,11 @@ std::vector<std::string> captured_table_warnings(const Source& table) {
         "BYTES are ordered as signed numbers. For the database's order, use FROM_BYTES(column, 'hex').");
   if (has_type(TypeKind::timestamp) || has_type(TypeKind::time))
     warnings.emplace_back("Times are rounded down to milliseconds, so those within one millisecond are equal.");
+  if (const std::string keys = rounded_keys(table); !keys.empty())
+    warnings.push_back(fmt::format(
+        "A row is skipped if its key has more digits than {} can hold, such as microseconds. To keep such rows, "
+        "declare that column as STRING.",
+        keys));
   return warnings;
 }
 

@@ -12,6 +12,9 @@ namespace highwater::sql {
 // Without an event in the topic, the columns keep the types of `existing`, which may be null.
 SqlResult<void> add_database_types(Source& table, const Source* existing, Environment& environment);
 
+// The names of the key columns that may have fewer digits than the database's, or nothing.
+std::string rounded_keys(const Source& table);
+
 std::vector<std::string> captured_table_warnings(const Source& table);
 // For the columns that the query reads.
 std::vector<std::string> captured_input_warnings(const Plan& plan);

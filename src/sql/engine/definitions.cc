@@ -9,6 +9,7 @@
 #include "sql/engine/source_rules.h"
 #include "sql/engine/with_clause.h"
 #include "sql/syntax/parser.h"
+#include "sql/types/database_type.h"
 
 namespace highwater::sql {
 namespace {
@@ -114,7 +115,10 @@ class SourceBuilder {
     if (statement_.read_only && statement_.or_replace && !(existing && existing->read_only))
       return invalid("A SOURCE stream or table cannot be created with OR REPLACE, unless it exists as one.");
     if (source_.topic.empty()) return invalid("The WITH clause must set KAFKA_TOPIC.");
-    HW_ASSIGN(source_.columns, context_.catalog.resolve(statement_.columns));
+    // A custom type may have had the name first.
+    Catalog types{.types = context_.catalog.types};
+    types.types.emplace("TIMESTAMPTZ", instant_type());
+    HW_ASSIGN(source_.columns, types.resolve(statement_.columns));
     HW_ASSIGN(source_.window, read_source_window(with_));
     for (const RecordPart part : {RecordPart::key, RecordPart::value}) HW_TRY(choose_format(part, nullptr));
     HW_TRY(read_envelope());
@@ -125,6 +129,8 @@ class SourceBuilder {
     if (existing && statement_.or_replace && source_.has_envelope && statement_.columns.empty())
       source_.columns = with_earlier_columns(*existing, source_);
     if (source_.has_envelope) HW_TRY(add_database_types(source_, existing.get(), context_.environment));
+    if (source_.has_envelope && !existing && !rounded_keys(source_).empty())
+      HW_TRY(context_.environment.check_captured_keys(source_));
     return finish();
   }
 
@@ -136,6 +142,8 @@ class SourceBuilder {
     source_.window = plan->window;
     if (source_.is_view) source_.kind = plan->analysis.kind;
     HW_TRY(check_sink(*plan, source_));
+    const SourcePtr replaced = statement_.or_replace ? context_.catalog.find_source(source_.name) : nullptr;
+    if (source_.topic.empty() && replaced && replaced->derived) source_.topic = replaced->topic;
     if (source_.topic.empty()) source_.topic = setting("ksql.output.topic.name.prefix") + source_.name;
     HW_TRY(inherit_formats(input, *plan));
     HW_ASSIGN(auto inherited, describe(input.topic));
@@ -202,11 +210,20 @@ class SourceBuilder {
       return invalid("The result has no key columns, so its key format can only be NONE.",
                      with_.position("KEY_FORMAT"));
     }
-    if (!keyless && !with_.has("KEY_FORMAT") && plan.rules.is_standard() &&
+    HW_TRY(choose_format(RecordPart::value, &input.value_format));
+    if (!keyless && !with_.has("KEY_FORMAT") && plan.rules.generates_keys &&
         (source_.is_view || !check_format(source_, RecordPart::key)))
-      source_.key_format = {FormatKind::json};
+      choose_generated_key_format(plan);
     if (plan.analysis.drops_key()) source_.key_format = {FormatKind::none};
-    return choose_format(RecordPart::value, &input.value_format);
+    return {};
+  }
+
+  // A sink usually has one converter for keys and values.
+  void choose_generated_key_format(const Plan& plan) {
+    const FormatKind of_value = source_.value_format.kind;
+    source_.key_format = {of_value};
+    if (!plan.rules.keys_like_values || !has_optional_wrapping(of_value) || !check_format(source_, RecordPart::key))
+      source_.key_format = {FormatKind::json};
   }
 
   // During validation, the topics and schemas of earlier statements exist only in the catalog.
@@ -251,10 +268,16 @@ class SourceBuilder {
       return invalid(fmt::format("The CLEANUP_POLICY of such a source is always '{}'.", policy),
                      with_.position("CLEANUP_POLICY"));
     }
-    HW_ASSIGN(const auto existing, describe(source_.topic));
+    auto described = describe(source_.topic);
+    if (!described && described.error().kind == ErrorKind::denied && !with_.has("KAFKA_TOPIC"))
+      described.error().text += " To write to another topic, add WITH (KAFKA_TOPIC='...').";
+    HW_ASSIGN(const auto existing, std::move(described));
     if (existing) return use_topic(*existing);
     if (!inherited && !with_.has("PARTITIONS")) {
-      return invalid(fmt::format("Topic '{}' does not exist. To create it, set PARTITIONS.", source_.topic),
+      const char* remedy = source_.has_envelope ? "A source creates it with the table's first row. To declare an empty "
+                                                  "table, list its columns and set PARTITIONS."
+                                                : "To create it, set PARTITIONS.";
+      return invalid(fmt::format("Topic '{}' does not exist. {}", source_.topic, remedy),
                      with_.position("KAFKA_TOPIC"));
     }
     TopicSettings& topic = new_topic_.emplace(inherited.value_or(TopicSettings{}));

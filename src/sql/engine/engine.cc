@@ -70,6 +70,7 @@ SqlResult<void> take_over(const PersistentQuery& running, Command::Format format
   query.sequence = running.sequence;
   query.paused = running.paused;
   query.topic_ids = running.topic_ids;
+  query.expired = running.expired;
   query.stage = running.stage;
   query.predecessor = running.predecessor;
   query.is_replaced = running.is_replaced || !redefined.empty() ||
@@ -129,6 +130,10 @@ Json Command::to_json() const {
     Json& by_topic = json.add("routes", Json::object());
     for (const auto& [topic, partitioner] : routes) by_topic.add(topic, partitioner);
   }
+  if (!expired.empty()) {
+    Json& topics = json.add("expiredTopics", Json::array());
+    for (const std::string& topic : expired) topics.push(topic);
+  }
   if (rebuilds) json.add("rebuilds", true);
   if (renews) json.add("renews", true);
   if (stage) json.add("stage", stage == QueryStage::live ? "live" : "publishing");
@@ -138,7 +143,8 @@ Json Command::to_json() const {
 SqlResult<Command> Command::from_json(const Json& json) {
   const auto has_format = [&](Format known) { return json["format"].as_int() == static_cast<int>(known); };
   if (!has_format(Format::original) && !has_format(Format::with_functions) && !has_format(Format::with_relations) &&
-      !has_format(Format::changes_owner) && !has_format(Format::standard_sql) && !has_format(Format::postgres_sql))
+      !has_format(Format::changes_owner) && !has_format(Format::standard_sql) && !has_format(Format::postgres_sql) &&
+      !has_format(Format::postgres_types))
     return invalid("The command was written by a newer release or another product.");
   Command command{.statement = json["statement"].text(),
                   .query_id = json["queryId"].text(),
@@ -158,6 +164,7 @@ SqlResult<Command> Command::from_json(const Json& json) {
   for (const auto& [name, mode] : json["lookups"].members())
     command.lookups[name] = mode.text() == "complete" ? LookupMode::complete : LookupMode::recomputed;
   for (const Json& topic : json["javaPartitioned"].items()) command.java_partitioned.insert(topic.text());
+  for (const Json& topic : json["expiredTopics"].items()) command.expired.insert(topic.text());
   for (const Json& start : json["startOffsets"].items()) {
     command.starts.push_back({start.at(0).text(), static_cast<std::int32_t>(start.at(1).as_int().value_or(0)),
                               start.at(2).as_int().value_or(0), start.at(3).text()});
@@ -289,6 +296,10 @@ SqlResult<Command> Engine::complete(Command command, const Statement& statement,
   const Properties& properties = command.properties;
   // An earlier release might skip such a statement for its syntax or functions, or plan it differently.
   if (starts_query(statement) || statement.body) command.format = Command::Format::postgres_sql;
+  // The topic of an earlier release's view has that release's types, so its replacements keep its rules.
+  const SourcePtr replaced = latest_source(statement.name);
+  if (statement.is_view && statement.query && !command.renews && (!replaced || replaced->has_postgres_types))
+    command.format = Command::Format::postgres_types;
   std::optional<Definition> definition;
   if (statement.or_replace && property_or(properties, "ksql.create.or.replace.enabled", "") == "false")
     return invalid("ksql.create.or.replace.enabled is false.", statement.position);
@@ -310,7 +321,7 @@ SqlResult<Command> Engine::complete(Command command, const Statement& statement,
     HW_ASSIGN(definition, located(define(statement, context), statement.position));
     command.source = std::make_shared<Source>(definition->source);
     if (needs_new_format(catalog_.find_source(statement.name), *command.source))
-      command.format = Command::Format::postgres_sql;
+      command.format = std::max(command.format, Command::Format::postgres_sql);
   }
   // Nothing is created for a command that could not be read back and applied.
   HW_ASSIGN(const Command stored, Command::from_json(command.to_json()));
@@ -340,7 +351,7 @@ SqlResult<void> Engine::describe_new_state(const Plan& plan, Environment& enviro
     });
   };
   HW_TRY(check_shared_results(plan, is_result));
-  if (command.rebuilds) HW_TRY(check_rebuild(plan, environment, command));
+  HW_TRY(command.rebuilds ? check_rebuild(plan, environment, command) : check_history(plan, environment, command));
   if (effects == Effects::perform) note_topic_ids(plan, environment, command);
   // A sample may miss the keys that have moved since the table was first built.
   if (effects == Effects::perform && !command.rebuilds)
@@ -439,6 +450,12 @@ SqlResult<Applied> Engine::define_source(const Statement& statement, const Comma
     source->disorder = std::max(source->disorder, timing.disorder);
     source->order = std::max(source->order, timing.order);
     source->is_final = has_final_rows(plan);
+    source->has_postgres_types = plan.rules.expressions.postgres_types;
+    if (existing && source->is_view && !source->has_postgres_types)
+      applied.warnings.push_back(fmt::format(
+          "{} keeps the rules of the release that created it. For PostgreSQL's types and functions, drop it "
+          "with DELETE TOPIC and create it again.",
+          quote_identifier(source->name)));
     source->time_columns = plan.time_columns;
     if (existing)
       std::erase_if(source->time_columns,
@@ -449,6 +466,7 @@ SqlResult<Applied> Engine::define_source(const Statement& statement, const Comma
     return invalid(fmt::format("Query {} defines this source. Use CREATE OR REPLACE ... AS SELECT.", writer->id));
   }
   if (source->has_envelope) applied.warnings = captured_table_warnings(*source);
+  ended_views_.erase(source->name);
   next_sources_.erase(source->name);
   (command.rebuilds ? next_sources_ : catalog_.sources)[source->name] = source;
   source_owners_.emplace(source->name, command.user);
@@ -463,6 +481,7 @@ PlanVersion Engine::plan_version(const Command& command) const {
     if (command.renews && running.kind != PersistentQuery::Kind::source_table)
       return running.latest().plan->rules.version;
   }
+  if (command.format == Command::Format::postgres_types) return PlanVersion::typed;
   if (command.format == Command::Format::postgres_sql) return PlanVersion::postgres;
   if (command.format == Command::Format::standard_sql) return PlanVersion::standard;
   return command.format == Command::Format::with_relations ? PlanVersion::ordered : PlanVersion::original;
@@ -476,7 +495,8 @@ SqlResult<Applied> Engine::start_query(const Statement& statement, const Command
                         .sequence = applied_,
                         .creator = command.user,
                         .grants = command.grants,
-                        .topic_ids = command.topic_ids};
+                        .topic_ids = command.topic_ids,
+                        .expired = command.expired};
   if (statement.kind == StatementKind::insert_select) query.kind = PersistentQuery::Kind::insert;
   if (statement.query) {
     const Catalog current = catalog_for(command);
@@ -493,6 +513,9 @@ SqlResult<Applied> Engine::start_query(const Statement& statement, const Command
   }
   Applied applied{.message = "Created query with ID " + command.query_id, .warnings = query.plan->warnings()};
   for (std::string& warning : captured_input_warnings(*query.plan)) applied.warnings.push_back(std::move(warning));
+  for (const std::string& topic : command.expired)
+    applied.warnings.push_back(fmt::format("{} lacks what has expired or was removed from topic '{}'.",
+                                           quote_identifier(target->name), topic));
   const auto running = queries_.find(query.id);
   if (running == queries_.end() && command.rebuilds) return invalid(fmt::format("Unknown query id {}.", query.id));
   if (running != queries_.end() && !command.rebuilds) {
@@ -528,6 +551,7 @@ SqlResult<Applied> Engine::drop_source(const Statement& statement) {
   if (own != nullptr) queries_.erase(queries_.find(own->id));
   catalog_.sources.erase(source->name);
   next_sources_.erase(source->name);
+  ended_views_.erase(source->name);
   source_owners_.erase(source->name);
   return Applied{.message = fmt::format("Source `{}` (topic: {}) was dropped.", source->name, source->topic),
                  .topic_to_delete = statement.delete_topic ? source : nullptr};
@@ -607,6 +631,8 @@ SqlResult<Applied> Engine::control_queries(const Statement& statement) {
     return statement.all ? entry.second.kind != PersistentQuery::Kind::source_table : entry.first == statement.name;
   };
   if (statement.kind == StatementKind::terminate) {
+    for (const auto& entry : queries_)
+      if (selected(entry) && entry.second.target->is_view) ended_views_[entry.second.target->name] = entry.second;
     std::erase_if(queries_, selected);
     std::erase_if(next_sources_, [this](const auto& entry) { return query_of(entry.first) == nullptr; });
     return Applied{"Query terminated."};

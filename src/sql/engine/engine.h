@@ -50,6 +50,7 @@ struct Command {
     changes_owner = 7,
     standard_sql = 9,
     postgres_sql = 11,
+    postgres_types = 13,
   };
 
   std::string statement;
@@ -69,6 +70,7 @@ struct Command {
   bool renews = false;              // a server repeats the query's statement, because a source has changed
   std::optional<QueryStage> stage;  // instead of a statement: the replacement of `query_id` enters this stage
   Properties routes;                // instead of a statement: the latest plan of `query_id` gains these
+  std::set<std::string> expired;    // topics that no longer have all records that a table's new state needs
 
   static Command advancing(std::string query_id, QueryStage stage) {
     return {.query_id = std::move(query_id), .format = Format::postgres_sql, .stage = stage};
@@ -95,6 +97,7 @@ struct PersistentQuery {
   std::string creator;        // the owner: Command::user of its current statement, or of a later change
   Json grants;                // Command::grants of the same
   Properties topic_ids;
+  std::set<std::string> expired;  // see Command
   QueryStage stage = QueryStage::live;
   std::shared_ptr<const PersistentQuery> successor;  // it is building, has the same id, and has no successor
   std::optional<std::uint64_t> predecessor;          // the sequence of the query that it has succeeded
@@ -172,12 +175,13 @@ class Engine {
   SqlResult<void> describe_new_state(const Plan& plan, Environment& environment, Effects effects,
                                      Command& command) const;
   SqlResult<void> check_readers(const Source& replacement) const;
-  // These seven are in rebuild.cc.
+  // These eight are in rebuild.cc.
   SqlResult<Command> choose_replacement(Command command, const Statement& statement, Environment& environment,
                                         Effects effects) const;
   bool may_rebuild(const Statement& statement) const;
   bool prefers_rebuild(const Statement& statement) const;
   SqlResult<void> check_rebuild(const Plan& plan, Environment& environment, Command& command) const;
+  SqlResult<void> check_history(const Plan& plan, Environment& environment, Command& command) const;
   Catalog catalog_for(const Command& command) const;
   SqlResult<Applied> advance(const Command& command);
   SqlResult<Applied> add_routes(const Command& command);
@@ -204,6 +208,7 @@ class Engine {
   Catalog catalog_;
   std::map<std::string, SourcePtr> next_sources_;  // the target of each successor, by name
   std::map<std::string, PersistentQuery> queries_;
+  std::map<std::string, PersistentQuery> ended_views_;        // the terminated query of each view without one, by name
   Properties source_owners_, type_owners_, function_owners_;  // an entry for each name in catalog_
   Properties system_properties_;
   std::uint64_t applied_ = 0;

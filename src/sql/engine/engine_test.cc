@@ -57,6 +57,28 @@ TEST_CASE("the catalog has maxima, but a longer log replays") {
   CHECK(fixture.run("CREATE OR REPLACE FUNCTION f0() RETURNS INT RETURN 2;") == "ok");
 }
 
+TEST_CASE("a view of an earlier release keeps its types, also when it is replaced") {
+  EngineFixture fixture;
+  REQUIRE(fixture.run(stream_named("s")) == "ok");
+  const auto view = [](const char* name, const char* more) {
+    return fmt::format(
+        "CREATE OR REPLACE MATERIALIZED VIEW {} AS SELECT k, MAX(v) AS n, LOG(MAX(v)) AS m{} FROM s "
+        "GROUP BY k;",
+        name, more);
+  };
+  Command earlier = fixture.prepare(view("a", "")).value();
+  CHECK(earlier.format == Command::Format::postgres_types);
+  earlier.format = Command::Format::postgres_sql;
+  REQUIRE(fixture.engine.apply(earlier));
+  REQUIRE(fixture.run(view("b", "")) == "ok");
+  for (const char* name : {"a", "b"}) REQUIRE(fixture.run(view(name, ", AVG(v) AS mean")) == "ok");
+  const auto mean_of = [&](const char* name) {
+    return fixture.engine.query_of(name)->latest().target->find("MEAN")->type;
+  };
+  CHECK(mean_of("A").is(TypeKind::float64));
+  CHECK(mean_of("B").is(TypeKind::decimal));
+}
+
 TEST_CASE("a query with a subquery depends on its functions") {
   EngineFixture fixture;
   REQUIRE(fixture.run(stream_named("s")) == "ok");
@@ -151,7 +173,7 @@ TEST_CASE("a replacement keeps the rules of the command that created its query")
   CHECK(fixture.engine.query_of("O")->plan->rules.version == PlanVersion::ordered);
   REQUIRE(fixture.run("DROP STREAM o;") == "ok");
   REQUIRE(fixture.run(text + "1);") == "ok");
-  CHECK(fixture.engine.query_of("O")->plan->rules.is_standard());
+  CHECK(fixture.engine.query_of("O")->plan->rules.null_is_group);
 }
 
 TEST_CASE("a table repeats its rows only after a replacement that changes their results") {

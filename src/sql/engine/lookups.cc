@@ -173,7 +173,7 @@ class LookupChooser {
     const std::string name = quote_identifier(table->name);
     if (writer == nullptr || writer->kind != PersistentQuery::Kind::create_as_select)
       return invalid(fmt::format("no running query defines {}.", name));
-    if (writer->is_replaced || writer->successor || writer->plan->is_legacy)
+    if (writer->is_replaced || writer->successor || !writer->plan->rules.waits_for_delayed_rows)
       return invalid(fmt::format("the query of {} was replaced, or created by an early release.", name));
     if (!is_reproducible(*writer)) return invalid(fmt::format("{} depends on the wall clock or on chance.", name));
     modes[table->name] = LookupMode::recomputed;
@@ -278,7 +278,7 @@ SqlResult<PlanPtr> Engine::with_lookups(const Plan& planned, const Command& comm
     plan->java_partitioned = command.java_partitioned;
     // No step repartitions such a table, but its topic has grown, so a key has rows in several partitions.
     for (const auto& [alias, source] : plan->analysis.sources)
-      if (command.format == Command::Format::postgres_sql && source->kind == SourceKind::table &&
+      if (command.format >= Command::Format::postgres_sql && source->kind == SourceKind::table &&
           (source->derived || source->window) && command.partitions.contains(source->name))
         plan->routes[source->topic] = "java";
     HW_TRY(add_recomputed_tables(*plan, command.lookups, *this));

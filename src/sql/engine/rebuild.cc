@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <set>
 
 #include "sql/engine/compatibility.h"
 #include "sql/syntax/parser.h"
@@ -32,6 +33,35 @@ bool lacks_history(const PersistentQuery& query, const Source& source, const Top
   for (std::size_t i = 0; i < intact_from.size(); ++i)
     if (intact_from[i] > first_offset(*query.plan, source.topic, static_cast<std::int32_t>(i))) return true;
   return false;
+}
+
+// Without its cleanup policy, a later start may be the work of compaction.
+bool may_lose_rows(const Source& source, const TopicSettings& settings) {
+  return source.kind == SourceKind::table && !source.window && settings.cleanup_policy.contains("delete");
+}
+
+// See widened_columns_property. A name that another input has as a BIGINT is left out, so that no sum gets narrower.
+void note_widened_columns(const Plan& plan, const Engine& engine, Properties& properties) {
+  if (!plan.rules.expressions.postgres_functions) return;
+  std::set<std::string> widened, wide;
+  for (const auto& [alias, source] : plan.analysis.sources) {
+    const SourcePtr current = engine.latest_source(source->name);
+    for (const Column& column : source->columns) {
+      const Column* now = current ? current->find(column.name) : nullptr;
+      if (now != nullptr && now->type.is(TypeKind::bigint))
+        (column.type.is(TypeKind::integer) ? widened : wide).insert(column.name);
+    }
+  }
+  for (const std::string& name : widened)
+    if (!wide.contains(name)) properties[widened_columns_property] += '\n' + name + '\n';
+}
+
+bool accepts_loss(const Command& command) {
+  return property_or(command.properties, accept_loss_property, "") == "true";
+}
+
+std::string loss_remedy() {
+  return fmt::format(" To compute it from the remaining records, first SET '{}' = 'true';", accept_loss_property);
 }
 
 }  // namespace
@@ -87,7 +117,7 @@ std::string find_widened_input(const PersistentQuery& query, const Engine& engin
 
 SqlResult<void> check_added_partitions(const PersistentQuery& query, Environment& environment) {
   if (query.target->kind != SourceKind::table) return invalid("A stream cannot take its earlier results back.");
-  if (query.kind != PersistentQuery::Kind::source_table && query.plan->rules.version < PlanVersion::standard)
+  if (query.kind != PersistentQuery::Kind::source_table && !query.plan->rules.allows_for_partitioners)
     return invalid("An early release created it.");
   bool has_grown = false;
   for (const auto& [alias, source] : query.plan->analysis.sources) {
@@ -165,6 +195,7 @@ SqlResult<Command> Engine::prepare_renewal(const std::string& query_id, RenewalC
                   .replaces = true,
                   .rebuilds = cause == RenewalCause::added_partitions,
                   .renews = true};
+  note_widened_columns(*query.plan, *this, command.properties);
   if (!command.rebuilds) return choose_replacement(std::move(command), statement, environment, effects);
   HW_TRY(check_added_partitions(query, environment));
   return complete(std::move(command), statement, environment, effects);
@@ -192,14 +223,37 @@ SqlResult<void> Engine::check_rebuild(const Plan& plan, Environment& environment
   const std::string name = quote_identifier(running.target->name);
   HW_ASSIGN(const std::string lost,
             choose_rebuild_starts(command.renews ? running.latest() : running, plan, environment, command));
-  if (lost.empty() || property_or(command.properties, accept_loss_property, "") == "true") return {};
-  const std::string remedy =
-      command.renews
-          ? ""
-          : fmt::format(" To compute it from the remaining records, first SET '{}' = 'true';", accept_loss_property);
+  if (lost.empty()) return {};
+  command.expired = {lost};
+  if (accepts_loss(command)) return {};
   return invalid(fmt::format(
       "{} would have to be computed again, and would lose what has expired or was removed from topic '{}'.{}", name,
-      lost, remedy));
+      lost, command.renews ? "" : loss_remedy()));
+}
+
+// A stream is expected to expire, unless the view has read more of it before. ksqlDB's statements only get a warning.
+SqlResult<void> Engine::check_history(const Plan& plan, Environment& environment, Command& command) const {
+  const SourcePtr& target = command.source;
+  if (!target || target->kind != SourceKind::table) return {};
+  if (!target->read_only && property_or(command.properties, offset_reset_property, "") == "latest") return {};
+  const auto ended = ended_views_.find(target->name);
+  for (const AliasedSource& read : plan.analysis.sources) {
+    const Source& source = *read.source;
+    const bool was_read = ended != ended_views_.end() && ended->second.plan->reads(source.name);
+    if (!was_read && source.kind != SourceKind::table) continue;
+    // The check of the user's rights reports a denial.
+    const auto settings = environment.describe_topic(source.topic);
+    if (!settings && settings.error().kind != ErrorKind::denied) return std::unexpected(settings.error());
+    if (!settings || !*settings || (!was_read && !may_lose_rows(source, **settings))) continue;
+    HW_ASSIGN(const auto extent, environment.describe_extent(source.topic, 0));
+    if (!extent) continue;
+    if (was_read ? lacks_history(ended->second, source, *extent, (*settings)->cleanup_policy)
+                 : std::ranges::any_of(extent->starts, [](std::int64_t start) { return start > 0; }))
+      command.expired.insert(source.topic);
+  }
+  if (command.expired.empty() || !target->is_view || accepts_loss(command)) return {};
+  return invalid(fmt::format("{} would lack what has expired or was removed from topic '{}'.{}",
+                             quote_identifier(target->name), *command.expired.begin(), loss_remedy()));
 }
 
 SqlResult<Applied> Engine::add_routes(const Command& command) {

@@ -36,8 +36,8 @@ std::string state_layout_of(const std::string& topology) {
 }
 
 // Each line has a command that the release stored, and what its EXPLAIN showed for the query. Returns how many queries
-// have the standard rules.
-int replay_commands_of(const std::string& release) {
+// have the standard rules. `typed` of them must have PostgreSQL's.
+int replay_commands_of(const std::string& release, int typed = 0) {
   std::ifstream file(HIGHWATER_FIXTURES "/sql/commands-" + release + ".jsonl");
   Engine engine;
   int queries = 0;
@@ -53,10 +53,12 @@ int replay_commands_of(const std::string& release) {
     CHECK(steps_of(query.plan->text()) == steps_of(stored["steps"].text()));
     const Topology topology = persistent_topology(*query.plan, *query.target, {}).value();
     CHECK(state_layout_of(topology.graph.describe().value().text()) == state_layout_of(stored["topology"].text()));
-    if (query.plan->rules.is_standard()) ++standard;
+    if (query.plan->rules.null_is_group) ++standard;
+    if (query.plan->rules.expressions.postgres_types) --typed;
     ++queries;
   }
   CHECK(queries >= 40);
+  CHECK(typed == 0);
   return standard;
 }
 
@@ -66,6 +68,7 @@ TEST_CASE("the commands of each release replay to the same steps, stores and top
   CHECK(replay_commands_of("1.0.0") == 0);
   CHECK(replay_commands_of("1.1.0") > 0);
   CHECK(replay_commands_of("1.2.0") > 0);
+  CHECK(replay_commands_of("format-13", 7) > 0);
 }
 
 }  // namespace highwater::sql

@@ -153,7 +153,7 @@ SqlResult<void> check_upgrade(const Plan& running, const Plan& replacement, cons
 bool changes_stored_results(const Plan& running, const Plan& replacement, const std::set<std::string>& redefined) {
   if (only_filters_table(running) || final_group(running))
     return running.text() != replacement.text() || !redefined.empty();
-  if (running.analysis.kind != SourceKind::table || !running.rules.is_ksql) return false;
+  if (running.analysis.kind != SourceKind::table || running.is_relational) return false;
   const auto after_store = [](const Analysis& analysis) {
     std::vector<ExprPtr> all{analysis.query.group_by.empty() ? analysis.query.where : analysis.query.having};
     std::erase(all, nullptr);

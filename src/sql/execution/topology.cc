@@ -298,7 +298,8 @@ class TopologyBuilder {
                   ? read_topic(read, step)
                   : map_stream(built->second, row_reader(source, source.columns_of(RecordPart::value), read.columns)));
     // A recomputed table may share a topic with any other step, and a task cannot wait for itself.
-    if (shared_.query.recomputed.empty() && (plan_.is_legacy || !meets_own_repartition(plan_, source)) &&
+    if (shared_.query.recomputed.empty() &&
+        (!plan_.rules.waits_for_delayed_rows || !meets_own_repartition(plan_, source)) &&
         !closes_union_cycle(plan_, nodes_.size()))
       return node;
     const streams::StoreSpec rows{fmt::format("source-{}", nodes_.size()), stored_format(step)};
@@ -324,14 +325,12 @@ class TopologyBuilder {
     const bool is_captured = reads_change_events(plan_, source);
     if (is_captured) timestamp = for_change_events(std::move(timestamp));
     if (read.ignores_time) timestamp = [](const Event&) { return std::int64_t{0}; };
-    const ExtraDigits digits = plan_.rules.is_standard() && plan_.rules.version >= PlanVersion::postgres
-                                   ? ExtraDigits::rounded
-                                   : ExtraDigits::refused;
+    const ExtraDigits digits = plan_.rules.rounds_extra_digits ? ExtraDigits::rounded : ExtraDigits::refused;
     const streams::Format format =
         is_captured ? change_event_format(source, context_.registry, decoded)
                     : with_pass_through(topic_format(source, context_.registry, &decoded, digits), passed_);
     NodeId node = graph_.source(source.topic, format, std::move(timestamp));
-    if (source.disorder > 0 && !plan_.is_legacy && !read.ignores_time)
+    if (source.disorder > 0 && plan_.rules.waits_for_delayed_rows && !read.ignores_time)
       graph_.declare_disorder(node, Milliseconds(source.disorder));
     if (!shared_.query.recomputed.empty()) graph_.start_at(node, start_positions(plan_, source.topic));
     if (is_captured) {
@@ -426,7 +425,8 @@ class TopologyBuilder {
     const streams::Format left_format = stored_format(plan_.steps[left]);
     const streams::Format right_format = stored_format(plan_.steps[right]);
     if (join.strategy == JoinStrategy::foreign_key) {
-      const auto add = plan_.is_legacy ? &streams::Graph::join_foreign_key : &streams::Graph::join_foreign_key_ordered;
+      const auto add = plan_.rules.waits_for_delayed_rows ? &streams::Graph::join_foreign_key_ordered
+                                                          : &streams::Graph::join_foreign_key;
       return (graph_.*add)(nodes_[left], nodes_[right], kind, key_selector({{operation.foreign_key}}, context_.log),
                            joiner, left_format, right_format, {"", stored_format(step)});
     }
@@ -451,7 +451,7 @@ class TopologyBuilder {
   NodeId add(const ExplodeStep& it, const Step& step) { return add_explode(it, rows(step), operators()); }
 
   NodeId sorted_input(const Step& step) {
-    if (plan_.is_legacy || !needs_time_order()) return input(step);
+    if (!plan_.rules.waits_for_delayed_rows || !needs_time_order()) return input(step);
     return graph_.sort_by_time(input(step), {"aggregate-sorted", stored_format(plan_.steps[step.inputs[0]])});
   }
 
@@ -510,9 +510,7 @@ class TopologyBuilder {
     const Step& from = plan_.steps[step.inputs[side]];
     return {nodes_[step.inputs[side]], from.key_width, from.width, from.changes};
   }
-  OperatorContext operators() {
-    return {graph_, context_.log, may_combine(), shared_.query.rules.version >= PlanVersion::postgres};
-  }
+  OperatorContext operators() { return {graph_, context_.log, may_combine(), shared_.query.rules.defers_work}; }
   bool may_combine() const { return nodes_.size() < may_combine_.size() && may_combine_[nodes_.size()]; }
 
   NodeId add(const RowtimeStep&, const Step& step) { return add_rowtime(rows(step), operators()); }

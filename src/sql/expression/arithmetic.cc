@@ -3,6 +3,8 @@
 
 #include "common/foundation/base/whole_number.h"
 #include "sql/expression/operators.h"
+#include "sql/functions/postgres_numbers.h"
+#include "sql/types/database_type.h"
 
 namespace highwater::sql {
 namespace {
@@ -96,6 +98,60 @@ Type decimal_result_type(char op, const Type& a, const Type& b) {
   }
 }
 
+NodePtr checked_float_node(char op, const NodePtr& left, const NodePtr& right) {
+  const bool stays_real = is_real(left->type()) && is_real(right->type());
+  const Type type = stays_real ? real_type() : TypeKind::float64;
+  return binary_node(type, left, right, [op, stays_real](EvalFrame& frame, const Value& first, const Value& second) {
+    const double a = first.as_double();
+    const double b = second.as_double();
+    if (b == 0 && (op == '/' || op == '%') && !std::isnan(a)) return frame.fail(division_by_zero);
+    double result = double_operation(op, a, b);
+    if (stays_real) result = double{static_cast<float>(result)};
+    const bool vanishes = result == 0 && (op == '*' || op == '/') && a != 0 && b != 0;
+    if ((vanishes || std::isinf(result)) && std::isfinite(a) && std::isfinite(b)) return frame.fail(float_out_of_range);
+    return Value::float64(result);
+  });
+}
+
+int whole_digits_of(const NodePtr& number) {
+  if (number->constant() == nullptr || number->constant()->is_null())
+    return number->type().precision() - number->type().scale();
+  const serde::Decimal value = number->constant()->as_decimal();
+  return std::max(value.precision() - value.scale(), 0);
+}
+
+// The type has room for the digits of the smallest quotient, so each value is rounded as in PostgreSQL.
+NodePtr quotient_node(const NodePtr& left, const NodePtr& right) {
+  constexpr int max_quotient_scale = 100;
+  const Type& a = left->type();
+  const Type& b = right->type();
+  const int needed = 16 + 4 * ((a.scale() + 3) / 4 + (whole_digits_of(right) + 3) / 4);
+  const int scale = std::max({std::min(needed, max_quotient_scale), a.scale(), b.scale()});
+  const Type type = varying_decimal(a.precision() - a.scale() + b.scale(), scale);
+  return binary_node(type, left, right, [a, b, scale](EvalFrame& frame, const Value& first, const Value& second) {
+    const serde::Decimal dividend = significant_digits(first, a);
+    const serde::Decimal divisor = significant_digits(second, b);
+    auto result =
+        dividend.divide(divisor, std::min(quotient_scale(dividend, divisor), scale), serde::Rounding::half_up);
+    if (result) result = result->with_scale(scale);
+    return result ? Value::decimal(*result) : frame.fail(division_by_zero);
+  });
+}
+
+// An interval times a fraction, or divided by one. PostgreSQL rounds to microseconds, which are then cut off.
+NodePtr scaled_duration_node(char op, const NodePtr& left, const NodePtr& right) {
+  return binary_node(duration_type(), left, right, [op](EvalFrame& frame, const Value& a, const Value& b) {
+    if (op == '/' && b.as_double() == 0) return frame.fail(division_by_zero);
+    const double length = std::nearbyint(double_operation(op, a.as_double(), b.as_double()) * 1000) / 1000;
+    return std::abs(length) < 0x1p63 ? Value::int64(static_cast<std::int64_t>(length)) : frame.fail(float_out_of_range);
+  });
+}
+
+bool gives_duration(char op, const Type& left, const Type& right) {
+  if (op == '+' || op == '-') return is_duration(left) && is_duration(right);
+  return is_duration(left) != is_duration(right) && (op == '*' || (op == '/' && is_duration(left)));
+}
+
 }  // namespace
 
 NodePtr number_literal(std::string_view text) {
@@ -153,6 +209,24 @@ SqlResult<NodePtr> bind_arithmetic(char op, const NodePtr& left, const NodePtr& 
     if (overflow == Overflow::fail) return checked_operation(op, a.as_int(), b.as_int(), kind, frame);
     return wrap_integer(kind, integer_operation(op, a.as_int(), b.as_int()));
   });
+}
+
+SqlResult<NodePtr> bind_postgres_arithmetic(char op, const NodePtr& left, const NodePtr& right) {
+  const Type& a = left->type();
+  const Type& b = right->type();
+  if (!a.is_numeric() || !b.is_numeric()) return bind_arithmetic(op, left, right, Overflow::fail);
+  const TypeKind kind = std::max(a.kind(), b.kind());
+  const bool is_length = gives_duration(op, a, b);
+  if (is_length && kind != TypeKind::bigint) return scaled_duration_node(op, left, right);
+  if (kind == TypeKind::float64) {
+    HW_ASSIGN(const NodePtr first, left->constant() != nullptr ? coerce(left, kind) : left);
+    HW_ASSIGN(const NodePtr second, right->constant() != nullptr ? coerce(right, kind) : right);
+    return checked_float_node(op, first, second);
+  }
+  if (kind == TypeKind::decimal && op == '/') return quotient_node(left, right);
+  HW_ASSIGN(const NodePtr node, bind_arithmetic(op, left, right, Overflow::fail));
+  if (is_length) return retyped(node, {DatabaseType::Kind::duration});
+  return has_varying_scale(a) || has_varying_scale(b) ? retyped(node, {DatabaseType::Kind::varying_scale}) : node;
 }
 
 }  // namespace highwater::sql

@@ -9,11 +9,14 @@
 #include "serde/datetime/calendar.h"
 #include "sql/expression/database_operands.h"
 #include "sql/expression/operators.h"
+#include "sql/expression/postgres_operands.h"
 #include "sql/functions/exact_sums.h"
+#include "sql/functions/postgres_aggregates.h"
 #include "sql/functions/registry.h"
 #include "sql/functions/standard_aggregates.h"
 #include "sql/functions/standard_scalars.h"
 #include "sql/syntax/parser.h"
+#include "sql/types/database_type.h"
 
 namespace highwater::sql {
 namespace {
@@ -32,8 +35,10 @@ std::vector<Argument> describe_arguments(const Expr& call, const Nodes& nodes) {
   return arguments;
 }
 
-SqlResult<ResolvedFunction> resolve_and_coerce(const Expr& call, Nodes& nodes) {
-  HW_ASSIGN(ResolvedFunction function, resolve_function(call, describe_arguments(call, nodes)));
+SqlResult<ResolvedFunction> resolve_and_coerce(const Expr& call, Nodes& nodes, const ExpressionRules& rules) {
+  const auto resolve = rules.postgres_functions ? resolve_postgres_function : resolve_function;
+  HW_ASSIGN(ResolvedFunction function, resolve(call, describe_arguments(call, nodes)));
+  function.match.zone = rules.zone;
   for (std::size_t i = 0; i < nodes.size(); ++i) {
     // A function sees each decimal with its own scale.
     if (nodes[i]->type().is(TypeKind::decimal) && function.match.types[i].is(TypeKind::decimal)) continue;
@@ -142,17 +147,19 @@ void adapt_literals(const Expr& expr, Nodes& operands) {
 
 class Binder {
  public:
-  explicit Binder(const Scope& scope) : scope_(scope) {}
+  explicit Binder(const Scope& scope) : scope_(scope), rules_(scope.rules) {}
 
   SqlResult<NodePtr> bind(const Expr& expr) {
     ++own_terms_;
     if (const auto slot = scope_.find && !is_literal(expr) ? scope_.find(expr) : std::nullopt) {
-      return make_column_node(slot->type, slot->index);
+      const NodePtr column = make_column_node(slot->type, slot->index);
+      return rules_.postgres_types ? in_one_interval_unit(column) : column;
     }
     auto node = expr.kind == ExprKind::call ? bind_scalar_call(expr) : bind_operator(expr);
     if (!node && node.error().position.line == 0) node.error().position = expr.position;
     if (node) HW_TRY((*node)->type().check_limits(expr.position));
-    return node ? without_database_type(*node) : node;
+    if (!node || (rules_.postgres_types && (*node)->type().database_type().is_computable())) return node;
+    return without_database_type(*node);
   }
 
   SqlResult<Nodes> bind_all(std::span<const ExprPtr> expressions) {
@@ -164,26 +171,32 @@ class Binder {
   }
 
   SqlResult<NodePtr> bind_function(const Expr& call) {
-    if (scope_.is_standard && (call.text == "LPAD" || call.text == "RPAD") && call.args.size() == 2)
+    if (rules_.standard_scalars && (call.text == "LPAD" || call.text == "RPAD") && call.args.size() == 2)
       return bind_function(*make_call(
           call.text, {call.args[0], call.args[1], make_literal(ExprKind::string_literal, " ")}, call.position));
     HW_ASSIGN(Nodes operands, bind_all(call.args));
     adapt_database_operands(call, operands);
-    if (scope_.is_standard && (call.text == "CONCAT" || call.text == "CONCAT_WS")) convert_concatenated(operands, call);
-    if (call.text == "DATE_PART" && operands.size() == 2) HW_TRY(check_interval_part(call, operands));
-    HW_ASSIGN(ResolvedFunction resolved, resolve_and_coerce(call, operands));
+    const NodePtr first = operands.empty() ? nullptr : operands[0];
+    HW_ASSIGN(const DatabaseType inherited, adapt_to_postgres(call, operands));
+    if (rules_.standard_scalars && (call.text == "CONCAT" || call.text == "CONCAT_WS"))
+      convert_concatenated(operands, call);
+    if (call.text == "DATE_PART" && operands.size() == 2 &&
+        !(rules_.postgres_types && is_duration(operands[1]->type())))
+      HW_TRY(check_interval_part(call, operands));
+    HW_ASSIGN(ResolvedFunction resolved, resolve_and_coerce(call, operands, rules_));
     if (function_kind(call.text) == FunctionKind::table) resolved.match.result = Type::array(resolved.match.result);
-    if (scope_.follows_postgres && call.text == "COALESCE")
-      return fold(coalesce_node(resolved.match.result, operands), operands);
+    if (rules_.coalesces_lazily && call.text == "COALESCE")
+      return inheriting(fold(coalesce_node(resolved.match.result, operands), operands), inherited);
     const ScalarFunction& found =
-        scope_.follows_postgres ? with_back_references(*resolved.overload.scalar) : *resolved.overload.scalar;
-    const PreparedScalar function(scope_.is_standard ? standard_scalar(found) : found, std::move(resolved.match),
+        rules_.postgres_literals ? with_back_references(*resolved.overload.scalar) : *resolved.overload.scalar;
+    const PreparedScalar function(rules_.standard_scalars ? standard_scalar(found) : found, std::move(resolved.match),
                                   describe_arguments(call, operands));
-    const bool is_operator = scope_.is_standard && !call.names.empty();
-    const NodePtr node =
-        call_node(function, operands, is_operator ? NullArgument::gives_null : NullArgument::as_defined);
+    const bool is_operator = rules_.null_is_unknown && !call.names.empty();
+    NodePtr node = call_node(function, operands, is_operator ? NullArgument::gives_null : NullArgument::as_defined);
     is_deterministic_ = is_deterministic_ && function.is_deterministic();
-    return function.is_deterministic() ? fold(node, operands) : node;
+    if (function.is_deterministic()) node = fold(node, operands);
+    if (rules_.postgres_types && call.text == "NULLIF") return with_nullif_type(node, first, rules_.zone);
+    return inheriting(node, inherited);
   }
 
   SqlResult<void> define(DefinedFunction& function, const Expr& body) {
@@ -246,11 +259,12 @@ class Binder {
     if (has_subject) variables_.pop_back();
     adapt_database_operands(expr, operands);
     if (expr.kind == ExprKind::comparison || expr.kind == ExprKind::between) HW_TRY(read_time_literals(expr, operands));
-    if (scope_.follows_postgres &&
+    HW_ASSIGN(const DatabaseType inherited, adapt_to_postgres(expr, operands));
+    if (rules_.postgres_literals &&
         (expr.kind == ExprKind::comparison || expr.kind == ExprKind::between || expr.kind == ExprKind::arithmetic))
       adapt_literals(expr, operands);
     HW_ASSIGN(const NodePtr node, build(expr, operands));
-    return expr.kind == ExprKind::lambda_variable ? node : fold(node, operands);
+    return expr.kind == ExprKind::lambda_variable ? node : inheriting(fold(node, operands), inherited);
   }
 
   SqlResult<NodePtr> bind_with_months(const Expr& expr, const Expr& months) {
@@ -258,12 +272,29 @@ class Binder {
     Nodes operands(2,
                    make_constant(TypeKind::bigint, Value::int64(whole_number<std::int64_t>(months.text).value_or(0))));
     HW_ASSIGN(operands[other], bind(*expr.args[other]));
-    if (const NodePtr node = bind_time_arithmetic(expr, operands[0], operands[1])) return fold(node, operands);
+    if (const NodePtr node = time_arithmetic(expr, operands)) return fold(node, operands);
     return invalid(misplaced_months);
   }
 
-  Logic logic() const { return scope_.is_standard ? Logic::standard : Logic::ksql; }
-  Overflow overflow() const { return scope_.is_standard ? Overflow::fail : Overflow::wrap; }
+  Logic logic() const {
+    if (rules_.postgres_types) return Logic::postgres;
+    return rules_.null_is_unknown ? Logic::standard : Logic::ksql;
+  }
+  Overflow overflow() const { return rules_.fails_on_overflow ? Overflow::fail : Overflow::wrap; }
+
+  SqlResult<DatabaseType> adapt_to_postgres(const Expr& expr, Nodes& operands) const {
+    if (!rules_.postgres_types) return DatabaseType();
+    return adapt_postgres_operands(expr, operands, rules_.zone);
+  }
+
+  static NodePtr inheriting(const NodePtr& node, DatabaseType type) {
+    return type.is_computable() ? retyped(node, type) : node;
+  }
+
+  NodePtr time_arithmetic(const Expr& expr, const Nodes& args) const {
+    return rules_.postgres_types ? bind_postgres_time_arithmetic(expr, args[0], args[1], rules_.zone)
+                                 : bind_time_arithmetic(expr, args[0], args[1]);
+  }
 
   SqlResult<NodePtr> build(const Expr& expr, const Nodes& args) {
     switch (expr.kind) {
@@ -276,22 +307,26 @@ class Binder {
         if (NodePtr number = number_literal(expr.text)) return number;
         return invalid("The number has too many digits.");
       case ExprKind::double_literal:
+        if (NodePtr number = rules_.postgres_types ? exponent_literal(expr.text) : nullptr) return number;
         return make_constant(TypeKind::float64, Value::float64(serde::parse_double(expr.text).value_or(0)));
       case ExprKind::string_literal:
         return make_constant(TypeKind::string, Value::string(expr.text));
       case ExprKind::interval_unit:
         return make_constant(TypeKind::bigint, Value::int64(parse_duration("1 " + expr.text).value_or(0)));
       case ExprKind::interval_literal:
-        if (const auto length = fixed_interval(expr)) return make_constant(TypeKind::bigint, Value::int64(*length));
+        if (const auto length = fixed_interval(expr))
+          return make_constant(rules_.postgres_types ? duration_type() : TypeKind::bigint, Value::int64(*length));
         return invalid(misplaced_months);
       case ExprKind::field:
         return bind_field(args[0], expr.text);
       case ExprKind::subscript:
-        return bind_subscript(args[0], args[1]);
+        return bind_subscript(args[0], args[1],
+                              rules_.postgres_types ? NegativeIndex::missing : NegativeIndex::from_end);
       case ExprKind::sign:
         return bind_sign(expr.text[0], args[0], overflow());
       case ExprKind::arithmetic:
-        if (NodePtr time = bind_time_arithmetic(expr, args[0], args[1])) return time;
+        if (NodePtr time = time_arithmetic(expr, args)) return time;
+        if (rules_.postgres_types) return bind_postgres_arithmetic(expr.text[0], args[0], args[1]);
         return bind_arithmetic(expr.text[0], args[0], args[1], overflow());
       case ExprKind::comparison:
         return bind_comparison(expr.text, args[0], args[1], logic());
@@ -309,14 +344,15 @@ class Binder {
       case ExprKind::simple_case:
         return bind_with_subject(expr, args);
       case ExprKind::like:
-        return bind_like(args[0], args[1], scope_.follows_postgres && expr.names.empty() ? "\\" : expr.text);
+        return bind_like(args[0], args[1], rules_.postgres_literals && expr.names.empty() ? "\\" : expr.text);
       case ExprKind::in_list:
         return bind_in_list(args, logic());
       case ExprKind::searched_case:
         return bind_case(args);
       case ExprKind::cast:
+        if (rules_.postgres_types) return bind_postgres_cast(expr, args[0], scope_.types, rules_.zone);
         return bind_cast(expr, args[0], scope_.types, overflow(),
-                         scope_.follows_postgres ? CastRules::postgres : CastRules::java);
+                         rules_.postgres_literals ? CastRules::postgres : CastRules::java);
       case ExprKind::make_array:
       case ExprKind::make_map:
       case ExprKind::make_struct:
@@ -370,6 +406,7 @@ class Binder {
     // These come first, so that a new built-in function changes no stored query.
     if (scope_.functions != nullptr && scope_.functions->contains(call.text))
       return bind_defined_call(*without_time_unit(call), *scope_.functions->at(call.text));
+    if (rules_.postgres_functions && has_postgres_override(call.text)) return bind_function(call);
     HW_ASSIGN(const FunctionEntry* entry, find_function(call.text, call.position));
     if (function_kind(call.text) != FunctionKind::scalar)
       return invalid(call.text + " is not a scalar function and cannot be used here.");
@@ -403,6 +440,7 @@ class Binder {
   }
 
   const Scope& scope_;
+  const ExpressionRules& rules_;
   std::vector<Type::Field> variables_;
   std::size_t folded_bytes_ = 0;
   std::size_t own_terms_ = 0;
@@ -410,6 +448,28 @@ class Binder {
   std::uint32_t called_depth_ = 0;  // of the deepest of them
   bool is_deterministic_ = true;
 };
+
+// Null unless the rules have another function than the built-in one.
+AggregatePtr replaced_aggregate(std::string_view name, std::span<const Type> inputs, const ExpressionRules& rules) {
+  if (rules.postgres_functions) return postgres_aggregate(name, inputs);
+  const bool is_decimal_mean = name == "AVG" && inputs.size() == 1 && inputs[0].is(TypeKind::decimal);
+  return rules.exact_decimal_means && is_decimal_mean ? decimal_mean(inputs[0]) : nullptr;
+}
+
+bool was_integer(const Expr& expr, const Scope& scope) {
+  const auto widened = scope.properties.find(widened_columns_property);
+  if (widened == scope.properties.end() || !scope.find) return false;
+  Scope earlier = scope;
+  earlier.find = [&](const Expr& part) {
+    std::optional<Slot> slot = scope.find(part);
+    if (slot && part.kind == ExprKind::column && slot->type.is(TypeKind::bigint) &&
+        widened->second.contains('\n' + part.text + '\n'))
+      slot->type = TypeKind::integer;
+    return slot;
+  };
+  const SqlResult<NodePtr> node = Binder(earlier).bind(expr);
+  return node && (*node)->type().is(TypeKind::integer);
+}
 
 SqlResult<BoundExpr> finish_binding(const Expr& expr, SqlResult<NodePtr> node) {
   if (!node) return std::unexpected(std::move(node).error());
@@ -483,25 +543,33 @@ bool is_reserved_function(std::string_view name) {
 }
 
 void BoundAggregate::retract_exactly(std::string_view name) {
-  if (is_decimal_mean(*function)) return;
-  if (is_standard) name = standard_aggregate_name(name);
+  if (is_exact) return;
+  if (is_null_without_values) name = standard_aggregate_name(name);
   if (AggregatePtr exact = exact_aggregate(name, function->type()))
-    rounding = std::exchange(function, null_below(is_standard ? values_needed(name) : 0, std::move(exact)));
+    rounding = std::exchange(function, null_below(is_null_without_values ? values_needed(name) : 0, std::move(exact)));
 }
 
 SqlResult<BoundAggregate> bind_aggregate(const Expr& call, const Scope& scope) {
   Expr full = call;
-  if (scope.is_standard) full.text = standard_aggregate_name(call.text);
+  const bool is_standard = scope.rules.standard_aggregates;
+  if (is_standard) full.text = standard_aggregate_name(call.text);
   if (full.args.empty() && full.text != "COUNT") full.args.push_back(make_column("", "ROWTIME", call.position));
   HW_ASSIGN(Nodes operands, Binder(scope).bind_all(full.args));
-  if (scope.follows_postgres && full.text == "AVG" && operands.size() == 1 && operands[0]->type().is(TypeKind::decimal))
-    return BoundAggregate{
-        .function = decimal_mean(operands[0]->type()), .arguments = {BoundExpr(operands[0])}, .is_standard = true};
-  HW_ASSIGN(const ResolvedFunction resolved, resolve_and_coerce(full, operands));
-  BoundAggregate bound{.is_standard = scope.is_standard};
+  BoundAggregate bound{.is_null_without_values = is_standard};
+  std::vector<Type> inputs;
+  for (const NodePtr& operand : operands) inputs.push_back(operand->type());
+  if (bound.function = replaced_aggregate(full.text, inputs, scope.rules); bound.function) {
+    HW_TRY(bound.function->type().check_limits(call.position));
+    for (const NodePtr& operand : operands) bound.arguments.emplace_back(operand);
+    bound.is_exact = true;
+    return bound;
+  }
+  HW_ASSIGN(const ResolvedFunction resolved, resolve_and_coerce(full, operands, {}));
   AggregateSetup setup{
-      .result = resolved.match.result, .properties = scope.properties, .wraps_around = !scope.is_standard};
-  if (scope.is_standard) setup.result = standard_aggregate_type(full.text, setup.result);
+      .result = resolved.match.result, .properties = scope.properties, .wraps_around = !scope.rules.fails_on_overflow};
+  if (is_standard) setup.result = standard_aggregate_type(full.text, setup.result);
+  if (scope.rules.postgres_functions && full.text == "SUM" && !was_integer(*full.args[0], scope))
+    setup.result = postgres_sum_type(inputs[0], setup.result);
   for (std::size_t i = 0; i < operands.size(); ++i) {
     const std::string_view parameter = resolved.match.parameters[i];
     const Value* option = operands[i]->constant();
@@ -523,8 +591,9 @@ SqlResult<BoundAggregate> bind_aggregate(const Expr& call, const Scope& scope) {
     return invalid(call.text + " keeps from 1 to " + std::to_string(max_collected_values) + " values.", call.position);
   }
   setup.inputs = std::span(resolved.match.types).first(bound.arguments.size());
-  bound.function =
-      null_below(scope.is_standard ? values_needed(full.text) : 0, resolved.overload.aggregate->create(setup));
+  bound.function = null_below(is_standard ? values_needed(full.text) : 0, resolved.overload.aggregate->create(setup));
+  if (scope.rules.postgres_functions && full.text == "PERCENTILE_CONT" && is_duration(inputs[0]))
+    bound.function = with_duration_result(bound.function);
   return bound;
 }
 

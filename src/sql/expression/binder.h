@@ -13,6 +13,7 @@
 
 #include "common/foundation/base/properties.h"
 #include "sql/expression/defined_function.h"
+#include "sql/expression/expression_rules.h"
 #include "sql/expression/row_batch.h"
 #include "sql/functions/aggregate.h"
 #include "sql/types/type.h"
@@ -32,11 +33,7 @@ struct Scope {
   CustomTypes types;
   Properties properties;  // ksql.functions.*
   const DefinedFunctions* functions = nullptr;
-  // Integers do not wrap around, sums have a wider type, and an aggregate of no values is NULL, except for counts.
-  // A comparison with NULL is NULL.
-  bool is_standard = false;
-  // Strings become booleans as in PostgreSQL, and \1 in REGEXP_REPLACE is a group.
-  bool follows_postgres = false;
+  ExpressionRules rules;
 };
 
 // Immutable, cheap to copy and thread-safe.
@@ -80,7 +77,8 @@ struct BoundAggregate {
   AggregatePtr function;
   std::vector<BoundExpr> arguments;  // for add() and undo(); without constants such as TOPK's k
   AggregatePtr rounding = {};        // the function that retract_exactly() has replaced, if any
-  bool is_standard = false;
+  bool is_null_without_values = false;
+  bool is_exact = false;  // rows leave `function` without a trace already
 
   // For rows that are retracted: sums of doubles get a state from which a row leaves without a trace.
   void retract_exactly(std::string_view name);

@@ -260,7 +260,7 @@ TEST_CASE("under the standard rules, integers fail instead of wrapping around") 
     std::string error;
     const ExprPtr expr = parse_expression(text).value();
     CHECK_FALSE(bind_expression(*expr, {}).value().evaluate({}, error).is_null());
-    CHECK(bind_expression(*expr, {.is_standard = true}).value().evaluate({}, error).is_null());
+    CHECK(bind_expression(*expr, {.rules = ExpressionRules().standard()}).value().evaluate({}, error).is_null());
     CHECK_MESSAGE(!error.empty(), text);
   }
 }
@@ -268,7 +268,7 @@ TEST_CASE("under the standard rules, integers fail instead of wrapping around") 
 TEST_CASE("under the standard rules, a comparison with NULL is NULL") {
   const Scope scope{
       .find = [](const Expr& it) { return it.text == "X" ? std::optional(Slot{0, TypeKind::integer}) : std::nullopt; },
-      .is_standard = true};
+      .rules = ExpressionRules().standard()};
   const auto result = [&](const char* text) {
     std::string error;
     const Value value =
@@ -287,7 +287,7 @@ TEST_CASE("under the standard rules, a comparison with NULL is NULL") {
 
 TEST_CASE("under the standard rules, a sum is wider than its terms, and NULL without any") {
   const auto sum_of = [](const Type& type) {
-    const Scope scope{.find = [&](const Expr&) { return Slot{0, type}; }, .is_standard = true};
+    const Scope scope{.find = [&](const Expr&) { return Slot{0, type}; }, .rules = ExpressionRules().standard()};
     return bind_aggregate(*parse_expression("SUM(x)").value(), scope).value().function;
   };
   CHECK(sum_of(Type::decimal(4, 2))->type() == Type::decimal(38, 2));

@@ -1,17 +1,31 @@
 // CAST and `::`, which also accept the type names of other databases.
 #include <cmath>
 
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/base/whole_number.h"
+#include "serde/datetime/calendar.h"
 #include "sql/expression/operators.h"
+#include "sql/functions/postgres_numbers.h"
+#include "sql/syntax/parser.h"
+#include "sql/types/database_type.h"
 #include "sql/types/postgres_output.h"
 
 namespace highwater::sql {
 namespace {
 
-constexpr std::pair<std::string_view, TypeKind> type_synonyms[] = {
-    {"BOOL", TypeKind::boolean}, {"SMALLINT", TypeKind::integer},      {"INT4", TypeKind::integer},
-    {"INT8", TypeKind::bigint},  {"FLOAT", TypeKind::float64},         {"FLOAT8", TypeKind::float64},
-    {"REAL", TypeKind::float64}, {"TEXT", TypeKind::string},           {"JSON", TypeKind::string},
-    {"JSONB", TypeKind::string}, {"TIMESTAMPTZ", TypeKind::timestamp}, {"TIMESTAMP_LTZ", TypeKind::timestamp}};
+constexpr std::pair<std::string_view, TypeKind> type_synonyms[] = {{"BOOL", TypeKind::boolean},
+                                                                   {"SMALLINT", TypeKind::integer},
+                                                                   {"INT4", TypeKind::integer},
+                                                                   {"INT8", TypeKind::bigint},
+                                                                   {"FLOAT", TypeKind::float64},
+                                                                   {"FLOAT8", TypeKind::float64},
+                                                                   {"REAL", TypeKind::float64},
+                                                                   {"TEXT", TypeKind::string},
+                                                                   {"JSON", TypeKind::string},
+                                                                   {"JSONB", TypeKind::string},
+                                                                   {"TIMESTAMPTZ", TypeKind::timestamp},
+                                                                   {"TIMESTAMP_LTZ", TypeKind::timestamp},
+                                                                   {"TIMESTAMP WITH TIME ZONE", TypeKind::timestamp}};
 
 // A custom type comes first, since its name may be older than the synonym.
 SqlResult<Type> cast_target(const TypeName& name, const Type& from, const CustomTypes& types) {
@@ -67,7 +81,148 @@ NodePtr postgres_text_cast(const NodePtr& operand) {
   });
 }
 
+// -- With PostgreSQL's types --
+
+SqlResult<Type> postgres_target(const TypeName& name, const Type& from, const CustomTypes& types) {
+  if (SqlResult<Type> type = resolve_type(name, types)) {
+    const bool stays_in_utc = from.is(TypeKind::timestamp) && !from.database_type().is_computable();
+    return type->is(TypeKind::timestamp) && !stays_in_utc ? local_time_type() : *type;
+  }
+  if (name.name == "INTERVAL") return duration_type();
+  if (name.name == "BYTEA") return Type(TypeKind::bytes);
+  if (name.name == "REAL" || name.name == "FLOAT4") return real_type();
+  if (name.name == "NUMERIC" && from.is(TypeKind::decimal)) return from;
+  if (name.name == "NUMERIC" && !from.is(TypeKind::integer) && !from.is(TypeKind::bigint)) return varying_decimal();
+  HW_ASSIGN(const Type type, cast_target(name, from, types));
+  return type.is(TypeKind::timestamp) ? instant_type() : type;
+}
+
+std::optional<Value> narrowed_to_real(double number) {
+  const double real = static_cast<float>(number);
+  if (std::isinf(real) != std::isinf(number) || (real == 0) != (number == 0)) return std::nullopt;
+  return Value::float64(real);
+}
+
+std::optional<Value> read_postgres_text(const Value& value, const Type& to, const TimeZone& zone) {
+  std::string_view text = trim_controls(value.as_string());
+  if (to.is_temporal()) return parse_postgres_time(text, to, zone);
+  if (is_duration(to)) {
+    const SqlResult<ExprPtr> interval = parse_expression("INTERVAL " + quote_string(text));
+    return interval ? fixed_interval(**interval).transform(Value::int64) : std::nullopt;
+  }
+  if (!to.is(TypeKind::float64)) {
+    Result<Value> number = convert(value, TypeKind::string, to, Conversion::cast);
+    return number ? std::optional(std::move(*number)) : std::nullopt;
+  }
+  if (text.starts_with('+') && !text.starts_with("+-")) text.remove_prefix(1);
+  const std::optional<double> number = whole_number<double>(text);
+  return is_real(to) ? number.and_then(narrowed_to_real) : number.transform(Value::float64);
+}
+
+std::optional<Value> converted_time(const Value& value, const Type& from, const Type& to, const TimeZone& zone) {
+  if (from.is(TypeKind::time)) return value;
+  std::int64_t time = value.as_int() * (from.is(TypeKind::date) ? datetime::ms_per_day : 1);
+  if (is_instant(to) && (from.is(TypeKind::date) || is_local_time(from))) time = instant_of(time, zone);
+  if (is_instant(from) && !is_instant(to)) time = zone.to_local(time);
+  Result<Value> result = convert(Value::timestamp(time), TypeKind::timestamp, to, Conversion::cast);
+  return result ? std::optional(std::move(*result)) : std::nullopt;
+}
+
+std::optional<Value> converted_number(Value value, const Type& from, const Type& to) {
+  if (to.is(TypeKind::float64))
+    return is_real(to) ? narrowed_to_real(value.as_double()) : Value::float64(value.as_double());
+  if (!to.is(TypeKind::decimal)) {
+    const std::optional<std::int64_t> whole = exact_integer(value, from.kind(), true);
+    Value result = wrap_integer(to.kind(), static_cast<std::uint64_t>(whole.value_or(0)));
+    return whole == result.as_int() ? std::optional(std::move(result)) : std::nullopt;
+  }
+  std::optional<serde::Decimal> number =
+      from.is(TypeKind::float64) ? decimal_of_float(value.as_double(), from) : value.as_decimal();
+  if (number) number = number->with_scale(to.scale(), serde::Rounding::half_up);
+  return number && number->precision() <= to.precision() ? number.transform(Value::decimal) : std::nullopt;
+}
+
+// Both types are primitive, and the value is not NULL.
+std::optional<Value> postgres_value(const Value& value, const Type& from, const Type& to, const TimeZone& zone) {
+  if (to.is(TypeKind::string)) {
+    std::string text;
+    append_typed_output(text, value, from, zone);
+    return Value::string(text);
+  }
+  if (from.is(TypeKind::string)) return read_postgres_text(value, to, zone);
+  return from.is_temporal() ? converted_time(value, from, to, zone) : converted_number(value, from, to);
+}
+
+bool keeps_values(const Type& from, const Type& to, const TimeZone& zone) {
+  if (from != to || (is_real(to) && !is_real(from))) return false;
+  const bool changes_zone = is_instant(from) ? is_local_time(to) : is_local_time(from) && is_instant(to);
+  return !changes_zone || zone.id() == "UTC";
+}
+
+NodePtr evaluated_if_constant(const NodePtr& node, const NodePtr& operand) {
+  if (operand->constant() == nullptr) return node;
+  std::string error;
+  EvalFrame frame{.error = error};
+  Value value = node->evaluate(frame);
+  return error.empty() ? make_constant(node->type(), std::move(value)) : node;
+}
+
+NodePtr checked_smallint(const NodePtr& number) {
+  return make_node(TypeKind::integer, [number](EvalFrame& frame) {
+    const Value value = number->evaluate(frame);
+    const bool fits = value.as_int() >= INT16_MIN && value.as_int() <= INT16_MAX;
+    return value.is_null() || fits ? value : frame.fail("The number exceeds SMALLINT");
+  });
+}
+
 }  // namespace
+
+NodePtr retyped(const NodePtr& node, DatabaseType type) {
+  if (node->type().database_type() == type) return node;
+  const Type result = node->type().with_database_type(type);
+  if (node->constant() != nullptr) return make_constant(result, *node->constant());
+  if (node->column()) return make_column_node(result, *node->column());
+  return make_node(result, [node](EvalFrame& frame) { return node->evaluate(frame); });
+}
+
+NodePtr postgres_conversion(const NodePtr& node, const Type& to, const TimeZone& zone) {
+  const Type& from = node->type();
+  if (from.is(TypeKind::null)) return make_constant(to, {});
+  if (keeps_values(from, to, zone)) return retyped(node, to.database_type());
+  if (from.is_nested() || to.is_nested()) return make_conversion(node, to, Conversion::cast);
+  if (const NodePtr truth = boolean_cast(node, to.kind())) return evaluated_if_constant(truth, node);
+  const NodePtr converted = make_node(to, [node, to, zone](EvalFrame& frame) {
+    const Value value = node->evaluate(frame);
+    if (value.is_null()) return value;
+    if (std::optional<Value> result = postgres_value(value, node->type(), to, zone))
+      return frame.charge(std::move(*result));
+    return frame.fail("Cannot convert '" + printable(value_text(value, node->type()).substr(0, 80)) + "' to " +
+                      (is_duration(to) ? "an INTERVAL without months" : to.text()));
+  });
+  return evaluated_if_constant(converted, node);
+}
+
+SqlResult<NodePtr> bind_postgres_cast(const Expr& cast, const NodePtr& operand, const CustomTypes& types,
+                                      const TimeZone& zone) {
+  const Type& from = operand->type();
+  const std::string& name = cast.type->name;
+  HW_ASSIGN(Type to, postgres_target(*cast.type, from, types));
+  if (name == "NUMERIC" && from.is(TypeKind::string) && operand->constant() != nullptr) {
+    const NodePtr number = operand->constant()->is_null() ? nullptr : number_literal(operand->constant()->as_string());
+    if (number) to = Type::decimal(number->type().precision(), number->type().scale());
+  }
+  const bool is_allowed = is_duration(to) ? is_duration(from) || from.is(TypeKind::string) || from.is(TypeKind::null)
+                                          : can_cast(from, to) || boolean_cast(operand, to.kind());
+  if (!is_allowed) return invalid("Cannot CAST " + from.text() + " to " + (is_duration(to) ? name : to.text()) + ".");
+  if (to.is(TypeKind::string) && !from.is(TypeKind::string)) {
+    if (from.is(TypeKind::boolean) || (name == "STRING" && (cast.text.empty() || from.is_nested())))
+      return make_conversion(operand, to, Conversion::cast);
+    if (from.is_nested())
+      return invalid(from.text() + " has no text in PostgreSQL's format here. Use ARRAY_TO_STRING, or CAST to STRING.");
+  }
+  const NodePtr node = postgres_conversion(operand, to, zone);
+  return name == "SMALLINT" && to.is(TypeKind::integer) ? checked_smallint(node) : node;
+}
 
 SqlResult<NodePtr> bind_cast(const Expr& cast, const NodePtr& operand, const CustomTypes& types, Overflow overflow,
                              CastRules rules) {

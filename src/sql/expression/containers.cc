@@ -61,7 +61,7 @@ SqlResult<NodePtr> bind_field(const NodePtr& base, const std::string& name) {
   });
 }
 
-SqlResult<NodePtr> bind_subscript(const NodePtr& base, NodePtr index) {
+SqlResult<NodePtr> bind_subscript(const NodePtr& base, NodePtr index, NegativeIndex negative) {
   const Type& type = base->type();
   if (type.is(TypeKind::map) && can_assign(index->type(), type.key())) {
     HW_ASSIGN(index, coerce(index, type.key()));
@@ -76,6 +76,7 @@ SqlResult<NodePtr> bind_subscript(const NodePtr& base, NodePtr index) {
   return make_node(type.element(), [=](EvalFrame& frame) {
     const Value array = base->evaluate(frame);
     const std::int64_t position = index->evaluate(frame).as_int();
+    if (position < 0 && negative == NegativeIndex::missing) return Value();
     const auto at = static_cast<std::size_t>(position < 0 ? position + std::ssize(array.items()) : position - 1);
     return at < array.size() ? array[at] : Value();
   });

@@ -29,6 +29,12 @@ SqlResult<OverFunction> bind_neighbour(const Expr& call, const Scope& scope) {
   HW_ASSIGN(const TypeName type, parse_type(either.type().text()));
   OverFunction function{Kind::neighbour, either.type(), {false, distance, distance}};
   for (const ExprPtr& value : values) {
+    HW_ASSIGN(const BoundExpr plain, bind_expression(*value, scope));
+    // A CAST would take an instant to the session's zone.
+    if (plain.type() == either.type()) {
+      function.arguments.push_back(plain);
+      continue;
+    }
     const ExprPtr cast = make_expr({.kind = ExprKind::cast, .args = {value}, .type = std::make_shared<TypeName>(type)});
     HW_ASSIGN(function.arguments.emplace_back(), bind_expression(*cast, scope));
   }

@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <cmath>
 #include <unordered_set>
 
 #include "sql/expression/operators.h"
@@ -55,6 +56,12 @@ SqlResult<NodePtr> bind_comparison(std::string_view op, NodePtr left, NodePtr ri
   if (type.kind() <= TypeKind::bigint || type.is_temporal())
     return comparison_node(op, left, right, logic,
                            [](const Value& a, const Value& b) { return a.as_int() <=> b.as_int(); });
+  if (type.is(TypeKind::float64) && logic == Logic::postgres)
+    return comparison_node(op, left, right, logic, [](const Value& a, const Value& b) -> std::partial_ordering {
+      const std::partial_ordering order = a.as_double() <=> b.as_double();
+      if (order != std::partial_ordering::unordered) return order;
+      return int{std::isnan(a.as_double())} <=> int{std::isnan(b.as_double())};
+    });
   if (type.is(TypeKind::float64))
     return comparison_node(op, left, right, logic,
                            [](const Value& a, const Value& b) { return a.as_double() <=> b.as_double(); });

@@ -1,8 +1,9 @@
-// No type stands for an INTERVAL, so a number is one if it is written with one.
+// A number is an INTERVAL if it is written with one, or has the database type of one.
 #include <algorithm>
 
 #include "serde/datetime/calendar.h"
 #include "sql/expression/operators.h"
+#include "sql/types/database_type.h"
 
 namespace highwater::sql {
 namespace {
@@ -103,9 +104,33 @@ NodePtr bind_time_arithmetic(const Expr& expr, const NodePtr& left, const NodePt
   const bool has_months = months_in(expr) != nullptr;
   const bool is_time_of_day = time->type().is(TypeKind::time);
   if (!time->type().is_temporal() || !length->type().is(TypeKind::bigint) || (has_months && is_time_of_day) ||
-      !is_interval(*expr.args[is_reversed ? 0 : 1]))
+      !(is_duration(length->type()) || is_interval(*expr.args[is_reversed ? 0 : 1])))
     return nullptr;
   return shifted_time(is_time_of_day ? TypeKind::time : TypeKind::timestamp, time, length, subtracts, has_months);
+}
+
+NodePtr bind_postgres_time_arithmetic(const Expr& expr, const NodePtr& left, const NodePtr& right,
+                                      const TimeZone& zone) {
+  const std::size_t time_side = left->type().is_temporal() ? 0 : 1;
+  const NodePtr& time = time_side == 0 ? left : right;
+  const NodePtr node = bind_time_arithmetic(expr, left, right);
+  if (node && node->type().is(TypeKind::bigint)) return retyped(node, {DatabaseType::Kind::duration});
+  if (!node || !node->type().is(TypeKind::timestamp)) return node;
+  const Type result = time->type().is(TypeKind::date) ? local_time_type() : time->type();
+  const Expr& written = *expr.args[1 - time_side];
+  const bool has_months = months_in(expr) != nullptr;
+  if (!is_instant(result) || zone.id() == "UTC" || (!has_months && written.calendar_days == 0))
+    return retyped(node, result.database_type());
+
+  const bool subtracts = expr.text == "-";
+  const std::int64_t of_days = written.calendar_days * ms_per_day;
+  const auto length = [](std::int64_t count) { return make_constant(TypeKind::bigint, Value::int64(count)); };
+  NodePtr moved = postgres_conversion(time, local_time_type(), zone);
+  moved = shifted_time(TypeKind::timestamp, moved, has_months ? (time_side == 0 ? right : left) : length(of_days),
+                       subtracts, has_months);
+  moved = postgres_conversion(retyped(moved, {DatabaseType::Kind::local_time}), result, zone);
+  const NodePtr rest = length(fixed_interval(written).value_or(0) - of_days);
+  return retyped(shifted_time(TypeKind::timestamp, moved, rest, subtracts, false), result.database_type());
 }
 
 }  // namespace highwater::sql

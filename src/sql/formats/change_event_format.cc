@@ -136,6 +136,23 @@ DatabaseType stated_type(std::span<const cdc::ColumnType> stated, std::string_vi
   return found == stated.end() ? DatabaseType() : parse_database_type(found->type);
 }
 
+// Which of PostgreSQL's types a field has, as far as its schema or else its value shows.
+DatabaseType written_type(const cdc::Member& member, const Type& column) {
+  using Kind = DatabaseType::Kind;
+  const bool is_array = column.is(TypeKind::array);
+  const serde::Schema& schema = is_array ? cdc::item_schema(member.schema, 0) : member.schema;
+  const Type& type = is_array ? column.element() : column;
+  const std::optional<cdc::TimeType> time = cdc::time_type_of(schema);
+  if (type.is(TypeKind::timestamp) && time)
+    return {time->kind == cdc::TimeType::Kind::zoned_timestamp ? Kind::instant : Kind::local_time};
+  if (type.is(TypeKind::timestamp) && member.value.type() == serde::Type::string) return {Kind::instant};
+  if (type.is(TypeKind::bigint) && time && time->kind == cdc::TimeType::Kind::duration) return {Kind::interval};
+  if (type.is(TypeKind::float64) && schema.type() == serde::Type::float32) return {Kind::real};
+  const bool is_unscaled =
+      cdc::is_variable_decimal(schema) && type == Type::decimal(variable_precision, variable_scale);
+  return {is_unscaled ? Kind::varying_scale : Kind::none};
+}
+
 class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
  public:
   ChangeEventCodec(const Source& source, RecordPart part, const Columns& columns, const RegistryPtr& registry)
@@ -319,13 +336,44 @@ std::optional<Columns> columns_as_captured(const Source& source, const RegistryP
   const Value connector = cdc::member_named(cdc::member_named(*event, "source"), "connector").value;
   const bool is_mysql = connector == Value::string("mysql") || connector == Value::string("mariadb");
   const auto stated = cdc::parse_column_types(find_header(headers, cdc::column_types_header).value_or(""));
+  serde::TypedValue row = cdc::member_named(*event, "after");
+  if (row.value.is_null()) row = cdc::member_named(*event, "before");
+  const bool has_row = !row.value.is_null() && cdc::has_members(row.value, row.schema);
   Columns columns = source.columns;
   for (Column& column : columns) {
     DatabaseType type = stated_type(stated, column.name);
+    if (const auto index = has_row ? captured_member(row, column.name) : std::nullopt; index && type == DatabaseType())
+      type = written_type(cdc::member_of(row.value, row.schema, *index), column.type);
+    if (type == DatabaseType() && column.type.database_type().is_computable()) continue;
     if (is_mysql && column.type.is(TypeKind::string)) type = {DatabaseType::Kind::mysql_text};
     column.type = column.type.with_database_type(type);
   }
   return columns;
+}
+
+std::string column_that_rounds(const Source& source, const RegistryPtr& registry, std::string_view key,
+                               streams::HeaderSpan headers) {
+  const auto written = WrittenRecordReader(source, RecordPart::key, registry).read(key, headers);
+  if (!written || written->value.is_null() || !cdc::has_members(written->value, written->schema)) return {};
+  for (const Column& column : source.columns_of(RecordPart::key)) {
+    const std::optional<std::size_t> index = captured_member(*written, column.name);
+    if (index && would_be_rounded(cdc::member_of(written->value, written->schema, *index), to_schema(column.type)))
+      return column.name;
+  }
+  return {};
+}
+
+std::vector<std::string> written_field_names(const Source& source, const RegistryPtr& registry, std::string_view value,
+                                             streams::HeaderSpan headers) {
+  const auto has_fields = [](const serde::TypedValue& it) {
+    return !it.value.is_null() && cdc::has_members(it.value, it.schema);
+  };
+  auto row = WrittenRecordReader(source, RecordPart::value, registry).read(value, headers);
+  if (row && has_fields(*row) && source.has_envelope) row = cdc::member_named(*row, "after");
+  std::vector<std::string> names;
+  for (std::size_t i = 0; row && has_fields(*row) && i < row->value.size(); ++i)
+    names.emplace_back(cdc::member_of(row->value, row->schema, i).name);
+  return names;
 }
 
 ChangeFacts ChangeFacts::of(const void* value) {

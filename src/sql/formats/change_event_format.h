@@ -17,6 +17,14 @@ streams::Format change_event_format(const Source& source, const RegistryPtr& reg
 std::optional<Columns> columns_as_captured(const Source& source, const RegistryPtr& registry, std::string_view value,
                                            std::span<const streams::Header> headers);
 
+// The name of a key column that would round this key, or nothing.
+std::string column_that_rounds(const Source& source, const RegistryPtr& registry, std::string_view key,
+                               std::span<const streams::Header> headers);
+
+// The names of the fields in a record's value, or in the row of a change event. Empty if it has none or is unreadable.
+std::vector<std::string> written_field_names(const Source& source, const RegistryPtr& registry, std::string_view value,
+                                             std::span<const streams::Header> headers);
+
 struct ChangeFacts {
   cdc::Operation operation = cdc::Operation::remove;
   serde::Value key_change;  // bytes that only the delete and the create of one update of a key share; else null

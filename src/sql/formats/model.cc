@@ -91,6 +91,7 @@ serde::TranslationOptions translation_options(const Source& source, RecordPart p
   const DataFormat& format = source.format_of(part);
   serde::TranslationOptions options{
       .name = format.schema_name, .names_from_path = true, .numbered_branches = true, .unwrap_primitives = true};
+  options.scrub_names = source.is_view && format.kind == FormatKind::avro;
   if (format.nullable_representation == "OPTIONAL") options.nullable = Nullable::as_optional;
   if (format.nullable_representation == "WRAPPER") options.nullable = Nullable::as_wrapper;
   if (format.kind == FormatKind::avro && options.name.empty()) {

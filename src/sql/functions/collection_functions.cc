@@ -200,6 +200,15 @@ constexpr auto conditional_table = std::to_array<ScalarFunction>({
      Evaluation::takes_nulls},
 });
 
+// NULL_IF_EMPTY makes ARRAY_AGG of COLLECT_LIST.
+constexpr auto conditional_override_table = std::to_array<ScalarFunction>({
+    {"GREATEST(PRIMITIVE, PRIMITIVE...) PRIMITIVE",
+     [](const Call& call) { return extreme_of(call.args, std::strong_ordering::greater); }, Evaluation::takes_nulls},
+    {"LEAST(PRIMITIVE, PRIMITIVE...) PRIMITIVE",
+     [](const Call& call) { return extreme_of(call.args, std::strong_ordering::less); }, Evaluation::takes_nulls},
+    {"NULL_IF_EMPTY(ARRAY<T>) ARRAY<T>", [](const Call& call) { return call[0].size() > 0 ? call[0] : Value(); }},
+});
+
 constexpr auto row_producing_table = std::to_array<ScalarFunction>({
     {"CUBE_EXPLODE(ARRAY<T>) ARRAY<T>", cube_rows},
     {"EXPLODE(ARRAY<T>) T", first_argument},
@@ -210,6 +219,7 @@ constexpr auto row_producing_table = std::to_array<ScalarFunction>({
 ScalarFunctions array_functions() { return array_table; }
 ScalarFunctions map_functions() { return map_table; }
 ScalarFunctions conditional_functions() { return conditional_table; }
+ScalarFunctions conditional_overrides() { return conditional_override_table; }
 ScalarFunctions table_functions() { return row_producing_table; }
 
 }  // namespace highwater::sql

@@ -73,8 +73,11 @@ enum class Measure : std::uint8_t {
 
 class ExactAggregate final : public Aggregate {
  public:
-  explicit ExactAggregate(Measure measure)
-      : Aggregate({TypeKind::float64, Type::array(Type::array(TypeKind::float64)), true}), measure_(measure) {}
+  // `undefined` is the correlation of values that do not vary.
+  explicit ExactAggregate(Measure measure, Value undefined = Value::float64(std::numeric_limits<double>::quiet_NaN()))
+      : Aggregate({TypeKind::float64, Type::array(Type::array(TypeKind::float64)), true}),
+        measure_(measure),
+        undefined_(std::move(undefined)) {}
 
   Value initial() const override { return Value::array(std::vector(sum_count(), Expansion().stored())); }
   Result<void> add(Value& state, std::span<const Value> row) const override { return update(state, row, 1); }
@@ -98,12 +101,13 @@ class ExactAggregate final : public Aggregate {
       if (is_above || is_below) return Value::float64(std::numeric_limits<double>::infinity() * (is_above ? 1 : -1));
       return Value::float64(measure_ == Measure::mean && count > 0 ? sums[x].rounded() / count : sums[x].rounded());
     }
-    if (count < 2) return Value::float64(measure_ == Measure::correlation ? nan : 0);
+    if (count < 2) return measure_ == Measure::correlation ? undefined_ : Value::float64(0);
     if (is_above || is_below) return Value::float64(nan);
     const double spread = comoment(sums, xx, x, x);
-    if (measure_ == Measure::correlation)
-      return Value::float64(
-          std::clamp(comoment(sums, xy, x, y) / std::sqrt(spread) / std::sqrt(comoment(sums, yy, y, y)), -1.0, 1.0));
+    if (measure_ == Measure::correlation) {
+      const double ratio = comoment(sums, xy, x, y) / std::sqrt(spread) / std::sqrt(comoment(sums, yy, y, y));
+      return std::isnan(ratio) ? undefined_ : Value::float64(std::clamp(ratio, -1.0, 1.0));
+    }
     const double variance = std::max(spread, 0.0) / (count * (measure_ <= Measure::deviation ? count - 1 : count));
     const bool is_root = measure_ == Measure::deviation || measure_ == Measure::population_deviation;
     return Value::float64(is_root ? std::sqrt(variance) : variance);
@@ -169,16 +173,15 @@ class ExactAggregate final : public Aggregate {
   }
 
   Measure measure_;
+  Value undefined_;
 };
-
-constexpr char decimal_sum_field[] = "DECIMAL_SUM";
 
 class DecimalMean final : public Aggregate {
  public:
   explicit DecimalMean(int scale)
       : Aggregate({TypeKind::float64,
                    Type::structure(
-                       {{"COUNT", TypeKind::bigint}, {decimal_sum_field, Type::decimal(max_decimal_precision, scale)}}),
+                       {{"COUNT", TypeKind::bigint}, {"DECIMAL_SUM", Type::decimal(max_decimal_precision, scale)}}),
                    true}),
         scale_(scale) {}
 
@@ -236,10 +239,7 @@ std::span<const AggregateDefinition> variance_aggregates() { return variance_tab
 
 AggregatePtr decimal_mean(const Type& input) { return std::make_shared<DecimalMean>(input.scale()); }
 
-bool is_decimal_mean(const Aggregate& function) {
-  return function.state_type().is(TypeKind::structure) &&
-         function.state_type().field_index(decimal_sum_field).has_value();
-}
+AggregatePtr defined_correlation() { return std::make_shared<ExactAggregate>(Measure::correlation, Value()); }
 
 AggregatePtr exact_aggregate(std::string_view name, const Type& result) {
   constexpr std::array<std::pair<std::string_view, Measure>, 6> measures{{{"SUM", Measure::sum},

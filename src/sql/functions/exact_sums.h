@@ -13,6 +13,7 @@ AggregatePtr exact_aggregate(std::string_view name, const Type& result);
 
 // AVG with a decimal sum, so that the mean of 93.48 and 126.85 is the DOUBLE 110.165. NULL without values.
 AggregatePtr decimal_mean(const Type& input);
-bool is_decimal_mean(const Aggregate& function);
+// CORRELATION that is NULL where a side does not vary.
+AggregatePtr defined_correlation();
 
 }  // namespace highwater::sql

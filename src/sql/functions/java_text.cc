@@ -67,6 +67,12 @@ CharacterClass classify_character(std::uint32_t point) {
   return point >= '0' && point <= '9' ? CharacterClass::digit : CharacterClass::other;
 }
 
+bool is_letter_or_digit(std::uint32_t point) { return ::iswalnum_l(point, unicode_locale()) != 0; }
+
+std::uint32_t in_case(std::uint32_t point, LetterCase wanted) {
+  return wanted == LetterCase::upper ? ::towupper_l(point, unicode_locale()) : ::towlower_l(point, unicode_locale());
+}
+
 std::string unicode_upper(std::string_view text) {
   std::string out;
   while (!text.empty()) {

@@ -18,6 +18,10 @@ std::string utf16_substring(std::string_view text, std::size_t begin, std::size_
 
 enum class CharacterClass : std::uint8_t { upper, lower, digit, other };
 CharacterClass classify_character(std::uint32_t point);
+bool is_letter_or_digit(std::uint32_t point);
+// Each character on its own, as the C library does: ß stays, and a final sigma is like any other.
+enum class LetterCase : std::uint8_t { upper, lower };
+std::uint32_t in_case(std::uint32_t point, LetterCase wanted);
 std::string unicode_upper(std::string_view text);
 std::string unicode_lower(std::string_view text);
 

@@ -5,6 +5,7 @@
 #include <map>
 #include <set>
 
+#include "common/foundation/base/utf8.h"
 #include "sql/functions/java_text.h"
 #include "sql/types/postgres_output.h"
 
@@ -84,12 +85,15 @@ Value array_of_fields(const Call& call) {
   return items.size() > max_result_elements ? call.too_large() : Value::array(std::move(items));
 }
 
+template <bool by_database_type>
 Value text_of_array(const Call& call) {
   std::string out;
   std::string_view delimiter;
   for (const Value& item : call[0].items()) {
     if (item.is_null()) continue;
-    append_postgres_output(out.append(delimiter), item, call.match.types[0].element());
+    const Type& type = call.match.types[0].element();
+    out += delimiter;
+    by_database_type ? append_typed_output(out, item, type, call.match.zone) : append_postgres_output(out, item, type);
     if (out.size() > max_result_bytes) return call.too_large();
     delimiter = call.text(1);
   }
@@ -131,6 +135,80 @@ Value first_code_point(const Call& call) {
   return Value::int32(text.empty() ? 0 : static_cast<std::int32_t>(take_code_point(text)));
 }
 
+Value inner_bytes(const Call& call) {
+  if (call.integer_or(2, 0) < 0) return call.fail("The length cannot be negative");
+  const std::int64_t size = std::ssize(call.text(0));
+  const std::int64_t begin = std::clamp<std::int64_t>(call.integer(1) - 1, 0, size);
+  const std::int64_t end = call.has(2) ? std::clamp(call.integer(1) - 1 + call.integer(2), begin, size) : size;
+  return Value::bytes(call.text(0).substr(static_cast<std::size_t>(begin), static_cast<std::size_t>(end - begin)));
+}
+
+template <bool is_left>
+Value padded_text(const Call& call) {
+  if (call.integer(1) > std::int64_t{max_result_bytes}) return call.too_large();
+  std::string_view text = call.text(0);
+  text = take_characters(text, call.integer(1));
+  std::string_view fill = call.text(2);
+  const std::int64_t step = character_count(fill);
+  std::int64_t missing = call.integer(1) - character_count(text);
+  std::string out;
+  for (; step > 0 && missing >= step; missing -= step) out += fill;
+  out += take_characters(fill, missing);
+  return Value::string(out.insert(is_left ? out.size() : 0, text));
+}
+
+template <LetterCase wanted>
+Value text_in_case(const Call& call) {
+  std::string out;
+  for (std::string_view rest = call.text(0); !rest.empty();) append_utf8(out, in_case(take_code_point(rest), wanted));
+  return Value::string(out);
+}
+
+Value capitalized_text(const Call& call) {
+  std::string out;
+  bool is_in_word = false;
+  for (std::string_view rest = call.text(0); !rest.empty();) {
+    const std::uint32_t point = take_code_point(rest);
+    append_utf8(out, in_case(point, is_in_word ? LetterCase::lower : LetterCase::upper));
+    is_in_word = is_letter_or_digit(point);
+  }
+  return Value::string(out);
+}
+
+Value replaced_text(const Call& call) {
+  std::string out;
+  std::string_view before;
+  visit_fields(call.text(0), call.text(1), [&](std::string_view field) {
+    out.append(before).append(field);
+    before = call.text(2);
+    return out.size() <= max_result_bytes;
+  });
+  return Value::string(out);
+}
+
+Value text_of_code_point(const Call& call) {
+  const std::int64_t code = call.integer(0);
+  if (code < 1 || code > 0x10FFFF || (code >= 0xD800 && code <= 0xDFFF)) return call.fail("There is no such character");
+  std::string out;
+  append_utf8(out, static_cast<std::uint32_t>(code));
+  return Value::string(out);
+}
+
+constexpr auto text_override_table = std::to_array<ScalarFunction>({
+    {"ARRAY_TO_STRING(ARRAY<PRIMITIVE>, STRING) STRING", text_of_array<true>, Evaluation::strict, keep_argument_types},
+    {"CHR(INTEGER) STRING", text_of_code_point},
+    {"INITCAP(STRING) STRING", capitalized_text},
+    {"LCASE(STRING) STRING", text_in_case<LetterCase::lower>},
+    {"LOWER(STRING) STRING", text_in_case<LetterCase::lower>},
+    {"LPAD(STRING, INTEGER, STRING) STRING", padded_text<true>},
+    {"REPLACE(STRING, STRING, STRING) STRING", replaced_text},
+    {"RPAD(STRING, INTEGER, STRING) STRING", padded_text<false>},
+    {"SUBSTRING(STRING, INTEGER, [INTEGER]) STRING", inner_characters},
+    {"SUBSTRING(BYTES, INTEGER, [INTEGER]) BYTES", inner_bytes},
+    {"TRIM(STRING) STRING", [](const Call& call) { return trim_characters(call, TrimmedEnd::both); }},
+    {"UPPER(STRING) STRING", text_in_case<LetterCase::upper>},
+});
+
 constexpr auto postgres_string_table = std::to_array<ScalarFunction>({
     {"ASCII(STRING) INTEGER", first_code_point},
     {"LEFT(STRING, INTEGER) STRING", outer_characters<true>},
@@ -150,7 +228,7 @@ constexpr auto postgres_string_table = std::to_array<ScalarFunction>({
 });
 
 constexpr auto postgres_array_table = std::to_array<ScalarFunction>({
-    {"ARRAY_TO_STRING(ARRAY<PRIMITIVE>, STRING) STRING", text_of_array},
+    {"ARRAY_TO_STRING(ARRAY<PRIMITIVE>, STRING) STRING", text_of_array<false>},
     {"CARDINALITY(ARRAY<T>) INTEGER",
      [](const Call& call) { return Value::int32(static_cast<std::int32_t>(call[0].size())); }},
     {"STRING_TO_ARRAY(STRING, STRING) ARRAY<STRING>", array_of_fields, Evaluation::takes_nulls},
@@ -177,6 +255,7 @@ Value trim_characters(const Call& call, TrimmedEnd end) {
                         end != TrimmedEnd::leading ? kept.end() : text.end()});
 }
 
+ScalarFunctions text_overrides() { return text_override_table; }
 ScalarFunctions postgres_string_functions() { return postgres_string_table; }
 ScalarFunctions postgres_array_functions() { return postgres_array_table; }
 

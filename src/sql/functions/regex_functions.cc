@@ -1,5 +1,6 @@
 #include <array>
 
+#include "sql/functions/posix_regex.h"
 #include "sql/functions/scalar.h"
 #include "sql/functions/standard_scalars.h"
 
@@ -64,13 +65,18 @@ std::string java_replacement(std::string_view text, std::size_t groups, bool kee
   return out;
 }
 
+// Without flags, Java's form replaces every match.
 Value replace_by_flags(const Call& call) {
-  const std::string_view flags = call.has(3) ? call.text(3) : "g";
+  const bool is_java = !call.has(3) && call.match.parameters[1] == "REGEX";
+  const std::string_view flags = call.has(3) ? call.text(3) : is_java ? "g" : "";
   if (flags.find_first_not_of("gi") != std::string_view::npos) return call.fail("The flags are g and i");
   Result<Regex> regex = std::get<Regex>(call.compiled[1]);
-  if (flags.contains('i')) regex = Regex::compile("(?i)" + regex->pattern());
+  if (flags.contains('i')) {
+    const std::string caseless = "(?i)" + std::string(call.text(1));
+    regex = Regex::compile(call.match.parameters[1] == "REGEX" ? caseless : posix_to_java_regex(caseless));
+  }
   if (!regex) return call.fail(regex.error().text);
-  const std::string replacement = java_replacement(call.text(2), regex->group_count(), !call.has(3));
+  const std::string replacement = java_replacement(call.text(2), regex->group_count(), is_java);
   const auto text = flags.contains('g') ? regex->replace_all(call.text(0), replacement)
                                         : regex->replace_first(call.text(0), replacement);
   return text ? Value::string(*text) : call.fail(text.error().text);
@@ -104,9 +110,16 @@ constexpr auto regex_table = std::to_array<ScalarFunction>({
     {"REGEXP_SPLIT_TO_ARRAY(STRING, REGEX) ARRAY<STRING>", split_at_matches},
 });
 
+constexpr auto regex_override_table = std::to_array<ScalarFunction>({
+    {"REGEXP_LIKE(STRING, POSIX_REGEX) BOOLEAN", has_match},
+    {"REGEXP_REPLACE(STRING, POSIX_REGEX, STRING, [STRING]) STRING", replace_by_flags},
+    {"REGEXP_SPLIT_TO_ARRAY(STRING, POSIX_REGEX) ARRAY<STRING>", split_at_matches},
+});
+
 }  // namespace
 
 ScalarFunctions regex_functions() { return regex_table; }
+ScalarFunctions regex_overrides() { return regex_override_table; }
 
 const ScalarFunction& with_back_references(const ScalarFunction& function) {
   return function.body == replace_matches ? flagged_replace : function;

@@ -56,6 +56,42 @@ std::map<std::string_view, FunctionEntry> collect_functions() {
   return entries;
 }
 
+const std::map<std::string_view, FunctionEntry>& postgres_overrides() {
+  static const auto entries = [] {
+    std::map<std::string_view, FunctionEntry> all;
+    for (const ScalarFunctions functions : {numeric_overrides(), text_overrides(), regex_overrides(), match_overrides(),
+                                            time_overrides(), to_char_overrides(), conditional_overrides()})
+      for (const ScalarFunction& function : functions)
+        all[function_name(function.signature)].overloads.push_back({function.signature, &function});
+    return all;
+  }();
+  return entries;
+}
+
+SqlResult<ResolvedFunction> refined_call(const Expr& call, const Overload& overload, SignatureMatch match,
+                                         std::span<const Argument> arguments) {
+  if (overload.scalar != nullptr && overload.scalar->refine != nullptr) {
+    if (auto refined = overload.scalar->refine(match, arguments); !refined)
+      return invalid(refined.error().text, call.position);
+  }
+  return ResolvedFunction{overload, std::move(match)};
+}
+
+std::unexpected<Error> wrong_arguments(const Expr& call, const FunctionEntry& entry,
+                                       std::span<const Argument> arguments) {
+  std::string given;
+  for (const Argument& argument : arguments)
+    given += (given.empty() ? "" : ", ") + (argument.is_unit ? "UNIT" : argument.type.text());
+  return invalid(call.text + " does not accept (" + given + "). " + usage_of(entry), call.position);
+}
+
+// PostgreSQL takes NULL for a double precision.
+bool takes_null_for_decimal(const SignatureMatch& match) {
+  for (std::size_t i = 0; i < match.types.size(); ++i)
+    if (match.parameters[i] == "DECIMAL" && !match.types[i].is(TypeKind::decimal)) return true;
+  return false;
+}
+
 }  // namespace
 
 const std::map<std::string_view, FunctionEntry>& all_functions() {
@@ -68,6 +104,8 @@ SqlResult<const FunctionEntry*> find_function(std::string_view name, Position po
   constexpr std::pair<std::string_view, const char*> alternatives[] = {
       {"ANY", " To search an array, write ARRAY_CONTAINS(array, value)."},
       {"AGE", " Subtract the times: that gives days for dates, and milliseconds for timestamps."},
+      {"TIMEZONE", " AT TIME ZONE needs a materialized view or PostgreSQL's protocol. Elsewhere, use CONVERT_TZ."},
+      {"TIMESTAMPTZ", " Write CAST('...' AS TIMESTAMPTZ)."},
       {"NTILE", " Compute it from ROW_NUMBER() and COUNT(*) with OVER."}};
   for (const auto& [missing, advice] : alternatives)
     if (name == missing)
@@ -89,19 +127,23 @@ std::string usage_of(const FunctionEntry& entry) {
 
 SqlResult<ResolvedFunction> resolve_function(const Expr& call, std::span<const Argument> arguments) {
   HW_ASSIGN(const FunctionEntry* entry, find_function(call.text, call.position));
-  for (const Overload& overload : entry->overloads) {
-    auto match = match_signature(overload.signature, arguments);
-    if (!match) continue;
-    if (overload.scalar != nullptr && overload.scalar->refine != nullptr) {
-      if (auto refined = overload.scalar->refine(*match, arguments); !refined)
-        return invalid(refined.error().text, call.position);
-    }
-    return ResolvedFunction{overload, std::move(*match)};
-  }
-  std::string given;
-  for (const Argument& argument : arguments)
-    given += (given.empty() ? "" : ", ") + (argument.is_unit ? "UNIT" : argument.type.text());
-  return invalid(call.text + " does not accept (" + given + "). " + usage_of(*entry), call.position);
+  for (const Overload& overload : entry->overloads)
+    if (auto match = match_signature(overload.signature, arguments))
+      return refined_call(call, overload, std::move(*match), arguments);
+  return wrong_arguments(call, *entry, arguments);
 }
+
+SqlResult<ResolvedFunction> resolve_postgres_function(const Expr& call, std::span<const Argument> arguments) {
+  const bool is_extract = !call.names.empty() && call.names[0] == "EXTRACT";
+  const auto found = postgres_overrides().find(is_extract ? call.names[0] : call.text);
+  if (found == postgres_overrides().end()) return resolve_function(call, arguments);
+  for (const Overload& overload : found->second.overloads)
+    if (auto match = match_signature(overload.signature, arguments); match && !takes_null_for_decimal(*match))
+      return refined_call(call, overload, std::move(*match), arguments);
+  if (all_functions().contains(call.text)) return resolve_function(call, arguments);
+  return wrong_arguments(call, found->second, arguments);
+}
+
+bool has_postgres_override(std::string_view name) { return postgres_overrides().contains(name); }
 
 }  // namespace highwater::sql

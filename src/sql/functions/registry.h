@@ -33,6 +33,9 @@ struct ResolvedFunction {
   SignatureMatch match;
 };
 SqlResult<ResolvedFunction> resolve_function(const Expr& call, std::span<const Argument> arguments);
+// The same under PostgreSQL's rules, where some functions have other types or results, and a few more exist.
+SqlResult<ResolvedFunction> resolve_postgres_function(const Expr& call, std::span<const Argument> arguments);
+bool has_postgres_override(std::string_view name);
 // "Use A(...) or A(...)."
 std::string usage_of(const FunctionEntry& entry);
 

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "sql/functions/posix_regex.h"
+
 namespace highwater::sql {
 namespace {
 
@@ -16,7 +18,9 @@ Result<datetime::DatePattern> compile_pattern(std::string_view text, const Type&
 
 Result<CompiledArgument> compile_argument(const SignatureMatch& match, std::size_t index, std::string_view text,
                                           bool is_constant) {
-  if (match.parameters[index] == "REGEX") return is_constant ? Regex::compile_with_jit(text) : Regex::compile(text);
+  const auto compile = is_constant ? Regex::compile_with_jit : Regex::compile;
+  if (match.parameters[index] == "REGEX") return compile(text);
+  if (match.parameters[index] == "POSIX_REGEX") return compile(posix_to_java_regex(text));
   if (match.parameters[index] == "PATTERN") return compile_pattern(text, match.result);
   return datetime::TimeZone::find(text);
 }
@@ -32,6 +36,12 @@ Value fit_decimal(const Call& call, const Value& result) {
 
 }  // namespace
 
+SqlResult<void> keep_argument_types(SignatureMatch& match, std::span<const Argument> arguments) {
+  for (std::size_t i = 0; i < arguments.size(); ++i)
+    if (arguments[i].type.kind() == match.types[i].kind()) match.types[i] = arguments[i].type;
+  return {};
+}
+
 Value Call::fail(std::string_view cause) const {
   error = cause;
   return {};
@@ -44,7 +54,7 @@ PreparedScalar::PreparedScalar(const ScalarFunction& function, SignatureMatch ma
     : function_(&function), match_(std::move(match)) {
   for (std::size_t i = 0; i < arguments.size(); ++i) {
     const std::string_view parameter = match_.parameters[i];
-    if (parameter != "REGEX" && parameter != "PATTERN" && parameter != "ZONE") continue;
+    if (!parameter.ends_with("REGEX") && parameter != "PATTERN" && parameter != "ZONE") continue;
     compiled_.resize(arguments.size());
     if (const Value* constant = arguments[i].constant)
       compiled_[i] = compile_argument(match_, i, constant->as_string(), true).value_or(CompiledArgument());

@@ -97,4 +97,16 @@ ScalarFunctions postgres_numeric_functions();
 ScalarFunctions postgres_time_functions();
 ScalarFunctions to_char_functions();
 
+// Under PostgreSQL's rules, these come before the others of their name.
+ScalarFunctions numeric_overrides();
+ScalarFunctions text_overrides();
+ScalarFunctions regex_overrides();
+ScalarFunctions match_overrides();
+ScalarFunctions time_overrides();
+ScalarFunctions to_char_overrides();
+ScalarFunctions conditional_overrides();
+
+// A `refine` for a body that needs the database types of its arguments.
+SqlResult<void> keep_argument_types(SignatureMatch& match, std::span<const Argument> arguments);
+
 }  // namespace highwater::sql

@@ -4,6 +4,7 @@
 #include <map>
 
 #include "sql/types/conversion.h"
+#include "sql/types/database_type.h"
 
 namespace highwater::sql {
 namespace {
@@ -16,7 +17,8 @@ std::string_view element_pattern(std::string_view pattern) {
 std::string_view key_pattern(std::string_view pattern) { return pattern.substr(4, pattern.find(',') - 4); }
 
 std::optional<Type> concrete_type(std::string_view pattern) {
-  if (pattern == "REGEX" || pattern == "PATTERN" || pattern == "ZONE") return TypeKind::string;
+  if (pattern.ends_with("REGEX") || pattern == "PATTERN" || pattern == "ZONE") return TypeKind::string;
+  if (pattern == "INTERVAL") return duration_type();
   if (pattern == "FRACTION") return TypeKind::float64;
   if (pattern == "UNIT") return TypeKind::bigint;
   for (int kind = 0; kind < static_cast<int>(TypeKind::array); ++kind) {
@@ -28,6 +30,7 @@ std::optional<Type> concrete_type(std::string_view pattern) {
 class TypeVariables {
  public:
   bool unify(std::string_view pattern, const Type& type) {
+    if (pattern == "INTERVAL") return is_duration(type);
     if (type.is(TypeKind::null) || pattern == "ANY") return true;
     if (pattern.starts_with("ARRAY<"))
       return type.is(TypeKind::array) && unify(element_pattern(pattern), type.element());

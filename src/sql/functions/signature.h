@@ -7,6 +7,8 @@
 //   UNIT                            a keyword such as HOURS, passed in milliseconds
 //   ORDERING                        the ORDER BY of an aggregate, as the parser has written it
 //   FRACTION                        a constant DOUBLE from 0 to 1
+//   POSIX_REGEX                     a REGEX in PostgreSQL's syntax
+//   INTERVAL                        a BIGINT that is known to be a duration
 #pragma once
 
 #include <optional>
@@ -14,7 +16,7 @@
 #include <string_view>
 #include <vector>
 
-#include "sql/types/type.h"
+#include "sql/types/postgres_time.h"
 
 namespace highwater::sql {
 
@@ -28,6 +30,7 @@ struct SignatureMatch {
   std::vector<std::string_view> parameters;  // for each argument, without brackets and dots
   std::vector<Type> types;                   // to which the arguments must be converted
   Type result;
+  TimeZone zone;  // of the session, for PostgreSQL's functions
 };
 
 inline std::string_view function_name(std::string_view signature) { return signature.substr(0, signature.find('(')); }

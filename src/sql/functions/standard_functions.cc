@@ -1,4 +1,4 @@
-// Functions that queries from PostgreSQL, Flink and their relatives use, and ksqlDB lacks. Times are in UTC.
+// Functions that queries from PostgreSQL, Flink and their relatives use, and ksqlDB lacks.
 #include <algorithm>
 #include <array>
 #include <chrono>
@@ -10,6 +10,7 @@
 #include "sql/functions/java_text.h"
 #include "sql/functions/postgres_text.h"
 #include "sql/functions/scalar.h"
+#include "sql/types/database_type.h"
 #include "sql/types/json_value.h"
 
 namespace highwater::sql {
@@ -234,6 +235,128 @@ Value text_to_map(const Call& call) {
   return Value::map(std::move(items));
 }
 
+// -- With PostgreSQL's types, and in the session's zone --
+
+std::int64_t local_time_of(const Call& call, std::size_t index) {
+  const Type& type = call.match.types[index];
+  if (type.is(TypeKind::date)) return call.integer(index) * ms_per_day;
+  return is_instant(type) ? call.match.zone.to_local(call.integer(index)) : call.integer(index);
+}
+
+// Nothing if the value lacks the part.
+std::optional<serde::Decimal> exact_part(const Call& call, TimePart part) {
+  using serde::Decimal;
+  const Type& type = call.match.types[1];
+  const std::int64_t time = local_time_of(call, 1);
+  if (part == TimePart::epoch) return Decimal(is_instant(type) ? call.integer(1) : time, 3);
+  if (!is_duration(type)) {
+    if (part == TimePart::second) return Decimal(floor_mod(time, 60'000), 3);
+    const std::int64_t number = part_of_time(part, time);
+    return Decimal(part == TimePart::year && number <= 0 ? number - 1 : number);  // there is no year 0
+  }
+  if (part > TimePart::day) return std::nullopt;
+  const std::size_t index = std::to_underlying(part);
+  const std::int64_t rest = part == TimePart::day ? time : time % time_part_lengths[index + 1];
+  return part == TimePart::second ? Decimal(rest, 3) : Decimal(rest / time_part_lengths[index]);
+}
+
+Value postgres_part(const Call& call) {
+  const std::optional<TimePart> part = find_time_part(call.text(0), TimePart::epoch);
+  if (!part) return call.fail(time_part_choices(TimePart::epoch));
+  const bool is_exact = call.match.result.is(TypeKind::decimal);
+  if (is_exact && call.match.types[1].is(TypeKind::date) && *part < TimePart::day)
+    return call.fail("A date has no time of day");
+  const std::optional<serde::Decimal> number = exact_part(call, *part);
+  if (!number) return call.fail("An interval has the parts SECOND, MINUTE, HOUR, DAY and EPOCH");
+  return is_exact ? Value::decimal(*number) : Value::float64(number->to_double());
+}
+
+SqlResult<void> type_of_part(SignatureMatch& match, std::span<const Argument> arguments) {
+  HW_TRY(check_time_part<TimePart::epoch>(match, arguments));
+  if (!match.result.is(TypeKind::float64)) {
+    const Value* name = arguments[0].constant;
+    const auto part =
+        name != nullptr && !name->is_null() ? find_time_part(name->as_string(), TimePart::epoch) : std::nullopt;
+    const bool has_fraction =
+        !part || ((part == TimePart::second || part == TimePart::epoch) && !match.types[1].is(TypeKind::date));
+    match.result = has_fraction ? Type::decimal(22, 6) : Type::decimal(16, 0);
+  }
+  return keep_argument_types(match, arguments);
+}
+
+// Below a day, an instant keeps its offset.
+Value truncated_time(const Call& call) {
+  const std::optional<TimePart> unit = find_time_part(call.text(0), TimePart::year);
+  if (!unit) return call.fail(time_part_choices(TimePart::year));
+  const std::int64_t local = local_time_of(call, 1);
+  if (local < -max_calendar_time) return call.fail("The time is out of range");
+  const std::int64_t start = start_of_unit(*unit, local);
+  if (!is_instant(call.match.result)) return Value::timestamp(start);
+  const bool keeps_offset = *unit < TimePart::day && is_instant(call.match.types[1]);
+  return Value::timestamp(keeps_offset ? call.integer(1) - (local - start) : instant_of(start, call.match.zone));
+}
+
+// PostgreSQL takes a date for an instant.
+SqlResult<void> type_of_truncated(SignatureMatch& match, std::span<const Argument> arguments) {
+  HW_TRY(keep_argument_types(match, arguments));
+  match.result = match.types[1].is(TypeKind::date) ? instant_type() : match.types[1];
+  return check_time_part<TimePart::year>(match, arguments);
+}
+
+SqlResult<void> gives_instant(SignatureMatch& match, std::span<const Argument> /*arguments*/) {
+  match.result = instant_type();
+  return {};
+}
+
+constexpr std::string_view unknown_zone = "The zone must be UTC, an offset, or a region such as Europe/Berlin";
+
+// An instant becomes the time on the zone's clocks, and such a time an instant.
+Value time_at_zone(const Call& call) {
+  const std::optional<TimeZone> zone = find_named_zone(call.text(0));
+  if (!zone) return call.fail(unknown_zone);
+  if (is_instant(call.match.result)) return Value::timestamp(instant_of(call.integer(1), *zone));
+  const bool is_date = call.match.types[1].is(TypeKind::date);
+  return Value::timestamp(
+      zone->to_local(is_date ? instant_of(local_time_of(call, 1), call.match.zone) : call.integer(1)));
+}
+
+SqlResult<void> type_at_zone(SignatureMatch& match, std::span<const Argument> arguments) {
+  const Value* name = arguments[0].constant;
+  if (name != nullptr && !name->is_null() && !find_named_zone(name->as_string()))
+    return invalid(std::string(unknown_zone) + ".");
+  const Type& time = arguments[1].type;
+  if (time.is(TypeKind::string)) return invalid("CAST the time to TIMESTAMP or TIMESTAMPTZ.");
+  match.result = time.is(TypeKind::timestamp) && !is_instant(time) ? instant_type() : local_time_type();
+  return {};
+}
+
+Value instant_of_text(const Call& call) {
+  const std::optional<Value> time = parse_postgres_time(call.text(0), call.match.result, call.match.zone);
+  return time ? *time : call.fail("Write a time such as '2024-02-29 13:25:00+01'");
+}
+
+constexpr auto time_override_table = std::to_array<ScalarFunction>({
+    {"DATE_PART(STRING, TIMESTAMP) DOUBLE", postgres_part, Evaluation::strict, type_of_part},
+    {"DATE_PART(STRING, DATE) DOUBLE", postgres_part, Evaluation::strict, type_of_part},
+    {"DATE_PART(STRING, INTERVAL) DOUBLE", postgres_part, Evaluation::strict, type_of_part},
+    {"DATE_TRUNC(STRING, TIMESTAMP) TIMESTAMP", truncated_time, Evaluation::strict, type_of_truncated},
+    {"DATE_TRUNC(STRING, DATE) TIMESTAMP", truncated_time, Evaluation::strict, type_of_truncated},
+    {"EXTRACT(STRING, TIMESTAMP) NUMBER", postgres_part, Evaluation::strict, type_of_part},
+    {"EXTRACT(STRING, DATE) NUMBER", postgres_part, Evaluation::strict, type_of_part},
+    {"EXTRACT(STRING, INTERVAL) NUMBER", postgres_part, Evaluation::strict, type_of_part},
+    {"NOW() TIMESTAMP", wall_clock, Evaluation::varying, gives_instant},
+    {"PROCTIME() TIMESTAMP", wall_clock, Evaluation::varying, gives_instant},
+    {"TIMESTAMPTZ(STRING) TIMESTAMP", instant_of_text, Evaluation::strict, gives_instant},
+    {"TIMEZONE(STRING, TIMESTAMP) TIMESTAMP", time_at_zone, Evaluation::strict, type_at_zone},
+    {"TIMEZONE(STRING, DATE) TIMESTAMP", time_at_zone, Evaluation::strict, type_at_zone},
+    {"TO_TIMESTAMP(DOUBLE) TIMESTAMP", timestamp_of_seconds, Evaluation::strict, gives_instant},
+});
+
+constexpr auto match_override_table = std::to_array<ScalarFunction>({
+    {"REGEXP_MATCH(STRING, POSIX_REGEX) ARRAY<STRING>", groups_of_first_match},
+    {"REGEXP_MATCHES(STRING, POSIX_REGEX, [STRING]) ARRAY<STRING>", groups_by_flags},
+});
+
 template <TimePart last>
 constexpr ScalarFunction time_part_function(std::string_view signature) {
   return {signature, by_time_part<last>, Evaluation::strict, check_time_part<last>};
@@ -285,6 +408,8 @@ constexpr auto standard_string_table = std::to_array<ScalarFunction>({
 
 }  // namespace
 
+ScalarFunctions time_overrides() { return time_override_table; }
+ScalarFunctions match_overrides() { return match_override_table; }
 ScalarFunctions standard_time_functions() { return standard_time_table; }
 ScalarFunctions postgres_time_functions() { return postgres_time_table; }
 ScalarFunctions standard_json_functions() { return standard_json_table; }

@@ -3,11 +3,13 @@
 
 #include <algorithm>
 #include <array>
+#include <cmath>
 #include <utility>
 
 #include "serde/datetime/calendar.h"
 #include "sql/functions/java_text.h"
 #include "sql/functions/scalar.h"
+#include "sql/types/database_type.h"
 
 namespace highwater::sql {
 namespace {
@@ -199,6 +201,24 @@ Value to_char(const Call& call) {
   return text ? Value::string(*text) : call.fail(text.error().text);
 }
 
+// PostgreSQL rounds a float by its binary value, and omits the digits that it is not sure to have.
+Value postgres_to_char(const Call& call) {
+  const Type& type = call.match.types[0];
+  const std::string_view pattern = call.text(1);
+  if (type.is_temporal() && pattern.empty()) return {};
+  if (!type.is(TypeKind::float64) || !std::isfinite(call.number(0)) || pattern.size() > max_template_bytes)
+    return to_char(call);
+  const std::size_t point = pattern.find_first_of(".Dd");
+  const std::size_t places = point == std::string_view::npos ? 0 : pattern.size() - point - 1;
+  const std::size_t digits = fmt::format("{:.0f}", std::abs(call.number(0))).size() + places;
+  if (places > 0 && digits > (is_real(type) ? 6U : 15U))
+    return call.fail("The pattern asks for more digits than the number has. Cast it to numeric");
+  const auto number = serde::Decimal::parse(fmt::format("{:.{}f}", call.number(0), places));
+  const Result<std::string> text =
+      number ? format_by_digits(*number, pattern) : failure("The number has too many digits");
+  return text ? Value::string(*text) : call.fail(text.error().text);
+}
+
 SqlResult<void> check_template(SignatureMatch& match, std::span<const Argument> arguments) {
   const Value* pattern = arguments[1].constant;
   if (pattern == nullptr || pattern->is_null()) return {};
@@ -213,8 +233,20 @@ constexpr auto to_char_table = std::to_array<ScalarFunction>({
     {"TO_CHAR(NUMBER, STRING) STRING", to_char, Evaluation::strict, check_template},
 });
 
+SqlResult<void> check_typed_template(SignatureMatch& match, std::span<const Argument> arguments) {
+  HW_TRY(keep_argument_types(match, arguments));
+  return check_template(match, arguments);
+}
+
+constexpr auto to_char_override_table = std::to_array<ScalarFunction>({
+    {"TO_CHAR(TIMESTAMP, STRING) STRING", postgres_to_char, Evaluation::strict, check_typed_template},
+    {"TO_CHAR(DATE, STRING) STRING", postgres_to_char, Evaluation::strict, check_typed_template},
+    {"TO_CHAR(NUMBER, STRING) STRING", postgres_to_char, Evaluation::strict, check_typed_template},
+});
+
 }  // namespace
 
 ScalarFunctions to_char_functions() { return to_char_table; }
+ScalarFunctions to_char_overrides() { return to_char_override_table; }
 
 }  // namespace highwater::sql

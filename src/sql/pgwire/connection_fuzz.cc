@@ -31,7 +31,8 @@ static void try_as_statement(std::string_view text) {
   Oid types[3] = {};
   const auto translated = tokens ? translate_with_placeholders(*tokens, types) : std::unexpected(tokens.error());
   if (!translated) return;
-  if (const auto parsed = sql::parse_statement({translated->text})) infer_parameter_types(*parsed, {}, types);
+  if (const auto parsed = sql::parse_statement({translated->text}))
+    infer_parameter_types(*parsed, {}, {.postgres_types = true}, types);
   // Casts and the arrays of ANY and ALL are spelled anew.
   for (std::size_t i = 0; tokens->peek(i).kind != PgToken::Kind::end; ++i)
     if (tokens->peek(i).is("::") || tokens->peek(i).value.contains('{')) return;

@@ -85,7 +85,7 @@ TEST_CASE("a transaction block promises nothing that it cannot keep") {
   CHECK(talk.query("rollback to a; commit") == "CC/I");
   CHECK(talk.query("begin isolation level repeatable read") == "(0A000)/I");
   CHECK(talk.query("begin read only; insert") == "C(25006)/E");
-  CHECK(talk.query("commit; insert; set time zone 'Europe/Oslo'") == "CC(0A000)/I");
+  CHECK(talk.query("commit; insert; set time zone 'Europe/Nowhere'") == "CC(22023)/I");
 }
 
 TEST_CASE("a query is cancelled on request and after its timeout, but a change is not") {

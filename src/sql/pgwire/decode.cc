@@ -7,7 +7,6 @@
 #include "common/foundation/base/utf8.h"
 #include "common/foundation/base/whole_number.h"
 #include "serde/datetime/calendar.h"
-#include "serde/datetime/time_zone.h"
 #include "sql/pgwire/message.h"
 #include "sql/pgwire/values.h"
 
@@ -63,22 +62,6 @@ Decoded decode_text_bytes(std::string_view text) {
   return Value::bytes(bytes);
 }
 
-// As in PostgreSQL, only timestamptz applies an offset. JDBC sends one with every type.
-Decoded decode_text_temporal(std::string_view text, const PgType& type) {
-  constexpr std::size_t date_size = 10;
-  std::optional<std::int64_t> days;
-  if (text.size() >= date_size) days = datetime::parse_iso_date(text.substr(0, date_size));
-  if (days) text = trimmed(text.substr(text.substr(date_size).starts_with('T') ? date_size + 1 : date_size));
-  const std::size_t zone_start = std::min(text.find_first_of("Z+-"), text.size());
-  std::string_view zone = text.substr(zone_start);
-  const std::optional<int> offset = zone.empty() ? 0 : datetime::take_utc_offset(zone);
-  const auto time = zone_start == 0 ? 0 : datetime::parse_iso_time(trimmed(text.substr(0, zone_start)));
-  if (!time || !offset || !zone.empty()) return std::nullopt;
-  if (type.kind == TypeKind::time) return zone_start == 0 ? std::nullopt : time.transform(Value::time);
-  if (type.kind == TypeKind::date || !days) return days.transform(Value::date);
-  return Value::timestamp(*days * datetime::ms_per_day + *time - (type.oid == oids::timestamptz ? *offset * 1000 : 0));
-}
-
 Decoded decode_text_boolean(const std::string& word) {
   const auto abbreviates = [&](std::string_view full) { return !word.empty() && full.starts_with(word); };
   if (abbreviates("true") || abbreviates("yes") || word == "on" || word == "1") return Value::boolean(true);
@@ -96,12 +79,12 @@ Decoded decode_text_uuid(std::string_view text) {
   return Value::string(digits);
 }
 
-Decoded decode_text_scalar(std::string_view text, const PgType& type) {
+Decoded decode_text_scalar(std::string_view text, const PgType& type, const TimeZone& zone) {
   if (type.oid == oids::uuid) return decode_text_uuid(text);
   if (type.kind == TypeKind::string) return string_value(text);
   if (type.kind == TypeKind::bytes) return decode_text_bytes(text);
   text = trimmed(text);
-  if (type.category == 'D') return decode_text_temporal(text, type);
+  if (type.category == 'D') return parse_postgres_time(text, scalar_type_of(type.oid), zone);
   if (type.kind == TypeKind::boolean) return decode_text_boolean(lower_case(text));
   if (type.kind == TypeKind::decimal) return numeric_value(serde::Decimal::parse(text));
   if (text.starts_with('+') && !text.starts_with("+-")) text.remove_prefix(1);
@@ -174,12 +157,12 @@ Decoded decode_binary_array(std::string_view bytes, const PgType& element) {
   return in.is_complete() ? Decoded(Value::array(std::move(items))) : std::nullopt;
 }
 
-Decoded take_array_item(std::string_view& text, const PgType& element) {
+Decoded take_array_item(std::string_view& text, const PgType& element, const TimeZone& zone) {
   if (!text.starts_with('"')) {
     const std::string_view item = trimmed(text.substr(0, text.find_first_of(",{}\"\\")));
     text.remove_prefix(item.size());
     if (item.empty()) return std::nullopt;
-    return lower_case(item) == "null" ? Value() : decode_text_scalar(item, element);
+    return lower_case(item) == "null" ? Value() : decode_text_scalar(item, element, zone);
   }
   std::string item;
   for (text.remove_prefix(1); text.size() > 1 && text[0] != '"'; text.remove_prefix(1)) {
@@ -188,17 +171,17 @@ Decoded take_array_item(std::string_view& text, const PgType& element) {
   }
   if (!text.starts_with('"')) return std::nullopt;
   text.remove_prefix(1);
-  return decode_text_scalar(item, element);
+  return decode_text_scalar(item, element, zone);
 }
 
-Decoded decode_text_array(std::string_view text, const PgType& element) {
+Decoded decode_text_array(std::string_view text, const PgType& element, const TimeZone& zone) {
   text = trimmed(text);
   if (!text.starts_with('{')) return std::nullopt;
   if (trimmed(text.substr(1)) == "}") return Value::array({});
   std::vector<Value> items;
   do {
     text = trimmed(text.substr(1));
-    Decoded item = take_array_item(text, element);
+    Decoded item = take_array_item(text, element, zone);
     if (!item || items.size() == max_array_items) return std::nullopt;
     items.push_back(std::move(*item));
     text = trimmed(text);
@@ -208,13 +191,14 @@ Decoded decode_text_array(std::string_view text, const PgType& element) {
 
 }  // namespace
 
-PgResult<Value> decode_value(std::string_view bytes, Oid type, Format format) {
+PgResult<Value> decode_value(std::string_view bytes, Oid type, Format format, const TimeZone& zone) {
   const bool is_text = format == Format::text;
   Decoded value;
-  if (const PgType* scalar = find_scalar(type)) {
-    value = (is_text ? decode_text_scalar : decode_binary_scalar)(bytes, *scalar);
-  } else if (const PgType* element = find_element(type)) {
-    value = (is_text ? decode_text_array : decode_binary_array)(bytes, *element);
+  // The translation of a statement reads an interval, which may have months.
+  if (const PgType* scalar = find_scalar(type); scalar != nullptr && type != oids::interval) {
+    value = is_text ? decode_text_scalar(bytes, *scalar, zone) : decode_binary_scalar(bytes, *scalar);
+  } else if (const PgType* element = find_element(type); element != nullptr && element->oid != oids::interval) {
+    value = is_text ? decode_text_array(bytes, *element, zone) : decode_binary_array(bytes, *element);
   } else {
     return pg_error(sqlstate::not_supported, fmt::format("The type with the OID {} is not supported.", type));
   }

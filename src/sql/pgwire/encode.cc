@@ -2,6 +2,7 @@
 
 #include <bit>
 #include <cmath>
+#include <utility>
 
 #include "common/foundation/base/text.h"
 #include "common/foundation/base/whole_number.h"
@@ -9,6 +10,7 @@
 #include "sql/pgwire/message.h"
 #include "sql/pgwire/values.h"
 #include "sql/types/conversion.h"
+#include "sql/types/database_type.h"
 #include "sql/types/json_value.h"
 #include "sql/types/postgres_output.h"
 
@@ -21,7 +23,9 @@ using datetime::ms_per_day;
 constexpr std::int64_t first_day = -2'440'588;
 constexpr std::int64_t last_day = 106'762'939;
 
-PgResult<void> encode_temporal(std::string& out, const Value& value, TypeKind kind, Format format) {
+PgResult<void> encode_temporal(std::string& out, const Value& value, const Type& type, Format format,
+                               const TimeZone& zone) {
+  const TypeKind kind = type.kind();
   const std::int64_t number = value.as_int();
   const std::int64_t days = kind == TypeKind::date ? number : datetime::floor_div(number, ms_per_day);
   if (days < first_day || days > last_day)
@@ -32,9 +36,37 @@ PgResult<void> encode_temporal(std::string& out, const Value& value, TypeKind ki
     if (kind == TypeKind::time) append_integer(out, ms * 1000, 8);
     if (kind == TypeKind::timestamp) append_integer(out, (number - epoch_days * ms_per_day) * 1000, 8);
   } else {
-    append_postgres_output(out, value, kind);
+    append_typed_output(out, value, type, zone);
   }
   return {};
+}
+
+PgResult<void> encode_interval(std::string& out, const Value& length, Format format) {
+  const std::int64_t days = length.as_int() / ms_per_day;
+  if (!std::in_range<std::int32_t>(days))
+    return pg_error(sqlstate::datetime_overflow, "An interval is beyond PostgreSQL's range. Cast it to bigint.");
+  if (format == Format::text) {
+    append_typed_output(out, length, duration_type(), {});
+    return {};
+  }
+  append_integer(out, length.as_int() % ms_per_day * 1000, 8);
+  append_integer(out, days, 4);
+  append_integer(out, 0, 4);  // months
+  return {};
+}
+
+bool changes_when_sent(const Type& type) {
+  return type.is(TypeKind::array) ? has_varying_scale(type.element())
+                                  : has_varying_scale(type) || is_captured_duration(type);
+}
+
+Value as_sent(const Value& value, const Type& type) {
+  if (value.is_null()) return value;
+  if (is_captured_duration(type)) return Value::int64(value.as_int() / 1000);
+  if (!type.is(TypeKind::array)) return Value::decimal(significant_digits(value, type));
+  std::vector<Value> items;
+  for (const Value& item : value.items()) items.push_back(as_sent(item, type.element()));
+  return Value::array(std::move(items));
 }
 
 // Digits to the base 10,000, after their count, the weight of the first, the sign and the scale.
@@ -58,16 +90,18 @@ void encode_binary_numeric(std::string& out, const serde::Decimal& number) {
 
 void encode_binary_scalar(std::string& out, const Value& value, const PgType& type) {
   if (type.kind == TypeKind::decimal) return encode_binary_numeric(out, value.as_decimal());
+  if (type.oid == oids::float4)
+    return append_integer(out, std::bit_cast<std::int32_t>(static_cast<float>(value.as_double())), 4);
   if (type.kind == TypeKind::float64) return append_integer(out, std::bit_cast<std::int64_t>(value.as_double()), 8);
   if (type.kind != TypeKind::bytes) return append_integer(out, value.as_int(), static_cast<std::size_t>(type.size));
   out += value.as_string();
 }
 
-PgResult<void> encode_sized(std::string& out, const Value& value, Oid type, Format format) {
+PgResult<void> encode_sized(std::string& out, const Value& value, Oid type, Format format, const TimeZone& zone) {
   const std::size_t start = out.size();
   append_integer(out, -1, 4);
   if (value.is_null()) return {};
-  HW_TRY(encode_value(out, value, type, format));
+  HW_TRY(encode_value(out, value, type, format, zone));
   set_length(out, start, out.size() - start - 4);
   return {};
 }
@@ -79,11 +113,11 @@ PgResult<void> encode_binary_array(std::string& out, std::span<const Value> item
   if (items.empty()) return {};
   append_integer(out, std::ssize(items), 4);
   append_integer(out, 1, 4);  // the lower bound
-  for (const Value& item : items) HW_TRY(encode_sized(out, item, element, Format::binary));
+  for (const Value& item : items) HW_TRY(encode_sized(out, item, element, Format::binary, {}));
   return {};
 }
 
-PgResult<void> encode_text_array(std::string& out, std::span<const Value> items, Oid element) {
+PgResult<void> encode_text_array(std::string& out, std::span<const Value> items, Oid element, const TimeZone& zone) {
   out += '{';
   for (const Value& item : items) {
     if (&item != items.data()) out += ',';
@@ -92,7 +126,7 @@ PgResult<void> encode_text_array(std::string& out, std::span<const Value> items,
       continue;
     }
     std::string text;
-    HW_TRY(encode_value(text, item, element, Format::text));
+    HW_TRY(encode_value(text, item, element, Format::text, zone));
     const bool needs_quotes =
         text.empty() || text.find_first_of("{},\"\\ \t\n\r\v\f") != std::string::npos || lower_case(text) == "null";
     if (needs_quotes) out += '"';
@@ -129,8 +163,10 @@ PgResult<void> encode_row(std::string& out, std::span<const PgColumn> columns, s
       std::string json;
       encode_json(json, row[i], column.source);
       message.sized(json);
+    } else if (changes_when_sent(column.source)) {
+      HW_TRY(encode_sized(out, as_sent(row[i], column.source), column.type, column.format, column.zone));
     } else {
-      HW_TRY(encode_sized(out, row[i], column.type, column.format));
+      HW_TRY(encode_sized(out, row[i], column.type, column.format, column.zone));
     }
   }
   return {};
@@ -138,20 +174,22 @@ PgResult<void> encode_row(std::string& out, std::span<const PgColumn> columns, s
 
 }  // namespace
 
-PgResult<void> encode_value(std::string& out, const Value& value, Oid type, Format format) {
+PgResult<void> encode_value(std::string& out, const Value& value, Oid type, Format format, const TimeZone& zone) {
   const PgType* scalar = find_scalar(type);
   if (scalar == nullptr) {
     const PgType* element = find_element(type);
     if (element == nullptr) return pg_error(sqlstate::not_supported, fmt::format("Type {} is not supported.", type));
-    return (format == Format::text ? encode_text_array : encode_binary_array)(out, value.items(), element->oid);
+    return format == Format::text ? encode_text_array(out, value.items(), element->oid, zone)
+                                  : encode_binary_array(out, value.items(), element->oid);
   }
-  if (scalar->category == 'D') return encode_temporal(out, value, scalar->kind, format);
+  if (scalar->category == 'D') return encode_temporal(out, value, scalar_type_of(type), format, zone);
+  if (type == oids::interval) return encode_interval(out, value, format);
   if (type == oids::character && format == Format::binary) {
     out += value.as_string().empty() ? '\0' : value.as_string()[0];
   } else if (scalar->kind == TypeKind::string) {
     append_valid_text(out, value.as_string());
   } else if (format == Format::text) {
-    append_postgres_output(out, value, scalar->kind);
+    append_typed_output(out, value, scalar_type_of(type), zone);
   } else {
     encode_binary_scalar(out, value, *scalar);
   }

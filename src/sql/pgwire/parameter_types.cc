@@ -6,6 +6,7 @@
 #include "sql/expression/binder.h"
 #include "sql/functions/registry.h"
 #include "sql/pgwire/translate.h"
+#include "sql/types/database_type.h"
 
 namespace highwater::sql::pg {
 namespace {
@@ -27,7 +28,8 @@ struct Visible {
 // An unknown type is TypeKind::null.
 class TypeFinder {
  public:
-  TypeFinder(const Catalog& catalog, std::span<Oid> types) : catalog_(catalog), types_(types) {}
+  TypeFinder(const Catalog& catalog, const ExpressionRules& rules, std::span<Oid> types)
+      : catalog_(catalog), rules_(rules), types_(types) {}
 
   void visit(const Statement& statement) {
     if (statement.inner) visit(*statement.inner);
@@ -74,14 +76,11 @@ class TypeFinder {
   }
 
   Type type_of(const Expr& expr, const Visible& visible) const {
-    Scope scope{.types = catalog_.custom_types(),
-                .functions = &catalog_.functions,
-                .is_standard = true,
-                .follows_postgres = true};
+    Scope scope{.types = catalog_.custom_types(), .functions = &catalog_.functions, .rules = rules_};
     scope.find = [&](const Expr& part) -> std::optional<Slot> {
       if (const Oid* oid = placeholder(part)) {
         if (*oid == oids::numeric) return Slot{0, Type::decimal(38, 9)};
-        return find_scalar(*oid) != nullptr ? std::optional(Slot{0, kind_of(*oid)}) : std::nullopt;
+        return find_scalar(*oid) != nullptr ? std::optional(Slot{0, scalar_type_of(*oid)}) : std::nullopt;
       }
       if (const Type* type = part.kind == ExprKind::column ? visible.find(part) : nullptr) return Slot{0, *type};
       if (const auto found = known_.find(&part); found != known_.end()) return Slot{0, found->second};
@@ -143,6 +142,9 @@ class TypeFinder {
       if (expr.args.empty()) known_[&expr] = kind == exists_query ? TypeKind::boolean : columns[0].type;
       for (const ExprPtr& arg : expr.args) expect(*arg, columns[0].type);
     }
+    if (kind == arithmetic && (expr.text == "*" || expr.text == "/") && has_placeholder(expr.args))
+      for (const std::size_t side : {0U, 1U})
+        if (is_duration(type_of(*expr.args[side], visible))) expect(*expr.args[1 - side], TypeKind::float64);
     constexpr std::string_view of_one_type[] = {"COALESCE", "IFNULL", "NULLIF", "GREATEST", "LEAST"};
     if (kind == arithmetic || kind == comparison || kind == is_distinct || kind == between || kind == in_list ||
         kind == make_array || (kind == call && std::ranges::count(of_one_type, expr.text) > 0))
@@ -197,14 +199,16 @@ class TypeFinder {
   }
 
   const Catalog& catalog_;
+  const ExpressionRules& rules_;
   std::span<Oid> types_;
   std::map<const Expr*, Type> known_;  // of subqueries
 };
 
 }  // namespace
 
-void infer_parameter_types(const Statement& statement, const Catalog& catalog, std::span<Oid> types) {
-  TypeFinder(catalog, types).visit(statement);
+void infer_parameter_types(const Statement& statement, const Catalog& catalog, const ExpressionRules& rules,
+                           std::span<Oid> types) {
+  TypeFinder(catalog, rules, types).visit(statement);
   std::ranges::replace(types, oids::unspecified, oids::text);
 }
 

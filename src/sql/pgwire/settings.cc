@@ -22,6 +22,7 @@ struct SettingRule {
     any_text,
     flag,
     duration,
+    zone,  // `values` are other spellings of the initial one
   };
 
   std::string_view name;
@@ -43,7 +44,7 @@ constexpr SettingRule setting_rules[] = {
     {"idle_in_transaction_session_timeout", "0"},
     {"in_hot_standby", "off"},
     {"integer_datetimes", "on"},
-    {"intervalstyle", "postgres", SettingRule::any_text},  // no result is an interval
+    {"intervalstyle", "postgres", SettingRule::any_text},  // checked when a result is an interval
     {"is_superuser", "off"},
     {"lock_timeout", "0", SettingRule::duration},  // nothing waits for a lock
     {"max_identifier_length", "63"},
@@ -55,7 +56,7 @@ constexpr SettingRule setting_rules[] = {
     {"server_version_num", "150000"},
     {"standard_conforming_strings", "on", SettingRule::fixed, "true"},
     {"statement_timeout", "0", SettingRule::duration},
-    {"timezone", "UTC", SettingRule::fixed, "etc/utc,gmt,0,+00:00"},
+    {"timezone", "UTC", SettingRule::zone, "utc,etc/utc,gmt,0,+00:00"},
     {"transaction_isolation", "read committed", SettingRule::fixed, "read uncommitted"},
     {"transaction_read_only", "off", SettingRule::flag}};
 
@@ -113,6 +114,10 @@ PgResult<std::string> check_setting(std::string_view name, std::string_view valu
     }
     case SettingRule::duration:
       return check_duration(lower);
+    case SettingRule::zone:
+      if (is_listed) return std::string(rule->initial);
+      if (find_session_zone(value)) return std::string(value);
+      return pg_error(sqlstate::invalid_parameter_value, "Name a time zone such as 'UTC' or 'Europe/Berlin'.");
   }
   return pg_error(sqlstate::not_supported, fmt::format("On this server, {} is always {}.", name, rule->initial));
 }
@@ -126,9 +131,9 @@ PgResult<Properties> initial_settings(Properties startup) {
   add_options(startup["options"], startup);
   for (const auto& [written, value] : startup) {
     const std::string name = lower_case(written);
-    // JDBC always sends its machine's zone. The ParameterStatus tells it ours.
-    if (name == "user" || name == "database" || name == "options" || name == "timezone" || name.starts_with("_pq_."))
-      continue;
+    if (name == "user" || name == "database" || name == "options" || name.starts_with("_pq_.")) continue;
+    // JDBC always sends its machine's zone. If we lack that, the ParameterStatus tells it ours.
+    if (name == "timezone" && !check_setting(name, value)) continue;
     HW_ASSIGN(settings[name], check_setting(name, value));
   }
   settings["transaction_read_only"] = settings["default_transaction_read_only"];

@@ -63,20 +63,19 @@ std::string list_text(const Value& array, Oid element) {
 // Never a bare number, which ORDER BY would take for a position.
 std::string constant_text(const Value& value, Oid oid) {
   const Type type = engine_type(oid, value);
-  if (value.is_null()) return fmt::format("CAST(NULL AS {})", type.text());
+  const std::string name = oid == oids::timestamptz ? "TIMESTAMPTZ" : oid == oids::float4 ? "REAL" : type.text();
+  if (value.is_null()) return fmt::format("CAST(NULL AS {})", name);
   if (const PgType* element = find_element(oid)) {
     if (value.size() > 0) return fmt::format("ARRAY[{}]", list_text(value, element->oid));
     return fmt::format("FILTER(ARRAY[{}], X => FALSE)", constant_text({}, element->oid));  // ARRAY[] has no type
   }
-  const std::string text = quote_string(value_text(value, type));
+  const std::string text = quote_string(value_text(value, type) + (oid == oids::timestamptz ? "Z" : ""));
   if (type.is(TypeKind::string)) return fmt::format("({})", text);
   if (type.is(TypeKind::bytes)) return fmt::format("TO_BYTES({}, 'base64')", text);
-  return fmt::format("CAST({} AS {})", text, type.text());
+  return fmt::format("CAST({} AS {})", text, name);
 }
 
-// The engine has intervals only as literals.
-constexpr Oid interval_oid = 1186;
-
+// Only a literal can have months.
 PgResult<std::string> interval_text(const Parameter& value) {
   if (!value.bytes) return pg_error(sqlstate::not_supported, "An interval cannot be NULL.");
   if (value.format == Format::text) {
@@ -94,8 +93,9 @@ PgResult<std::string> interval_text(const Parameter& value) {
 class Translator {
  public:
   // With `inferred`, which is `types`, it writes placeholders.
-  Translator(PgTokens in, std::span<const Oid> types, std::span<const Parameter> values, std::span<Oid> inferred)
-      : in_(std::move(in)), types_(types), values_(values), inferred_(inferred) {
+  Translator(PgTokens in, std::span<const Oid> types, std::span<const Parameter> values, std::span<Oid> inferred,
+             TimeZone zone)
+      : in_(std::move(in)), types_(types), values_(values), inferred_(inferred), zone_(std::move(zone)) {
     // These name connectors, their settings and topics.
     keeps_case_ = in_.peek().is("assert") || (in_.peek().is_any({"drop", "describe"}) && in_.peek(1).is("connector")) ||
                   (in_.peek().is("create") && in_.peek(1).is_any({"source", "sink"}) && in_.peek(2).is("connector"));
@@ -172,7 +172,7 @@ class Translator {
     if (in_.accept_all({"::", "interval"})) return " INTERVAL " + quote_string(token.value) + ' ';
     const std::size_t after = in_.position();
     if (const std::optional<Oid> type = take_cast(); type && type != oids::text) {
-      const PgResult<Value> value = decode_value(token.value, *type, Format::text);
+      const PgResult<Value> value = decode_value(token.value, *type, Format::text, zone_);
       if (value) return ' ' + constant_text(*value, *type);
       if (!Type(kind_of(*type)).is_temporal()) return std::unexpected(value.error());
     }
@@ -194,7 +194,7 @@ class Translator {
       return pg_error(sqlstate::not_supported,
                       fmt::format("The type with the OID {} is not supported.", constant.type));
     if (index < values_.size() && values_[index].bytes) {
-      HW_ASSIGN(constant.value, decode_value(*values_[index].bytes, constant.type, values_[index].format));
+      HW_ASSIGN(constant.value, decode_value(*values_[index].bytes, constant.type, values_[index].format, zone_));
     }
     return cast && is_widening(constant.type, *cast) ? widened(constant, *cast) : constant;
   }
@@ -211,14 +211,17 @@ class Translator {
 
   static bool is_widening(Oid from, Oid to) {
     if (find_element(from) != nullptr && find_element(to) != nullptr)
-      return is_widening(find_element(from)->oid, find_element(to)->oid);
+      return kind_of(find_element(from)->oid) == kind_of(find_element(to)->oid) ||
+             is_widening(find_element(from)->oid, find_element(to)->oid);
+    // These casts change values.
+    if (from != to && (kind_of(to) == TypeKind::timestamp || to == oids::interval || to == oids::float4)) return false;
     return kind_of(from) == kind_of(to) || (kind_of(from) == TypeKind::integer && to == oids::int8);
   }
 
   PgResult<std::string> interval_parameter() {
     const std::size_t index = in_.take().parameter_index();
     in_.accept_all({"::", "interval"});
-    if (!inferred_.empty()) inferred_[index] = interval_oid;
+    if (!inferred_.empty()) inferred_[index] = oids::interval;
     HW_ASSIGN(const std::string text, interval_text(index < values_.size() ? values_[index] : Parameter{"1 ms"}));
     return fmt::format(" (INTERVAL {})", quote_string(text));
   }
@@ -226,7 +229,7 @@ class Translator {
   bool at_interval_parameter() const {
     const std::size_t index = in_.peek().parameter_index();
     return index < types_.size() &&
-           (types_[index] == interval_oid ||
+           (types_[index] == oids::interval ||
             (types_[index] == oids::unspecified && in_.peek(1).is("::") && in_.peek(2).is("interval")));
   }
 
@@ -260,7 +263,7 @@ class Translator {
   PgResult<Constant> take_array_literal() {
     const std::string& text = in_.take().value;
     const Oid type = take_cast().value_or(oids::text_array);
-    HW_ASSIGN(const Value value, decode_value(text, type, Format::text));
+    HW_ASSIGN(const Value value, decode_value(text, type, Format::text, zone_));
     return Constant{type, value};
   }
 
@@ -288,6 +291,7 @@ class Translator {
   std::span<const Oid> types_;
   std::span<const Parameter> values_;
   std::span<Oid> inferred_;
+  TimeZone zone_;
   bool keeps_case_ = false;
   PgToken previous_;
   std::vector<bool> brackets_;  // for each open one: whether it has become the list of IN
@@ -299,6 +303,7 @@ std::string implicit_name(const ExprPtr& expr) {
   if (expr->kind == ExprKind::aggregate_call) return implicit_name(split_aggregate(expr).call);
   if (is_over(*expr)) return implicit_name(split_over(*expr).call);
   if (expr->kind == ExprKind::exists_query) return "exists";
+  if (expr->kind == ExprKind::call && std::ranges::count(expr->names, "EXTRACT") > 0) return "extract";
   if (expr->kind == ExprKind::searched_case || expr->kind == ExprKind::simple_case) return "case";
   if (expr->kind == ExprKind::scalar_query) {
     const SelectItem& item = expr->query->select[0];
@@ -330,12 +335,13 @@ PgError Translation::error_of(const Error& error) const {
   return converted;
 }
 
-PgResult<Translation> translate(PgTokens in, std::span<const Oid> types, std::span<const Parameter> values) {
-  return Translator(std::move(in), types, values, {}).run();
+PgResult<Translation> translate(PgTokens in, std::span<const Oid> types, std::span<const Parameter> values,
+                                const TimeZone& zone) {
+  return Translator(std::move(in), types, values, {}, zone).run();
 }
 
 PgResult<Translation> translate_with_placeholders(PgTokens in, std::span<Oid> types) {
-  return Translator(std::move(in), types, {}, types).run();
+  return Translator(std::move(in), types, {}, types, {}).run();
 }
 
 std::vector<PgColumn> result_columns(const Query& query, const Columns& columns) {

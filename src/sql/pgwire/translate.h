@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "sql/catalog/catalog.h"
+#include "sql/expression/expression_rules.h"
 #include "sql/pgwire/call.h"
 
 namespace highwater::sql::pg {
@@ -24,8 +25,9 @@ struct Translation {
   PgError error_of(const Error& error) const;
 };
 
-// A parameter without a value is NULL.
-PgResult<Translation> translate(PgTokens in, std::span<const Oid> types, std::span<const Parameter> values);
+// A parameter without a value is NULL. An instant without an offset is in `zone`.
+PgResult<Translation> translate(PgTokens in, std::span<const Oid> types, std::span<const Parameter> values,
+                                const TimeZone& zone = {});
 
 // For infer_parameter_types(): $1 becomes the column `$1`, or `$1[]` for the elements of an array. Sets the unspecified
 // types that a cast or LIMIT decides.
@@ -33,7 +35,8 @@ PgResult<Translation> translate_with_placeholders(PgTokens in, std::span<Oid> ty
 
 // Gives each unspecified parameter the type of what it is compared with, computed with or inserted into, or else text.
 // `statement` is parsed from the text with placeholders.
-void infer_parameter_types(const Statement& statement, const Catalog& catalog, std::span<Oid> types);
+void infer_parameter_types(const Statement& statement, const Catalog& catalog, const ExpressionRules& rules,
+                           std::span<Oid> types);
 
 // With PostgreSQL's names for the items that have no alias.
 std::vector<PgColumn> result_columns(const Query& query, const Columns& columns);

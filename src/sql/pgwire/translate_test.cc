@@ -16,8 +16,9 @@ std::string echo(Oid type, const std::string& text) {
   REQUIRE(encode_value(binary, *value, type, Format::binary));
   const Translation query =
       translate(*PgTokens::read("SELECT $1", 9), {&type, 1}, std::vector{Parameter{binary, Format::binary}}).value();
-  const BoundExpr bound =
-      bind_expression(*parse_statement({query.text}).value().query->select[0].expr, {.is_standard = true}).value();
+  const BoundExpr bound = bind_expression(*parse_statement({query.text}).value().query->select[0].expr,
+                                          {.rules = ExpressionRules().standard()})
+                              .value();
   REQUIRE(encode_value(result, bound.evaluate({}, error), oid_of(bound.type()), Format::text));
   return result + error;
 }
@@ -28,7 +29,7 @@ std::string inferred_types(std::string_view text) {
       std::make_shared<Source>(Source{.name = "T", .columns = *parse_schema("D DATE, K INT KEY, V DOUBLE")});
   std::vector<Oid> types(first_statement(text).parameters);
   const Translation translation = translate_with_placeholders(*PgTokens::read(text, 999), types).value();
-  infer_parameter_types(parse_statement({translation.text}).value(), catalog, types);
+  infer_parameter_types(parse_statement({translation.text}).value(), catalog, ExpressionRules().standard(), types);
   std::string names;
   for (const Oid type : types) names += type_text(type) + ';';
   return names;

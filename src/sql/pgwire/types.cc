@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "sql/types/database_type.h"
+
 namespace highwater::sql::pg {
 namespace {
 
@@ -21,6 +23,7 @@ constexpr PgType known_types[] = {
     {oids::timestamp, 1115, "timestamp", "timestamp without time zone", 8, 'D', TypeKind::timestamp},
     {oids::json, 199, "json", "json", -1, 'U', TypeKind::string},
     {oids::timestamptz, 1185, "timestamptz", "timestamp with time zone", 8, 'D', TypeKind::timestamp},
+    {oids::interval, 1187, "interval", "interval", 16, 'T', TypeKind::bigint},
     {oids::int2, oids::int2_array, "int2", "smallint", 2, 'N', TypeKind::integer},
     {oids::float4, 1021, "float4", "real", 4, 'N', TypeKind::float64},
     {oids::varchar, 1015, "varchar", "character varying", -1, 'S', TypeKind::string},
@@ -65,16 +68,27 @@ TypeKind kind_of(Oid type) {
   return find_element(type) != nullptr ? TypeKind::array : TypeKind::null;
 }
 
+Type scalar_type_of(Oid type) {
+  if (type == oids::timestamptz) return instant_type();
+  if (type == oids::timestamp) return local_time_type();
+  if (type == oids::interval) return duration_type();
+  return type == oids::float4 ? real_type() : kind_of(type);
+}
+
 Oid oid_of(const Type& type) {
   if (type.is(TypeKind::array) && !type.element().is_nested()) return find_scalar(oid_of(type.element()))->array;
   if (type.is_nested()) return oids::json;
+  if (is_instant(type)) return oids::timestamptz;
+  if (is_duration(type) || is_captured_duration(type)) return oids::interval;
+  if (is_real(type)) return oids::float4;
   const PgType* scalar = find_known(type.kind(), &PgType::kind);
   return scalar != nullptr ? scalar->oid : oids::text;
 }
 
 std::int32_t modifier_of(const Type& type) {
   const Type& scalar = type.is(TypeKind::array) ? type.element() : type;
-  return scalar.is(TypeKind::decimal) ? (scalar.precision() << 16 | scalar.scale()) + 4 : -1;
+  return scalar.is(TypeKind::decimal) && !has_varying_scale(scalar) ? (scalar.precision() << 16 | scalar.scale()) + 4
+                                                                    : -1;
 }
 
 std::string type_text(Oid type, std::int64_t modifier) {

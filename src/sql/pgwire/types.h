@@ -18,8 +18,8 @@ namespace oids {
 inline constexpr Oid unspecified = 0, boolean = 16, bytea = 17, character = 18, name = 19, int8 = 20, int2 = 21,
                      int4 = 23, regproc = 24, text = 25, oid = 26, json = 114, float4 = 700, float8 = 701,
                      unknown = 705, int2_array = 1005, text_array = 1009, bpchar = 1042, varchar = 1043, date = 1082,
-                     time = 1083, timestamp = 1114, timestamptz = 1184, numeric = 1700, regclass = 2205, regtype = 2206,
-                     uuid = 2950, jsonb = 3802, regnamespace = 4089;
+                     time = 1083, timestamp = 1114, timestamptz = 1184, interval = 1186, numeric = 1700,
+                     regclass = 2205, regtype = 2206, uuid = 2950, jsonb = 3802, regnamespace = 4089;
 }  // namespace oids
 
 struct PgType {
@@ -39,6 +39,8 @@ const PgType* find_element(Oid array);
 // TypeKind::null if the type is not known.
 TypeKind kind_of(Oid type);
 
+// With its database type. Not for numeric and arrays.
+Type scalar_type_of(Oid type);
 // An array of scalars is an array. Other nested types are json.
 Oid oid_of(const Type& type);
 // The precision and scale of a decimal as in pg_attribute.atttypmod, or -1.

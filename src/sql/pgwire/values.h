@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "sql/pgwire/types.h"
+#include "sql/types/postgres_time.h"
 
 namespace highwater::sql::pg {
 
@@ -16,10 +17,10 @@ enum class Format : std::uint8_t { text, binary };
 // Binary dates and timestamps count from 2000-01-01.
 inline constexpr std::int64_t epoch_days = 10'957;
 
-// `value` is not NULL. A json value is a string.
-PgResult<void> encode_value(std::string& out, const Value& value, Oid type, Format format);
+// `value` is not NULL. A json value is a string. `zone` is the session's.
+PgResult<void> encode_value(std::string& out, const Value& value, Oid type, Format format, const TimeZone& zone = {});
 // The result has kind_of(type). Times are rounded down to milliseconds. Arrays have one dimension.
-PgResult<Value> decode_value(std::string_view bytes, Oid type, Format format);
+PgResult<Value> decode_value(std::string_view bytes, Oid type, Format format, const TimeZone& zone = {});
 
 struct PgColumn {
   std::string name;
@@ -27,6 +28,7 @@ struct PgColumn {
   std::int32_t modifier = -1;
   Type source = {};  // the engine's type, which has the field names for json
   Format format = Format::text;
+  TimeZone zone = {};
 };
 
 // No format means text, and one applies to all columns.

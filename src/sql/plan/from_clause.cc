@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "common/foundation/base/whole_number.h"
 #include "sql/plan/join_order.h"
@@ -57,10 +58,55 @@ bool writes_stream(const RelationContext& context) {
 }
 
 SqlResult<void> FromClause::add_inputs() {
+  if (query_.is_union && !context_.rules.has_postgres_clauses)
+    return invalid(
+        "UNION without ALL needs a new materialized view or PostgreSQL's protocol. Write SELECT DISTINCT * FROM (... "
+        "UNION ALL ...).",
+        query_.from.position);
   HW_TRY(add_input(query_.from));
   for (Join& join : query_.joins) HW_TRY(add_input(join.right));
+  for (std::size_t i = 1; i < inputs_.size(); ++i) HW_TRY(merge_columns(i));
+  for (const Merged& merged : merged_) names_.add_outer(*make_column("", merged.name), merged.value);
   respell(query_, names_, context_);
   return {};
+}
+
+// Turns the USING of the join that adds this input into its condition.
+SqlResult<void> FromClause::merge_columns(std::size_t index) {
+  Join& join = query_.joins[index - 1];
+  const Position at = join.right.position;
+  if (join.using_columns.empty()) return {};
+  if (!context_.rules.has_postgres_clauses)
+    return invalid("USING needs a new materialized view or PostgreSQL's protocol. Write ON a.x = b.x.", at);
+  if (join.using_columns.size() > max_key_terms)
+    return invalid(fmt::format("USING takes at most {} columns.", max_key_terms), at);
+  Exprs terms;
+  for (const std::string& name : std::exchange(join.using_columns, {})) {
+    const auto has_column = [&](const Input& input) { return std::ranges::count(input.star, name) > 0; };
+    const auto earlier = std::ranges::find(merged_, name, &Merged::name);
+    const std::span<const Input> before = std::span(inputs_).first(index);
+    const auto owners = std::ranges::count_if(before, has_column);
+    if (!has_column(inputs_[index]) || owners != (earlier == merged_.end() ? 1 : std::ssize(earlier->columns)))
+      return invalid(ErrorCause::unknown_column,
+                     fmt::format("Each side of the join must have one column {}.", quote_identifier(name)), at);
+    Merged merged{name, make_column(std::ranges::find_if(before, has_column)->alias, name, at)};
+    merged.columns = {merged.value};
+    if (earlier != merged_.end()) {
+      merged = *earlier;
+      merged_.erase(earlier);
+    }
+    const ExprPtr right = merged.columns.emplace_back(make_column(inputs_[index].alias, name, at));
+    terms.push_back(make_operator(ExprKind::comparison, {merged.value, right}, "="));
+    if (join.kind == JoinKind::right) merged.value = right;
+    if (join.kind == JoinKind::outer) merged.value = make_call("COALESCE", {merged.value, right}, at);
+    merged_.insert(merged_.begin() + std::ssize(terms) - 1, std::move(merged));
+  }
+  join.condition = conjunction(terms);
+  return {};
+}
+
+bool FromClause::is_merged(const Expr& column) const {
+  return std::ranges::any_of(merged_, [&](const Merged& it) { return contains_expr(it.columns, column); });
 }
 
 UpperBounds FromClause::upper_bounds(const std::string& alias) const {
@@ -80,11 +126,11 @@ SqlResult<FromClause::Input> FromClause::read_source(const Relation& relation) c
   const auto node = std::make_shared<RelationNode>(*read_relation({relation.alias, source}));
   Input input{relation.alias, node};
   // For ksqlDB's operators and for a pull query, the bounds of a source's window are ordinary columns.
-  if (node->window && (is_ksql() || is_pull())) {
+  if (node->window && (context_.rules.keeps_record_keys || is_pull())) {
     node->keys[0].columns.resize(source->columns_of(RecordPart::key).size());
     node->window.reset();
   }
-  if (is_ksql()) return Input{relation.alias, node, ksql_star(*source, query_, context_.use)};
+  if (context_.rules.keeps_record_keys) return Input{relation.alias, node, ksql_star(*source, query_, context_.use)};
   for (const bool keys : {true, false}) {
     for (const Column& column : source->columns)
       if ((column.role == ColumnRole::key) == keys) input.star.push_back(column.name);
@@ -100,7 +146,7 @@ SqlResult<FromClause::Input> FromClause::read_source(const Relation& relation) c
 SqlResult<FromClause::Input> FromClause::read_subquery(const Relation& relation) const {
   RelationContext context = context_;
   if (relation.as_of) context.needs_stream = false;
-  if (inputs_.empty() && context.rules.is_standard() && closes_windows(query_)) context.needs_stream = true;
+  if (inputs_.empty() && context.rules.knows_event_time && closes_windows(query_)) context.needs_stream = true;
   Enclosing enclosing{.bounds = relation.column_names.empty() ? upper_bounds(relation.alias) : UpperBounds(),
                       .is_shared = context.needs_stream == writes_stream(context) && !relation.is_lateral};
   Input input{relation.alias};
@@ -164,7 +210,7 @@ SqlResult<void> FromClause::add_input(Relation& relation) {
     return invalid("Two sources have the same alias.", relation.position);
   HW_ASSIGN(Input input, read(relation));
   names_.add_alias(relation.alias);
-  if (is_ksql()) names_.add_synonym(relation.name, relation.alias);
+  if (context_.rules.has_ksql_names) names_.add_synonym(relation.name, relation.alias);
   if (relation.unnest) {
     names_.add(relation.alias, relation.column);
   } else {

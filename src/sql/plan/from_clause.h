@@ -24,6 +24,13 @@ class FromClause {
     Exprs correlation;  // equalities with earlier inputs, unresolved
   };
 
+  // The one column that USING makes of those with its name.
+  struct Merged {
+    std::string name;
+    ExprPtr value;
+    Exprs columns;
+  };
+
   // All arguments outlive it. `outer` is null for the outermost SELECT.
   FromClause(Query& query, const RelationContext& context, const Enclosing* outer, NameScope& names,
              RelationPtr& result, SubqueryPlanner& subqueries)
@@ -32,15 +39,17 @@ class FromClause {
   // Fills `names`.
   SqlResult<void> add_inputs();
   // Then sets `result`, and resolves the query's WHERE.
-  SqlResult<void> join() { return is_ksql() ? join_records() : join_inputs(); }
+  SqlResult<void> join() { return context_.rules.keeps_record_keys ? join_records() : join_inputs(); }
   SqlResult<ExprPtr> resolve_scalar(const ExprPtr& expr, std::string_view clause) const;
 
   std::span<const Input> inputs() const { return inputs_; }
+  // In the order of a star.
+  std::span<const Merged> merged() const { return merged_; }
+  bool is_merged(const Expr& column) const;
   // The column that a join has added for its key, or null.
   const ExprPtr& synthetic_key() const { return synthetic_key_; }
 
  private:
-  bool is_ksql() const { return context_.rules.is_ksql; }
   bool is_pull() const { return context_.use == QueryUse::pull; }
 
   UpperBounds upper_bounds(const std::string& alias) const;
@@ -49,6 +58,7 @@ class FromClause {
   std::vector<std::string> aliases() const;
   SqlResult<Input> read(const Relation& relation) const;
   SqlResult<void> add_input(Relation& relation);
+  SqlResult<void> merge_columns(std::size_t index);
   std::size_t last_input_of(const ExprPtr& term) const;
   SqlResult<void> join_records();
   bool moves_into_join(const ExprPtr& term) const;
@@ -65,6 +75,7 @@ class FromClause {
   RelationPtr& result_;
   SubqueryPlanner& subqueries_;
   std::vector<Input> inputs_;
+  std::vector<Merged> merged_;
   ExprPtr synthetic_key_;
 };
 

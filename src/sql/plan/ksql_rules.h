@@ -1,5 +1,5 @@
 // Where ksqlDB differs: what it refuses, the order of its stars, its keys, and joins of records by their keys. The
-// binder calls these for a query with Rules::is_ksql, which is one SELECT over sources.
+// binder calls these for a query with Rules::keeps_record_keys, which is one SELECT over sources.
 #pragma once
 
 #include <span>

@@ -119,7 +119,7 @@ class KsqlStepBuilder {
   // Clients differ in how they partition keys: librdkafka's default is not Java's, which queries use.
   void restore_partitioning(Flow& side, const std::string& name, bool accepts_other_partitioners = false) {
     Partitioning& by = side.partitioning;
-    if (!by.source || by.is_repartitioned || !has_unknown_placement(*by.source, context_.rules.version)) return;
+    if (!by.source || by.is_repartitioned || !has_unknown_placement(*by.source, context_.rules)) return;
     by.is_repartitioned = true;
     add(side, RepartitionStep{name, by.source->partitions, by.source, accepts_other_partitioners},
         accepts_other_partitioners ? name + ", IF THE TOPIC HAS SEVERAL PARTITIONERS" : name);
@@ -181,7 +181,7 @@ class KsqlStepBuilder {
     HW_ASSIGN(Flow flow, build(*node.inputs[0]));
     Scope names = scope(flow.row);
     // A pull query on a stream filters as one on a table does.
-    if (context_.use == QueryUse::push && query_.emit == Emit::none) names.is_standard = true;
+    if (context_.use == QueryUse::push && query_.emit == Emit::none) names.rules = names.rules.standard();
     HW_ASSIGN(const BoundExpr predicate, bind_predicate(*filter.condition, names, filter.clause));
     add(flow, FilterStep{predicate}, to_sql(*filter.condition));
     return flow;
@@ -236,8 +236,7 @@ class KsqlStepBuilder {
                       written->text),
           written->position);
     }
-    if (flow.kind == SourceKind::table && plan_.rules.version > PlanVersion::original)
-      bound.retract_exactly(written->text);
+    if (flow.kind == SourceKind::table && plan_.rules.retracts_exactly) bound.retract_exactly(written->text);
     if (!parts.filter) return bound;
     HW_ASSIGN(const BoundExpr gate, bind_predicate(*parts.filter, scope(flow.row), "FILTER"));
     return gate_aggregate(bound, gate);

@@ -42,8 +42,8 @@ struct RepartitionStep {
 };
 
 // Whether the plan must allow for producers that differ in how they partition keys. Queries use Java's partitioner.
-inline bool has_unknown_placement(const Source& source, PlanVersion version) {
-  return version >= PlanVersion::standard && !source.derived && source.partitions > 1;
+inline bool has_unknown_placement(const Source& source, const Rules& rules) {
+  return rules.allows_for_partitioners && !source.derived && source.partitions > 1;
 }
 
 struct TableStep {
@@ -132,9 +132,7 @@ struct Plan {
   Analysis analysis;
   Rules rules;
   bool is_relational = false;  // it has the steps of relational_steps.h
-  // Keeps the stores and topics of releases whose operators did not wait for delayed rows.
-  bool is_legacy = false;
-  std::vector<Step> steps;  // inputs come first
+  std::vector<Step> steps;     // inputs come first
   // A persistent query has its keys first, and its last step yields the value columns. A push query has the order of
   // SELECT, and its last step yields all columns.
   Columns columns;

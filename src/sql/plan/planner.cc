@@ -35,16 +35,14 @@ SqlResult<BoundQuery> bind_in(const Query& query, const RelationContext& context
 
 SqlResult<PlanPtr> plan_in(const Query& query, const RelationContext& context) {
   HW_ASSIGN(const BoundQuery bound, bind_in(query, context));
-  const auto plan = std::make_shared<Plan>(Plan{.analysis = bound.analysis,
-                                                .rules = context.rules,
-                                                .is_relational = !context.rules.is_ksql,
-                                                .is_legacy = context.rules.version == PlanVersion::original});
+  const auto plan = std::make_shared<Plan>(
+      Plan{.analysis = bound.analysis, .rules = context.rules, .is_relational = !context.rules.keeps_record_keys});
   for (const ResultColumn& column : bound.analysis.columns)
     if (context.sink != nullptr && bound.analysis.kind == SourceKind::stream &&
         is_event_time(*bound.input, *column.expr))
       plan->time_columns.insert(column.name);
   HW_TRY(read_error_settings(context.properties, *plan));
-  HW_TRY(context.rules.is_ksql ? add_ksql_steps(bound, context, *plan) : add_result_steps(bound, context, *plan));
+  HW_TRY(plan->is_relational ? add_result_steps(bound, context, *plan) : add_ksql_steps(bound, context, *plan));
   keep_windows_of_view(*plan, state_ttl(context.properties));
   return plan;
 }
@@ -53,18 +51,12 @@ SqlResult<PlanPtr> plan_in(const Query& query, const RelationContext& context) {
 
 SqlResult<BoundQuery> bind_query(const Query& query, const Catalog& catalog, const Properties& properties,
                                  QueryUse use) {
-  return bind_in(query,
-                 {catalog, properties, use, nullptr, choose_rules(query, catalog, use, nullptr, PlanVersion::current)});
+  return bind_in(query, {catalog, properties, use, nullptr, choose_rules(query, catalog, properties, use)});
 }
 
 SqlResult<PlanPtr> plan_query(const Query& query, const Catalog& catalog, const Properties& properties, QueryUse use,
                               const Source* sink, PlanVersion version) {
-  RelationContext context{catalog, properties, use, sink, choose_rules(query, catalog, use, sink, version)};
-  // The groups of ksqlDB's operators cannot expire.
-  const SourcePtr first = catalog.find_source(query.from.name);
-  if (version >= PlanVersion::standard && state_ttl(properties) && !query.group_by.empty() && !query.window && first &&
-      first->kind == SourceKind::stream)
-    context.rules.is_ksql = false;
+  RelationContext context{catalog, properties, use, sink, choose_rules(query, catalog, properties, use, sink, version)};
   if (context.rules.is_view) {
     // It is a table if it can be. A replay must choose as its creation did, when the kind was unknown.
     Source table = *sink;
@@ -73,14 +65,15 @@ SqlResult<PlanPtr> plan_query(const Query& query, const Catalog& catalog, const 
   }
   SqlResult<PlanPtr> plan = plan_in(query, context);
   const bool fits = plan && (sink == nullptr || sink->kind == (*plan)->analysis.kind);
-  if (fits || !context.rules.is_ksql || !may_be_standard(query, catalog)) return plan;
-  context.rules.is_ksql = false;
+  const std::optional<Rules> other = fits ? std::nullopt : second_choice(context.rules, query, catalog);
+  if (!other) return plan;
+  context.rules = *other;
   return plan_in(query, context);
 }
 
 SqlResult<PlanPtr> plan_source_table(const SourcePtr& table, const Properties& properties, PlanVersion version) {
   const auto plan = std::make_shared<Plan>(Plan{.analysis = {.sources = {{table->name, table}}, .kind = table->kind},
-                                                .rules = {PlanVersion::ordered, true},
+                                                .rules = source_table_rules(PlanVersion::ordered),
                                                 .columns = table->columns,
                                                 .window = table->window});
   Columns stored = table->columns;
@@ -93,7 +86,7 @@ SqlResult<PlanPtr> plan_source_table(const SourcePtr& table, const Properties& p
                          .key_width = table->columns.size() - stored.size(),
                          .width = stored.size(),
                          .schema = row.text()});
-  if (has_unknown_placement(*table, version) && !table->window) {
+  if (has_unknown_placement(*table, source_table_rules(version)) && !table->window) {
     Step moved = plan->steps.back();
     moved.operation = RepartitionStep{moved.detail = "source", table->partitions, table};
     moved.inputs = {0};

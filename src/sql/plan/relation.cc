@@ -58,7 +58,7 @@ RowWindow window_of(const std::string& alias, SourceWindow shape, std::optional<
 SqlResult<Type> check_aggregate(const ExprPtr& written, const RelationNode& input, const Query& query,
                                 const RelationContext& context) {
   const auto [call, is_distinct, filter] =
-      split_aggregate(context.rules.is_ksql ? with_rowtime(written, query) : written);
+      split_aggregate(context.rules.has_ksql_groups ? with_rowtime(written, query) : written);
   if (call->args.empty() && (is_distinct || call->text != "COUNT"))
     return invalid(call->text + " needs an argument here.", call->position);
   HW_ASSIGN(const BoundAggregate bound, bind_aggregate(*call, context.scope(input.row)));
@@ -69,7 +69,7 @@ SqlResult<Type> check_aggregate(const ExprPtr& written, const RelationNode& inpu
     if (query.window && query.window->kind == WindowKind::session)
       return invalid("DISTINCT is not available in session windows. See COLLECT_SET.", call->position);
   }
-  const bool keeps_values = !context.rules.is_ksql && (call->text == "MIN" || call->text == "MAX");
+  const bool keeps_values = !context.rules.has_ksql_groups && (call->text == "MIN" || call->text == "MAX");
   if (input.changes && !bound.function->can_undo() && !keeps_values) {
     return invalid(fmt::format("{} cannot aggregate a table, because it cannot retract a changed row.", call->text),
                    call->position);
@@ -102,8 +102,7 @@ RelationPtr share(RelationNode node) { return std::make_shared<RelationNode>(std
 
 Scope RelationContext::scope(const Layout& row) const {
   Scope result = row.scope(catalog, properties);
-  result.is_standard = rules.is_standard() || rules.had_subquery;
-  result.follows_postgres = result.is_standard && rules.version >= PlanVersion::postgres;
+  result.rules = rules.expressions;
   return result;
 }
 
@@ -126,7 +125,7 @@ const RowKey* RelationNode::key_within(const Exprs& expressions) const {
 
 SqlResult<BoundExpr> RelationContext::bind(const ExprPtr& expr, const RelationNode& input) const {
   HW_ASSIGN(BoundExpr bound, bind_expression(*expr, scope(input.row)));
-  const Expr* call = input.changes && !rules.is_ksql ? varying_call(*expr, input, catalog) : nullptr;
+  const Expr* call = input.changes && !rules.keeps_record_keys ? varying_call(*expr, input, catalog) : nullptr;
   if (call == nullptr) return bound;
   return invalid(
       fmt::format("{} cannot be used on a table here, because a changed row must be retracted as it was computed.",
@@ -235,7 +234,7 @@ RelationPtr read_relation(const AliasedSource& from) {
 SqlResult<RelationPtr> filter_relation(RelationPtr input, const Exprs& terms, std::string_view clause,
                                        const RelationContext& context) {
   Exprs rest = terms;
-  if (context.rules.is_standard()) {
+  if (context.rules.has_time_filters) {
     HW_ASSIGN(input, time_filter_relation(input, rest, context));
   }
   const ExprPtr condition = conjunction(rest);
@@ -266,7 +265,7 @@ SqlResult<RelationPtr> project_relation(const RelationPtr& input, const Exprs& c
 }
 
 SqlResult<RelationPtr> explode_relation(const RelationPtr& input, const Exprs& calls, const RelationContext& context) {
-  if (input->changes && !context.rules.is_standard())
+  if (input->changes && !context.rules.explodes_tables)
     return invalid("Table functions apply only to a stream without GROUP BY.", calls[0]->position);
   RelationNode node = above(input, RelationNode::Explode{calls});
   for (const ExprPtr& call : calls) {
@@ -281,9 +280,9 @@ SqlResult<RelationPtr> explode_relation(const RelationPtr& input, const Exprs& c
 
 SqlResult<RelationPtr> group_relation(const RelationPtr& input, const Query& query, const Query* written,
                                       const Exprs& calls, const RelationContext& context) {
-  if (!context.rules.is_ksql) HW_TRY(check_key_terms(query.group_by, "GROUP BY"));
+  if (!context.rules.keeps_record_keys) HW_TRY(check_key_terms(query.group_by, "GROUP BY"));
   RelationNode::Group group{query.group_by, calls, query.window, query.emit == Emit::final, {}, written};
-  group.drops_null_keys = !context.rules.is_standard();
+  group.drops_null_keys = !context.rules.null_is_group;
   if (!query.window && context.use != QueryUse::pull) {
     if (group.is_final || context.needs_stream) group.closing = closing_window(group.key, *input);
     if (group.is_final && !group.closing) {
@@ -296,7 +295,7 @@ SqlResult<RelationPtr> group_relation(const RelationPtr& input, const Query& que
   }
   // In ksqlDB, final windows are a table too.
   RelationNode node{.inputs = {input},
-                    .changes = context.use != QueryUse::pull && (!group.is_final || context.rules.is_ksql)};
+                    .changes = context.use != QueryUse::pull && (!group.is_final || context.rules.keeps_record_keys)};
   if (const auto& window = input->window; window && !query.window && determines(group.key, window->key())) {
     for (const Exprs& bound : {window->starts, window->ends})
       for (const ExprPtr& expr : bound)
@@ -338,7 +337,7 @@ SqlResult<RelationPtr> rank_relation(const RelationPtr& input, const ExprPtr& ca
   HW_TRY(check_sortable(rank.order, *input, context));
   const auto is_time = [&](const Expr& expr) {
     return (expr.kind == ExprKind::column && expr.text == "ROWTIME" && input->row.count_columns("ROWTIME") == 1) ||
-           (context.rules.is_standard() && is_event_time(*input, expr));
+           (context.rules.knows_event_time && is_event_time(*input, expr));
   };
   const bool by_time = order.empty() || (order.size() == 1 && !order[0].descends && is_time(*order[0].expr));
   rank.keeps_first = by_time && limit == 1 && !input->changes && context.needs_stream;

@@ -7,6 +7,7 @@
 #include "sql/plan/event_time.h"
 #include "sql/plan/join_order.h"
 #include "sql/plan/standard_relations.h"
+#include "sql/types/database_type.h"
 
 namespace highwater::sql {
 namespace {
@@ -120,8 +121,9 @@ class JoinBuilder {
   // Between two growing inputs, the work would be quadratic.
   SqlResult<void> join_in_one_task() {
     const bool has_single_row = left_->key_within({}) != nullptr || right_->key_within({}) != nullptr;
-    if (!context_.rules.is_standard() || join_.kind == JoinKind::outer ||
-        !(has_single_row || context_.allows_cross_join)) {
+    const bool joins_table = context_.rules.has_postgres_clauses && (left_->changes || right_->changes);
+    if (!context_.rules.joins_any_inputs || join_.kind == JoinKind::outer ||
+        !(has_single_row || joins_table || context_.allows_cross_join)) {
       return refuse(fmt::format("A join needs an equality between {} and a source before it.",
                                 quote_identifier(written_.right.alias)));
     }
@@ -211,24 +213,24 @@ class JoinBuilder {
 
   // Where a lookup is not possible or not meant, the result changes with the table.
   bool follows_table() const {
-    if (!context_.rules.is_standard() || context_.needs_stream || written_.right.as_of) return false;
+    if (!context_.rules.joins_any_inputs || context_.needs_stream || written_.right.as_of) return false;
     return context_.rules.is_view || written_.right.is_lateral || keeps_right() ||
            right_->key_within(join_.right) == nullptr;
   }
 
   SqlResult<void> choose_kind() {
     if (written_.right.as_of) HW_TRY(choose_version());
-    if (!join_.within && context_.rules.is_standard()) apply_time_bounds();
+    if (!join_.within && context_.rules.knows_event_time) apply_time_bounds();
     if (join_.within) {
       if (left_->changes || right_->changes) return refuse("WITHIN applies only to a join of two streams.");
       if (join_.condition && join_.kind != JoinKind::inner)
         return refuse("The condition of an outer join with WITHIN can have only equalities between its sides.");
       // Without a grace period, it would emit each row that has no partner yet.
-      if (join_.kind != JoinKind::inner && !join_.within->grace && context_.rules.is_standard())
+      if (join_.kind != JoinKind::inner && !join_.within->grace && context_.rules.joins_any_inputs)
         join_.within->grace = 0;
       return {};
     }
-    if (left_->changes && !is_table(*right_) && (!context_.rules.is_standard() || context_.needs_stream))
+    if (left_->changes && !is_table(*right_) && (!context_.rules.joins_any_inputs || context_.needs_stream))
       return refuse("A table cannot be joined to a stream. Name the stream first.");
     const bool joins_windows = is_table(*left_) && left_->window && right_->window && !written_.right.as_of;
     join_.is_lookup = !left_->changes && right_->changes && !joins_windows && !follows_table();
@@ -342,6 +344,12 @@ class JoinBuilder {
       if (left.type().is(TypeKind::float64) && right.type().is(TypeKind::float64)) {
         join_.left[i] = plus_zero(join_.left[i]);
         join_.right[i] = plus_zero(join_.right[i]);
+      }
+      if (context_.rules.expressions.zone.id() != "UTC" && is_instant(left.type()) != is_instant(right.type()) &&
+          left.type() == right.type()) {
+        ExprPtr& other = is_instant(left.type()) ? join_.right[i] : join_.left[i];
+        const auto instant = std::make_shared<TypeName>(TypeName{.name = "TIMESTAMP WITH TIME ZONE"});
+        other = make_expr({.kind = ExprKind::cast, .args = {other}, .type = instant, .position = other->position});
       }
       if (left.type() == right.type()) continue;
       const auto type = common_type(left.type(), right.type());

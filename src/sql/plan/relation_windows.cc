@@ -62,7 +62,8 @@ SqlResult<RelationPtr> windows_relation(const RelationPtr& input, const TableWin
         at);
   }
   RelationNode node = above(input, RelationNode::Windows{window});
-  for (const ExprPtr& column : window_columns()) node.row.add(column, TypeKind::timestamp);
+  const Type bound = time.type().is(TypeKind::timestamp) ? time.type() : TypeKind::timestamp;
+  for (const ExprPtr& column : window_columns()) node.row.add(column, bound);
   if (window.slide == window.size) return share(std::move(node));
   for (RowKey& key : node.keys) {
     if (key.is_unique) key.columns.push_back(window_columns());

@@ -74,7 +74,6 @@ class SelectResolver {
   }
 
  private:
-  bool is_ksql() const { return context_.rules.is_ksql; }
   bool is_pull() const { return context_.use == QueryUse::pull; }
   bool is_persistent() const { return context_.use == QueryUse::persistent; }
   // Otherwise the server applies ORDER BY and LIMIT to the rows that it sends.
@@ -94,7 +93,7 @@ class SelectResolver {
       return invalid("In this subquery, LIMIT needs ORDER BY, and OFFSET is not supported. Use ROW_NUMBER().", at);
     if (is_persistent() && outer_ == nullptr && context_.needs_stream && !query_.order_by.empty())
       return invalid("A stream cannot have ORDER BY, because it never ends.", query_.order_by[0].expr->position);
-    if (query_.emit == Emit::final && !query_.window && (is_ksql() || is_pull()))
+    if (query_.emit == Emit::final && !query_.window && (context_.rules.has_ksql_groups || is_pull()))
       return invalid("EMIT FINAL needs a windowed aggregation.", at);
     HW_TRY(check_result_clauses(query_, context_.use));
     return query_.window ? check_window(*query_.window) : SqlResult<void>();
@@ -131,7 +130,7 @@ class SelectResolver {
   SqlResult<void> resolve_groups() {
     const Exprs results = selected();
     for (ExprPtr& key : query_.group_by) {
-      const ExprPtr named = context_.rules.version >= PlanVersion::standard ? selected_as(*key) : nullptr;
+      const ExprPtr named = context_.rules.groups_by_position ? selected_as(*key) : nullptr;
       if (!named || (key->kind == ExprKind::column && names_.count(key->text) == 1)) continue;
       const auto is_named = [&](const ExprPtr& other) {
         return same_expr(*names_.resolve(other, "").value_or(other), *named);
@@ -174,6 +173,22 @@ class SelectResolver {
     return {};
   }
 
+  // A group by the primary key of a table has one value of each of its columns.
+  void group_by_determined_columns(const Exprs& results) {
+    const auto is_known = [&](const Expr& expr) {
+      return contains_expr(aggregates_, expr) || contains_expr(query_.group_by, expr);
+    };
+    const Exprs parts = find_all(results, [&](const Expr& it) { return it.kind == ExprKind::column || is_known(it); });
+    for (const FromClause::Input& input : from_.inputs()) {
+      const auto* read = input.relation ? std::get_if<RelationNode::Read>(&input.relation->operation) : nullptr;
+      if (read == nullptr || read->from.source->kind != SourceKind::table || read->from.source->window) continue;
+      const auto is_grouped = [&](const Column& key) { return is_known(*make_column(input.alias, key.name)); };
+      if (!std::ranges::all_of(read->from.source->columns_of(RecordPart::key), is_grouped)) continue;
+      for (const ExprPtr& part : parts)
+        if (part->qualifier == input.alias && !is_known(*part)) query_.group_by.push_back(part);
+    }
+  }
+
   SqlResult<RelationPtr> group_rows() const {
     Query grouped = query_;
     for (const ExprPtr& key : is_expression() ? correlated_ : Exprs())
@@ -195,18 +210,19 @@ class SelectResolver {
     Exprs results = selected();
     if (query_.having) results.push_back(query_.having);
     aggregates_ = calls_in(results, FunctionKind::aggregate);
-    if (query_.group_by.empty() && (aggregates_.empty() || is_ksql())) {
+    if (query_.group_by.empty() && (aggregates_.empty() || context_.rules.has_ksql_groups)) {
       if (query_.having) return invalid("HAVING needs a GROUP BY clause.", query_.having->position);
       if (query_.window) return invalid("WINDOW needs a GROUP BY clause or an aggregate.", query_.window->position);
     }
     for (const ExprPtr& call : aggregates_)
       for (const ExprPtr& arg : call->args) HW_TRY(check_scalar(arg, "an argument of " + call->text));
-    if (is_ksql()) HW_TRY(check_ksql_groups(query_, results, *result_, context_));
+    if (context_.rules.has_ksql_groups) HW_TRY(check_ksql_groups(query_, results, *result_, context_));
     if (query_.group_by.empty() && aggregates_.empty()) return {};
     for (const ExprPtr& column : columns_in(query_.group_by)) {
       if (query_.window && is_window_bound(column->text))
         return invalid(fmt::format("A query with WINDOW cannot group by {}.", column->text), column->position);
     }
+    if (context_.rules.has_postgres_clauses) group_by_determined_columns(results);
     HW_ASSIGN(result_, group_rows());
     for (const ExprPtr& expr : results) HW_TRY(check_grouped(expr));
     return subqueries_.filter(and_terms(query_.having), "HAVING");
@@ -219,7 +235,7 @@ class SelectResolver {
       return invalid("PARTITION BY applies only to a stream without GROUP BY.", query_.partition_by[0]->position);
     const Exprs key = partition_key(query_);
     auto relation = std::make_shared<RelationNode>(*result_);
-    if (is_ksql()) {
+    if (context_.rules.keeps_record_keys) {
       relation->operation = RelationNode::Rekey{key};
       relation->inputs = {result_};
     } else {

@@ -15,12 +15,13 @@ class ResultKeyChooser {
       : bound_(bound), columns_(bound.analysis.columns), input_(bound.input), key_(bound.key), context_(context) {}
 
   SqlResult<void> choose() {
-    const bool may_be_table = !context_.rules.is_ksql && std::ranges::any_of(input_->keys, &RowKey::is_unique);
+    const bool may_be_table =
+        !context_.rules.keeps_record_keys && std::ranges::any_of(input_->keys, &RowKey::is_unique);
     const bool wants_table =
         context_.sink != nullptr ? context_.sink->kind == SourceKind::table : bound_.analysis.query.emit == Emit::final;
     is_table_ = input_->changes || (may_be_table && wants_table);
     bound_.analysis.kind = is_table_ ? SourceKind::table : SourceKind::stream;
-    if (context_.rules.is_ksql) {
+    if (context_.rules.keeps_record_keys) {
       HW_ASSIGN(const std::size_t width, mark_ksql_key(bound_, context_.use));
       return is_persistent() ? order_stored_columns(width) : SqlResult<void>();
     }
@@ -83,7 +84,7 @@ class ResultKeyChooser {
       }
       // A record needs a value.
       const auto is_key = [&](const ResultColumn& column) { return contains_expr(chosen->columns, *column.expr); };
-      if (is_persistent() && context_.rules.is_standard() && chosen->columns.size() == columns_.size() &&
+      if (is_persistent() && context_.rules.generates_keys && chosen->columns.size() == columns_.size() &&
           std::ranges::all_of(columns_, is_key))
         continue;
       key_ = std::move(*chosen);
@@ -97,7 +98,7 @@ class ResultKeyChooser {
     }
     if (!is_table_) return {};
     const bool writes_stream = context_.sink != nullptr && context_.sink->kind == SourceKind::stream;
-    if (context_.rules.is_standard() && input_->changes && !writes_stream && (!first_error || context_.rules.is_view))
+    if (context_.rules.generates_keys && input_->changes && !writes_stream && (!first_error || context_.rules.is_view))
       return generate_key();
     if (context_.rules.is_view) {
       is_table_ = false;
@@ -215,7 +216,7 @@ SqlResult<void> add_result_steps(const BoundQuery& bound, const RelationContext&
     column.expr = tombstone_source(*column.expr, window);
   }
   const bool is_table = plan.analysis.kind == SourceKind::table;
-  const bool keeps_null_key = context.sink != nullptr ? context.sink->holds_null_key() : context.rules.is_standard();
+  const bool keeps_null_key = context.sink != nullptr ? context.sink->holds_null_key() : context.rules.null_is_group;
   plan.steps.push_back({.operation = ResultStep{is_table && is_persistent, is_table && keeps_null_key},
                         .inputs = {plan.steps.size() - 1},
                         .kind = plan.analysis.kind,

@@ -82,9 +82,11 @@ class SelectList {
     }
     Exprs keys;
     if (only.empty() || from_.inputs().size() == 1) {
-      if (context_.rules.is_ksql) keys = partition_key(query_);
+      if (context_.rules.has_ksql_names) keys = partition_key(query_);
       if (from_.synthetic_key() && !contains_expr(keys, *from_.synthetic_key())) keys.push_back(from_.synthetic_key());
     }
+    for (const FromClause::Merged& merged : from_.merged())
+      if (only.empty()) HW_TRY(add_column(merged.name, merged.value, item.position));
     Exprs all = keys;
     for (const FromClause::Input& input : from_.inputs()) {
       if (!only.empty() && input.alias != only) continue;
@@ -92,7 +94,8 @@ class SelectList {
       if (input.relation && input.relation->window && outer_ == nullptr && context_.use == QueryUse::push)
         star.insert(star.end(), {"WINDOWSTART", "WINDOWEND"});
       for (const std::string& name : star)
-        if (const ExprPtr column = make_column(input.alias, name, item.position); !contains_expr(keys, *column))
+        if (const ExprPtr column = make_column(input.alias, name, item.position);
+            !contains_expr(keys, *column) && !(only.empty() && from_.is_merged(*column)))
           all.push_back(column);
     }
     for (const ExprPtr& expr : all) HW_TRY(add_column(name_of(*expr, true), expr, item.position));
@@ -102,7 +105,7 @@ class SelectList {
   SqlResult<void> add_fields(const ExprPtr& expr, Position at) {
     HW_ASSIGN(const Type type, struct_type(expr, row_, context_));
     for (const Type::Field& field : type.fields()) {
-      if (is_system_column(field.name) && !context_.rules.is_ksql) return reserved_name(field.name, at);
+      if (is_system_column(field.name) && !context_.rules.has_ksql_names) return reserved_name(field.name, at);
       const Expr read{.kind = ExprKind::field, .text = field.name, .args = {expr}, .position = at};
       HW_TRY(add_column(field.name, make_expr(read), at));
     }
@@ -113,9 +116,12 @@ class SelectList {
     if (item.kind == SelectItem::Kind::all_columns) return add_star(item);
     HW_ASSIGN(const ExprPtr expr, names_.resolve(item.expr, "SELECT"));
     if (item.kind == SelectItem::Kind::all_fields) return add_fields(expr, item.position);
-    const std::string name = item.alias.empty() ? name_of(*expr) : item.alias;
+    // A FULL JOIN with USING makes a call of a column.
+    const bool is_merged = item.expr->kind == ExprKind::column && expr->kind == ExprKind::call;
+    const std::string name = !item.alias.empty() ? item.alias : name_of(is_merged ? *item.expr : *expr);
     const bool has_own_name = expr->kind == ExprKind::column && expr->text == name;
-    if (!is_system_column(name) || (has_own_name && !(context_.rules.is_ksql && context_.use == QueryUse::persistent)))
+    if (!is_system_column(name) ||
+        (has_own_name && !(context_.rules.has_ksql_names && context_.use == QueryUse::persistent)))
       return add_column(name, expr, item.position);
     // The bounds of an aggregate's window are columns of its result anyway.
     if (has_own_name && is_window_bound(name) && query_.window) return {};

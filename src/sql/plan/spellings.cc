@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "sql/plan/standard_relations.h"
+#include "sql/syntax/parser.h"
 
 namespace highwater::sql {
 namespace {
@@ -35,7 +36,9 @@ ExprPtr respelled_column(const ExprPtr& column, const NameScope& names, const Re
   if (column->qualifier.empty() && column->text == "CURRENT_TIMESTAMP") return make_call("NOW", {}, column->position);
   if (column->qualifier.empty() && column->text == "CURRENT_DATE" && names.count("current_date") == 0)
     return cast_to(make_call("NOW", {}, column->position), TypeKind::date).value_or(column);
-  if (context.rules.is_ksql) return column;
+  if (const std::string upper = upper_case(column->text); context.rules.finds_mixed_case && names.count(upper) > 0)
+    return make_column(column->qualifier, upper, column->position);
+  if (context.rules.has_ksql_names) return column;
   // PostgreSQL folds unquoted names to lower case, so there x and "x" are the same.
   std::string lower = column->text;
   for (char& c : lower) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
@@ -43,13 +46,39 @@ ExprPtr respelled_column(const ExprPtr& column, const NameScope& names, const Re
   return names.count(other) > 0 ? make_column(column->qualifier, other, column->position) : column;
 }
 
+// Equal expressions are computed once, but `a || b` is not CONCAT(a, b), and a day is not always 24 hours. The result
+// is the qualifier that tells them apart, or nothing.
+std::string distinction_of(const Expr& expr, const ExpressionRules& rules) {
+  if (!rules.postgres_types || !expr.qualifier.empty()) return {};
+  if (expr.calendar_days != 0 && rules.zone.id() != "UTC") return std::to_string(expr.calendar_days) + " days";
+  return expr.kind == ExprKind::call && !expr.names.empty() ? expr.names[0] : "";
+}
+
+// Only a literal keeps its months and days. Null for other expressions.
+ExprPtr as_interval_literal(const Expr& expr) {
+  if (expr.kind != ExprKind::cast || expr.type->name != "INTERVAL" || expr.args[0]->kind != ExprKind::string_literal)
+    return nullptr;
+  const SqlResult<ExprPtr> parsed = parse_expression("INTERVAL " + quote_string(expr.args[0]->text));
+  if (!parsed) return nullptr;
+  Expr interval = **parsed;
+  interval.position = expr.position;
+  return make_expr(std::move(interval));
+}
+
 ExprPtr respelled(const ExprPtr& expr, const NameScope& names, const RelationContext& context) {
   return rewrite(expr, [&](const ExprPtr& node) -> ExprPtr {
     if (node->kind == ExprKind::call && !node->args.empty() && node->args[0]->kind == ExprKind::interval_unit &&
         !node->args[0]->names.empty() && context.catalog.functions.contains(node->text))
       return respelled(without_time_unit(*node), names, context);
-    if (context.rules.version < PlanVersion::standard) return nullptr;
+    if (!context.rules.takes_other_spellings) return nullptr;
     if (node->kind == ExprKind::column) return respelled_column(node, names, context);
+    if (const ExprPtr interval = context.rules.expressions.postgres_types ? as_interval_literal(*node) : nullptr)
+      return respelled(interval, names, context);
+    if (std::string distinction = distinction_of(*node, context.rules.expressions); !distinction.empty()) {
+      Expr marked = *node;
+      marked.qualifier = std::move(distinction);
+      return respelled(make_expr(std::move(marked)), names, context);
+    }
     if (has_pattern_after_text(*node, context)) {
       Expr call = *node;
       std::swap(call.args[0], call.args[1]);
@@ -64,7 +93,10 @@ ExprPtr respelled(const ExprPtr& expr, const NameScope& names, const RelationCon
       call.names = {"ALL"};
     }
     for (ExprPtr& arg : call.args) arg = respelled(arg, names, context);
-    return make_expr(std::move(call));
+    const ExprPtr own = make_expr(std::move(call));
+    const bool may_be_null = name == "COLLECT_LIST" && context.rules.expressions.postgres_functions &&
+                             !context.catalog.functions.contains("NULL_IF_EMPTY");
+    return may_be_null ? make_call("NULL_IF_EMPTY", {own}, own->position) : own;
   });
 }
 

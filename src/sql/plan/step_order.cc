@@ -110,9 +110,7 @@ bool is_summary(const Plan& plan, const Step& step) {
 
 }  // namespace
 
-bool keeps_versions(const Plan& plan) {
-  return plan.rules.version < PlanVersion::standard || plan.versions == Versions::kept;
-}
+bool keeps_versions(const Plan& plan) { return !plan.rules.orders_on_demand || plan.versions == Versions::kept; }
 
 const Source* source_of(const Step& step) {
   const auto* read = std::get_if<ReadStep>(&step.operation);

@@ -125,7 +125,7 @@ SqlResult<Membership> SubqueryPlanner::join(const Expr& written, MembershipUse u
       return test_membership(rows_, written.args[0], values, fmt::format("$IN{}", ++count_), use, context_);
     return join_subquery(rows_, written, {values}, fmt::format("$SUB{}", ++count_), use, context_);
   }
-  if (!context_.rules.is_standard())
+  if (!context_.rules.has_subqueries_as_values)
     return invalid("This query is too old for such a subquery. Drop it and create it again.", written.position);
   HW_ASSIGN(const KeyedSubquery subquery, resolve(written.kind, *references, outer_columns, inner));
   return join_subquery(rows_, written, subquery, fmt::format("$SUB{}", ++count_), use, context_);

@@ -95,11 +95,13 @@ bool reads_clock(const ExprPtr& expr, const Catalog& catalog) {
 
 SqlResult<RelationPtr> time_filter_relation(const RelationPtr& input, Exprs& terms, const RelationContext& context) {
   const bool compares_once = context.use == QueryUse::pull || (context.needs_stream && !input->changes);
-  const bool takes_dates = !compares_once && context.rules.version >= PlanVersion::postgres;
+  const bool takes_dates = !compares_once && context.rules.filters_by_current_date;
   RelationNode::TimeFilter filter;
   Exprs rest, taken;
   for (const ExprPtr& term : terms) {
-    if (!reads_clock(term, context.catalog)) {
+    // Moving a term to the other side would lose the session's zone and the ends of months.
+    if (!reads_clock(term, context.catalog) ||
+        (compares_once && context.rules.expressions.postgres_types && context.bind(term, *input))) {
       rest.push_back(term);
       continue;
     }

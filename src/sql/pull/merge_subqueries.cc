@@ -87,8 +87,10 @@ SqlResult<SourcePtr> describe_result(const Analysis& inner, const Catalog& catal
   const RelationPtr input = read_relation(inner.sources[0]);
   const auto result = std::make_shared<Source>();
   result->window = inner.sources[0].source->window;
+  Scope scope = input->row.scope(catalog);
+  if (!inner.query.session_zone.empty()) scope.rules = postgres_expression_rules();
   for (const ResultColumn& column : inner.columns) {
-    HW_ASSIGN(const BoundExpr bound, bind_expression(*column.expr, input->row.scope(catalog)));
+    HW_ASSIGN(const BoundExpr bound, bind_expression(*column.expr, scope));
     if (const Expr* call = varying_call(*column.expr, *input, catalog))
       return invalid(fmt::format("A pull query on a stream can select {} only outside its subqueries.", call->text),
                      call->position);
@@ -113,7 +115,9 @@ SqlResult<Query> merge_subqueries(const Query& query, const Catalog& catalog) {
     return invalid("A scan of a table cannot have a table function.", query.from.position);
   if (!query.from.query) return outer;
   HW_TRY(check_mergeable(*query.from.query, catalog));
-  HW_ASSIGN(Query merged, merge_subqueries(*query.from.query, catalog));
+  Query subquery = *query.from.query;
+  subquery.session_zone = query.session_zone;
+  HW_ASSIGN(Query merged, merge_subqueries(subquery, catalog));
   HW_ASSIGN(const Analysis inner, analyze_pull(merged, catalog));
   Catalog visible = catalog;
   const std::string alias = query.from.alias.empty() ? "SUBQUERY_1" : query.from.alias;

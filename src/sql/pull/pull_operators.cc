@@ -176,20 +176,35 @@ class GroupTable {
 
 class HashJoin {
  public:
-  HashJoin(PullState& state, const JoinSide& held, const JoinSide& streamed, const BoundExpr& condition)
-      : state_(state), held_(held), streamed_(streamed), condition_(condition), bytes_(state) {}
+  // `held_at` is the position of the held side in a joined row, which is first or last.
+  HashJoin(PullState& state, const JoinSide& held, const JoinSide& streamed, std::size_t held_at,
+           const BoundExpr& condition)
+      : state_(state), held_(held), streamed_(streamed), held_at_(held_at), condition_(condition), bytes_(state) {}
 
-  void run(const RowVisitor& visit) {
-    held_.rows(state_, [this](RowView row) { return hold(row); });
+  // Gives up if the held side exceeds `limit` or the query's memory. Without a limit, the latter fails the query.
+  bool build(std::optional<std::size_t> limit) {
+    bool fits = true;
+    std::size_t total = 0;
+    held_.rows(state_, [&](RowView row) {
+      const std::size_t bytes = hold(row);
+      total += bytes;
+      fits = fits && (!limit || (total <= *limit && state_.has_room(bytes)));
+      return fits && bytes_.add(bytes);
+    });
+    return fits;
+  }
+
+  void probe(const RowVisitor& visit) {
     if (!state_.is_ok()) return;
+    joined_.resize(held_.width + streamed_.width);
     bool continues = true;
     streamed_.rows(state_, [&](RowView row) { return continues = match(row, visit); });
     if (!continues || !held_.keeps_unmatched) return;
+    std::ranges::fill(streamed_part(), Value());
     for (const auto& [key, entries] : index_) {
       for (const Entry& entry : entries) {
         if (entry.is_matched) continue;
-        joined_ = entry.row;
-        joined_.resize(held_.width + streamed_.width);
+        std::ranges::copy(entry.row, held_part().begin());
         if (!state_.step() || !visit(joined_)) return;
       }
     }
@@ -207,33 +222,39 @@ class HashJoin {
     return std::ranges::none_of(key_, &Value::is_null);
   }
 
-  bool hold(RowView row) {
-    if (!read_key(held_, row) && !held_.keeps_unmatched) return true;
+  std::span<Value> held_part() { return std::span(joined_).subspan(held_at_, held_.width); }
+  std::span<Value> streamed_part() {
+    return std::span(joined_).subspan(held_at_ == 0 ? held_.width : 0, streamed_.width);
+  }
+
+  // Returns the memory that it has taken.
+  std::size_t hold(RowView row) {
+    if (!read_key(held_, row) && !held_.keeps_unmatched) return 0;
     const auto [entry, is_new] = index_.try_emplace(key_);
     entry->second.push_back({Row(row.begin(), row.end())});
-    return bytes_.add(row_bytes(row) + (is_new ? row_bytes(key_) + hash_entry_bytes : 0));
+    return row_bytes(row) + (is_new ? row_bytes(key_) + hash_entry_bytes : 0);
   }
 
   bool match(RowView row, const RowVisitor& visit) {
     const auto found = read_key(streamed_, row) ? index_.find(key_) : index_.end();
-    joined_.assign(held_.width, Value());
-    joined_.insert(joined_.end(), row.begin(), row.end());
+    std::ranges::copy(row, streamed_part().begin());
     bool is_matched = false;
     for (Entry& entry : found == index_.end() ? std::span<Entry>() : std::span(found->second)) {
       if (!state_.step()) return false;
-      std::ranges::copy(entry.row, joined_.begin());
+      std::ranges::copy(entry.row, held_part().begin());
       if (condition_ && !state_.test(condition_, joined_)) continue;
       is_matched = entry.is_matched = true;
       if (!visit(joined_)) return false;
     }
     if (is_matched || !streamed_.keeps_unmatched) return true;
-    std::fill_n(joined_.begin(), held_.width, Value());
+    std::ranges::fill(held_part(), Value());
     return visit(joined_);
   }
 
   PullState& state_;
   const JoinSide& held_;
   const JoinSide& streamed_;
+  std::size_t held_at_;
   const BoundExpr& condition_;
   HeldBytes bytes_;
   std::unordered_map<Row, std::vector<Entry>, RowHash> index_;
@@ -262,11 +283,11 @@ bool PullState::step(std::uint64_t count) {
 bool PullState::resize(std::size_t from, std::size_t to) {
   bytes_ += to - from;
   const bool is_in_budget = from == to || host_.resize(bytes_);
-  if (to <= from || (is_in_budget && bytes_ <= max_pull_bytes)) return is_ok();
+  if (to <= from || (is_in_budget && bytes_ <= max_bytes_)) return is_ok();
   const std::string bound =
-      is_in_budget ? fmt::format("{} MiB", max_pull_bytes >> 20) : "highwater.sql.push.max.state.bytes";
-  return fail(invalid(fmt::format("The rows to group, join or sort exceed {}. Select fewer with WHERE or LIMIT, name "
-                                  "the larger table of a join first, or use CREATE TABLE ... AS SELECT.",
+      is_in_budget ? fmt::format("{} MiB", max_bytes_ >> 20) : "highwater.sql.push.max.state.bytes";
+  return fail(invalid(fmt::format("The rows to group, join or sort exceed {}. Select fewer with WHERE or LIMIT, or "
+                                  "create a materialized view.",
                                   bound))
                   .error());
 }
@@ -389,10 +410,14 @@ RowSource page_rows(RowSource input, std::optional<std::int64_t> limit, std::int
 RowSource sort_rows(RowSource input, std::vector<SortKey> keys, std::optional<std::int64_t> limit) {
   return [input = std::move(input), keys = std::move(keys), limit](PullState& state, const RowVisitor& visit) {
     HeldBytes held(state);
-    SortedRows rows(keys, limit);
-    input(state, [&](RowView row) { return held.add_to(rows, row); });
-    for (const Row& row : rows.take())
-      if (!state.step() || !visit(row)) return;
+    ExternalSort rows(keys, limit, state.max_bytes() / runs_per_limit, [&] { return state.open_spill_file(); });
+    const auto succeeds = [&](const SqlResult<void>& result) { return result || state.fail(result.error()); };
+    input(state, [&](RowView row) {
+      const std::size_t before = rows.bytes();
+      const bool is_added = succeeds(rows.add(row));
+      return held.change(before, rows.bytes()) && is_added;
+    });
+    if (state.is_ok()) succeeds(rows.visit_all([&](RowView row) { return state.step() && visit(row); }));
   };
 }
 
@@ -436,9 +461,19 @@ RowSource group_rows(RowSource input, BoundExprs key, std::vector<PullCall> call
   };
 }
 
-RowSource join_rows(JoinSide held, JoinSide streamed, BoundExpr condition) {
-  return [held = std::move(held), streamed = std::move(streamed), condition = std::move(condition)](
-             PullState& state, const RowVisitor& visit) { HashJoin(state, held, streamed, condition).run(visit); };
+// Nothing tells the size of a side before it is read.
+RowSource join_rows(JoinSide first, JoinSide second, BoundExpr condition) {
+  return [first = std::move(first), second = std::move(second), condition = std::move(condition)](
+             PullState& state, const RowVisitor& visit) {
+    const auto join = [&](const JoinSide& held, const JoinSide& streamed, std::optional<std::size_t> limit) {
+      HashJoin table(state, held, streamed, &held == &first ? 0 : first.width, condition);
+      const bool fits = table.build(limit);
+      if (fits) table.probe(visit);
+      return fits;
+    };
+    if (!join(first, second, state.max_bytes() / runs_per_limit) && !join(second, first, state.max_bytes()))
+      join(first, second, std::nullopt);
+  };
 }
 
 }  // namespace highwater::sql

@@ -12,11 +12,13 @@
 
 #include "sql/expression/over.h"
 #include "sql/plan/plan.h"
-#include "sql/pull/sorted_rows.h"
+#include "sql/pull/external_sort.h"
 
 namespace highwater::sql {
 
 inline constexpr std::size_t max_pull_bytes = 128 << 20;
+// Beyond this part of the limit, a sort writes a run, and a join tries to hold its other side.
+inline constexpr std::size_t runs_per_limit = 4;
 // Counts the rows that a query makes or compares, not those that it reads.
 inline constexpr std::uint64_t max_pull_steps = 100'000'000;
 
@@ -31,6 +33,7 @@ class PullHost {
   virtual bool tick() = 0;
   // Whether the server has this much memory for the query.
   virtual bool resize(std::size_t bytes) = 0;
+  virtual SqlResult<SpillFilePtr> open_spill_file() = 0;
 
  protected:
   ~PullHost() = default;
@@ -39,7 +42,8 @@ class PullHost {
 // One run of a query. After a failure no operator passes on a row, since its input may be incomplete.
 class PullState {
  public:
-  explicit PullState(PullHost& host, std::uint64_t max_steps = max_pull_steps) : host_(host), max_steps_(max_steps) {}
+  explicit PullState(PullHost& host, std::uint64_t max_steps = max_pull_steps, std::size_t max_bytes = max_pull_bytes)
+      : host_(host), max_steps_(max_steps), max_bytes_(max_bytes) {}
 
   const SqlResult<void>& result() const { return result_; }
   bool is_ok() const { return result_.has_value(); }
@@ -47,6 +51,10 @@ class PullState {
   bool fail(const Error& error);
   bool step(std::uint64_t count = 1);
   bool resize(std::size_t from, std::size_t to);
+
+  std::size_t max_bytes() const { return max_bytes_; }
+  bool has_room(std::size_t bytes) const { return bytes_ + bytes <= max_bytes_; }
+  SqlResult<SpillFilePtr> open_spill_file() { return host_.open_spill_file(); }
 
   void read(std::size_t scan, const RowVisitor& visit);
   // Calls `read_all` only the first time, and holds its rows until release_shared().
@@ -62,6 +70,7 @@ class PullState {
 
   PullHost& host_;
   std::uint64_t max_steps_;
+  std::size_t max_bytes_;
   std::uint64_t steps_ = 0;
   std::size_t bytes_ = 0;
   std::map<std::size_t, std::vector<Row>> shared_;
@@ -104,7 +113,8 @@ struct JoinSide {
   std::size_t width = 0;
   bool keeps_unmatched = false;
 };
-// A row is that of `held`, which is read first and kept in memory, and that of `streamed`. The condition may be empty.
-RowSource join_rows(JoinSide held, JoinSide streamed, BoundExpr condition);
+// A row is that of `first` and that of `second`. It keeps `first` in memory, unless that turns out to be large and
+// `second` fits. The condition may be empty.
+RowSource join_rows(JoinSide first, JoinSide second, BoundExpr condition);
 
 }  // namespace highwater::sql

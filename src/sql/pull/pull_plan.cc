@@ -15,26 +15,29 @@ namespace highwater::sql {
 namespace {
 
 constexpr std::size_t max_key_combinations = 100'000;
+constexpr std::uint64_t max_enumerated_keys = 10'000;
 constexpr double max_exact_double = 9e15;
 
 // A row can match only if its key agrees with one of these. A NULL stands for any value.
 using KeyPatterns = std::vector<Row>;
 
-std::optional<BoundExpr> bind_constant(const Expr& expr) {
-  const SqlResult<BoundExpr> bound = bind_expression(expr, {});
-  if (!bound || bound->constant() == nullptr) return std::nullopt;
-  // A key is looked up only if the rules agree about it.
-  const SqlResult<BoundExpr> standard =
-      is_literal(expr) ? bound : bind_expression(expr, {.is_standard = true, .follows_postgres = true});
-  if (!standard || standard->constant() == nullptr || *standard->constant() != *bound->constant()) return std::nullopt;
-  return *bound;
+std::optional<BoundExpr> bind_constant(const Expr& expr, const ExpressionRules& rules) {
+  const SqlResult<BoundExpr> bound = bind_expression(expr, {.rules = rules});
+  return bound && bound->constant() != nullptr ? std::optional(*bound) : std::nullopt;
 }
 
 // The only value of the key's type that can equal the expression, or NULL if there may be several.
-Value as_key_value(const Expr& expr, const Type& key) {
-  const std::optional<BoundExpr> bound = bind_constant(expr);
+Value as_key_value(const Expr& expr, const Type& key, const ExpressionRules& rules) {
+  const std::optional<BoundExpr> bound = bind_constant(expr, rules);
   if (!bound || bound->constant()->is_null()) return {};
   const Type& type = bound->type();
+  if (rules.postgres_types) {
+    if (key.is_temporal() && expr.kind == ExprKind::string_literal)
+      return parse_postgres_time(expr.text, key, rules.zone).value_or(Value());
+    // These are converted before they are compared.
+    const bool changes_zone = is_instant(key) ? is_local_time(type) : is_local_time(key) && is_instant(type);
+    if (is_real(key) || is_captured_duration(key) || (changes_zone && rules.zone.id() != "UTC")) return {};
+  }
   const Value value = canonical_value(*bound->constant(), key.database_type());
   const bool is_rounded =
       type.is(TypeKind::float64) && (key.is(TypeKind::decimal) || std::abs(value.as_double()) > max_exact_double);
@@ -46,7 +49,7 @@ Value as_key_value(const Expr& expr, const Type& key) {
 
 class KeyFinder {
  public:
-  KeyFinder(Columns keys, const Scope& scope) : keys_(std::move(keys)), follows_postgres_(scope.follows_postgres) {}
+  KeyFinder(Columns keys, const ExpressionRules& rules) : keys_(std::move(keys)), rules_(rules) {}
 
   SqlResult<KeyPatterns> patterns(const Expr& expr) const {
     if (expr.kind == ExprKind::logical_and || expr.kind == ExprKind::logical_or) {
@@ -69,13 +72,62 @@ class KeyFinder {
     if (expr.kind == ExprKind::logical_and) return count_ranges(*expr.args[0]) + count_ranges(*expr.args[1]);
     if (expr.kind != ExprKind::comparison || expr.text == "=" || expr.text == "<>") return 0;
     for (const std::size_t side : {0U, 1U})
-      if (index_of(*expr.args[side]) && bind_constant(*expr.args[1 - side])) return 1;
+      if (index_of(*expr.args[side]) && bind_constant(*expr.args[1 - side], rules_)) return 1;
     return 0;
+  }
+
+  // Every value of the integer and date columns that the conjuncts confine to a short range.
+  KeyPatterns with_ranges(KeyPatterns found, const ExprPtr& where) const {
+    for (std::size_t index = 0; index < keys_.size(); ++index) {
+      const TypeKind kind = keys_[index].type.kind();
+      if (kind != TypeKind::integer && kind != TypeKind::bigint && kind != TypeKind::date) continue;
+      Bounds bounds;
+      for (const ExprPtr& term : and_terms(where)) narrow(*term, index, bounds);
+      const auto& [low, high] = bounds;
+      if (!low || !high || *low > *high ||
+          static_cast<std::uint64_t>(*high) - static_cast<std::uint64_t>(*low) >= max_enumerated_keys)
+        continue;
+      KeyPatterns range;
+      for (std::int64_t step = 0; step <= *high - *low; ++step) {
+        const std::int64_t number = *low + step;
+        range.emplace_back(keys_.size())[index] =
+            kind == TypeKind::date ? Value::date(number) : wrap_integer(kind, static_cast<std::uint64_t>(number));
+      }
+      found = combine(found, range);
+    }
+    return found;
   }
 
   bool is_one_string() const { return keys_.size() == 1 && keys_[0].type.is(TypeKind::string); }
 
  private:
+  // Both are inclusive, also for < and >.
+  struct Bounds {
+    std::optional<std::int64_t> low, high;
+  };
+
+  void narrow(const Expr& term, std::size_t index, Bounds& bounds) const {
+    const auto limit = [&](const Expr& written, bool is_upper) {
+      const Value value = pattern(index, written)[index];
+      std::optional<std::int64_t>& bound = is_upper ? bounds.high : bounds.low;
+      if (value.is_null()) return;
+      // The conversion may have rounded or wrapped a number.
+      const BoundExpr constant = *bind_constant(written, rules_);
+      if (constant.type().is_numeric() &&
+          (constant.type().kind() > TypeKind::bigint || constant.constant()->as_int() != value.as_int()))
+        return;
+      if (!bound || (value.as_int() < *bound) == is_upper) bound = value.as_int();
+    };
+    if (term.kind == ExprKind::between && index_of(*term.args[0]) == index) {
+      limit(*term.args[1], false);
+      limit(*term.args[2], true);
+    }
+    if (term.kind != ExprKind::comparison || term.text == "=" || term.text == "<>") return;
+    for (const std::size_t side : {0U, 1U})
+      if (index_of(*term.args[side]) == index)
+        limit(*term.args[1 - side], term.text.starts_with(side == 0 ? '<' : '>'));
+  }
+
   KeyPatterns any_key() const { return {Row(keys_.size())}; }
 
   std::optional<std::size_t> index_of(const Expr& expr) const {
@@ -91,7 +143,7 @@ class KeyFinder {
         value.kind == ExprKind::string_literal && (key.is(TypeKind::integer) || key.is(TypeKind::bigint));
     row[index] = is_quoted_integer
                      ? convert(Value::string(value.text), TypeKind::string, key, Conversion::implicit).value_or(Value())
-                     : as_key_value(value, key);
+                     : as_key_value(value, key, rules_);
     return row;
   }
 
@@ -101,7 +153,7 @@ class KeyFinder {
     const Column& key = keys_[*index];
     KeyPatterns found;
     for (const ExprPtr& item : std::span(list.args).subspan(1)) {
-      if (!follows_postgres_ &&
+      if (!rules_.postgres_literals &&
           (item->kind == ExprKind::null_literal || (item->kind == ExprKind::string_literal && key.type.is_numeric()))) {
         return invalid(fmt::format("{} cannot be a value of the key column {} {}.", to_sql(*item),
                                    quote_identifier(key.name), key.type.text()),
@@ -126,7 +178,7 @@ class KeyFinder {
   }
 
   Columns keys_;
-  bool follows_postgres_;
+  const ExpressionRules& rules_;
 };
 
 std::optional<std::vector<Row>> complete_keys(const KeyPatterns& patterns) {
@@ -136,13 +188,13 @@ std::optional<std::vector<Row>> complete_keys(const KeyPatterns& patterns) {
   return std::vector(distinct.begin(), distinct.end());
 }
 
-void narrow_windows(const Expr& expr, PullPlan& plan) {
+void narrow_windows(const Expr& expr, const ExpressionRules& rules, PullPlan& plan) {
   if (expr.kind == ExprKind::logical_and)
-    for (const ExprPtr& arg : expr.args) narrow_windows(*arg, plan);
+    for (const ExprPtr& arg : expr.args) narrow_windows(*arg, rules, plan);
   if (expr.kind != ExprKind::comparison || expr.text == "<>") return;
   for (const std::size_t side : {0U, 1U}) {
     if (expr.args[side]->kind != ExprKind::column || expr.args[side]->text != "WINDOWSTART") continue;
-    const Value bound = as_key_value(*expr.args[1 - side], TypeKind::bigint);
+    const Value bound = as_key_value(*expr.args[1 - side], TypeKind::bigint, rules);
     if (bound.is_null() || bound.as_int() < 0) continue;
     const bool is_upper = expr.text.starts_with(side == 0 ? '<' : '>');
     if (expr.text == "=" || is_upper) plan.latest_start = std::min(plan.latest_start, bound.as_int());
@@ -223,18 +275,20 @@ SqlResult<PullPlan> plan_scan(const AliasedSource& from, const std::vector<Resul
   Layout layout;
   layout.add(from.alias, plan.table->readable_columns());
   Scope scope = context.scope(layout);
-  scope.is_standard = scope.is_standard || plan.table->is_view;
-  plan.fails_on_error = scope.follows_postgres = scope.is_standard;
+  plan.fails_on_error = context.rules.fails_pull_on_error;
   HW_TRY(bind_columns(columns, scope, plan));
   bool is_range = false;
   if (where) {
-    scope.is_standard = true;  // so that a query has the rows that COUNT(*) counts
+    scope.rules = scope.rules.standard();  // so that a query has the rows that COUNT(*) counts
     HW_ASSIGN(plan.where, bind_predicate(*where, scope, "WHERE"));
-    const KeyFinder finder(plan.table->columns_of(RecordPart::key), scope);
+    const KeyFinder finder(plan.table->columns_of(RecordPart::key), scope.rules);
     HW_ASSIGN(const KeyPatterns patterns, finder.patterns(*where));
     plan.keys = complete_keys(patterns);
+    // A server of an earlier release would scan where this one looks up keys, and repeat rows.
+    if (!plan.keys && policy.allows_table_scan && (scope.rules.postgres_types || plan.table->has_postgres_types))
+      plan.keys = complete_keys(finder.with_ranges(patterns, where));
     is_range = !plan.table->window && finder.is_one_string() && finder.count_ranges(*where) == 1;
-    narrow_windows(*where, plan);
+    narrow_windows(*where, scope.rules, plan);
   }
   if (plan.keys || policy.allows_table_scan || (is_range && policy.allows_range_scan)) return plan;
   return invalid(

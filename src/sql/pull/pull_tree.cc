@@ -105,7 +105,9 @@ class PullTreeBuilder {
     HW_ASSIGN(PullPlan plan, plan_scan(from, columns, conjunction(conditions), context_, policy_, position_));
     if (from.source->kind == SourceKind::stream) {
       plan.keys.reset();
-      plan.of_stream = Query{.from = {from.source->name, from.alias, position_}, .where = conjunction(conditions)};
+      plan.of_stream = Query{.from = {from.source->name, from.alias, position_},
+                             .where = conjunction(conditions),
+                             .session_zone = context_.rules.session_zone};
       for (const ExprPtr& column : used)
         plan.of_stream->select.push_back({.expr = column, .alias = fmt::format("${}", plan.of_stream->select.size())});
     }
@@ -260,7 +262,7 @@ class PullTreeBuilder {
     return JoinSide{std::move(flow.rows), std::move(bound), flow.row.size(), keeps_unmatched};
   }
 
-  // Nothing tells the size of a table, so the right side is held unless the left one is known to be small.
+  // The right side is held first, unless the left one is known to be small.
   SqlResult<Flow> build(const RelationNode::Join& join, const RelationNode& node, const Exprs& used) {
     if (join.within) return refuse("WITHIN");
     const Exprs wanted = join.condition ? followed_by(used, {join.condition}) : used;

@@ -11,6 +11,21 @@
 namespace highwater::sql {
 namespace {
 
+class MemoryFile final : public SpillFile {
+ public:
+  SqlResult<void> append(std::string_view bytes) override {
+    content_ += bytes;
+    return {};
+  }
+  SqlResult<void> read(std::uint64_t offset, std::span<char> out) override {
+    REQUIRE(content_.copy(out.data(), out.size(), offset) == out.size());
+    return {};
+  }
+
+ private:
+  std::string content_;
+};
+
 // Tables with the columns K and V, where V is K % 3, or NULL instead of 0.
 class MemoryHost final : public PullHost {
  public:
@@ -27,7 +42,7 @@ class MemoryHost final : public PullHost {
     if (!planned) return planned.error().text;
     tree = std::move(*planned);
     std::string rows;
-    PullState state(*this, max_steps);
+    PullState state(*this, max_steps, max_bytes);
     visited = peak = 0;
     tree.rows(state, [&](RowView row) {
       for (std::size_t i = 0; i < row.size(); ++i)
@@ -57,12 +72,19 @@ class MemoryHost final : public PullHost {
     peak = std::max(peak, held_ = bytes);
     return bytes <= budget;
   }
+  SqlResult<SpillFilePtr> open_spill_file() override {
+    if (++files > max_files) return unavailable("The disk is full.");
+    return std::make_unique<MemoryFile>();
+  }
 
   const std::map<std::string, int> sizes{{"SMALL", 4}, {"LARGE", 3000}, {"NONE", 0}};
   std::string broken;
   std::size_t budget = SIZE_MAX;
   std::size_t patience = SIZE_MAX;
   std::uint64_t max_steps = max_pull_steps;
+  std::size_t max_bytes = max_pull_bytes;
+  std::size_t max_files = SIZE_MAX;
+  std::size_t files = 0;
   PullTree tree;
   std::size_t visited = 0;
   std::size_t peak = 0;
@@ -122,6 +144,46 @@ TEST_CASE("a pull query holds only its groups, its page, and the side of a join 
     CHECK(host.run(text).starts_with("The rows to group, join or sort exceed"));
     CHECK(host.peak < 2 * host.budget);
   }
+}
+
+TEST_CASE("a pull query with little memory sorts in a file, and holds the smaller side of a join") {
+  MemoryHost host;
+  for (const std::string text :
+       {"SELECT l.k, l.v, CAST(l.k AS STRING) FROM large l, small s WHERE s.k = 1 ORDER BY 2 DESC, 3",
+        "SELECT l.k FROM large l, small s ORDER BY 1 DESC LIMIT 2000 OFFSET 7",
+        "SELECT s.k, l.k FROM small s JOIN large l ON l.v = s.v AND l.k > s.k ORDER BY 1, 2",
+        "SELECT s.k, l.k FROM small s LEFT JOIN large l ON l.v = s.v ORDER BY 1, 2",
+        "SELECT s.k, l.k FROM small s FULL JOIN large l ON l.k = s.k - 1 ORDER BY 1, 2"}) {
+    CAPTURE(text);
+    host.max_bytes = max_pull_bytes;
+    const std::string expected = host.run(text);
+    const std::size_t files = host.files;
+    host.max_bytes = 40'000;
+    CHECK(host.run(text) == expected);
+    CHECK(expected.size() > 5000);
+    CHECK(host.files == files + 1);
+  }
+  CHECK(host.run("SELECT COUNT(*) FROM large a JOIN large b ON a.k = b.k").starts_with("The rows to group, join"));
+  host.max_files = 0;
+  CHECK(host.run("SELECT l.k FROM large l, small s ORDER BY 1") == "The disk is full.");
+}
+
+TEST_CASE("a client of PostgreSQL gets a short range of keys by lookups") {
+  Catalog catalog;
+  catalog.sources["T"] = std::make_shared<Source>(
+      Source{.name = "T", .kind = SourceKind::table, .columns = *parse_schema("K INT KEY, V INT")});
+  const auto keys_of = [&](const std::string& condition) {
+    Query query = *parse_statement({"SELECT v FROM t WHERE " + condition}).value().query;
+    query.session_zone = "UTC";
+    return plan_pull_query(query, catalog).value().keys.value_or(std::vector<Row>()).size();
+  };
+  CHECK(keys_of("k BETWEEN 10 AND 20") == 11);
+  CHECK(keys_of("k >= -5 AND v > 0 AND 5 >= k AND k <= 100") == 11);
+  CHECK(keys_of("k BETWEEN 2147483646 AND 2147483647") == 2);
+  for (const char* scanned :
+       {"k NOT BETWEEN 10 AND 20", "k BETWEEN 1 AND 1000000", "k > 1", "k BETWEEN 0 AND 4294967300",
+        "k BETWEEN 1 AND v", "k BETWEEN 1 AND 2.5", "k BETWEEN 1 AND 2 OR v = 1"})
+    CHECK_MESSAGE(keys_of(scanned) == 0, scanned);
 }
 
 TEST_CASE("a pull query joins by equalities wherever they are written") {

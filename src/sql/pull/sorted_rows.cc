@@ -39,11 +39,11 @@ void SortedRows::add(RowView row) {
     rows_.pop_back();
   }
   bytes_ += row_bytes(rows_.emplace_back(row.begin(), row.end()));
-  std::ranges::push_heap(rows_, precedes);
+  if (capacity_) std::ranges::push_heap(rows_, precedes);
 }
 
 std::vector<Row> SortedRows::take() {
-  std::ranges::sort_heap(rows_, std::bind_front(row_precedes, keys_));
+  std::ranges::sort(rows_, std::bind_front(row_precedes, keys_));
   bytes_ = 0;
   return std::exchange(rows_, {});
 }

@@ -39,7 +39,7 @@ class SortedRows {
  private:
   std::span<const SortKey> keys_;
   std::optional<std::int64_t> capacity_;
-  std::vector<Row> rows_;  // a heap with the last row in order on top
+  std::vector<Row> rows_;  // with a capacity: a heap with the last row in order on top
   std::size_t bytes_ = 0;  // of rows_
 };
 

@@ -4,14 +4,22 @@
 #include <highwater/runtime.h>
 
 #include <algorithm>
+#include <functional>
+#include <map>
 
+#include "common/foundation/base/utf8.h"
 #include "common/io/linux/wait.h"
 #include "sql/formats/change_event_format.h"
 
 namespace highwater::sql {
 
-SqlResult<Columns> sample_captured_columns(Clients& clients, const Source& source, const TopicExtent& extent,
-                                           const RegistryPtr& registry) {
+namespace {
+
+constexpr kafka::Milliseconds sample_limit{20'000};
+constexpr kafka::Milliseconds warning_limit{2000};
+
+SqlResult<void> visit_last_events(Clients& clients, const Source& source, const TopicExtent& extent,
+                                  kafka::Milliseconds limit, const std::function<void(const kafka::Received&)>& visit) {
   constexpr std::int64_t last_offsets = 16;  // some are tombstones or transaction markers
   const std::string context = fmt::format("Cannot read the last events of topic '{}'", source.topic);
   HW_ASSIGN(kafka::Consumer consumer, clients.open_consumer({{"auto.offset.reset", "earliest"},
@@ -28,24 +36,82 @@ SqlResult<Columns> sample_captured_columns(Clients& clients, const Source& sourc
   }
   const auto is_unread = [&](const auto& end) { return consumer.position(end.first).value_or(-1) < end.second; };
   const kafka::BlockingScope blocking;
-  const Instant deadline = io::deadline_after(kafka::Milliseconds(20'000));
-  Columns columns = source.columns;
-  for (std::int64_t newest = -1; std::ranges::any_of(ends, is_unread);) {
+  const Instant deadline = io::deadline_after(limit);
+  while (std::ranges::any_of(ends, is_unread)) {
     if (io::has_passed(deadline)) return unavailable(context + " in time.");
     const auto records = consumer.poll(kafka::Milliseconds(20));
     if (!records) return cluster_error(context, records.error());
     for (const kafka::Received& record : *records) {
       // A truncate event has no key, and may be of a table that no longer has columns.
-      if (!record.key || !record.value || record.timestamp < newest ||
-          record.offset >= ends[{source.topic, record.partition}])
-        continue;
-      if (auto found = columns_as_captured(source, registry, *record.value, record.headers)) {
-        columns = std::move(*found);
-        newest = record.timestamp;
-      }
+      if ((record.key || !source.has_envelope) && record.value &&
+          record.offset < ends[{source.topic, record.partition}])
+        visit(record);
     }
   }
+  return {};
+}
+
+}  // namespace
+
+SqlResult<Columns> sample_captured_columns(Clients& clients, const Source& source, const TopicExtent& extent,
+                                           const RegistryPtr& registry) {
+  Columns columns = source.columns;
+  std::int64_t newest = -1;
+  const auto read_types = [&](const kafka::Received& record) {
+    if (record.timestamp < newest) return;
+    if (auto found = columns_as_captured(source, registry, *record.value, record.headers)) {
+      columns = std::move(*found);
+      newest = record.timestamp;
+    }
+  };
+  HW_TRY(visit_last_events(clients, source, extent, sample_limit, read_types));
   return columns;
+}
+
+SqlResult<void> check_sampled_keys(Clients& clients, const Source& source, const TopicExtent& extent,
+                                   const RegistryPtr& registry) {
+  std::string rounding;
+  const auto check_key = [&](const kafka::Received& record) {
+    if (rounding.empty()) rounding = column_that_rounds(source, registry, *record.key, record.headers);
+  };
+  HW_TRY(visit_last_events(clients, source, extent, sample_limit, check_key));
+  if (rounding.empty()) return {};
+  std::string declared;
+  for (const Column& key : source.columns_of(RecordPart::key))
+    declared += fmt::format("{}{} {} PRIMARY KEY", declared.empty() ? "" : ", ", quote_identifier(key.name),
+                            key.name == rounding ? "STRING" : key.type.text());
+  return invalid(fmt::format(
+      "The keys in topic '{}' have more digits than the column {} can hold, so their rows would be skipped. Declare "
+      "the key as ({}).",
+      source.topic, quote_identifier(rounding), declared));
+}
+
+std::string absent_columns_warning(Clients& clients, const Source& source, const TopicExtent& extent,
+                                   const RegistryPtr& registry) {
+  constexpr std::size_t max_named_columns = 10;
+  const DataFormat& format = source.value_format;
+  if (extent.starts == extent.ends || format.unwrapped ||
+      (format.kind != FormatKind::json && !uses_registry(format.kind)))
+    return {};
+  std::map<std::string, std::string> fields;  // by their upper case
+  const auto collect = [&](const kafka::Received& record) {
+    for (const std::string& name : written_field_names(source, registry, *record.value, record.headers))
+      if (fields.size() < 2 * max_columns) fields.emplace(upper_case(name), name);
+  };
+  if (!visit_last_events(clients, source, extent, warning_limit, collect) || fields.empty()) return {};
+  std::string absent;
+  std::size_t count = 0;
+  for (const Column& column : source.columns_of(RecordPart::value)) {
+    if (fields.erase(upper_case(column.name)) > 0 || ++count > max_named_columns) continue;
+    absent += (absent.empty() ? "" : ", ") + quote_identifier(column.name);
+  }
+  if (absent.empty()) return {};
+  std::string undeclared;
+  for (std::size_t named = 0; const auto& [upper, name] : fields)
+    if (source.find(upper) == nullptr && ++named <= max_named_columns)
+      undeclared += (undeclared.empty() ? " Their other fields: " : ", ") + printable(name.substr(0, 80));
+  return fmt::format("None of the last records of topic '{}' has {}{}, which is then NULL.{}{}", source.topic, absent,
+                     count > max_named_columns ? " and more" : "", undeclared, undeclared.empty() ? "" : ".");
 }
 
 }  // namespace highwater::sql

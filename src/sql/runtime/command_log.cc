@@ -31,6 +31,7 @@ Json to_json(const Submission& submission, const std::string& request) {
   json.add("request", request);
   if (!submission.result_topic_id.empty()) json.add("resultTopicId", submission.result_topic_id);
   if (!submission.note.is_null()) json.add("table", submission.note);
+  if (!submission.record_errors.is_null()) json.add("recordErrors", submission.record_errors);
   return json;
 }
 
@@ -161,6 +162,7 @@ void CommandLog::apply(const kafka::Received& record, const Command& command, co
   is_writer_fenced_ = !is_own;
   if (record.key == seal_id) {
     apply_note(json["table"]);
+    apply_record_errors(json["recordErrors"]);
     if (is_own) own_outcome_.emplace();
     return;
   }
@@ -209,6 +211,26 @@ void CommandLog::apply_note(const Json& note) {
   } else if (writer->second.ends.empty()) {
     for (const Json& end : note["ends"].items()) writer->second.ends.push_back(end.as_int().value_or(0));
   }
+}
+
+void CommandLog::apply_record_errors(const Json& note) {
+  if (note.is_null()) return;
+  const auto count = [&](std::string_view name) { return static_cast<std::uint64_t>(note[name].as_int().value_or(0)); };
+  state_.record_errors.emplace(note["group"].text(),
+                               RecordErrors{count("unreadable"), count("unwritable"), count("failedValues"), "",
+                                            note["time"].as_int().value_or(0)});
+  snapshot_.reset();
+}
+
+SqlResult<void> CommandLog::note_record_errors(const std::string& group, const RecordErrors& errors) {
+  const Submission submission{.id = std::string(seal_id),
+                              .record_errors = Json::object({{"group", group},
+                                                             {"unreadable", errors.unreadable},
+                                                             {"unwritable", errors.unwritable},
+                                                             {"failedValues", errors.failed_values},
+                                                             {"time", errors.last_time_ms}})};
+  HW_TRY(submit([&](const Engine&) -> SqlResult<Submission> { return submission; }));
+  return {};
 }
 
 // A note is no command, and earlier releases take it for a seal.

@@ -17,6 +17,7 @@
 #include "service/topic_log/topic_log.h"
 #include "sql/engine/engine.h"
 #include "sql/runtime/command_key.h"
+#include "sql/runtime/record_errors.h"
 #include "sql/runtime/settings.h"
 
 namespace highwater::sql {
@@ -36,6 +37,8 @@ struct LogState {
   std::int64_t sequence = -1;           // the offset of the last command
   // By topic.
   std::map<std::string, TableWriter> table_writers;
+  // By a query's group: the first record errors that a server has noted, without their text.
+  std::map<std::string, RecordErrors> record_errors;
 
   std::size_t count_writers(const std::string& topic) const;
 };
@@ -46,6 +49,7 @@ struct Submission {
   Command command;
   std::string result_topic_id;  // for a new query of a table, unless that topic has rows of others
   Json note;                    // see CommandLog::note_table()
+  Json record_errors;           // see CommandLog::note_record_errors()
 };
 
 struct CommandOutcome {
@@ -78,6 +82,8 @@ class CommandLog {
   SqlResult<CommandOutcome> submit(const std::function<SqlResult<Submission>(const Engine&)>& prepare);
   // Records where the results of the TableWriter with this group end. No `ends` mean that others write its topic too.
   SqlResult<void> note_table(const std::string& topic, const std::string& group, const std::vector<std::int64_t>& ends);
+  // Records that the state of this group's query lacks records or values, for all servers and later starts.
+  SqlResult<void> note_record_errors(const std::string& group, const RecordErrors& errors);
   // The last 1000, oldest first.
   std::deque<CommandOutcome> recent_outcomes() const;
   std::uint64_t stray_records() const { return strays_.count(); }
@@ -100,6 +106,7 @@ class CommandLog {
   void apply(const kafka::Received& record, const Command& command, const Json& json, std::string_view signature);
   void note_new_writer(const PersistentQuery& query, const std::string& topic_id);
   void apply_note(const Json& note);
+  void apply_record_errors(const Json& note);
   std::optional<CommandOutcome> own_outcome() const;
 
   const ServerSettings& settings_;

@@ -168,7 +168,7 @@ void PersistentQueries::reconcile() {
   const Instant passed = io::deadline_after(kafka::Milliseconds(0));
   std::erase_if(replaced_, [&](const SupervisorPtr& supervisor) { return supervisor->wait_until_current(passed); });
   std::erase_if(terminated_, [](const SupervisorPtr& supervisor) { return supervisor->is_finished(); });
-  if (on_reconciled_) on_reconciled_();
+  for (const std::function<void()>& notify : on_reconciled_) notify();
 }
 
 void PersistentQueries::hold(const std::string& query_id, const std::string& reason) {
@@ -223,9 +223,9 @@ QueryReport PersistentQueries::report(const PersistentQuery& query) const {
   return supervisor ? supervisor->report() : QueryReport();
 }
 
-bool PersistentQueries::has_record_errors(const PersistentQuery& query) const {
+QueryHealth PersistentQueries::health(const PersistentQuery& query) const {
   const auto supervisor = find(query);
-  return supervisor && !supervisor->record_errors().last_text.empty();
+  return supervisor ? supervisor->health() : QueryHealth();
 }
 
 void PersistentQueries::write_metrics(metrics::TextWriter& out) const {

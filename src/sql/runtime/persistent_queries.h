@@ -32,8 +32,9 @@ class PersistentQueries {
   // not end it. It may precede the query's start, and ends with the query. Does not block.
   void hold(const std::string& query_id, const std::string& reason);
 
-  // Before start(). `notify` runs after each command and when keys have moved, and must not block.
-  void on_reconciled(std::function<void()> notify) { on_reconciled_ = std::move(notify); }
+  // Before start(). `notify` runs after each command, when keys have moved and after a query's first record error.
+  // It must not block.
+  void on_reconciled(std::function<void()> notify) { on_reconciled_.push_back(std::move(notify)); }
   // Adds a warning to the query's status on this server.
   void warn(const PersistentQuery& query, const std::string& text) const;
 
@@ -44,8 +45,7 @@ class PersistentQueries {
   // Null unless this version of the query runs here.
   RunningQueryPtr running(const PersistentQuery& query) const;
   QueryReport report(const PersistentQuery& query) const;
-  // On this server. Cheap enough for each pull query, unlike report().
-  bool has_record_errors(const PersistentQuery& query) const;
+  QueryHealth health(const PersistentQuery& query) const;
   // The queries that a deleted topic has stopped. The pointer is the same until they change.
   ApplicationIds stopped() const;
   void write_metrics(metrics::TextWriter& out) const;
@@ -86,7 +86,7 @@ class PersistentQueries {
   std::map<std::string, std::string> holds_;  // reasons by query id; none is empty
   ApplicationIds stopped_ = std::make_shared<std::set<std::string>>();
   bool is_active_ = false;
-  std::function<void()> on_reconciled_;
+  std::vector<std::function<void()>> on_reconciled_;
   kafka::Task starter_;  // also runs when a query loses or regains a topic
 };
 

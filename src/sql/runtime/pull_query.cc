@@ -276,8 +276,8 @@ class VisitingSink final : public RowSink {
 
 class ServerPullHost final : public PullHost {
  public:
-  ServerPullHost(const ScanReader& read, StateBudget& budget, RowSink& sink)
-      : read_(read), share_(budget), sink_(sink) {}
+  ServerPullHost(const ScanReader& read, StateBudget& budget, const SpillOpener& spill, RowSink& sink)
+      : read_(read), spill_(spill), share_(budget), sink_(sink) {}
 
   SqlResult<void> read(std::size_t scan, const RowVisitor& visit) override {
     VisitingSink sink(visit, sink_);
@@ -285,9 +285,11 @@ class ServerPullHost final : public PullHost {
   }
   bool tick() override { return sink_.tick(); }
   bool resize(std::size_t bytes) override { return share_.resize(bytes); }
+  SqlResult<SpillFilePtr> open_spill_file() override { return spill_(); }
 
  private:
   const ScanReader& read_;
+  const SpillOpener& spill_;
   StateShare share_;
   RowSink& sink_;
 };
@@ -323,8 +325,9 @@ SqlResult<void> run_local_pull_query(const PullQuery& query, const PersistentQue
   return {};
 }
 
-SqlResult<void> run_pull_tree(const PullTree& tree, const ScanReader& read, StateBudget& budget, RowSink& sink) {
-  ServerPullHost host(read, budget, sink);
+SqlResult<void> run_pull_tree(const PullTree& tree, const ScanReader& read, StateBudget& budget,
+                              const SpillOpener& spill, RowSink& sink) {
+  ServerPullHost host(read, budget, spill, sink);
   PullState state(host);
   tree.rows(state, [&](RowView row) { return sink.add({row}); });
   return state.result();

@@ -48,7 +48,8 @@ SqlResult<void> run_local_pull_query(const PullQuery& query, const PersistentQue
                                      const PartitionSet& partitions, Search search, RowSink& sink);
 // `read` passes the rows of one of the tree's scans to a sink, as run_pull_query() does.
 using ScanReader = std::function<SqlResult<void>(std::size_t scan, RowSink&)>;
-SqlResult<void> run_pull_tree(const PullTree& tree, const ScanReader& read, StateBudget& budget, RowSink& sink);
+SqlResult<void> run_pull_tree(const PullTree& tree, const ScanReader& read, StateBudget& budget,
+                              const SpillOpener& spill, RowSink& sink);
 // An empty row only shows that the server is alive.
 void append_forwarded_row(std::string& out, std::span<const Value> row);
 

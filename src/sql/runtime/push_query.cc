@@ -14,6 +14,7 @@
 #include "sql/plan/shared_topics.h"
 #include "sql/plan/step_order.h"
 #include "sql/runtime/event_time.h"
+#include "sql/runtime/spill_file.h"
 #include "sql/runtime/topic_writers.h"
 #include "streams/operators/plan.h"
 #include "streams/runtime/plan_routes.h"
@@ -94,11 +95,12 @@ class PushQuery final : public StreamedQuery {
       const streams::Writers writers = TopicWriters(context.settings, *context.commands.state()).upstream_of(*plan_);
       return writers.contains(topic) && !writers.at(topic).empty();
     }));
-    RowSink& sink =
-        sort ? sorter_.emplace(*sort, RowSorter::Output::result, context.budget, context.sink) : context.sink;
+    RowSink& sink = sort ? sorter_.emplace(*sort, RowSorter::Output::result, context.budget,
+                                           spill_opener(context.settings), context.sink)
+                         : context.sink;
     const auto consume = [this, &sink](const PushedRow& row) { continues_ = continues_ && sink.add(row); };
     ExecutionContext execution = context.execution;
-    if (plan_->analysis.query.emit == Emit::none && (plan_->rules.is_standard() || plan_->rules.had_subquery)) {
+    if (plan_->analysis.query.emit == Emit::none && plan_->rules.fails_pull_on_error) {
       execution.log = [this, log = execution.log](const ProcessingError& error) {
         if (error.kind != ProcessingError::Kind::processing) return log(error);
         if (std::exchange(continues_, false))

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <atomic>
 #include <utility>
 
 #include "common/io/linux/clock.h"
@@ -10,6 +11,7 @@
 #include "sql/plan/event_time.h"
 #include "sql/plan/step_order.h"
 #include "sql/runtime/staged_rows.h"
+#include "streams/operators/topics.h"
 #include "streams/runtime/job_runner.h"
 
 namespace highwater::sql {
@@ -54,6 +56,25 @@ RecordCounts counts_of(const RunningQuery& query, const streams::Status& status)
   const Plan& plan = *query.plan;
   const bool has_versions = (keeps_versions(plan) || !skips_versions(plan)) && !depends_on_wall_clock(plan);
   return {status.late, has_versions ? status.out_of_order : 0, status.missed_lookups, status.outliers, status.drops};
+}
+
+ProcessingLog notifying_once(ProcessingLog log, std::function<void()> notify) {
+  return [log = std::move(log), notify = std::move(notify),
+          has_notified = std::make_shared<std::atomic<bool>>(false)](const ProcessingError& error) {
+    log(error);
+    if (notify && !error.is_fatal && !has_notified->exchange(true)) notify();
+  };
+}
+
+streams::DropObserver noting_keyless(RecordErrorCounter errors, std::function<void()> notify) {
+  return [errors = std::move(errors), notify = std::move(notify)](streams::DropCause cause,
+                                                                  const kafka::Received* record) {
+    if (cause != streams::DropCause::null_key) return;
+    const std::string place =
+        record == nullptr ? ""
+                          : fmt::format(" (input {}-{}, offset {})", record->topic, record->partition, record->offset);
+    if (errors.add_keyless(place) && notify) notify();
+  };
 }
 
 bool has_nothing_to_do(const streams::Status& status) {
@@ -101,7 +122,7 @@ QuerySupervisor::QuerySupervisor(const ServerSettings& settings, PersistentQuery
     : settings_(settings),
       options_(std::move(options)),
       on_topic_change_(options_.on_change),
-      processing_log_(record_errors_.counting(std::move(processing_log))),
+      processing_log_(record_errors_.counting(notifying_once(std::move(processing_log), on_topic_change_))),
       log_(std::move(log)),
       query_(std::move(query)),
       hold_reason_(std::move(hold_reason)),
@@ -214,6 +235,14 @@ QueryReport QuerySupervisor::report() const {
   return report;
 }
 
+QueryHealth QuerySupervisor::health() const {
+  const std::lock_guard lock(mutex_);
+  const supervisor::State state = supervisor_.status().state;
+  return {!hold_reason_.empty(),
+          state == supervisor::State::retrying || state == supervisor::State::failed || !obstacle_.empty(),
+          record_errors_.has_any()};
+}
+
 void QuerySupervisor::warn(const std::string& text) {
   const std::lock_guard lock(mutex_);
   log_.warn("Query {}: {}", query_.id, text);
@@ -256,6 +285,7 @@ kafka::Result<RunningQueryPtr> QuerySupervisor::open(const PersistentQuery& quer
   options.starts_paused = query.paused;
   options.commits_early = true;
   topology->graph.ignore_outliers();
+  streams::observe_drops(topology->graph, noting_keyless(record_errors_, on_topic_change_));
   options.warns_of_expiry = has_timestamp_column(query);
   if (has_own_cache(query)) options.memory = nullptr;
   HW_ASSIGN(streams::Application application,

@@ -85,9 +85,16 @@ struct QueryReport {
   RecordErrors record_errors;  // the same
 };
 
+// The part of a report that is cheap enough for each pull query.
+struct QueryHealth {
+  bool is_held = false;
+  bool has_failed = false;  // or cannot progress
+  bool has_record_errors = false;
+};
+
 class QuerySupervisor {
  public:
-  // `options.on_change` is called when lacks_topic() or has_moved_keys() changes.
+  // `options.on_change` is called when lacks_topic() or has_moved_keys() changes, and after the first record error.
   QuerySupervisor(const ServerSettings& settings, PersistentQuery query, std::string hold_reason,
                   streams::ApplicationOptions options, ProcessingLog processing_log, Logger log);
   ~QuerySupervisor() { close(); }
@@ -112,7 +119,7 @@ class QuerySupervisor {
   // Null while the query starts or waits for a restart.
   RunningQueryPtr running() const;
   QueryReport report() const;
-  RecordErrors record_errors() const { return record_errors_.get(); }
+  QueryHealth health() const;
 
  private:
   using Lock = std::unique_lock<std::mutex>;

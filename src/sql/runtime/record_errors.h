@@ -1,9 +1,11 @@
 // Counts the entries of one query's processing log for its status.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "common/foundation/base/mutex.h"
@@ -30,7 +32,10 @@ class RecordErrorCounter {
       next(error);
     };
   }
+  // For a record that was skipped for its NULL key. `place` may be empty. Returns whether it is the first error.
+  bool add_keyless(std::string_view place) const { return shared_->add_keyless(place); }
   RecordErrors get() const { return shared_->get(); }
+  bool has_any() const { return shared_->has_any; }
 
  private:
   struct Shared {
@@ -43,14 +48,25 @@ class RecordErrorCounter {
       if (error.is_of_value) ++errors.failed_values;
       errors.last_text = error.text.substr(0, max_text_bytes);
       errors.last_time_ms = io::read_wall().ms;
+      explains_drop = error.kind == Kind::processing && !error.is_of_value;
+      has_any = true;
+    }
+    bool add_keyless(std::string_view place) {
+      const MutexLock lock(mutex);
+      if (!std::exchange(explains_drop, false)) errors.last_text = "A record without a key was skipped.";
+      errors.last_text += place;
+      errors.last_time_ms = io::read_wall().ms;
+      return !has_any.exchange(true);
     }
     RecordErrors get() {
       const MutexLock lock(mutex);
       return errors;
     }
 
+    std::atomic<bool> has_any = false;
     Mutex mutex;
     RecordErrors errors HW_GUARDED_BY(mutex);
+    bool explains_drop HW_GUARDED_BY(mutex) = false;  // the last entry says why the key is NULL
   };
 
   std::shared_ptr<Shared> shared_ = std::make_shared<Shared>();

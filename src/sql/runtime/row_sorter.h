@@ -1,9 +1,10 @@
-// Holds the rows of a pull query with ORDER BY until all have arrived. With LIMIT, it keeps only that many. For one
-// thread.
+// Holds the rows of a pull query with ORDER BY until all have arrived, if necessary in a file. With LIMIT, it keeps
+// only that many. For one thread.
 #pragma once
 
 #include <optional>
 
+#include "sql/pull/pull_operators.h"
 #include "sql/pull/sort_plan.h"
 #include "sql/runtime/row_sink.h"
 #include "sql/runtime/state_budget.h"
@@ -16,12 +17,16 @@ class RowSorter final : public RowSink {
   enum class Output : std::uint8_t { result, candidates };
 
   // The budget and the sink must outlive the object.
-  RowSorter(SortPlan plan, Output output, StateBudget& budget, RowSink& sink)
-      : plan_(std::move(plan)), output_(output), share_(budget), sink_(sink), rows_(plan_.keys, plan_.query.limit) {}
+  RowSorter(SortPlan plan, Output output, StateBudget& budget, SpillOpener spill, RowSink& sink)
+      : plan_(std::move(plan)),
+        output_(output),
+        share_(budget),
+        sink_(sink),
+        rows_(plan_.keys, plan_.query.limit, max_pull_bytes / runs_per_limit, std::move(spill)) {}
 
   bool add(const PushedRow& row) override;
   bool tick() override { return !error_ && sink_.tick(); }
-  // Fails if add() has refused a row for lack of memory.
+  // Fails if add() has refused a row for lack of memory or disk space.
   SqlResult<void> check() const;
   // Passes the rows on.
   SqlResult<void> finish();
@@ -33,7 +38,7 @@ class RowSorter final : public RowSink {
   Output output_;
   StateShare share_;
   RowSink& sink_;
-  SortedRows rows_;
+  ExternalSort rows_;
   std::optional<Error> error_;
 };
 

@@ -23,6 +23,8 @@ class ServerGroup {
   std::set<std::string> peers() const;
   // Whether no server is of a release that keeps the written order of joins. False until the first rebalance.
   bool all_order_joins() const;
+  // Whether a server is of a release without PostgreSQL's types. False until the first rebalance.
+  bool has_untyped_server() const;
 
  private:
   kafka::Milliseconds step();
@@ -34,7 +36,7 @@ class ServerGroup {
   std::string last_error_;                    // the same
   mutable std::mutex mutex_;
   std::set<std::string> peers_;
-  bool all_order_joins_ = false;
+  std::string protocol_;  // of the last rebalance
   kafka::Task task_;
 };
 

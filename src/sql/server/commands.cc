@@ -1,10 +1,12 @@
 // Persistent queries run with the server's credentials, so whoever creates one needs the permissions that it uses.
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "service/host/group_account.h"
 #include "sql/engine/rebuild.h"
+#include "sql/runtime/capture_sample.h"
 #include "sql/runtime/former_rows.h"
 #include "sql/runtime/processing_guarantee.h"
 #include "sql/runtime/query_properties.h"
@@ -179,6 +181,29 @@ std::string compaction_note(const Engine& engine, const std::string& query_id, C
   return ". Its topic has no min.compaction.lag.ms, so a stream that joins this table later may miss old versions";
 }
 
+// As in ksqlDB, a query reads streams from their end, which leaves a table with totals of the new records only.
+std::string skipped_start_warning(const PersistentQuery& query) {
+  if (query.target->kind != SourceKind::table || query.target->is_view ||
+      query.properties.contains("auto.offset.reset"))
+    return "";
+  for (const auto& [alias, source] : query.plan->analysis.sources)
+    if (source->kind == SourceKind::stream &&
+        std::ranges::count(query.plan->starts, source->topic, &ReadStart::topic) > 0)
+      return fmt::format(
+          "{} leaves out the records that {} has already. To include them, create it after SET 'auto.offset.reset' = "
+          "'earliest'; or as a materialized view.",
+          quote_identifier(query.target->name), quote_identifier(source->name));
+  return "";
+}
+
+// Inferred columns are those of the schema.
+std::string declaration_warning(const Session& session, const Statement& statement, Environment& environment) {
+  const SourcePtr source = session.engine().catalog().find_source(statement.name);
+  if (statement.kind != Kind::create_source || statement.columns.empty() || !source) return "";
+  const auto extent = environment.describe_extent(source->topic, 0);
+  return extent && *extent ? absent_columns_warning(*session.clients, *source, **extent, session.registry) : "";
+}
+
 // The readers of a source take its wider columns before the statement returns, so that they skip no later record.
 void renew_readers(Session& session, const Statement& statement, Applied& applied) {
   for (const auto& [id, query] : session.engine().queries()) {
@@ -242,12 +267,16 @@ SqlResult<Json> run_one(Session& session, const Statement& statement) {
   const LogStatePtr before = std::exchange(session.state, backend.commands.state());
   applied.message += compaction_note(session.engine(), outcome.query_id, environment);
   if (former.deleted > 0) applied.message += fmt::format(". Deleted {} rows of the earlier query", former.deleted);
-  if (!former.warning.empty()) applied.warnings.push_back(former.warning);
+  const auto warn = [&](std::string text) {
+    if (!text.empty()) applied.warnings.push_back(std::move(text));
+  };
+  warn(former.warning);
+  warn(declaration_warning(session, statement, environment));
   if (const auto started = session.engine().queries().find(outcome.query_id);
-      statement.query && started != session.engine().queries().end())
-    if (std::string warning = repeats_warning(started->second.latest(), session.engine(), backend.settings);
-        !warning.empty())
-      applied.warnings.push_back(std::move(warning));
+      statement.query && started != session.engine().queries().end()) {
+    warn(repeats_warning(started->second.latest(), session.engine(), backend.settings));
+    if (!before->engine.queries().contains(outcome.query_id)) warn(skipped_start_warning(started->second));
+  }
   if (statement.or_replace && names_source(statement.kind)) renew_readers(session, statement, applied);
   if (const auto rebuilt = copy.queries().find(outcome.query_id);
       rebuilt != copy.queries().end() && rebuilt->second.successor)
@@ -256,8 +285,7 @@ SqlResult<Json> run_one(Session& session, const Statement& statement) {
   if (statement.kind == Kind::terminate || statement.kind == Kind::drop_source)
     note_ended_tables(*before, backend.commands, *backend.own_clients, backend.context.log());
   if (applied.topic_to_delete) {
-    if (std::string warning = deletion_warning(session, applied.topic_to_delete->topic); !warning.empty())
-      applied.warnings.push_back(std::move(warning));
+    warn(deletion_warning(session, applied.topic_to_delete->topic));
     HW_TRY(environment.delete_topic(*applied.topic_to_delete));
   }
   return status_entity(statement, applied, outcome.query_id, outcome.sequence);

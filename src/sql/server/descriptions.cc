@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "sql/runtime/processing_guarantee.h"
+#include "sql/server/conditions.h"
 #include "sql/server/query_problems.h"
 #include "sql/server/statements.h"
 
@@ -54,7 +55,15 @@ Json describe_waits(const QueryStatus& status) {
   return list;
 }
 
-Json query_summary(const PersistentQuery& query, const QueryStatus& status) {
+// What a reader of its result is told.
+Json condition_json(const Session& session, const PersistentQuery& query) {
+  const auto running = session.engine().queries().find(query.id);
+  if (running == session.engine().queries().end()) return {};
+  const PersistentQuery* own = &running->second;
+  return text_or_null(condition_text(session, {&own, 1}));
+}
+
+Json query_summary(const Session& session, const PersistentQuery& query, const QueryStatus& status) {
   Json counts = Json::object();
   for (const auto& [host, state] : status.hosts)
     counts.set(state, std::as_const(counts)[state].as_int().value_or(0) + 1);
@@ -68,6 +77,7 @@ Json query_summary(const PersistentQuery& query, const QueryStatus& status) {
                             {"orphaned", owner_has_left(query)},
                             {"state", status.state},
                             {"problem", problem_json(query, status)},
+                            {"condition", condition_json(session, query)},
                             {"waits", describe_waits(status)}});
   add_counts(status, json);
   return json;
@@ -141,6 +151,8 @@ SqlResult<Json> query_description(const Session& session, const PersistentQuery&
                             {"sinks", has_sink(query) ? Json::array({query.target->name}) : Json::array()},
                             {"topology", description->text()},
                             {"delays", delays_json(topology.delays)},
+                            {"rules", query.plan->rules.text()},
+                            {"condition", condition_json(session, query)},
                             {"executionPlan", query.plan->text()},
                             {"queryType", query.target ? "PERSISTENT" : "PUSH"},
                             {"creator", text_or_null(query.creator)},
@@ -191,7 +203,7 @@ void add_queries(const Session& session, StatusCollector& statuses, const Source
     const bool writes = query.target->name == source.name;
     if (!query.uses(source.name) || !session.rights().to_describe(query)) continue;
     const QueryStatus status = statuses.of(query);
-    (writes ? writers : readers).push(query_summary(query, status));
+    (writes ? writers : readers).push(query_summary(session, query, status));
     if (!writes) dependents.push(query.target->name);
     if (!writes || !extended) continue;
     offsets.push(offset_summary(session, query));
@@ -261,7 +273,8 @@ SqlResult<Json> show_queries(Session& session, const Statement& statement) {
     HW_ASSIGN(const bool is_visible, is_granted(session.rights().to_describe(query)));
     if (!is_visible) continue;
     const QueryStatus status = statuses.of(query);
-    HW_ASSIGN(Json item, statement.extended ? query_description(session, query, status) : query_summary(query, status));
+    HW_ASSIGN(Json item,
+              statement.extended ? query_description(session, query, status) : query_summary(session, query, status));
     HW_TRY(session.append(list, std::move(item)));
   }
   if (statement.extended) return list_entity("query_descriptions", statement, "queryDescriptions", std::move(list));
@@ -302,6 +315,10 @@ SqlResult<Json> explain(Session& session, const Statement& statement) {
   }
   HW_TRY(session.rights().to_describe(query));
   HW_ASSIGN(Json description, query_description(session, query, StatusCollector(session, query.id).of(query)));
+  // The plan is that of a push query, but a pull query may have other rules.
+  if (const Statement* inner = statement.inner.get();
+      inner != nullptr && inner->kind == StatementKind::select && inner->query->emit == Emit::none)
+    description.set("rules", choose_rules(*inner->query, session.engine().catalog(), {}, QueryUse::pull).text());
   Json json = list_entity("queryDescription", statement, "queryDescription", std::move(description));
   if (const std::string warning = repeats_warning(query, session.engine(), session.backend.settings); !warning.empty())
     json.find("warnings")->push(Json::object({{"message", warning}}));

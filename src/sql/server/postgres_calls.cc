@@ -13,6 +13,7 @@
 #include "sql/server/queries.h"
 #include "sql/server/statements.h"
 #include "sql/shell/entity_text.h"
+#include "sql/types/database_type.h"
 
 namespace highwater::sql {
 namespace {
@@ -29,6 +30,8 @@ struct PostgresReply final : ResultEncoder {
   pg::Translation translation;
   std::shared_ptr<const Query> query;
   std::vector<pg::PgColumn> columns;
+  TimeZone zone;
+  std::string zone_warning;
   std::optional<pg::PgError> own_error;  // behind the Error that begin() or add() has returned
 
   bool only_describes() const override { return call.kind == pg::Call::Kind::describe; }
@@ -38,7 +41,10 @@ struct PostgresReply final : ResultEncoder {
     // The precision may depend on a parameter's value.
     if (!call.parameter_types.empty())
       for (pg::PgColumn& column : columns) column.modifier = -1;
+    for (pg::PgColumn& column : columns) column.zone = zone;
     HW_TRY(remember(describe(out)));
+    HW_TRY(remember(check_interval_style()));
+    append_zone_warning(out);
     for (const auto& [name, value] : headers)
       if (name == "Highwater-Notice") pg::append_report(out, pg::Severity::warning, {pg::sqlstate::warning, value});
     return {};
@@ -71,6 +77,25 @@ struct PostgresReply final : ResultEncoder {
     return has_formats;
   }
 
+  PgResult<void> check_interval_style() const {
+    const auto is_interval_text = [](const pg::PgColumn& column) {
+      const pg::PgType* element = pg::find_element(column.type);
+      return column.format == pg::Format::text &&
+             (element != nullptr ? element->oid : column.type) == pg::oids::interval;
+    };
+    if (only_describes() || std::ranges::none_of(columns, is_interval_text) ||
+        upper_case(property_or(call.settings, "intervalstyle", "postgres")) == "POSTGRES")
+      return {};
+    return pg::pg_error(
+        pg::sqlstate::not_supported,
+        "An interval is sent only with IntervalStyle postgres. Set that, or select EXTRACT(EPOCH FROM ...).");
+  }
+
+  void append_zone_warning(std::string& out) const {
+    if (!zone_warning.empty() && !only_describes())
+      pg::append_report(out, pg::Severity::warning, {pg::sqlstate::warning, zone_warning});
+  }
+
   SqlResult<void> remember(const PgResult<void>& result) {
     if (result) return {};
     own_error = result.error();
@@ -100,6 +125,23 @@ std::string command_tag(const Statement& statement, const Catalog& catalog) {
   return action_of(statement);
 }
 
+// Whether the query continues without its session, and may meet instants.
+bool computes_instants_in_utc(const Statement& statement, const Catalog& catalog) {
+  if (!statement.query || (statement.kind == StatementKind::select && statement.query->emit == Emit::none))
+    return false;
+  const auto has_instants = [&](const Relation& from) {
+    const SourcePtr source = catalog.find_source(from.name);
+    return source && std::ranges::any_of(source->columns, is_instant, &Column::type);
+  };
+  const auto makes_instant = [](const Expr& expr) {
+    if (expr.kind == ExprKind::cast) return expr.type->name.starts_with("TIMESTAMP") && expr.type->name != "TIMESTAMP";
+    constexpr std::string_view names[] = {"NOW", "CURRENT_DATE", "CURRENT_TIMESTAMP", "TIMESTAMPTZ", "TO_TIMESTAMP"};
+    return !is_literal(expr) && std::ranges::count(names, expr.text) > 0;
+  };
+  return std::ranges::any_of(named_sources(*statement.query), has_instants) ||
+         !find_all(expressions_of(*statement.query), makes_instant).empty();
+}
+
 class PostgresCall {
  public:
   PostgresCall(Session session, std::shared_ptr<PostgresReply> reply)
@@ -118,8 +160,16 @@ class PostgresCall {
     HW_ASSIGN(pg::PgTokens tokens, pg::PgTokens::read(call_.statement, count));
     if (pg::is_catalog_query(tokens, catalog())) return query_catalog(std::move(tokens));
     if (std::ranges::count(call_.parameter_types, pg::oids::unspecified) > 0) HW_TRY(infer_types(tokens));
-    HW_ASSIGN(const Statement statement,
-              parse(pg::translate(std::move(tokens), call_.parameter_types, reply_->arguments.parameters)));
+    const std::string zone = property_or(call_.settings, "timezone", "UTC");
+    reply_->zone = find_session_zone(zone).value_or(TimeZone());
+    HW_ASSIGN(Statement statement, parse(pg::translate(std::move(tokens), call_.parameter_types,
+                                                       reply_->arguments.parameters, reply_->zone)));
+    // All servers that a pull query reads from must have the same rules.
+    if (!session_.backend.servers.has_untyped_server()) set_session_zone(statement, zone);
+    if (zone != "UTC" && computes_instants_in_utc(statement, catalog()))
+      reply_->zone_warning = fmt::format(
+          "This query takes the dates and hours of instants in UTC. For the session's, write AT TIME ZONE {}.",
+          quote_string(zone));
     if (statement.kind != StatementKind::select) return run_other(statement);
     reply_->query = statement.query;
     return checked(run_select(session_, statement, {ResultFormat::Items::encoded, false, postgres_reply_type, reply_}));
@@ -159,7 +209,7 @@ class PostgresCall {
     const SqlResult<void> visible = session_.rights().check_names(statement);
     if (!visible) audit(session_, statement, &visible.error());
     HW_TRY(checked(visible));
-    pg::infer_parameter_types(statement, catalog(), call_.parameter_types);
+    pg::infer_parameter_types(statement, catalog(), postgres_expression_rules(), call_.parameter_types);
     return {};
   }
 
@@ -195,6 +245,7 @@ class PostgresCall {
     }
     for (const Json& warning : result["warnings"].items())
       pg::append_report(out_, pg::Severity::warning, {pg::sqlstate::warning, warning["message"].text()});
+    reply_->append_zone_warning(out_);
     result.erase("warnings");
     if (!result.is_null()) HW_TRY(add_lines(entity_text(result)));
     return respond(command_tag(statement, catalog()));

@@ -13,8 +13,10 @@
 #include "sql/pull/merge_subqueries.h"
 #include "sql/runtime/pull_query.h"
 #include "sql/runtime/query_properties.h"
+#include "sql/runtime/spill_file.h"
 #include "sql/runtime/stream_scan.h"
 #include "sql/server/audit.h"
+#include "sql/server/conditions.h"
 #include "sql/server/errors.h"
 #include "sql/server/print.h"
 #include "sql/server/renewal.h"
@@ -61,12 +63,8 @@ http::Headers key_column_header(const Plan& plan) {
 }
 
 // Without RETENTION, a store drops a window when it closes, which the user has not asked for.
-http::Headers expiry_header(const PersistentQuery& query) {
-  const std::optional<WindowClause>& window = query.plan->analysis.query.window;
-  if (!window || window->retention) return {};
-  return {{"Highwater-Notice",
-           "Windows older than their grace period have expired from this table. RETENTION in its WINDOW clause keeps "
-           "them longer."}};
+bool forgets_windows(const PersistentQuery* query) {
+  return query != nullptr && query->plan->analysis.query.window && !query->plan->analysis.query.window->retention;
 }
 
 class QueryRequest {
@@ -231,10 +229,13 @@ class QueryRequest {
     const std::string_view prefix = open_->is_pull ? "PULL" : push_prefix(*plan, properties_);
     return respond(prefix, written_page(), [&](ResultWriter& writer) -> SqlResult<StreamedQueryPtr> {
       const RegistryPtr& registry = session_.registry;
+      std::vector<SourcePtr> topics;
+      for (const AliasedSource& read : plan->analysis.sources) topics.push_back(read.source);
+      const http::Headers notice = notice_of({}, topics, plan->warnings());
       HW_ASSIGN(auto reader, open_sources(*plan, properties_, *session_.clients, registry));
       for (Column& column : columns) column.role = ColumnRole::value;
       http::Headers headers = key_column_header(*plan);
-      for (const std::string& warning : plan->warnings()) headers.push_back({"Highwater-Notice", warning});
+      headers.insert(headers.end(), notice.begin(), notice.end());
       HW_TRY(writer.start(std::move(columns), ResultWriter::Delivery::streamed, headers));
       const ExecutionContext execution{registry, backend_.processing_log.for_query(open_->query.id)};
       return start_push_query(plan, sort_, std::move(reader),
@@ -265,11 +266,22 @@ class QueryRequest {
             backend_.processing_log.for_query(open_->query.id)};
   }
 
-  http::Headers notice_of(const Source& table, const PersistentQuery& query) const {
-    if (!table.is_view || !backend_.queries.has_record_errors(query)) return expiry_header(query);
-    return {{"Highwater-Notice",
-             "A view in this query has skipped records or values, so the answer may be wrong. SHOW QUERIES names the "
-             "last cause."}};
+  // The shell shows only one such header.
+  http::Headers notice_of(std::span<const PersistentQuery* const> stores, std::span<const SourcePtr> topics,
+                          const std::vector<std::string>& warnings = {}) const {
+    if (is_forwarded()) return {};
+    // ksqlDB answers at once, and its clients poll.
+    const auto is_view = [](const PersistentQuery* store) { return store != nullptr && store->target->is_view; };
+    if (open_->is_pull &&
+        (format_.encoder || std::ranges::any_of(stores, is_view) || std::ranges::any_of(topics, &Source::is_view)))
+      await_fills(session_, stores, topics);
+    std::string text = condition_text(session_, stores, topics);
+    const auto add = [&](std::string_view sentence) { text.append(text.empty() ? "" : " ") += sentence; };
+    if (std::ranges::any_of(stores, forgets_windows))
+      add("Windows older than their grace period have expired from this table. RETENTION in its WINDOW clause keeps "
+          "them longer.");
+    std::ranges::for_each(warnings, add);
+    return text.empty() ? http::Headers() : http::Headers{{"Highwater-Notice", text}};
   }
 
   SqlResult<void> pull() {
@@ -281,7 +293,7 @@ class QueryRequest {
                    [&](ResultWriter& writer) -> SqlResult<StreamedQueryPtr> {
                      const PullQuery query = pull_query(plan, *source);
                      HW_TRY(writer.start(result_columns(plan.columns), ResultWriter::Delivery::buffered,
-                                         notice_of(*plan.table, *source)));
+                                         notice_of({&source, 1}, {})));
                      HW_TRY(sort_ ? read_sorted(query, *sort_, writer) : read_table(query, writer));
                      return nullptr;
                    });
@@ -296,15 +308,15 @@ class QueryRequest {
     if (!orders_joins_) planning[written_join_order_property] = "true";
     HW_ASSIGN(const PullTree tree, plan_pull_tree(query, catalog(), planning, scan_policy()));
     std::vector<const PersistentQuery*> sources;
-    http::Headers notice;
+    std::vector<SourcePtr> topics;
     for (const PullPlan& scan : tree.scans) {
       HW_TRY(require(*session_.user, Operation::read, scan.table->topic));
       if (scan.of_stream) {
         sources.emplace_back();
+        topics.push_back(scan.table);
         continue;
       }
       HW_ASSIGN(sources.emplace_back(), maintainer_of(*scan.table));
-      if (notice.empty()) notice = notice_of(*scan.table, *sources.back());
     }
     if (only_describes()) return describe(tree.columns);
     const auto asked = static_cast<std::size_t>(body_["scan"].as_int().value_or(-1));
@@ -315,8 +327,9 @@ class QueryRequest {
       return read_table(pull_query(tree.scans[scan], *sources[scan]), sink, scan);
     };
     return respond("PULL", {}, [&](ResultWriter& writer) -> SqlResult<StreamedQueryPtr> {
-      HW_TRY(writer.start(tree.columns, ResultWriter::Delivery::buffered, notice));
-      HW_TRY(is_forwarded() ? read(asked, writer) : run_pull_tree(tree, read, backend_.push_state, writer));
+      HW_TRY(writer.start(tree.columns, ResultWriter::Delivery::buffered, notice_of(sources, topics)));
+      HW_TRY(is_forwarded() ? read(asked, writer)
+                            : run_pull_tree(tree, read, backend_.push_state, spill_opener(backend_.settings), writer));
       return nullptr;
     });
   }
@@ -332,7 +345,8 @@ class QueryRequest {
 
   SqlResult<void> read_sorted(const PullQuery& query, const SortPlan& sort, RowSink& sink) const {
     using enum RowSorter::Output;
-    RowSorter sorter(sort, is_forwarded() ? candidates : result, backend_.push_state, sink);
+    RowSorter sorter(sort, is_forwarded() ? candidates : result, backend_.push_state, spill_opener(backend_.settings),
+                     sink);
     HW_TRY(read_table(query, sorter));
     return sorter.finish();
   }
@@ -344,12 +358,16 @@ class QueryRequest {
     Forwarding forwarding{backend_.peers, forwarded_body(query), session_.forwarded_headers()};
     if (scan) forwarding.body.add("scan", static_cast<std::int64_t>(*scan));
     if (orders_joins_) forwarding.body.add("ordersJoins", true);
+    if (const std::string& zone = statement_.query->session_zone; !zone.empty())
+      forwarding.body.add("sessionZone", zone);
     return run_pull_query(query, backend_.queries, forwarding, backend_.settings.pull_timeout, sink);
   }
 
-  // An earlier release that has only just joined would ignore "ordersJoins", but refuses this prefix.
+  // An earlier release that has only just joined would ignore "ordersJoins" and "sessionZone", but refuses these
+  // prefixes.
   std::string forwarded_schema(const PullQuery& query) const {
-    return (orders_joins_ ? "ordered " : "") + schema_text(query.plan.columns);
+    return fmt::format("{}{}{}", statement_.query->session_zone.empty() ? "" : "typed ",
+                       orders_joins_ ? "ordered " : "", schema_text(query.plan.columns));
   }
 
   Json forwarded_body(const PullQuery& query) const {
@@ -405,12 +423,30 @@ void run_query(Backend& backend, const http::ExchangePtr& exchange) {
   if (texts->size() != 1) return exchange->respond(generic_error(400, "Send exactly one SELECT or PRINT statement."));
   SqlResult<Session> session = Session::open(backend, exchange, *body);
   if (!session) return exchange->respond(generic_error(session.error()));
-  const SqlResult<Statement> statement = session->parse(texts->front());
+  SqlResult<Statement> statement = session->parse(texts->front());
+  if (const std::string& zone = (*body)["sessionZone"].text();
+      statement && !zone.empty() && request.path() == forwarded_pull_path) {
+    if (!find_session_zone(zone))
+      return exchange->respond(generic_error(400, "A server lacks the session's time zone. Install tzdata there."));
+    set_session_zone(*statement, zone);
+  }
   const SqlResult<void> result =
       statement ? QueryRequest(*session, *statement, *body, *format).run() : std::unexpected(statement.error());
   if (result) return;
   if (statement) audit(*session, *statement, &result.error());
   exchange->respond(statement_error(result.error(), texts->front().text));
+}
+
+void set_session_zone(Statement& statement, const std::string& zone) {
+  if (statement.inner) {
+    const auto inner = std::make_shared<Statement>(*statement.inner);
+    set_session_zone(*inner, zone);
+    statement.inner = inner;
+  }
+  if (statement.kind != StatementKind::select) return;
+  const auto query = std::make_shared<Query>(*statement.query);
+  query->session_zone = zone;
+  statement.query = query;
 }
 
 SqlResult<void> run_select(Session& session, const Statement& statement, const ResultFormat& format) {

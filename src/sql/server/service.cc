@@ -84,6 +84,7 @@ class SqlService final : public services::Service {
     backend_.commands.stop();
     if (headless_) headless_->stop();
     backend_.replacements.stop();
+    backend_.answers.stop();
     backend_.owners.stop();
     backend_.stalls.stop();
     backend_.queries.stop();

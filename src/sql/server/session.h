@@ -1,6 +1,7 @@
 // One request's user, properties and variables, and the parts of the server that its statements use.
 #pragma once
 
+#include "sql/runtime/answer_watch.h"
 #include "sql/runtime/command_log.h"
 #include "sql/runtime/persistent_queries.h"
 #include "sql/runtime/push_query.h"
@@ -34,6 +35,7 @@ struct Backend {
   ServerGroup servers;
   PersistentQueries queries;
   Replacements replacements{settings, commands, queries, servers, own_clients, context.log()};
+  AnswerWatch answers{settings, commands, queries, own_clients, context.log()};
   Stalls stalls;
   OpenQueries open_queries;
   StateBudget push_state;

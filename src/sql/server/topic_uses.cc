@@ -5,6 +5,7 @@
 #include "cli/usage/admin/survey.h"
 #include "common/foundation/base/text.h"
 #include "sql/runtime/query_supervisor.h"
+#include "sql/server/conditions.h"
 #include "sql/server/errors.h"
 #include "sql/server/query_problems.h"
 
@@ -22,6 +23,16 @@ std::optional<usage::Trouble> skipped_records_of(const PersistentQuery& query, c
       fmt::format("It has skipped records ({} unreadable, {} without a key, {} without a valid time, {} unwritable)",
                   errors.unreadable, drops.null_key, drops.invalid_time, errors.unwritable),
       fmt::format("For details, run: EXPLAIN {};", query.id)};
+}
+
+// What the readers of a view or a source table are told.
+std::optional<usage::Trouble> condition_of(const Session& session, const PersistentQuery& query) {
+  if (!query.target->is_view && !query.target->read_only) return std::nullopt;
+  const PersistentQuery* own = &query;
+  std::string text = condition_text(session, {&own, 1});
+  if (text.empty()) return std::nullopt;
+  text.pop_back();  // its full stop
+  return usage::Trouble{"incomplete", text, fmt::format("For details, run: EXPLAIN {};", query.id)};
 }
 
 usage::Dependent use_of_server(const ServerSettings& settings) {
@@ -90,6 +101,7 @@ SqlResult<Json> report_uses(Backend& backend, const http::ExchangePtr& exchange)
     dependent.state = lower_case(status.state);
     dependent.trouble = usage::parse_trouble(problem_json(query, status));
     if (!dependent.trouble) dependent.trouble = skipped_records_of(query, status);
+    if (!dependent.trouble) dependent.trouble = condition_of(session, query);
     dependent.warning = usage::parse_trouble(backend.owners.work_warning(query));
   }
   usage::restrict_to(describable, dependents);

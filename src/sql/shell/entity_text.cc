@@ -198,6 +198,8 @@ std::string query_text(const Json& query) {
                        {"Its progress", "replacementProgress"},
                        {"Last progress", "lastProgressTime"},
                        {"Last error", "lastError"},
+                       {"Condition", "condition"},
+                       {"Rules", "rules"},
                        {"Guarantee", "processingGuarantee"},
                        {"Late records", "lateRecords"},
                        {"Out of order", "outOfOrderRecords"},

@@ -82,6 +82,7 @@ struct Expr {
   Position position;
   std::uint32_t depth = 1;  // set by make_expr()
   std::shared_ptr<const Query> query;
+  std::int64_t calendar_days = 0;  // of an interval_literal: how much of it was written as days
 };
 
 ExprPtr make_expr(Expr node);

@@ -88,16 +88,19 @@ std::string over_sql(const Expr& expr) {
 
 std::string interval_sql(std::int64_t milliseconds) { return "INTERVAL '" + duration_sql(milliseconds) + "'"; }
 
-std::string column_names_sql(const Relation& relation) {
+// The planner tells expressions apart by their text. See sql/plan/spellings.cc.
+std::string distinction_sql(const Expr& expr) { return expr.qualifier.empty() ? "" : " /* " + expr.qualifier + " */"; }
+
+std::string names_sql(const std::vector<std::string>& names) {
   std::string out;
-  for (const std::string& name : relation.column_names) out += (out.empty() ? " (" : ", ") + quote_identifier(name);
+  for (const std::string& name : names) out += (out.empty() ? " (" : ", ") + quote_identifier(name);
   return out.empty() ? out : out + ")";
 }
 
 std::string relation_sql(const Relation& relation) {
   const std::string alias = relation.alias == relation.name && relation.column_names.empty()
                                 ? ""
-                                : " AS " + quote_identifier(relation.alias) + column_names_sql(relation);
+                                : " AS " + quote_identifier(relation.alias) + names_sql(relation.column_names);
   if (relation.unnest) {
     return "UNNEST(" + to_sql(*relation.unnest) + ")" +
            (alias.empty() ? "" : alias + " (" + quote_identifier(relation.column) + ")");
@@ -114,10 +117,10 @@ std::string relation_sql(const Relation& relation) {
 }
 
 std::string join_sql(const Join& join) {
-  if (!join.condition) return ", " + relation_sql(join.right);
+  if (!join.condition && join.using_columns.empty()) return ", " + relation_sql(join.right);
   std::string out = "\n" + std::string(to_sql(join.kind)) + " JOIN " + relation_sql(join.right);
   if (join.within) out += " " + to_sql(*join.within);
-  return out + " ON " + to_sql(*join.condition);
+  return out + (join.condition ? " ON " + to_sql(*join.condition) : " USING" + names_sql(join.using_columns));
 }
 
 }  // namespace
@@ -163,7 +166,8 @@ std::string to_sql(const Expr& expr) {
     case ExprKind::interval_unit:
       return expr.names.empty() ? expr.text : expr.names[0];
     case ExprKind::interval_literal:
-      return expr.names.empty() ? interval_sql(*fixed_interval(expr)) : "INTERVAL '" + expr.text + " MONTHS'";
+      return expr.names.empty() ? interval_sql(*fixed_interval(expr)) + distinction_sql(expr)
+                                : "INTERVAL '" + expr.text + " MONTHS'";
     case ExprKind::string_literal:
       return quote_string(expr.text);
     case ExprKind::column:
@@ -201,7 +205,8 @@ std::string to_sql(const Expr& expr) {
       if (!expr.text.empty()) return "(" + operand_sql(*args[0]) + "::" + to_sql(*expr.type) + ")";
       return "CAST(" + to_sql(*args[0]) + " AS " + to_sql(*expr.type) + ")";
     case ExprKind::call:
-      return quote_identifier(expr.text) + "(" + (args.empty() && expr.text == "COUNT" ? "*" : list_sql(args)) + ")";
+      return quote_identifier(expr.text) + "(" + (args.empty() && expr.text == "COUNT" ? "*" : list_sql(args)) + ")" +
+             distinction_sql(expr);
     case ExprKind::lambda:
       return lambda_sql(expr);
     case ExprKind::make_array:
@@ -276,7 +281,7 @@ std::string to_sql(const WindowClause& window) {
 std::string to_sql(const Query& query) {
   std::string out;
   for (const Relation& named : query.with)
-    out += (out.empty() ? "WITH " : ",\n") + quote_identifier(named.name) + column_names_sql(named) + " AS (" +
+    out += (out.empty() ? "WITH " : ",\n") + quote_identifier(named.name) + names_sql(named.column_names) + " AS (" +
            to_sql(*named.query) + ")";
   if (!out.empty()) out += "\n";
   out += query.is_distinct ? "SELECT DISTINCT " : "SELECT ";

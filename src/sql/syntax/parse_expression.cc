@@ -257,8 +257,9 @@ class ExpressionParser {
         in_.expect("]");
       } else if (!in_.peek(1).is("*") && in_.accept("->")) {
         base = node(ExprKind::field, at, in_.identifier(), {base});
-      } else if (in_.peek().is("AT") && in_.peek(1).is("TIME")) {
-        in_.fail("AT TIME ZONE is not implemented. Use CONVERT_TZ.", at, ErrorKind::not_implemented);
+      } else if (in_.peek(1).is("TIME") && in_.accept("AT", "TIME")) {
+        in_.expect("ZONE");
+        base = node(ExprKind::call, at, "TIMEZONE", {casts(primary()), base});
       } else {
         return base;
       }
@@ -290,6 +291,7 @@ class ExpressionParser {
     if (in_.accept("FALSE")) return node(ExprKind::boolean_literal, at, "false");
     if (at_interval(in_)) return read_interval(in_);
     if (in_.peek(1).kind == TokenKind::string && at_time_type()) return typed_literal(at);
+    if (at_instant_literal()) return instant_literal(at);
     if (in_.peek(2).kind == TokenKind::word && in_.peek(3).is("FROM") && accept_constructor("EXTRACT", "("))
       return extract(at);
     if (in_.accept("CASE")) return case_expression(at);
@@ -315,10 +317,22 @@ class ExpressionParser {
     return finish(std::move(expr));
   }
 
+  bool at_instant_literal() const {
+    if (in_.peek().is("TIMESTAMPTZ")) return in_.peek(1).kind == TokenKind::string;
+    return in_.peek().is("TIMESTAMP") && in_.peek(1).is("WITH") && in_.peek(2).is("TIME") && in_.peek(3).is("ZONE");
+  }
+
+  ExprPtr instant_literal(Position at) {
+    read_cast_type(in_);
+    const Position text_at = in_.position();
+    return node(ExprKind::call, at, "TIMESTAMPTZ", {node(ExprKind::string_literal, text_at, in_.string())});
+  }
+
+  // In PostgreSQL, its result has another type than that of DATE_PART.
   ExprPtr extract(Position at) {
     const ExprPtr part = node(ExprKind::string_literal, at, in_.identifier());
     in_.expect("FROM");
-    ExprPtr result = node(ExprKind::call, at, "DATE_PART", {part, expression()});
+    ExprPtr result = operator_call("EXTRACT", "DATE_PART", {part, expression()}, at);
     in_.expect(")");
     return result;
   }

@@ -20,8 +20,8 @@ bool at_unreserved_clause(const TokenCursor& in) {
   const Token& first = in.peek();
   const Token& next = in.peek(1);
   if (first.is("UNION")) return next.is("ALL") || next.is("SELECT") || next.is("DISTINCT") || next.is("(");
-  return (first.is("ORDER") && next.is("BY")) || (first.is("FOR") && next.is("SYSTEM_TIME")) ||
-         (first.is("OFFSET") && next.kind == TokenKind::integer) ||
+  return (first.is("ORDER") && next.is("BY")) || (first.is("USING") && next.is("(")) ||
+         (first.is("FOR") && next.is("SYSTEM_TIME")) || (first.is("OFFSET") && next.kind == TokenKind::integer) ||
          (first.is("FETCH") && (next.is("FIRST") || next.is("NEXT"))) || first.is("EMIT") || first.is("PARTITION");
 }
 
@@ -189,11 +189,14 @@ class QueryParser {
     if (is_parenthesized && (is_complete() || !result.union_all.empty()) && in_.peek().is("UNION"))
       result = select_all_from(std::move(result), at);
     while (in_.accept("UNION")) {
-      if (!in_.accept("ALL"))
-        in_.fail("UNION without ALL is not supported. Write SELECT DISTINCT * FROM (... UNION ALL ...).", at);
-      count_subqueries(1, at);
+      const bool removes_duplicates = !in_.accept("ALL");
+      if (removes_duplicates) in_.accept("DISTINCT");
+      count_subqueries(removes_duplicates ? 2 : 1, at);
       Windows own;
       result.union_all.push_back(std::make_shared<Query>(operand(own)));
+      if (!removes_duplicates) continue;
+      result = select_all_from(std::move(result), at);
+      result.is_distinct = result.is_union = true;
     }
     Query clauses;
     read_result_clauses(clauses);
@@ -437,6 +440,10 @@ class QueryParser {
     if (follows_cross && !in_.peek().is("ON") && !in_.peek().is("WITHIN")) {
       Relation& left = query.joins.empty() ? query.from : query.joins.back().right;
       left.alias = left.name;
+    } else if (in_.peek().is("USING")) {
+      in_.take();
+      join.using_columns = read_column_names(in_);
+      has_cross_as_alias_ = false;
     } else {
       if (in_.accept("WITHIN")) join.within = read_join_window(in_);
       in_.expect("ON");

@@ -34,6 +34,7 @@ const IntervalUnit* find_interval_unit(std::string_view text) {
 struct IntervalSum {
   double milliseconds = 0;
   double months = 0;
+  double days = 0;  // they are among the milliseconds
 };
 
 // ":MM:SS.fff", after the hours.
@@ -69,6 +70,7 @@ std::optional<IntervalSum> parse_interval(std::string_view text) {
     if (error != std::errc() || end != digits.end() || unit == nullptr) return std::nullopt;
     sum.milliseconds += count * static_cast<double>(unit->milliseconds);
     sum.months += count * static_cast<double>(unit->months);
+    sum.days += std::trunc(count * static_cast<double>(unit->milliseconds / 86'400'000));
     skip(" ");
   } while (!text.empty());
   return sum;
@@ -121,7 +123,11 @@ TypeName read_cast_type(TokenCursor& in) {
     if (in.integer() < 3) in.fail("A TIMESTAMP has milliseconds. To cut them off, use DATE_TRUNC.", type.position);
     in.expect(")");
   }
-  if (in.peek(1).is("TIME") && (in.accept("WITH") || in.accept("WITHOUT"))) in.accept("TIME", "ZONE");
+  const bool has_zone = in.peek().is("WITH");
+  if (in.peek(1).is("TIME") && (in.accept("WITH") || in.accept("WITHOUT"))) {
+    in.accept("TIME", "ZONE");
+    if (has_zone && type.name == "TIMESTAMP") type.name = "TIMESTAMP WITH TIME ZONE";
+  }
   return type;
 }
 
@@ -148,7 +154,9 @@ ExprPtr read_interval(TokenCursor& in) {
   } else if (!fits(sum->milliseconds) || !fits(sum->months * 31 * 86'400'000)) {
     in.fail("An interval may be at most 2^52 milliseconds.", at);
   } else if (sum->months == 0) {
-    return make_interval(std::llround(sum->milliseconds), at);
+    Expr interval = *make_interval(std::llround(sum->milliseconds), at);
+    if (fits(sum->days * 86'400'000)) interval.calendar_days = std::llround(sum->days);
+    return make_expr(std::move(interval));
   } else if (sum->milliseconds != 0 || sum->months != std::floor(sum->months)) {
     in.fail("An interval has either whole months or shorter units. Add two intervals instead.", at);
   } else {

@@ -62,7 +62,8 @@ struct Join {
   JoinKind kind = JoinKind::inner;
   Relation right;
   std::optional<JoinWindow> within;
-  ExprPtr condition;  // null after a comma or CROSS JOIN
+  ExprPtr condition;  // null after a comma or CROSS JOIN, and with USING
+  std::vector<std::string> using_columns;
 };
 
 struct WindowClause {
@@ -130,6 +131,8 @@ struct Query {
   // `SELECT * FROM (...)` around any other union.
   std::vector<std::shared_ptr<const Query>> union_all;
   bool had_subquery = false;  // see merge_subqueries()
+  bool is_union = false;      // the SELECT DISTINCT * that the parser puts around a UNION without ALL
+  std::string session_zone;   // of an outermost SELECT from a client of PostgreSQL; otherwise empty
 
   // Only a pull query may lack FROM.
   bool has_from() const { return !from.name.empty() || from.query; }

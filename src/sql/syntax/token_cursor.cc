@@ -33,7 +33,7 @@ constexpr std::pair<std::string_view, std::string_view> unsupported_words[] = {
      " MATCH_RECOGNIZE is not supported. Compare a row with its neighbours by LAG and LEAD with OVER, or join the "
      "stream with itself."},
     {"QUALIFY", " QUALIFY is not supported. Name the function's result in a subquery, and write WHERE around that."},
-    {"USING", " USING is not supported. Write ON a.x = b.x."},
+    {"USING", " Write JOIN b USING (x), or ON a.x = b.x."},
     {"VIEW", " Write CREATE MATERIALIZED VIEW name AS SELECT ..., or name the query by WITH."},
     {"WATERMARK", " To declare the event time, write WITH (TIMESTAMP='column')."}};
 

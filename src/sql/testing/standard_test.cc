@@ -297,7 +297,7 @@ TEST_CASE("a stored function keeps its meaning if its name has become that of a 
       REQUIRE(engine.apply(*command));
     }
     const Plan& plan = *engine.query_of("O")->plan;
-    CHECK(plan.rules.is_ksql);
+    CHECK(plan.rules.keeps_record_keys);
     CHECK(schema_text(plan.columns) == "`X` INTEGER, `Y` ARRAY<INTEGER>");
   }
 }

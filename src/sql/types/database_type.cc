@@ -11,8 +11,10 @@
 namespace highwater::sql {
 namespace {
 
-constexpr auto database_type_names = std::to_array<std::string_view>(
-    {"", "unknown", "char", "uuid", "citext", "enum", "money", "interval", "opaque", "mysql"});
+constexpr auto database_type_names =
+    std::to_array<std::string_view>({"", "unknown", "char", "uuid", "citext", "enum", "money", "interval", "opaque",
+                                     "mysql", "timestamp with time zone", "timestamp without time zone",
+                                     "interval in milliseconds", "single precision", "numeric without scale"});
 constexpr std::uint32_t max_padded_length = 10 << 20;  // PostgreSQL's
 
 // PostgreSQL also reads upper case, braces and other places of the hyphens.
@@ -42,6 +44,21 @@ DatabaseType parse_database_type(std::string_view name) {
 std::string database_type_name(DatabaseType type) {
   if (type.kind == DatabaseType::Kind::padded) return fmt::format("char({})", type.length);
   return std::string(database_type_names[static_cast<std::size_t>(type.kind)]);
+}
+
+Type instant_type() { return Type(TypeKind::timestamp).with_database_type({DatabaseType::Kind::instant}); }
+Type local_time_type() { return Type(TypeKind::timestamp).with_database_type({DatabaseType::Kind::local_time}); }
+Type duration_type() { return Type(TypeKind::bigint).with_database_type({DatabaseType::Kind::duration}); }
+Type real_type() { return Type(TypeKind::float64).with_database_type({DatabaseType::Kind::real}); }
+
+Type varying_decimal(int whole_digits, int scale) {
+  return Type::decimal(whole_digits + scale, scale).with_database_type({DatabaseType::Kind::varying_scale});
+}
+
+serde::Decimal significant_digits(const Value& value, const Type& type) {
+  if (!has_varying_scale(type)) return value.as_decimal();
+  const serde::Decimal number = value.as_decimal().without_trailing_zeros();
+  return number.scale() >= 0 ? number : number.with_scale(0).value_or(number);
 }
 
 Value canonical_value(const Value& value, DatabaseType type) {

@@ -12,6 +12,33 @@ namespace highwater::sql {
 DatabaseType parse_database_type(std::string_view name);
 std::string database_type_name(DatabaseType type);
 
+inline bool has_kinds(const Type& type, TypeKind kind, DatabaseType::Kind in_database) {
+  return type.is(kind) && type.database_type().kind == in_database;
+}
+inline bool is_instant(const Type& type) { return has_kinds(type, TypeKind::timestamp, DatabaseType::Kind::instant); }
+inline bool is_local_time(const Type& type) {
+  return has_kinds(type, TypeKind::timestamp, DatabaseType::Kind::local_time);
+}
+inline bool is_duration(const Type& type) { return has_kinds(type, TypeKind::bigint, DatabaseType::Kind::duration); }
+// A captured interval, which counts microseconds.
+inline bool is_captured_duration(const Type& type) {
+  return has_kinds(type, TypeKind::bigint, DatabaseType::Kind::interval);
+}
+inline bool is_real(const Type& type) { return has_kinds(type, TypeKind::float64, DatabaseType::Kind::real); }
+inline bool has_varying_scale(const Type& type) {
+  return has_kinds(type, TypeKind::decimal, DatabaseType::Kind::varying_scale);
+}
+
+Type instant_type();
+Type local_time_type();
+Type duration_type();
+Type real_type();
+// By default, for a numeric whose digits no operand limits.
+Type varying_decimal(int whole_digits = 38, int scale = 38);
+
+// A number of an exact type, with the scale that it has in PostgreSQL.
+serde::Decimal significant_digits(const Value& value, const Type& type);
+
 // The form that rows have of a string, or of the strings in an array.
 Value canonical_value(const Value& value, DatabaseType type);
 // The string as the database stores it.

@@ -2,10 +2,14 @@
 
 #include <fmt/core.h>
 
+#include <array>
+#include <charconv>
 #include <cmath>
+#include <cstdlib>
 
 #include "serde/datetime/calendar.h"
 #include "sql/types/conversion.h"
+#include "sql/types/database_type.h"
 
 namespace highwater::sql {
 namespace {
@@ -17,7 +21,7 @@ std::string clock_text(std::int64_t ms) {
   return text;
 }
 
-void append_temporal(std::string& out, std::int64_t number, TypeKind kind) {
+void append_temporal(std::string& out, std::int64_t number, TypeKind kind, std::string_view offset = {}) {
   const std::int64_t ms = datetime::floor_mod(number, datetime::ms_per_day);
   if (kind == TypeKind::time) {
     out += clock_text(ms);
@@ -27,7 +31,35 @@ void append_temporal(std::string& out, std::int64_t number, TypeKind kind) {
       datetime::civil_from_days(kind == TypeKind::date ? number : datetime::floor_div(number, datetime::ms_per_day));
   out += fmt::format("{:04}-{:02}-{:02}", year > 0 ? year : 1 - year, month, day);
   if (kind == TypeKind::timestamp) out += ' ' + clock_text(ms);
+  out += offset;
   if (year <= 0) out += " BC";
+}
+
+std::string offset_text(int seconds) {
+  const int size = std::abs(seconds);
+  std::string text = fmt::format("{}{:02}", seconds < 0 ? '-' : '+', size / 3600);
+  if (size % 3600 != 0) text += fmt::format(":{:02}", size / 60 % 60);
+  if (size % 60 != 0) text += fmt::format(":{:02}", size % 60);
+  return text;
+}
+
+void append_duration(std::string& out, std::int64_t length) {
+  const std::int64_t days = length / datetime::ms_per_day;
+  const std::int64_t rest = length % datetime::ms_per_day;
+  if (days != 0) out += fmt::format("{} day{}{}", days, days == 1 ? "" : "s", rest == 0 ? "" : " ");
+  if (rest < 0) out += '-';
+  if (days == 0 || rest != 0) out += clock_text(std::abs(rest));
+}
+
+// The shortest digits, with an exponent from `limit` on.
+template <class Float>
+void append_shortest(std::string& out, Float number, Float limit) {
+  if (std::abs(number) < limit) {
+    out += fmt::format("{}", number);
+    return;
+  }
+  std::array<char, 32> text{};
+  out.append(text.data(), std::to_chars(text.begin(), text.end(), number, std::chars_format::scientific).ptr);
 }
 
 }  // namespace
@@ -45,6 +77,22 @@ void append_postgres_output(std::string& out, const Value& value, const Type& ty
     append_temporal(out, value.as_int(), type.kind());
   } else {
     out += value_text(value, type);
+  }
+}
+
+void append_typed_output(std::string& out, const Value& value, const Type& type, const TimeZone& zone) {
+  if (is_instant(type)) {
+    append_temporal(out, zone.to_local(value.as_int()), type.kind(), offset_text(zone.offset_at(value.as_int())));
+  } else if (is_duration(type)) {
+    append_duration(out, value.as_int());
+  } else if (has_varying_scale(type)) {
+    out += significant_digits(value, type).to_string();
+  } else if (!type.is(TypeKind::float64) || !std::isfinite(value.as_double())) {
+    append_postgres_output(out, value, type);
+  } else if (is_real(type)) {
+    append_shortest(out, static_cast<float>(value.as_double()), 1e6F);
+  } else {
+    append_shortest(out, value.as_double(), 1e15);
   }
 }
 

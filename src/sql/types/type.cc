@@ -81,7 +81,7 @@ Type Type::map(const Type& key, const Type& value) { return {TypeKind::map, {{""
 Type Type::structure(std::vector<Field> fields) { return {TypeKind::structure, std::move(fields)}; }
 
 Type Type::with_database_type(DatabaseType type) const {
-  Type copy = *this;
+  Type copy = is(TypeKind::array) && type.is_computable() ? array(element().with_database_type(type)) : *this;
   copy.database_type_ = type;
   return copy;
 }

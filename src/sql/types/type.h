@@ -43,7 +43,8 @@ enum class TypeKind : std::uint8_t {
   structure
 };
 
-// How the database of a captured column compares its values, where that differs from the column's SQL type.
+// The type that a value has in a database, where its SQL type does not say all: how a captured column compares, or
+// which of PostgreSQL's types it stands for.
 struct DatabaseType {
   enum class Kind : std::uint8_t {
     none,
@@ -56,11 +57,18 @@ struct DatabaseType {
     interval,
     opaque,  // the database compares what the text means
     mysql_text,
+    // Under PostgreSQL's rules, computed values have these too.
+    instant,        // timestamptz
+    local_time,     // timestamp, in the session's zone. A TIMESTAMP that is neither is in UTC
+    duration,       // interval, as a BIGINT of milliseconds
+    real,           // a DOUBLE that fits a float
+    varying_scale,  // numeric: the zeros at the end only fill the DECIMAL
   };
 
   Kind kind = Kind::none;
   std::uint32_t length = 0;  // if padded, in characters; 0 if it has no limit
 
+  bool is_computable() const { return kind >= Kind::instant; }
   bool operator==(const DatabaseType&) const = default;
 };
 
@@ -96,6 +104,7 @@ class Type {
 
   // Of a captured column, and of the columns that select it unchanged. Neither text() nor == depends on it.
   DatabaseType database_type() const { return database_type_; }
+  // The elements of an ARRAY get a computable one too.
   Type with_database_type(DatabaseType type) const;
 
   // As ksqlDB prints it: "STRUCT<`A` DECIMAL(4, 2)>".

@@ -82,11 +82,11 @@ class Capture(ResultsTest):
         database.run("ALTER TABLE orders RENAME amount TO price; UPDATE orders SET price = 2")
         eventually("the report", lambda: "column AMOUNT: the event lacks it" in str(self.explain(query).get("lastRecordError")))
         self.assertIn("may be wrong", self.sql.post("/query", {"ksql": "SELECT mean FROM means;"}).headers["Highwater-Notice"])
-        self.ksql(INFERRED.splitlines()[0].replace("CREATE", "CREATE OR REPLACE") + view.format("", "AVG(price)"))
+        self.ksql(INFERRED.splitlines()[0].replace("CREATE", "CREATE OR REPLACE") + view.format("", "ROUND(AVG(price), 2)"))
         self.assert_rows("SELECT mean FROM means;", [[2]])
         self.ksql("DROP MATERIALIZED VIEW means;")
-        self.assertIn("set KAFKA_TOPIC", self.refusal(view.format("", "MAX(customer)")))
-        self.ksql(view.format("WITH (kafka_topic='means2')", "MAX(customer)"))
+        self.assertIn("set KAFKA_TOPIC", self.refusal(view.format("", "COUNT(*)")))
+        self.ksql(view.format("WITH (kafka_topic='means2')", "COUNT(*)"))
 
 
 @unittest.skipUnless(PROGRAMS, "PostgreSQL is not installed")

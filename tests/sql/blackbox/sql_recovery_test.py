@@ -35,6 +35,7 @@ class Recovery(TopicsTest):
         platform.tool("acls", "--remove", "--force", "--allow-principal", "User:owner", "--operation", "All", "--topic", "guarded")
         eventually("the hold", lambda: self.explain(query)["phase"] == "PAUSED")
         self.assertIn("guarded", self.explain(query)["holdReason"])
+        self.assertIn(f"{query} is held", self.explain(query)["condition"])
         platform.allow("owner", "All", "--topic", "guarded")
         eventually("the release", lambda: (found := self.explain(query))["phase"] == "RUNNING" and not found["holdReason"])
 

@@ -33,12 +33,14 @@ export interface QuerySummary {
   sinks: string[];
   creator?: string | null; // the owner; only with login
   orphaned?: boolean; // the owner has left
+  condition?: string | null; // why its result may be wrong
   waits?: Wait[];
   droppedRecords?: Record<string, number>;
 }
 
 export interface QueryDescription {
   problem?: WorkProblem | null;
+  condition?: string | null;
   id: string;
   statementText: string;
   queryType: string;

@@ -22,6 +22,12 @@ const ownerColumn = {
   cell: (query: QuerySummary) => <Owner principal={query.creator} hasLeft={query.orphaned} />,
 };
 
+const answerColumn = {
+  title: "Answer",
+  value: (query: QuerySummary) => query.condition ?? "",
+  cell: ({ condition }: QuerySummary) => condition && <span title={condition}>May be wrong</span>,
+};
+
 const DROP_CAUSES: Record<string, string> = {
   nullKey: "without a key",
   nullValue: "without a value",
@@ -45,6 +51,7 @@ export function QueryTable({ queries }: { queries: QuerySummary[] }) {
         { title: "Id", value: ({ id }) => id, cell: ({ id }) => <Link to={href`/sql/queries/${id}`}>{id}</Link> },
         { title: "State", value: (query) => query.state, cell: (query) => <State state={query.state} /> },
         ...(queries.some(ownerOf) ? [ownerColumn] : []),
+        ...(queries.some((query) => query.condition) ? [answerColumn] : []),
         ...(queries.some(awaitedBy) ? [{ title: "Waits for", value: awaitedBy }] : []),
         ...(queries.some(droppedBy) ? [{ title: "Dropped", value: droppedBy }] : []),
         { title: "Kind", value: (query) => (query.queryType === "PUSH" ? "Push" : "Persistent") },
@@ -74,6 +81,7 @@ function QueryPage({ id }: { id: string }) {
           <>
             <Obstacle problem={query.problem} />
             {query.holdReason && !query.problem && <Notice tone="warn">Paused: {query.holdReason}</Notice>}
+            {query.condition && <Notice tone="warn">{query.condition}</Notice>}
             <Problems query={query} />
             <div className="query">
               <Card title="Topology">

@@ -1,0 +1,215 @@
+#include "sql/expression/postgres_operands.h"
+
+#include <algorithm>
+#include <numeric>
+
+#include "sql/expression/operators.h"
+#include "sql/types/database_type.h"
+
+namespace highwater::sql {
+namespace {
+
+using OperandIndexes = std::vector<std::size_t>;
+
+// Among operands that must agree, the type with the highest rank prevails.
+int rank_of(const Type& type) {
+  if (is_instant(type)) return 7;
+  if (type.is(TypeKind::timestamp)) return is_local_time(type) ? 5 : 6;
+  if (type.is(TypeKind::float64)) return is_real(type) ? 5 : 6;
+  if (type.is(TypeKind::decimal)) return has_varying_scale(type) ? 4 : 3;
+  if (type.is(TypeKind::null)) return 0;
+  return is_duration(type) ? 1 : 2;
+}
+
+// Turns -0 into 0, for operators that compare the bits of values.
+NodePtr without_signed_zero(const NodePtr& number) {
+  const auto unsigned_zero = [](const Value& it) { return it.is_null() ? it : Value::float64(it.as_double() + 0.0); };
+  if (number->constant() != nullptr) return make_constant(number->type(), unsigned_zero(*number->constant()));
+  return make_node(number->type(), [=](EvalFrame& frame) { return unsigned_zero(number->evaluate(frame)); });
+}
+
+NodePtr checked_like_pattern(const NodePtr& pattern, const std::string& escape) {
+  const auto is_valid = [escape](const Value& value) {
+    bool is_escaped = false;
+    for (std::string_view rest = value.as_string(); !escape.empty() && rest.ends_with(escape); is_escaped = !is_escaped)
+      rest.remove_suffix(escape.size());
+    return !is_escaped;
+  };
+  if (const Value* constant = pattern->constant(); constant != nullptr && (constant->is_null() || is_valid(*constant)))
+    return pattern;
+  return make_node(TypeKind::string, [=](EvalFrame& frame) {
+    const Value value = pattern->evaluate(frame);
+    return value.is_null() || is_valid(value) ? value
+                                              : frame.fail("A LIKE pattern cannot end with its escape character");
+  });
+}
+
+class OperandAdapter {
+ public:
+  OperandAdapter(const Expr& expr, Nodes& operands, const TimeZone& zone)
+      : expr_(expr), operands_(operands), zone_(zone), all_(operands.size()) {
+    std::iota(all_.begin(), all_.end(), 0);
+  }
+
+  SqlResult<DatabaseType> adapt() {
+    const ExprKind kind = expr_.kind;
+    if (kind == ExprKind::call) return adapt_call();
+    if (kind == ExprKind::searched_case || kind == ExprKind::simple_case) return adapt_case();
+    if (kind == ExprKind::arithmetic) HW_TRY(adapt_arithmetic());
+    if (kind == ExprKind::like && type_at(1).is(TypeKind::string))
+      operands_[1] = checked_like_pattern(operands_[1], expr_.names.empty() ? "\\" : expr_.text);
+    if (kind == ExprKind::make_array) return unify(all_, Reals::prevail);
+    if (kind == ExprKind::comparison || kind == ExprKind::between) HW_TRY(unify(all_, Reals::widen));
+    if (kind == ExprKind::is_distinct || kind == ExprKind::in_list) {
+      HW_TRY(unify(all_, all_.size() > 2 ? Reals::prevail : Reals::widen));
+      unsign_zeros();
+    }
+    return DatabaseType();
+  }
+
+ private:
+  // A comparison takes a real and an exact number as doubles, whereas a list of them becomes reals.
+  enum class Reals : std::uint8_t { widen, prevail };
+
+  const Type& type_at(std::size_t index) const { return operands_[index]->type(); }
+  bool is_quoted(std::size_t index) const {
+    return expr_.args[index]->kind == ExprKind::string_literal && type_at(index).is(TypeKind::string);
+  }
+  void convert_to(std::size_t index, const Type& type) {
+    operands_[index] = postgres_conversion(operands_[index], type, zone_);
+  }
+
+  void unsign_zeros() {
+    for (NodePtr& operand : operands_)
+      if (operand->type().is(TypeKind::float64)) operand = without_signed_zero(operand);
+  }
+
+  SqlResult<void> read_literal(std::size_t index, const Type& type) {
+    const Expr& literal = *expr_.args[index];
+    if (type.is_temporal() || is_duration(type) || type.is(TypeKind::boolean) || type.is(TypeKind::float64)) {
+      convert_to(index, type);
+      if (operands_[index]->constant() != nullptr) return {};
+      return invalid("Cannot convert " + quote_string(literal.text.substr(0, 80)) + " to " +
+                         (is_duration(type) ? "an INTERVAL without months" : type.text()) + ".",
+                     literal.position);
+    }
+    if (const NodePtr number = type.is_numeric() ? number_literal(trim_controls(literal.text)) : nullptr)
+      operands_[index] = number;
+    return {};
+  }
+
+  SqlResult<DatabaseType> unify(const OperandIndexes& group, Reals reals) {
+    Type common;
+    for (const std::size_t index : group)
+      if (!is_quoted(index) && rank_of(type_at(index)) > rank_of(common)) common = type_at(index);
+    for (const std::size_t index : group) {
+      if (is_quoted(index)) HW_TRY(read_literal(index, common));
+      const Type type = type_at(index);
+      const bool is_time = type.is(TypeKind::date) || (type.is(TypeKind::timestamp) && is_instant(common));
+      if ((is_time && common.is(TypeKind::timestamp)) ||
+          (is_real(common) && reals == Reals::prevail && type.is_numeric()))
+        convert_to(index, common);
+    }
+    return common.database_type().is_computable() ? common.database_type() : DatabaseType();
+  }
+
+  SqlResult<DatabaseType> adapt_case() {
+    const std::size_t first = expr_.kind == ExprKind::simple_case ? 1 : 0;
+    OperandIndexes tests, results;
+    for (const std::size_t index : all_)
+      (index < first || (index % 2 == first && index + 1 < all_.size()) ? tests : results).push_back(index);
+    if (first == 1) HW_TRY(unify(tests, Reals::widen));
+    return unify(results, Reals::prevail);
+  }
+
+  SqlResult<void> adapt_arithmetic() {
+    for (const std::size_t index : all_) {
+      const Type other = type_at(1 - index);
+      if (!is_quoted(index)) continue;
+      if (is_real(other)) HW_TRY(read_literal(index, other));
+      if (expr_.text == "+" && other.is_temporal()) HW_TRY(read_literal(index, duration_type()));
+      if (expr_.text == "-" && other.is_temporal()) HW_TRY(read_literal(index, other));
+      if ((expr_.text == "+" || expr_.text == "-") && is_duration(other)) HW_TRY(read_literal(index, other));
+    }
+    if (type_at(0).is_temporal() && type_at(1).is_temporal()) HW_TRY(unify(all_, Reals::widen));
+    return {};
+  }
+
+  // `||` writes a boolean as a cast does, and joins bytes to bytes.
+  void convert_to_text() {
+    const bool is_operator = !expr_.names.empty();
+    const auto is_of = [&](TypeKind kind) {
+      return [this, kind](std::size_t index) { return type_at(index).is(kind); };
+    };
+    if (is_operator && std::ranges::none_of(all_, is_of(TypeKind::string))) return;
+    for (const std::size_t index : all_) {
+      if (is_operator && type_at(index).is(TypeKind::boolean))
+        operands_[index] = make_conversion(operands_[index], TypeKind::string, Conversion::cast);
+      const bool stays = type_at(index).is_nested() || type_at(index).is(TypeKind::string) ||
+                         (is_operator && type_at(index).is(TypeKind::bytes));
+      if (!stays) convert_to(index, TypeKind::string);
+    }
+  }
+
+  SqlResult<DatabaseType> adapt_call() {
+    const std::string& name = expr_.text;
+    if (name == "COALESCE" || name == "IFNULL" || name == "GREATEST" || name == "LEAST")
+      return unify(all_, Reals::prevail);
+    if (name == "DATE_BIN" && all_.size() == 3) return unify({1, 2}, Reals::widen);
+    if ((name == "TIMESTAMPADD" || name == "TIMESTAMPSUB") && all_.size() == 3) return unify({2}, Reals::widen);
+    if (name == "MOD" && std::ranges::any_of(operands_, has_varying_scale, &ExprNode::type))
+      return unify(all_, Reals::widen);
+    if (name == "NULLIF") {
+      HW_TRY(unify(all_, Reals::widen));
+      unsign_zeros();
+    }
+    if (name == "CONCAT" || name == "CONCAT_WS") convert_to_text();
+    if ((name == "TO_CHAR" || name == "DATE") && !all_.empty()) {
+      if (is_duration(type_at(0))) return invalid(name + " does not accept an INTERVAL. Use EXTRACT.");
+      if (is_instant(type_at(0))) convert_to(0, local_time_type());
+    }
+    return DatabaseType();
+  }
+
+  const Expr& expr_;
+  Nodes& operands_;
+  const TimeZone& zone_;
+  OperandIndexes all_;
+};
+
+}  // namespace
+
+NodePtr in_one_interval_unit(const NodePtr& column) {
+  if (!is_captured_duration(column->type())) return column;
+  return make_node(duration_type(), [column](EvalFrame& frame) {
+    const Value microseconds = column->evaluate(frame);
+    return microseconds.is_null() ? microseconds : Value::int64(microseconds.as_int() / 1000);
+  });
+}
+
+NodePtr exponent_literal(std::string_view text) {
+  constexpr int max_digits = 76;
+  const NodePtr number = number_literal(text);
+  return number && number->type().precision() <= max_digits ? number : nullptr;
+}
+
+SqlResult<DatabaseType> adapt_postgres_operands(const Expr& expr, Nodes& operands, const TimeZone& zone) {
+  return OperandAdapter(expr, operands, zone).adapt();
+}
+
+NodePtr with_nullif_type(const NodePtr& result, const NodePtr& operand, const TimeZone& zone) {
+  const Type& common = result->type();
+  const Type& first = operand->type();
+  // No instant leads back to a local time that the zone skips.
+  if (is_local_time(first) && zone.id() != "UTC")
+    return make_node(first, [=](EvalFrame& frame) {
+      return result->evaluate(frame).is_null() ? Value() : operand->evaluate(frame);
+    });
+  const bool is_kept = first.is_temporal() || first.is(TypeKind::float64) || is_duration(first) ||
+                       (first.is_numeric() && first.kind() <= TypeKind::decimal &&
+                        common.kind() <= std::max(first.kind(), TypeKind::bigint));
+  if (is_kept) return postgres_conversion(result, first, zone);
+  return common.database_type().is_computable() && first.is_numeric() ? retyped(result, {}) : result;
+}
+
+}  // namespace highwater::sql

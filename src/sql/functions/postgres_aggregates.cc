@@ -1,0 +1,151 @@
+#include "sql/functions/postgres_aggregates.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "sql/functions/exact_sums.h"
+#include "sql/functions/postgres_numbers.h"
+#include "sql/functions/standard_aggregates.h"
+#include "sql/types/conversion.h"
+#include "sql/types/database_type.h"
+
+namespace highwater::sql {
+namespace {
+
+class ConvertedAggregate final : public Aggregate {
+ public:
+  ConvertedAggregate(AggregatePtr inner, const Type& type, Value (*conversion)(const Value&))
+      : Aggregate({type, inner->state_type(), inner->can_undo()}), inner_(std::move(inner)), convert_(conversion) {}
+
+  Value initial() const override { return inner_->initial(); }
+  Result<void> add(Value& state, std::span<const Value> row) const override { return inner_->add(state, row); }
+  Result<void> undo(Value& state, std::span<const Value> row) const override { return inner_->undo(state, row); }
+  Result<void> merge(Value& state, const Value& later) const override { return inner_->merge(state, later); }
+  Value result(const Value& state) const override {
+    const Value value = inner_->result(state);
+    return value.is_null() ? value : convert_(value);
+  }
+
+ private:
+  AggregatePtr inner_;
+  Value (*convert_)(const Value&);
+};
+
+struct ExactStatistic {
+  std::string_view name;
+  bool has_squares = false;
+  bool is_of_sample = false;
+  bool is_root = false;
+};
+
+constexpr ExactStatistic exact_statistics[] = {{"AVG"},
+                                               {"VARIANCE", true, true},
+                                               {"VAR_SAMP", true, true},
+                                               {"VAR_POP", true},
+                                               {"STDDEV_SAMPLE", true, true, true},
+                                               {"STDDEV_POP", true, false, true}};
+
+// The state has the number of values, their sum, and perhaps the sum of their squares.
+class NumericStatistic final : public Aggregate {
+ public:
+  NumericStatistic(const ExactStatistic& statistic, const Type& input)
+      : Aggregate({result_type_of(statistic, input), state_type_of(statistic, input), true}),
+        statistic_(statistic),
+        input_(input) {}
+
+  Value initial() const override {
+    std::vector<Value> parts{Value::int64(0)};
+    for (const Type::Field& sum : state_type().fields().subspan(1))
+      parts.push_back(Value::decimal(serde::Decimal(0, sum.type.scale())));
+    return Value::structure(std::move(parts));
+  }
+
+  Result<void> add(Value& state, std::span<const Value> row) const override { return update(state, row[0], 1); }
+  Result<void> undo(Value& state, std::span<const Value> row) const override { return update(state, row[0], -1); }
+  Result<void> merge(Value& state, const Value& later) const override {
+    const serde::Decimal squares = statistic_.has_squares ? later[2].as_decimal() : serde::Decimal();
+    return add_sums(state, later[0].as_int(), later[1].as_decimal(), squares);
+  }
+
+  Value result(const Value& state) const override {
+    using serde::Decimal;
+    const std::int64_t count = state[0].as_int();
+    const std::int64_t degrees = count - (statistic_.is_of_sample ? 1 : 0);
+    if (degrees <= 0) return {};
+    Decimal dividend = significant_digits(state[1], input_);
+    Decimal divisor(count);
+    if (statistic_.has_squares) {
+      dividend = divisor * significant_digits(state[2], input_) - dividend * dividend;
+      divisor = divisor * Decimal(degrees);
+    }
+    const int scale = std::min(quotient_scale(dividend, divisor), type().scale());
+    Decimal number = dividend.divide(divisor, scale, serde::Rounding::half_up).value_or(Decimal());
+    if (statistic_.is_root) number = decimal_root(number.sign() < 0 ? Decimal() : number, scale);
+    return number.with_scale(type().scale()).transform(Value::decimal).value_or(Value());
+  }
+
+ private:
+  // A result above 10^-8 has all the digits that it has in PostgreSQL.
+  static Type result_type_of(const ExactStatistic& statistic, const Type& input) {
+    const int whole = input.precision() - input.scale();
+    const int scale = std::max(24, (statistic.has_squares ? 2 : 1) * input.scale());
+    if (!statistic.has_squares) return varying_decimal(whole, scale);
+    return varying_decimal((statistic.is_root ? whole : 2 * whole) + 1, scale);
+  }
+
+  static Type state_type_of(const ExactStatistic& statistic, const Type& input) {
+    std::vector<Type::Field> fields{{"COUNT", TypeKind::bigint},
+                                    {"SUM", Type::decimal(max_decimal_precision, input.scale())}};
+    if (statistic.has_squares) fields.push_back({"SQUARES", Type::decimal(max_decimal_precision, 2 * input.scale())});
+    return Type::structure(std::move(fields));
+  }
+
+  Result<void> update(Value& state, const Value& value, int weight) const {
+    if (value.is_null()) return {};
+    const serde::Decimal number = value.as_decimal();
+    const serde::Decimal term = weight > 0 ? number : -number;
+    return add_sums(state, weight, term, statistic_.has_squares ? term * number : serde::Decimal());
+  }
+
+  Result<void> add_sums(Value& state, std::int64_t rows, const serde::Decimal& terms,
+                        const serde::Decimal& squares) const {
+    const std::span<Value> parts = state.mutable_items();
+    parts[0] = Value::int64(parts[0].as_int() + rows);
+    parts[1] = Value::decimal(parts[1].as_decimal() + terms);
+    if (statistic_.has_squares) parts[2] = Value::decimal(parts[2].as_decimal() + squares);
+    return {};
+  }
+
+  ExactStatistic statistic_;
+  Type input_;
+};
+
+}  // namespace
+
+AggregatePtr postgres_aggregate(std::string_view name, std::span<const Type> inputs) {
+  if (!std::ranges::all_of(inputs, &Type::is_numeric)) return nullptr;
+  if (name == "CORRELATION" && inputs.size() == 2) return defined_correlation();
+  if (inputs.size() != 1) return nullptr;
+  if (name == "SUM" && is_real(inputs[0])) {
+    const auto to_real = [](const Value& sum) { return Value::float64(double{static_cast<float>(sum.as_double())}); };
+    return std::make_shared<ConvertedAggregate>(null_below(1, exact_aggregate(name, inputs[0])), inputs[0], to_real);
+  }
+  const ExactStatistic* statistic = std::ranges::find(exact_statistics, name, &ExactStatistic::name);
+  if (statistic == std::end(exact_statistics) || inputs[0].is(TypeKind::float64)) return nullptr;
+  const AggregatePtr function = std::make_shared<NumericStatistic>(*statistic, inputs[0]);
+  return is_duration(inputs[0]) && name == "AVG" ? with_duration_result(function) : function;
+}
+
+Type postgres_sum_type(const Type& input, const Type& usual) {
+  if (input.is(TypeKind::bigint)) return is_duration(input) ? input : Type::decimal(38, 0);
+  return has_varying_scale(input) ? usual.with_database_type(input.database_type()) : usual;
+}
+
+AggregatePtr with_duration_result(AggregatePtr function) {
+  const auto to_whole = [](const Value& length) { return Value::int64(truncate_double(length.as_double())); };
+  return std::make_shared<ConvertedAggregate>(std::move(function), duration_type(), to_whole);
+}
+
+}  // namespace highwater::sql

@@ -1,0 +1,18 @@
+// The aggregates that have other types in PostgreSQL. Their state is stored data: see docs/formats/sql.md.
+#pragma once
+
+#include <span>
+#include <string_view>
+
+#include "sql/functions/aggregate.h"
+
+namespace highwater::sql {
+
+// Null if the built-in function serves. Otherwise it takes the arguments unconverted, and retracts rows exactly.
+AggregatePtr postgres_aggregate(std::string_view name, std::span<const Type> inputs);
+// `usual` is the type under the standard rules.
+Type postgres_sum_type(const Type& input, const Type& usual);
+// For a function that computes with the milliseconds of an interval.
+AggregatePtr with_duration_result(AggregatePtr function);
+
+}  // namespace highwater::sql

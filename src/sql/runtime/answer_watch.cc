@@ -1,0 +1,118 @@
+#include "sql/runtime/answer_watch.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/io/linux/clock.h"
+#include "common/io/linux/wait.h"
+
+namespace highwater::sql {
+namespace {
+
+constexpr kafka::Milliseconds shortest_fill_check{50};
+constexpr kafka::Milliseconds longest_fill_check{2000};
+constexpr kafka::Milliseconds note_retry{5000};
+constexpr const char* fill_starts = "It is starting.";
+
+// A query that has replaced another one has caught up before the switch.
+bool is_filled_first(const PersistentQuery& query) {
+  return (query.target->is_view || query.kind == PersistentQuery::Kind::source_table) && !query.predecessor;
+}
+
+}  // namespace
+
+AnswerWatch::AnswerWatch(const ServerSettings& settings, CommandLog& commands, PersistentQueries& queries,
+                         ClientsPtr clients, Logger log)
+    : settings_(settings),
+      commands_(commands),
+      queries_(queries),
+      clients_(std::move(clients)),
+      log_(std::move(log)),
+      task_(settings.runtime.create_task([this] { return step(); })) {
+  queries.on_reconciled(task_.waker());
+}
+
+void AnswerWatch::stop() {
+  stop_.request_stop();
+  task_.stop();
+}
+
+std::string AnswerWatch::fill_progress(const PersistentQuery& query) const {
+  if (!is_filled_first(query)) return {};
+  const MutexLock lock(mutex_);
+  const auto found = progress_.find(query.sequence);
+  return found == progress_.end() ? fill_starts : found->second;
+}
+
+void AnswerWatch::await_fill(const PersistentQuery& query, Instant deadline) {
+  while (!fill_progress(query).empty() && !io::has_passed(deadline) && !stop_.stop_requested()) {
+    {
+      const MutexLock lock(mutex_);
+      awaited_.insert(query.sequence);
+    }
+    task_.wake();
+    const kafka::BlockingScope blocking;
+    io::wait_until(io::deadline_after(shortest_fill_check));
+  }
+}
+
+kafka::Milliseconds AnswerWatch::step() {
+  const kafka::BlockingScope blocking;
+  const LogStatePtr state = commands_.state();
+  kafka::Milliseconds delay = kafka::Task::until_woken;
+  std::set<std::uint64_t> sequences;
+  for (const auto& [id, query] : state->engine.queries()) {
+    if (stop_.stop_requested()) return delay;
+    sequences.insert(query.sequence);
+    if (!fill_progress(query).empty()) delay = std::min(delay, follow_fill(query, *state));
+    if (!note_record_errors(query, *state) || !note_record_errors(query.latest(), *commands_.state()))
+      delay = std::min(delay, note_retry);
+  }
+  const auto has_ended = [&](const auto& entry) { return !sequences.contains(entry.first); };
+  std::erase_if(fills_, has_ended);
+  const MutexLock lock(mutex_);
+  std::erase_if(progress_, has_ended);
+  std::erase_if(awaited_, [&](std::uint64_t sequence) { return !sequences.contains(sequence); });
+  return delay;
+}
+
+bool AnswerWatch::note_record_errors(const PersistentQuery& query, const LogState& state) {
+  if (!queries_.health(query).has_record_errors) return true;
+  const std::string group = application_id(settings_, query);
+  if (state.record_errors.contains(group) || !commands_.healthy()) return true;
+  const SqlResult<void> noted = commands_.note_record_errors(group, queries_.report(query).record_errors);
+  if (!noted) log_.warn("Cannot record yet that query {} has skipped records: {}", query.id, noted.error().text);
+  return noted.has_value();
+}
+
+kafka::Milliseconds AnswerWatch::follow_fill(const PersistentQuery& query, const LogState& state) {
+  if (query.paused) return kafka::Task::until_woken;
+  const Instant now = io::read_monotonic();
+  Fill& fill = fills_.try_emplace(query.sequence, Fill{{}, now, now}).first->second;
+  {
+    const MutexLock lock(mutex_);
+    if (awaited_.erase(query.sequence) > 0) fill.next_check = now;
+  }
+  if (!io::has_passed(fill.next_check)) return std::max(io::time_until(fill.next_check), kafka::Milliseconds(1));
+  // A long fill is checked less often, since each check asks the brokers.
+  const auto delay =
+      std::clamp(kafka::Milliseconds((now - fill.began).ms() / 4), shortest_fill_check, longest_fill_check);
+  SqlResult<std::string> remaining = fill_starts;
+  if (queries_.running(query) && !queries_.health(query).is_held) {
+    streams::Writers writers = TopicWriters(settings_, state, queries_.stopped()).upstream_of(*query.plan);
+    remaining = fill.catch_up.check(query, std::move(writers), settings_, *clients_);
+  }
+  fill.next_check = io::deadline_after(delay);
+  // The query may work without the rights that this needs, and must not be doubted for ever.
+  if (!remaining && remaining.error().kind == ErrorKind::denied) {
+    log_.warn("Readers get no warning while query {} fills: {}", query.id, remaining.error().text);
+    remaining = "";
+  }
+  const bool is_done = remaining && remaining->empty();
+  if (is_done) fills_.erase(query.sequence);
+  const MutexLock lock(mutex_);
+  progress_[query.sequence] = remaining.value_or("Its progress is unknown.");
+  return is_done ? kafka::Task::until_woken : delay;
+}
+
+}  // namespace highwater::sql

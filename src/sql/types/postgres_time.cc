@@ -1,0 +1,72 @@
+#include "sql/types/postgres_time.h"
+
+#include <algorithm>
+#include <string>
+
+#include "common/foundation/base/text.h"
+#include "serde/datetime/calendar.h"
+#include "sql/types/database_type.h"
+
+namespace highwater::sql {
+namespace {
+
+std::optional<TimeZone> zone_with_id(std::string_view id) {
+  Result<TimeZone> zone = TimeZone::find(id);
+  return zone ? std::optional(std::move(*zone)) : std::nullopt;
+}
+
+// "+2" or "-05:30"
+bool is_zone_offset(std::string_view text) {
+  const std::string_view hours = text.substr(0, text.find(':'));
+  return (text.starts_with('+') || text.starts_with('-')) && hours.size() <= 3 &&
+         text.find_first_not_of("0123456789:", 1) == std::string_view::npos;
+}
+
+}  // namespace
+
+std::optional<TimeZone> find_named_zone(std::string_view name) {
+  const std::string upper = upper_case(name);
+  if (upper == "UTC" || upper == "GMT" || upper == "Z" || upper == "ETC/UTC") return TimeZone();
+  std::string offset = upper.substr(upper.starts_with("UTC") || upper.starts_with("GMT") ? 3 : 0);
+  if (!is_zone_offset(offset)) return name.contains('/') ? zone_with_id(name) : std::nullopt;
+  offset[0] = offset[0] == '+' ? '-' : '+';
+  return zone_with_id(offset);
+}
+
+std::optional<TimeZone> find_session_zone(std::string_view name) {
+  if (name == "0") return TimeZone();
+  if (is_zone_offset(name) && !name.contains(':')) return zone_with_id(name);
+  if (std::optional<TimeZone> zone = find_named_zone(name)) return zone;
+  return name.find_first_of("+-") == std::string_view::npos ? zone_with_id(name) : std::nullopt;
+}
+
+std::int64_t instant_of(std::int64_t local_time, const TimeZone& zone) {
+  const std::int64_t earlier = zone.to_utc(local_time);
+  if (earlier > INT64_MAX - 2 * datetime::ms_per_day || earlier < INT64_MIN + 2 * datetime::ms_per_day) return earlier;
+  const int offset = zone.offset_at(earlier + datetime::ms_per_day);
+  const std::int64_t later = local_time - std::int64_t{offset} * 1000;
+  return zone.offset_at(later) == offset ? later : earlier;
+}
+
+// JDBC sends an offset with every type.
+std::optional<Value> parse_postgres_time(std::string_view text, const Type& type, const TimeZone& zone) {
+  constexpr std::size_t date_size = 10;
+  text = trimmed(text);
+  std::optional<std::int64_t> days;
+  if (text.size() >= date_size) days = datetime::parse_iso_date(text.substr(0, date_size));
+  if (days) text = trimmed(text.substr(text.substr(date_size).starts_with('T') ? date_size + 1 : date_size));
+  const std::size_t zone_start = std::min(text.find_first_of("UZ+-"), text.size());
+  std::string_view rest = text.substr(zone_start) == "UTC" ? "Z" : text.substr(zone_start);
+  const bool has_offset = !rest.empty();
+  const std::optional<int> offset = has_offset ? datetime::take_utc_offset(rest) : 0;
+  const auto time = zone_start == 0 ? 0 : datetime::parse_iso_time(trimmed(text.substr(0, zone_start)));
+  if (!time || !offset || !rest.empty()) return std::nullopt;
+  if (type.is(TypeKind::time))
+    return text.substr(0, zone_start).contains(':') ? time.transform(Value::time) : std::nullopt;
+  if (type.is(TypeKind::date) || !days) return days.transform(Value::date);
+  const std::int64_t local = *days * datetime::ms_per_day + *time;
+  if (!is_instant(type)) return Value::timestamp(local);
+  return Value::timestamp(has_offset ? local - std::int64_t{*offset} * 1000 : instant_of(local, zone));
+}
+
+}  // namespace highwater::sql
