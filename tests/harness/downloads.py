@@ -125,6 +125,7 @@ INSTALLERS = {
     "django": lambda folder: pip(folder, "django==5.2.*", "psycopg[binary]==3.2.*", "pymysql==1.1.*"),
     "postgres-drivers": lambda folder: pip(folder, "psycopg[binary]==3.3.*", "psycopg2-binary==2.9.*", "sqlalchemy==2.1.*", "pandas==3.1.*"),
     "pgjdbc": lambda folder: maven(folder, "org.postgresql:postgresql:42.7.7"),
+    "node-postgres": lambda folder: npm(folder, "pg@8.16.3"),
     "flyway": flyway,
     "avro": lambda folder: pip(folder, "avro==1.12.0"),
     "opensearch": lambda folder: conda(folder, "opensearch=3.5.0"),
@@ -152,6 +153,6 @@ def make_importable(name: str, first: bool = False) -> str:
 
 if __name__ == "__main__":
     not_for_connectors = ("azurite", "fake-gcs-server", "keycloak", "duckdb", "duckdb-tpch", "flink", "flink-1.20", "kafka-2.8", "kafka-3.9", "kafka-4.4", "kafkajs",
-                          "postgres-drivers", "pgjdbc")
+                          "postgres-drivers", "pgjdbc", "node-postgres")
     for package in sys.argv[1:] or [name for name in INSTALLERS if name not in not_for_connectors]:
         installed(package)
