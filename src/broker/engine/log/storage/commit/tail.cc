@@ -11,8 +11,10 @@ namespace highwater::engine {
 
 namespace {
 
-constexpr std::size_t smallest_chunk = 4096;
-constexpr std::size_t largest_chunk = 128 << 10;  // unless one batch is larger
+// With the slice's header, a chunk fits a size class of the allocator. The next class would waste a fifth.
+constexpr std::size_t chunk_header_bytes = 64;
+constexpr std::size_t smallest_chunk = 4096 - chunk_header_bytes;
+constexpr std::size_t largest_chunk = (128 << 10) - chunk_header_bytes;  // unless one batch is larger
 constexpr std::size_t spare_chunks_max = 32;
 
 }  // namespace
@@ -73,8 +75,9 @@ void Tail::written_up_to(Offset end) {
 Tail::Place Tail::append(ByteView batch, Offset base, Offset last) {
   HW_CHECK(batches_.empty() || base > batches_.back().last);
   if (chunks_.empty() || chunks_.back().block.size() - chunks_.back().used < batch.size()) {
-    const std::size_t grown =
-        chunks_.empty() ? smallest_chunk : std::min(chunks_.back().block.size() * 2, largest_chunk);
+    const std::size_t grown = chunks_.empty()
+                                  ? smallest_chunk
+                                  : std::min((chunks_.back().block.size() * 2) + chunk_header_bytes, largest_chunk);
     chunks_.push_back({memory_.take(std::max(batch.size(), grown))});
     bytes_ += chunks_.back().block.size();
   }
