@@ -49,9 +49,11 @@ constexpr Rule voters_not_added{voters_missing.severity, voters_missing.code, vo
                                 "Otherwise run add-controller on each, or:"};
 constexpr Rule voters_replaced{
     Status::degraded, voters_behind.code, "Controllers that run on a new disk, and so have no vote",
-    "Replace the former voter. Run add-controller on the controller's host, with its file as NODE.properties:"};
-constexpr Rule combined_voters_replaced{voters_replaced.severity, voters_replaced.code, voters_replaced.summary,
-                                        "Replace the former voter:"};
+    "If the former voter still has its disk, stop the duplicate and start that one. Otherwise replace it. "
+    "Run add-controller on the controller's host, with its file as NODE.properties:"};
+constexpr Rule combined_voters_replaced{
+    voters_replaced.severity, voters_replaced.code, voters_replaced.summary,
+    "If the former voter still has its disk, stop the duplicate and start that one. Otherwise replace it:"};
 constexpr Rule duplicate_node_id{advice_only, "duplicate_node_id", "Controllers whose node.id a second node uses",
                                  "Stop the newer node, and give it an id of its own. The voter itself is running."};
 constexpr Rule log_dirs_offline{Status::degraded, "log_dirs_offline", "Log directories that have failed",
