@@ -30,6 +30,15 @@ class UntilOffset final : public ScanObserver {
   bool is_reached_ = false;
 };
 
+bool is_cached(const Segment& segment, const ReadLimits& limits) {
+  io::File* const file = segment.log.if_open();
+  if (file == nullptr || !segment.indexes_loaded()) return false;
+  const std::uint64_t position = std::min<std::uint64_t>(segment.offsets.lookup(limits.from).position, segment.written);
+  const io::Cached cached =
+      file->cached(position, std::min<std::uint64_t>(limits.max_bytes, segment.written - position));
+  return cached == io::Cached::all || cached == io::Cached::unknown;
+}
+
 }  // namespace
 
 BatchRules batch_rules_of(const HostedPartition& hosted, const Segment& segment) {
@@ -90,8 +99,9 @@ io::Task<std::optional<LogRead>> CheckedRead::read_run(ReadLimits limits, Isolat
   const std::uint64_t version = store.version();
   Segment& segment = *store.segment_at(limits.from);
   const bool is_small = std::min<std::uint64_t>(limits.max_bytes, segment.written) < sent_from_file_min;
-  if (is_small || has_own_pages(segment, reactor_.wall_now()) || !may_use_run(limits.from, version))
-    co_return std::nullopt;
+  if (is_small || !may_use_run(limits.from, version)) co_return std::nullopt;
+  // A read on the loop that misses the cache would start the kernel's read-ahead, which nothing can pace.
+  if (has_own_pages(segment, reactor_.wall_now()) && is_cached(segment, limits)) co_return std::nullopt;
   const Segment::Pin pin(segment);
   const auto file = co_await segment.log.use();
   if (!file.has_value()) co_return std::nullopt;

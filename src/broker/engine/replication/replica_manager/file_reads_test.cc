@@ -114,6 +114,19 @@ TEST_CASE("pages that this process wrote are sent unchecked, with the exact next
   rig.run(read_own_pages);
 }
 
+io::Task<void> read_evicted_own_pages(TestNode& node) {
+  disk_of(node).conditions().cold_ppm = 0;
+  co_await append_history(node);
+  disk_of(node).evict(only_segment, 0, history_bytes);
+  (void)co_await fetch(node, 0);
+  CHECK((checked_runs(node) == 1 && checked_bytes(node) == 0));
+}
+
+TEST_CASE("a thread loads the evicted pages of a recent segment") {
+  Rig rig;
+  rig.run(read_evicted_own_pages);
+}
+
 io::Task<void> reopen_cold(TestNode& node) {
   co_await reopen(node);
   disk_of(node).evict(only_segment, 0, 2 * history_bytes);
