@@ -13,7 +13,7 @@
 namespace highwater::node {
 namespace {
 
-// The active segment, and a second descriptor for direct writes or for a reader.
+// The active segment, and a second descriptor for a reader.
 constexpr std::int64_t descriptors_per_replica = 2;
 constexpr Duration limit_warning_interval = Duration::from_seconds(60);
 
