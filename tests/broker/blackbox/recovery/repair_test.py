@@ -41,6 +41,12 @@ def values(count):
     return [b"%05d" % number * 40 for number in range(count)]
 
 
+def crash(node):
+    """Journal entries outlive the checkpoint for a moment. Replayed later, they would undo the damage before any repair."""
+    node.kill()
+    node.replay_journal()
+
+
 class RepairTest(unittest.TestCase):
     def start(self, scrub, brokers=3, **more):
         folder = tempfile.mkdtemp()
@@ -285,7 +291,7 @@ class RepairTest(unittest.TestCase):
         for topic, count in {"marker": 18, "tombstone": 17, "refused": 4}.items():
             until(PATIENCE, f"{topic} on broker 1", lambda topic=topic, count=count: len(batches(self.nodes[1], f"{topic}-0")) == count)
             damage.wait_checkpointed(self.nodes[1], f"{topic}-0")
-        self.nodes[1].kill()
+        crash(self.nodes[1])
         flip([last_byte(batches(self.nodes[1], f"{topic}-0")[1]) for topic in ("marker", "tombstone", "refused")])
 
         fillers = itertools.count()  # with equal keys, broker 1 would meet a gap and copy the log instead of repairing it
@@ -375,7 +381,7 @@ class RepairTest(unittest.TestCase):
         damage.write(self.cluster, "events", 0, keyed(12))
         originals = self.originals("events-0")
         for node in self.cluster.brokers():
-            node.kill()
+            crash(node)
         flip([last_byte(batches(node, "events-0")[3 * node.number]) for node in self.cluster.brokers()])
         for node in self.cluster.brokers():
             node.start()
