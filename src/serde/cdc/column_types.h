@@ -9,6 +9,9 @@
 namespace highwater::cdc {
 
 inline constexpr std::string_view column_types_header = "__highwater.types";
+// A table without rows has no event. Its schemas are registered as those of a topic with this suffix, so that they do
+// not restrict the real topic's first schema. A parameter of the value's schema stands in for the header.
+inline constexpr char empty_table_suffix[] = ".empty";
 
 struct ColumnType {
   std::string field;

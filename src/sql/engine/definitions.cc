@@ -118,6 +118,7 @@ class SourceBuilder {
     // A custom type may have had the name first.
     Catalog types{.types = context_.catalog.types};
     types.types.emplace("TIMESTAMPTZ", instant_type());
+    types.types.emplace("TEXT", TypeKind::string);
     HW_ASSIGN(source_.columns, types.resolve(statement_.columns));
     HW_ASSIGN(source_.window, read_source_window(with_));
     for (const RecordPart part : {RecordPart::key, RecordPart::value}) HW_TRY(choose_format(part, nullptr));
@@ -274,9 +275,11 @@ class SourceBuilder {
     HW_ASSIGN(const auto existing, std::move(described));
     if (existing) return use_topic(*existing);
     if (!inherited && !with_.has("PARTITIONS")) {
-      const char* remedy = source_.has_envelope ? "A source creates it with the table's first row. To declare an empty "
-                                                  "table, list its columns and set PARTITIONS."
-                                                : "To create it, set PARTITIONS.";
+      const char* remedy =
+          source_.has_envelope
+              ? "A source creates it with the table's first row, or with highwater.copy=true during its snapshot. "
+                "Until then, list the table's columns and set PARTITIONS."
+              : "To create it, set PARTITIONS.";
       return invalid(fmt::format("Topic '{}' does not exist. {}", source_.topic, remedy),
                      with_.position("KAFKA_TOPIC"));
     }

@@ -153,6 +153,20 @@ DatabaseType written_type(const cdc::Member& member, const Type& column) {
   return {is_unscaled ? Kind::varying_scale : Kind::none};
 }
 
+Columns with_database_types(Columns columns, const serde::TypedValue& row, std::span<const cdc::ColumnType> stated,
+                            bool is_mysql) {
+  const bool has_row = !row.value.is_null() && cdc::has_members(row.value, row.schema);
+  for (Column& column : columns) {
+    DatabaseType type = stated_type(stated, column.name);
+    if (const auto index = has_row ? captured_member(row, column.name) : std::nullopt; index && type == DatabaseType())
+      type = written_type(cdc::member_of(row.value, row.schema, *index), column.type);
+    if (type == DatabaseType() && column.type.database_type().is_computable()) continue;
+    if (is_mysql && column.type.is(TypeKind::string)) type = {DatabaseType::Kind::mysql_text};
+    column.type = column.type.with_database_type(type);
+  }
+  return columns;
+}
+
 class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
  public:
   ChangeEventCodec(const Source& source, RecordPart part, const Columns& columns, const RegistryPtr& registry)
@@ -338,16 +352,23 @@ std::optional<Columns> columns_as_captured(const Source& source, const RegistryP
   const auto stated = cdc::parse_column_types(find_header(headers, cdc::column_types_header).value_or(""));
   serde::TypedValue row = cdc::member_named(*event, "after");
   if (row.value.is_null()) row = cdc::member_named(*event, "before");
-  const bool has_row = !row.value.is_null() && cdc::has_members(row.value, row.schema);
-  Columns columns = source.columns;
-  for (Column& column : columns) {
-    DatabaseType type = stated_type(stated, column.name);
-    if (const auto index = has_row ? captured_member(row, column.name) : std::nullopt; index && type == DatabaseType())
-      type = written_type(cdc::member_of(row.value, row.schema, *index), column.type);
-    if (type == DatabaseType() && column.type.database_type().is_computable()) continue;
-    if (is_mysql && column.type.is(TypeKind::string)) type = {DatabaseType::Kind::mysql_text};
-    column.type = column.type.with_database_type(type);
-  }
+  return with_database_types(source.columns, row, stated, is_mysql);
+}
+
+std::optional<Columns> columns_as_captured(const Source& source, const serde::Schema& envelope) {
+  const auto after = envelope.field_index("after"), origin = envelope.field_index("source");
+  if (!after || !origin) return std::nullopt;
+  const serde::Schema& row = envelope.fields()[*after].schema;
+  const std::string_view connector = envelope.fields()[*origin].schema.name();
+  const std::optional<std::string_view> stated = envelope.parameter(cdc::column_types_header);
+  Columns columns = with_database_types(
+      source.columns, {row, Value::container(serde::Type::structure, row.fields().size())},
+      cdc::parse_column_types(stated.value_or("")), connector.contains(".mysql.") || connector.contains(".mariadb."));
+  for (Column& column : columns)
+    if (!stated && column.type.contains(TypeKind::string))
+      column.type = source.find(column.name)->type.database_type() == DatabaseType()
+                        ? column.type.with_database_type({DatabaseType::Kind::unknown})
+                        : source.find(column.name)->type;
   return columns;
 }
 

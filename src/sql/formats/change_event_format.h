@@ -16,6 +16,8 @@ streams::Format change_event_format(const Source& source, const RegistryPtr& reg
 // The source's columns with the database types that the event shows. Nothing if it is no change event.
 std::optional<Columns> columns_as_captured(const Source& source, const RegistryPtr& registry, std::string_view value,
                                            std::span<const streams::Header> headers);
+// The same from the schema of the events.
+std::optional<Columns> columns_as_captured(const Source& source, const serde::Schema& envelope);
 
 // The name of a key column that would round this key, or nothing.
 std::string column_that_rounds(const Source& source, const RegistryPtr& registry, std::string_view key,

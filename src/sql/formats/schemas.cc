@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <set>
 
+#include "serde/cdc/column_types.h"
 #include "sql/formats/change_event_format.h"
 #include "sql/formats/model.h"
 #include "sql/formats/registry_denial.h"
@@ -46,6 +47,10 @@ bool format_holds(FormatKind format, const Type& type) {
   if (format == FormatKind::delimited) return !type.is_nested();
   if (format != FormatKind::kafka) return is_protobuf(format) || has_only_string_keys(type);
   return !type.is_nested() && !type.is(TypeKind::boolean) && !type.is(TypeKind::decimal);
+}
+
+std::string empty_table_subject(const Source& source, RecordPart part) {
+  return source.subject(part).insert(source.topic.size(), cdc::empty_table_suffix);
 }
 
 // The row of a change event repeats the key's fields.
@@ -141,7 +146,16 @@ SqlResult<Columns> infer_columns(Source& source, RecordPart part, const Registry
   if (!registry) return no_registry(format.kind);
   const auto found = format.schema_id ? registry->by_id(*format.schema_id, source.subject(part))
                                       : registry->by_version(source.subject(part));
+  if (is_missing(found) && !format.schema_id && source.has_envelope) {
+    if (const auto empty = registry->by_version(empty_table_subject(source, part)))
+      return columns_of_schema(source, part, *empty->schema, NameCase::upper);
+  }
   if (is_missing(found) && !format.schema_id) {
+    if (source.has_envelope && pending == nullptr)
+      return invalid(
+          fmt::format("The Schema Registry has no subject '{}'. If the connector uses JsonConverter, set FORMAT='JSON' "
+                      "and declare the columns. A table without a key has no key schema.",
+                      source.subject(part)));
     if (pending == nullptr || !needs_schema(*pending, part)) {
       return invalid(fmt::format(
           "The Schema Registry has no subject '{}'. Register a schema, or declare the {} columns{}.",
@@ -154,6 +168,16 @@ SqlResult<Columns> infer_columns(Source& source, RecordPart part, const Registry
   const NameCase names = format.schema_id ? NameCase::keep : NameCase::upper;
   format.schema_id = found->id;
   return columns_of_schema(source, part, *found->schema, names);
+}
+
+std::optional<Columns> columns_as_registered(const Source& source, const RegistryPtr& registry) {
+  constexpr RecordPart part = RecordPart::value;
+  if (!registry || !uses_registry(source.value_format.kind)) return std::nullopt;
+  auto found = registry->by_version(source.subject(part));
+  if (is_missing(found)) found = registry->by_version(empty_table_subject(source, part));
+  if (!found) return std::nullopt;
+  const auto envelope = found->schema->to_model(translation_options(source, part));
+  return envelope ? columns_as_captured(source, *envelope) : std::nullopt;
 }
 
 SqlResult<void> check_registry(const Source& source, RecordPart part, const RegistryPtr& registry) {

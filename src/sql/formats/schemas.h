@@ -18,6 +18,9 @@ SqlResult<void> check_format(const Source& source, RecordPart part);
 // source on the same topic whose schema is not registered yet.
 SqlResult<Columns> infer_columns(Source& source, RecordPart part, const RegistryPtr& registry, const Source* pending);
 
+// The columns of a captured table with the database types that its latest schema shows, if it has one.
+std::optional<Columns> columns_as_registered(const Source& source, const RegistryPtr& registry);
+
 // Whether register_schema() will succeed.
 SqlResult<void> check_registry(const Source& source, RecordPart part, const RegistryPtr& registry);
 

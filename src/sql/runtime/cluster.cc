@@ -11,6 +11,7 @@
 #include "common/io/linux/wait.h"
 #include "common/protocol/api/error_code.h"
 #include "service/host/cluster_user.h"
+#include "sql/formats/schemas.h"
 #include "sql/runtime/capture_sample.h"
 #include "sql/runtime/event_time.h"
 
@@ -225,7 +226,7 @@ SqlResult<void> ClusterEnvironment::create_topic(const std::string& name, const 
 
 SqlResult<std::optional<Columns>> ClusterEnvironment::captured_columns(const Source& source) {
   HW_ASSIGN(const std::optional<TopicExtent> extent, describe_extent(source.topic, 0));
-  if (!extent || extent->starts == extent->ends) return std::nullopt;
+  if (!extent || extent->starts == extent->ends) return columns_as_registered(source, registry_);
   return sample_captured_columns(clients_, source, *extent, registry_);
 }
 

@@ -17,6 +17,7 @@ class SnapshotMarker {
   void start_table() { starts_table_ = true; }
   // After start_table(), once the table has proved readable and its truncate event was appended.
   void begin_replacement(std::vector<Record>& records);
+  bool is_table_empty() const { return starts_table_; }
   // After the table's last row.
   void end_table(std::vector<Record>& records);
   // After the event of a row was appended: exchanges it for the previous one.

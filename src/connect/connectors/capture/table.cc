@@ -9,6 +9,7 @@
 
 #include "common/foundation/base/utf8.h"
 #include "connect/api/change_headers.h"
+#include "connect/api/schemas_only.h"
 #include "connect/connectors/capture/gaps.h"
 #include "serde/cdc/column_types.h"
 #include "serde/cdc/headers.h"
@@ -182,6 +183,18 @@ void Table::append_events(Change change, Value source, std::int64_t now_us, std:
   append_record(records, operation == 'd' ? before.key : std::move(after.key),
                 envelope(operation, std::move(before.value), std::move(after.value), std::move(source), now_us));
   if (operation == 'd') append_record(records, std::move(before.key), {});
+}
+
+void Table::keep_schemas_only(Record& truncate) const {
+  if (!key_columns_.empty()) {
+    std::vector<serde::Field> fields;
+    for (const Column& key : key_columns_) fields.push_back({key.field.name, key.field.schema.optional()});
+    truncate.key = {Schema::structure(std::move(fields)).with_name(std::string(key_schema_.name())),
+                    Value::container(Type::structure, key_columns_.size())};
+  }
+  const std::string types(stated_types_.value.is_null() ? "types:" : stated_types_.value.as_string());
+  truncate.value.schema = envelope_schema_.with_parameter(std::string(cdc::column_types_header), types);
+  truncate.headers = {{std::string(schemas_only_header), {Type::string, Value::string("")}}};
 }
 
 TaskResult<> reject_row(const std::string& table, const std::string& reason, Gaps& gaps, SourceContext& context) {

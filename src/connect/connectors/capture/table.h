@@ -100,6 +100,9 @@ class Table {
   // Appends the event, and a tombstone after a delete. A new key gives a delete and a create, with headers. The caller
   // applies skipped.operations, except to those two.
   void append_events(Change change, Value source, std::int64_t now_us, std::vector<Record>& records) const;
+  // Turns the table's truncate event into a record that is never sent: the worker only registers its schemas and
+  // creates its topic. So a declared copy's table can be read by SQL before it has a row.
+  void keep_schemas_only(Record& truncate) const;
 
  private:
   Table(std::string name, Schema source_schema, const Options& options);

@@ -16,6 +16,7 @@
 #include "common/protocol/api/error_code.h"
 #include "connect/api/capture_task.h"
 #include "connect/api/kafka_source.h"
+#include "connect/api/schemas_only.h"
 #include "connect/api/value_text.h"
 #include "connect/runtime/config/copy_topics.h"
 #include "connect/runtime/config/merged_tables.h"
@@ -23,6 +24,7 @@
 #include "connect/runtime/tasks/source_offsets.h"
 #include "connect/runtime/tasks/task_runner.h"
 #include "connect/runtime/tasks/truncate_events.h"
+#include "serde/cdc/column_types.h"
 
 namespace highwater::connect {
 namespace {
@@ -454,7 +456,23 @@ class SourceRunner final : public TaskRunner, public KafkaSourceContext {
     return true;
   }
 
+  // Nothing depends on it, so a failure waits for the table's first row.
+  void describe_empty_table(Record& record) {
+    --counters_.read;
+    record.headers.clear();
+    if (pipeline_.transform(record) != Verdict::keep) return;
+    const std::string topic = std::exchange(record.topic, record.topic + cdc::empty_table_suffix);
+    if (const auto encoded = pipeline_.encode(record); !encoded)
+      log().warn("SQL cannot infer the columns of {} before its first row: {}", topic, encoded.error().describe());
+    if (const auto created = create_record_topic(topic); !created)
+      log().warn("Topic {} is created with its first row: {}", topic, created.error().text);
+  }
+
   Done process(Record& record) {
+    if (!record.headers.empty() && record.headers.front().key == schemas_only_header && capture_task() != nullptr) {
+      describe_empty_table(record);
+      return true;
+    }
     if (!std::exchange(is_transformed_, true)) {
       event_kind_ = TruncateEvents::kind_of(record);
       if (event_kind_ != TruncateEvents::Kind::none) event_table_ = table_of_event(record);
@@ -546,6 +564,10 @@ class SourceRunner final : public TaskRunner, public KafkaSourceContext {
     track_topic(topic);
     if (!topic_ids_.try_emplace(topic).second) return {};
     has_new_topic_ = true;
+    return create_record_topic(topic);
+  }
+
+  TaskResult<> create_record_topic(const std::string& topic) {
     const auto& rules = config().topic_rules;
     const bool is_copied = holds_copied_rows(config().own, topic);
     if (rules.empty() && is_copied) create_copy_topic(topic);

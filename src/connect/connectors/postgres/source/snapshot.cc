@@ -127,6 +127,10 @@ TaskResult<bool> Snapshot::read(std::vector<Record>& records) {
       if (data.is_end) {
         if (table_->has_loss()) gaps_->on_unsent(table_->full_name(), table_->take_loss());
         marker_.end_table(records);
+        if (marker_.is_table_empty() && options_->is_copy && options_->has_copy_setting) {
+          table_->append_truncate(origin_, records);
+          table_->events().keep_schemas_only(records.back());
+        }
         table_.reset();
         continue;
       }
