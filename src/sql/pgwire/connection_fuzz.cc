@@ -18,6 +18,7 @@ static void try_as_parameter(std::string_view bytes) {
         const auto translated = translate(tokens, {&oid, 1}, std::vector{Parameter{std::string(bytes), format}});
         if (!translated) continue;
         const auto parsed = sql::parse_statement({translated->text});
+        if (!parsed && oid == oids::interval) continue;  // the parser checks an interval's text
         HW_CHECK(parsed && parsed->query->select.size() == 1 && parsed->query->select[0].alias == "A");
         if (oid == oids::text) HW_CHECK(parsed->query->select[0].expr->args[1]->text == bytes);
       }
