@@ -4,6 +4,8 @@
 
 #include <utility>
 
+#include "client/consumer/event_texts.h"
+
 namespace highwater::client {
 
 std::string describe(const TopicEvent& event) {
@@ -25,8 +27,7 @@ std::string describe(const TopicEvent& event) {
     case TopicEvent::Kind::offset_missing:
       return fmt::format("The group has no committed offset for {}{}", partition, next);
     case TopicEvent::Kind::records_removed:
-      return fmt::format("Records of {} from offset {} on were removed before they were read{}", partition, offset,
-                         next);
+      return fmt::format("Records of {} from offset {} on {}{}", partition, offset, removed_before_read, next);
     case TopicEvent::Kind::log_truncated:
       return fmt::format("The log of {} was truncated before offset {}{}", partition, offset, next);
   }

@@ -8,6 +8,7 @@
 #include "common/foundation/base/whole_number.h"
 #include "sql/plan/join_order.h"
 #include "sql/plan/ksql_rules.h"
+#include "sql/types/database_type.h"
 
 namespace highwater::sql {
 namespace {
@@ -49,6 +50,19 @@ SqlResult<void> rename_columns(std::span<ResultColumn> columns, const Relation& 
 
 bool keeps_right_rows(const Join& join) { return join.kind >= JoinKind::right; }
 
+// In PostgreSQL, JOIN binds more tightly than a comma. Here both are taken from left to right.
+SqlResult<void> check_joins_after_comma(const Query& query) {
+  bool follows_comma = false;
+  for (const Join& join : query.joins) {
+    if (follows_comma && (keeps_right_rows(join) || !join.using_columns.empty()))
+      return invalid(
+          "RIGHT JOIN, FULL JOIN and USING cannot follow a comma or CROSS JOIN. Put one part into a subquery.",
+          join.right.position);
+    follows_comma |= !join.condition && join.using_columns.empty() && !join.right.unnest && !join.right.is_lateral;
+  }
+  return {};
+}
+
 }  // namespace
 
 std::string correlated_name(std::size_t index) { return fmt::format("${}", index + 1); }
@@ -63,6 +77,7 @@ SqlResult<void> FromClause::add_inputs() {
         "UNION without ALL needs a new materialized view or PostgreSQL's protocol. Write SELECT DISTINCT * FROM (... "
         "UNION ALL ...).",
         query_.from.position);
+  if (context_.rules.has_postgres_clauses) HW_TRY(check_joins_after_comma(query_));
   HW_TRY(add_input(query_.from));
   for (Join& join : query_.joins) HW_TRY(add_input(join.right));
   for (std::size_t i = 1; i < inputs_.size(); ++i) HW_TRY(merge_columns(i));
@@ -97,8 +112,19 @@ SqlResult<void> FromClause::merge_columns(std::size_t index) {
     }
     const ExprPtr right = merged.columns.emplace_back(make_column(inputs_[index].alias, name, at));
     terms.push_back(make_operator(ExprKind::comparison, {merged.value, right}, "="));
-    if (join.kind == JoinKind::right) merged.value = right;
-    if (join.kind == JoinKind::outer) merged.value = make_call("COALESCE", {merged.value, right}, at);
+    const auto type_of = [&](const ExprPtr& column) {
+      const RelationPtr& relation = std::ranges::find(inputs_, column->qualifier, &Input::alias)->relation;
+      const SqlResult<BoundExpr> bound = relation ? context_.bind(column, *relation) : invalid("");
+      return bound ? std::pair(bound->type().kind(), is_instant(bound->type())) : std::pair(TypeKind::null, false);
+    };
+    // COALESCE also gives the result the common type.
+    const bool has_one_type =
+        std::ranges::all_of(merged.columns, [&](const ExprPtr& it) { return type_of(it) == type_of(right); });
+    if (join.kind == JoinKind::right) {
+      merged.value = has_one_type ? right : make_call("COALESCE", {right, merged.value}, at);
+    } else if (join.kind == JoinKind::outer || !has_one_type) {
+      merged.value = make_call("COALESCE", {merged.value, right}, at);
+    }
     merged_.insert(merged_.begin() + std::ssize(terms) - 1, std::move(merged));
   }
   join.condition = conjunction(terms);

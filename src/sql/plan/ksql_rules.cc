@@ -119,6 +119,15 @@ bool has_unlimited_order(const Query& query) {
          std::ranges::any_of(inputs_of(query), [](const Query* input) { return has_unlimited_order(*input); });
 }
 
+bool compares_clock_with_months(const Query& query) {
+  const auto is_clock = [](const Expr& it) { return it.text == "NOW" || it.text == "CURRENT_TIMESTAMP"; };
+  const auto has_months = [](const Expr& it) { return it.kind == ExprKind::interval_literal && !fixed_interval(it); };
+  for (const ExprPtr& clause : {query.where, query.having})
+    for (const ExprPtr& term : and_terms(clause))
+      if (!find_all({term}, is_clock).empty() && !find_all({term}, has_months).empty()) return true;
+  return std::ranges::any_of(inputs_of(query), [](const Query* input) { return compares_clock_with_months(*input); });
+}
+
 }  // namespace
 
 std::vector<std::string> Plan::warnings() const {
@@ -134,6 +143,10 @@ std::vector<std::string> Plan::warnings() const {
     texts.emplace_back(
         "ORDER BY without LIMIT has no effect here, because rows are written as they arrive. To read them in order, "
         "put ORDER BY into a pull query.");
+  if (rules.is_view && compares_clock_with_months(analysis.query))
+    texts.emplace_back(
+        "Months are added to the row's time instead of the current time, so near the end of a month, a row may enter "
+        "or leave up to three days earlier or later than in PostgreSQL. For an exact bound, use days.");
   return texts;
 }
 

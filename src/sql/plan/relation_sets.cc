@@ -5,6 +5,7 @@
 
 #include "sql/plan/event_time.h"
 #include "sql/plan/standard_relations.h"
+#include "sql/types/database_type.h"
 
 namespace highwater::sql {
 namespace {
@@ -14,6 +15,31 @@ Exprs without_repeats(const Exprs& expressions) {
   for (const ExprPtr& expr : expressions)
     if (!contains_expr(result, *expr)) result.push_back(expr);
   return result;
+}
+
+// What common_type() does not know: as in PostgreSQL, an instant, an interval or a real prevails over its relatives.
+Type with_common_database_type(const Type& common, const Type& first, const Type& second) {
+  const auto has = [&](const auto& test) { return test(first) || test(second); };
+  const auto is_plain = [&](const Type& it) { return it.is(common.kind()) && !it.database_type().is_computable(); };
+  if (common.is(TypeKind::timestamp) && has(is_instant)) return instant_type();
+  if (common.is(TypeKind::timestamp)) return has(is_plain) ? Type(TypeKind::timestamp) : local_time_type();
+  if (common.is(TypeKind::bigint) && has(is_duration)) return duration_type();
+  if (common.is(TypeKind::float64)) return has(is_plain) ? Type(TypeKind::float64) : real_type();
+  return common;
+}
+
+SqlResult<ExprPtr> in_union_type(const ExprPtr& expr, const Type& own, const Type& type, const Rules& rules) {
+  const bool is_marked = is_instant(type) || is_duration(type) || is_real(type) || is_real(own);
+  if (!rules.expressions.postgres_types || !is_marked) return own == type ? expr : cast_to(expr, type);
+  if (own == type && own.database_type() == type.database_type()) return expr;
+  const char* name = is_instant(type)    ? "TIMESTAMPTZ"
+                     : is_duration(type) ? "INTERVAL"
+                     : is_real(type)     ? "REAL"
+                                         : "DOUBLE";
+  return make_expr({.kind = ExprKind::cast,
+                    .args = {expr},
+                    .type = std::make_shared<TypeName>(TypeName{.name = name}),
+                    .position = expr->position});
 }
 
 SqlResult<std::vector<Type>> union_types(const std::vector<BoundQuery>& branches, const RelationContext& context) {
@@ -33,7 +59,8 @@ SqlResult<std::vector<Type>> union_types(const std::vector<BoundQuery>& branches
                                    bound.type().text()),
                        columns[i].expr->position);
       }
-      types[i] = *common;
+      types[i] = context.rules.expressions.postgres_types ? with_common_database_type(*common, types[i], bound.type())
+                                                          : *common;
     }
   }
   return types;
@@ -104,7 +131,7 @@ SqlResult<BoundQuery> unite(const std::vector<BoundQuery>& branches, const Relat
     for (const ResultColumn& column : branch.analysis.columns) {
       const Type& type = types[columns.size()];
       HW_ASSIGN(const BoundExpr bound, context.bind(column.expr, *branch.input));
-      HW_ASSIGN(columns.emplace_back(), bound.type() == type ? column.expr : cast_to(column.expr, type));
+      HW_ASSIGN(columns.emplace_back(), in_union_type(column.expr, bound.type(), type, context.rules));
     }
     HW_ASSIGN(const RelationPtr input, project_relation(branch.input, columns, names, context));
     node.inputs.push_back(input);

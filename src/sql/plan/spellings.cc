@@ -65,6 +65,20 @@ ExprPtr as_interval_literal(const Expr& expr) {
   return make_expr(std::move(interval));
 }
 
+// In `time + '1 day'`, the day follows summer time like that of any literal. Null for other expressions.
+ExprPtr with_quoted_days(const Expr& expr, const ExpressionRules& rules) {
+  if (expr.kind != ExprKind::arithmetic || expr.text != "+" || rules.zone.id() == "UTC") return nullptr;
+  for (std::size_t i = 0; rules.postgres_types && i < expr.args.size(); ++i) {
+    if (expr.args[i]->kind != ExprKind::string_literal) continue;
+    const SqlResult<ExprPtr> interval = parse_expression("INTERVAL " + quote_string(expr.args[i]->text));
+    if (!interval || (*interval)->calendar_days == 0) continue;
+    Expr sum = expr;
+    sum.args[i] = *interval;
+    return make_expr(std::move(sum));
+  }
+  return nullptr;
+}
+
 ExprPtr respelled(const ExprPtr& expr, const NameScope& names, const RelationContext& context) {
   return rewrite(expr, [&](const ExprPtr& node) -> ExprPtr {
     if (node->kind == ExprKind::call && !node->args.empty() && node->args[0]->kind == ExprKind::interval_unit &&
@@ -74,6 +88,7 @@ ExprPtr respelled(const ExprPtr& expr, const NameScope& names, const RelationCon
     if (node->kind == ExprKind::column) return respelled_column(node, names, context);
     if (const ExprPtr interval = context.rules.expressions.postgres_types ? as_interval_literal(*node) : nullptr)
       return respelled(interval, names, context);
+    if (const ExprPtr sum = with_quoted_days(*node, context.rules.expressions)) return respelled(sum, names, context);
     if (std::string distinction = distinction_of(*node, context.rules.expressions); !distinction.empty()) {
       Expr marked = *node;
       marked.qualifier = std::move(distinction);

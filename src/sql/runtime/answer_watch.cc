@@ -14,9 +14,8 @@ constexpr kafka::Milliseconds longest_fill_check{2000};
 constexpr kafka::Milliseconds note_retry{5000};
 constexpr const char* fill_starts = "It is starting.";
 
-// A query that has replaced another one has caught up before the switch.
 bool is_filled_first(const PersistentQuery& query) {
-  return (query.target->is_view || query.kind == PersistentQuery::Kind::source_table) && !query.predecessor;
+  return query.target->is_view || query.kind == PersistentQuery::Kind::source_table;
 }
 
 }  // namespace
@@ -63,7 +62,16 @@ kafka::Milliseconds AnswerWatch::step() {
   std::set<std::uint64_t> sequences;
   for (const auto& [id, query] : state->engine.queries()) {
     if (stop_.stop_requested()) return delay;
-    sequences.insert(query.sequence);
+    sequences.insert({query.sequence, query.latest().sequence});
+    const QueryHealth health = queries_.health(query);
+    const bool is_being_replaced = query.successor && queries_.running(query.latest());
+    if (query.paused) fills_.erase(query.sequence);
+    {
+      const MutexLock lock(mutex_);
+      // A query that has stopped must catch up again. A replacement does so before the switch.
+      if (query.paused || health.is_held || health.has_failed) progress_.erase(query.sequence);
+      if (is_being_replaced) progress_[query.latest().sequence] = "";
+    }
     if (!fill_progress(query).empty()) delay = std::min(delay, follow_fill(query, *state));
     if (!note_record_errors(query, *state) || !note_record_errors(query.latest(), *commands_.state()))
       delay = std::min(delay, note_retry);
@@ -98,7 +106,8 @@ kafka::Milliseconds AnswerWatch::follow_fill(const PersistentQuery& query, const
   const auto delay =
       std::clamp(kafka::Milliseconds((now - fill.began).ms() / 4), shortest_fill_check, longest_fill_check);
   SqlResult<std::string> remaining = fill_starts;
-  if (queries_.running(query) && !queries_.health(query).is_held) {
+  if (const QueryHealth health = queries_.health(query);
+      queries_.running(query) && !health.is_held && !health.has_failed) {
     streams::Writers writers = TopicWriters(settings_, state, queries_.stopped()).upstream_of(*query.plan);
     remaining = fill.catch_up.check(query, std::move(writers), settings_, *clients_);
   }

@@ -6,6 +6,7 @@
 #include <atomic>
 #include <utility>
 
+#include "client/consumer/event_texts.h"
 #include "common/io/linux/clock.h"
 #include "common/io/linux/wait.h"
 #include "sql/plan/event_time.h"
@@ -130,7 +131,11 @@ QuerySupervisor::QuerySupervisor(const ServerSettings& settings, PersistentQuery
       task_(settings.runtime.create_task([this] { return step(); })) {
   options_.runtime = settings.runtime;
   options_.on_change = task_.waker();
-  options_.on_warning = [this](const std::string& text) { warn(text); };
+  options_.on_warning = [this](const std::string& text) {
+    warn(text);
+    if (text.contains(client::removed_before_read) && record_errors_.add_removed(text) && on_topic_change_)
+      on_topic_change_();
+  };
   task_.wake();
 }
 

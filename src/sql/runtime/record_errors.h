@@ -34,6 +34,13 @@ class RecordErrorCounter {
   }
   // For a record that was skipped for its NULL key. `place` may be empty. Returns whether it is the first error.
   bool add_keyless(std::string_view place) const { return shared_->add_keyless(place); }
+  // For input that was deleted before the query read it. The same result.
+  bool add_removed(const std::string& text) const {
+    const MutexLock lock(shared_->mutex);
+    shared_->errors.last_text = text;
+    shared_->errors.last_time_ms = io::read_wall().ms;
+    return !shared_->has_any.exchange(true);
+  }
   RecordErrors get() const { return shared_->get(); }
   bool has_any() const { return shared_->has_any; }
 

@@ -67,7 +67,7 @@ std::vector<AnswerCondition> conditions_of(const Session& session, std::span<con
       has_writer = true;
       visit(writer);
     }
-    if (source.is_view && !has_writer) found.push_back({AnswerCondition::Kind::stopped, nullptr, "was terminated"});
+    if (source.derived && !has_writer) found.push_back({AnswerCondition::Kind::stopped, nullptr, "was terminated"});
   }
   return found;
 }

@@ -125,21 +125,33 @@ std::string command_tag(const Statement& statement, const Catalog& catalog) {
   return action_of(statement);
 }
 
-// Whether the query continues without its session, and may meet instants.
+// Whether the query continues without its session, and uses an instant without AT TIME ZONE.
 bool computes_instants_in_utc(const Statement& statement, const Catalog& catalog) {
   if (!statement.query || (statement.kind == StatementKind::select && statement.query->emit == Emit::none))
     return false;
-  const auto has_instants = [&](const Relation& from) {
-    const SourcePtr source = catalog.find_source(from.name);
-    return source && std::ranges::any_of(source->columns, is_instant, &Column::type);
+  const auto sources = named_sources(*statement.query);
+  const auto is_instant_column = [&](const Expr& expr) {
+    return expr.kind == ExprKind::column && std::ranges::any_of(sources, [&](const Relation& from) {
+             const SourcePtr source = catalog.find_source(from.name);
+             const Column* column = source ? source->find(upper_case(expr.text)) : nullptr;
+             if (column == nullptr && source) column = source->find(expr.text);
+             return column != nullptr && is_instant(column->type);
+           });
+  };
+  const auto names_its_zone = [&](const Expr& expr) {
+    return expr.kind == ExprKind::call && expr.text == "TIMEZONE" && expr.args.size() == 2 &&
+           is_instant_column(*expr.args[1]);
   };
   const auto makes_instant = [](const Expr& expr) {
     if (expr.kind == ExprKind::cast) return expr.type->name.starts_with("TIMESTAMP") && expr.type->name != "TIMESTAMP";
     constexpr std::string_view names[] = {"NOW", "CURRENT_DATE", "CURRENT_TIMESTAMP", "TIMESTAMPTZ", "TO_TIMESTAMP"};
     return !is_literal(expr) && std::ranges::count(names, expr.text) > 0;
   };
-  return std::ranges::any_of(named_sources(*statement.query), has_instants) ||
-         !find_all(expressions_of(*statement.query), makes_instant).empty();
+  const auto needs_zone = [&](const Expr& expr) {
+    return names_its_zone(expr) || is_instant_column(expr) || makes_instant(expr);
+  };
+  return !std::ranges::all_of(find_all(expressions_of(*statement.query), needs_zone),
+                              [&](const ExprPtr& found) { return names_its_zone(*found); });
 }
 
 class PostgresCall {

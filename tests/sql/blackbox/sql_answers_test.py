@@ -142,6 +142,40 @@ class Conditions(AnswersTest):
         self.replace_server()
         self.assertIn("lacks input that had expired", self.read("SELECT n FROM of_left_over")[1])
 
+    def test_readers_learn_of_input_that_was_removed_before_it_was_read(self) -> None:
+        self.start()
+        query = self.create_views("overtaken")
+        self.await_answer("SELECT n FROM doubled", ["10"])
+        self.ksql(f"PAUSE {query};")
+        self.replace_server()
+        self.insert("overtaken", [("a", 1), ("a", 1), ("a", 1)])
+        self.remove_records("overtaken", 4)
+        self.ksql(f"RESUME {query};")
+        self.await_condition("SELECT n FROM doubled", f"{query} has skipped records")
+        self.start()
+        self.await_condition("SELECT n FROM doubled", f"{query} has skipped records")
+
+    def test_a_replaced_view_that_is_behind_after_a_pause_or_a_restart_warns(self) -> None:
+        self.start()
+        self.ksql(stream("again", 1) + "CREATE MATERIALIZED VIEW size_again AS SELECT COUNT(*) AS n FROM again WHERE v < 0;")
+        self.insert("again", [("a", 1)])
+        query = self.create("CREATE OR REPLACE MATERIALIZED VIEW size_again AS SELECT COUNT(*) AS n FROM again;")
+        self.await_answer("SELECT n FROM size_again", ["1"])
+        for total, interlude in (("200001", lambda: None), ("400001", self.replace_server)):
+            self.ksql(f"PAUSE {query};")
+            self.produce("again", 200_000)
+            interlude()
+            self.ksql(f"RESUME {query};")
+            rows, warnings = self.read("SELECT n FROM size_again")
+            self.assertTrue(rows == [[total]] or "is still reading its input" in warnings, (rows, warnings))
+
+    def test_readers_learn_that_a_table_below_their_view_was_terminated(self) -> None:
+        self.start()
+        self.ksql(stream("below", 1))
+        query = self.create("CREATE TABLE per_key AS SELECT k, COUNT(*) AS n FROM below GROUP BY k;")
+        self.ksql(f"CREATE MATERIALIZED VIEW above AS SELECT SUM(n) AS n FROM per_key; TERMINATE {query};")
+        self.assertIn("was terminated", self.read("SELECT n FROM above")[1])
+
     def test_a_terminated_view_loses_no_history_unasked(self) -> None:
         self.start()
         query = self.create_views("ended")
@@ -192,6 +226,34 @@ class Rules(AnswersTest):
             for source in (f"({query}) q", f"form{number}"):
                 self.await_answer(f"SELECT x FROM {source} ORDER BY x", *([it] for it in rows))
 
+    def test_union_and_using_have_the_common_type(self) -> None:
+        self.start()
+        midnight = "SELECT TIMESTAMPTZ '2024-03-31 00:00+01' AS x"
+        for query, rows in (  # as PostgreSQL 15 answers
+                (f"{midnight} UNION ALL SELECT NULL", ["2024-03-31 00:00:00+01", None]),
+                (f"SELECT TIMESTAMP '2024-03-31 00:00' AS x UNION {midnight}", ["2024-03-31 00:00:00+01"]),
+                ("SELECT NULL AS x UNION ALL SELECT INTERVAL '1 hour'", ["01:00:00", None]),
+                ("SELECT 0.1::real AS x UNION ALL SELECT 1", ["0.1", "1"]),
+                ("SELECT 0.1::real AS x UNION ALL SELECT 1::float8", ["0.10000000149011612", "1"]),
+                ("SELECT x / 2 AS x FROM (SELECT 1 AS x) a LEFT JOIN (SELECT 2.0 AS x) b USING (x)", ["0.5"]),
+                (f"SELECT x + '1 day' AS x FROM ({midnight}) a", ["2024-04-01 00:00:00+02"])):
+            self.assertEqual(self.read(f"SELECT x FROM ({query}) q ORDER BY x", "Europe/Berlin")[0], [[it] for it in rows], query)
+
+    def test_what_would_differ_is_refused_or_warns(self) -> None:
+        self.start()
+        self.ksql(table("commas"))
+        self.assertIn("cannot follow a comma",
+                      self.refusal("CREATE MATERIALIZED VIEW c AS SELECT COUNT(*) AS n FROM commas c, commas a RIGHT JOIN commas b ON a.k = b.k;"))
+        created = self.ksql("CREATE MATERIALIZED VIEW monthly AS SELECT k, v FROM commas WHERE FROM_UNIXTIME(v) > NOW() - INTERVAL '1' MONTH;")
+        self.assertIn("near the end of a month", str(created[0]["warnings"]))
+
+    def test_only_a_view_that_depends_on_a_zone_warns_of_utc(self) -> None:
+        self.start()
+        self.ksql("CREATE STREAM zoned (note TEXT, seen TIMESTAMPTZ) WITH (kafka_topic='zoned', value_format='JSON', partitions=1);")
+        for number, (term, warns) in enumerate((("note", False), ("date_trunc('day', seen AT TIME ZONE 'Asia/Tokyo')", False), ("date_trunc('day', seen)", True))):
+            warnings = self.read(f"CREATE MATERIALIZED VIEW zoned{number} AS SELECT {term} AS x FROM zoned", "Europe/Berlin")[1]
+            self.assertEqual("in UTC" in warnings, warns, (term, warnings))
+
     def test_parameters_and_now_are_instants(self) -> None:
         self.start()
         wire = Wire(self, self.port)
@@ -241,6 +303,21 @@ class Captured(AnswersTest):
         sink = database.sink() | {"topics": "AUTHORS", "auto.create": "true", "pk.mode": "record_key"} | avro_converters(registry.url)
         self.assertEqual(worker.put("/connectors/authors/config", sink).status, 201)
         eventually("the copy", lambda: database.run('SELECT * FROM "AUTHORS"', check=False) == "7|2")
+
+    def test_an_empty_table_of_a_copy_is_declared_like_any_other(self) -> None:
+        database = self.enterContext(Postgres())
+        database.run("CREATE TABLE visits (id int PRIMARY KEY, seen timestamptz, land char(3))")
+        registry, worker = self.start_services("empty")
+        config = database.source("site", "public.visits") | {"highwater.copy": "true"} | avro_converters(registry.url)
+        self.assertEqual(worker.put("/connectors/site/config", config).status, 201)
+        self.start({"ksql.schema.registry.url": registry.url})
+        eventually("the topic", lambda: "site.public.visits" in self.topics())
+        self.read("""CREATE TABLE visits WITH (kafka_topic='site.public.visits', format='AVRO', envelope='DEBEZIUM');
+            CREATE MATERIALIZED VIEW german AS SELECT id, seen FROM visits WHERE land = 'DE '""")
+        self.await_answer("SELECT COUNT(*) FROM german", ["0"])
+        # The registry would refuse this change if the topic's own subject had a schema already.
+        database.run("ALTER TABLE visits ADD note text NOT NULL; INSERT INTO visits VALUES (1, '2024-07-01 10:00+00', 'DE', '')")
+        self.await_answer("SELECT * FROM german", ["1", "2024-07-01 12:00:00+02"], zone="Europe/Berlin")
 
     def test_instants_intervals_and_reals_equal_the_databases(self) -> None:
         database = self.enterContext(Postgres())
