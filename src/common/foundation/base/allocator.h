@@ -16,4 +16,10 @@ inline void release_idle_memory() {
   mallctl("arena.4096.decay", nullptr, nullptr, nullptr, 0);  // 4096: MALLCTL_ARENAS_ALL
 }
 
+// For a thread that mostly waits. Over hours, its cache would fill with megabytes of blocks of all sizes.
+inline void disable_thread_cache() {
+  bool is_enabled = false;
+  if (mallctl != nullptr) mallctl("thread.tcache.enabled", nullptr, nullptr, &is_enabled, sizeof is_enabled);
+}
+
 }  // namespace highwater

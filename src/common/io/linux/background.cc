@@ -2,6 +2,7 @@
 
 #include <chrono>
 
+#include "common/foundation/base/allocator.h"
 #include "common/io/linux/idle_threads.h"
 #include "common/io/linux/start_thread.h"
 
@@ -93,6 +94,7 @@ void Background::run_next(std::unique_lock<std::mutex>& lock) {
 
 void Background::loop() {
   pthread_setname_np(pthread_self(), name_);
+  disable_thread_cache();
   std::unique_lock lock(mutex_);
   for (;;) {
     changed_.wait(lock, [this] { return may_begin() || (stopping_ && queue_.empty()); });
@@ -104,6 +106,7 @@ void Background::loop() {
 void Background::help() {
   constexpr std::chrono::milliseconds idle_max(thread_idle_max.ms());
   pthread_setname_np(pthread_self(), name_);
+  disable_thread_cache();
   std::unique_lock lock(mutex_);
   while (!stopping_) {
     if (needs_help()) {

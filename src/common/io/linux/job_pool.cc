@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "common/foundation/base/allocator.h"
 #include "common/io/linux/start_thread.h"
 
 namespace highwater::io {
@@ -44,6 +45,7 @@ void JobPool::run(std::unique_ptr<Job> job) {
 
 void JobPool::work() {
   pthread_setname_np(pthread_self(), name_);
+  disable_thread_cache();
   // On Linux this concerns only the calling thread.
   if (niceness_ != 0) ::setpriority(PRIO_PROCESS, 0, ::getpriority(PRIO_PROCESS, 0) + niceness_);
   std::unique_lock lock(mutex_);

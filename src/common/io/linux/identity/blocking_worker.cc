@@ -1,5 +1,6 @@
 #include "common/io/linux/identity/blocking_worker.h"
 
+#include "common/foundation/base/allocator.h"
 #include "common/io/linux/start_thread.h"
 
 namespace highwater::io {
@@ -65,6 +66,7 @@ bool BlockingWorker::start_thread() {
 
 void BlockingWorker::loop() {
   pthread_setname_np(pthread_self(), name_);
+  disable_thread_cache();
   for (;;) {
     std::unique_lock lock(mutex_);
     changed_.wait(lock, [this] { return stopping_ || !queue_.empty(); });
