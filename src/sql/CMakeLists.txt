@@ -12,7 +12,7 @@ highwater_module(sql/functions
 highwater_module(sql/expression DEPS serde/datetime sql/functions sql/syntax sql/types)
 highwater_module(sql/catalog COLD DEPS common/foundation/json sql/expression sql/syntax sql/types)
 highwater_module(sql/formats DEPS common/foundation/json serde/cdc serde/plain serde/registry sql/catalog sql/types streams/operators)
-highwater_module(sql/plan COLD DEPS sql/catalog sql/expression sql/syntax sql/types)
+highwater_module(sql/plan COLD DEPS sql/catalog sql/expression sql/functions sql/syntax sql/types)
 highwater_module(sql/execution
   DEPS client/internal common/foundation/crypto common/foundation/json serde/cdc serde/datetime sql/catalog sql/expression sql/formats
     sql/plan sql/syntax streams/operators
@@ -23,8 +23,9 @@ highwater_module(sql/pull
   DEPS serde/datetime sql/catalog sql/execution sql/expression sql/formats sql/plan sql/syntax sql/types)
 highwater_module(sql/pgwire COLD PARSER
   DEPS common/foundation/json serde/datetime sql/catalog sql/expression sql/functions sql/syntax sql/types
-  HOT_FILES encode message)
-highwater_module(sql/pgwire/catalog ADMIN PARSER DEPS common/foundation/regex sql/catalog sql/pgwire sql/syntax sql/types)
+  HOT_FILES copy encode message)
+highwater_module(sql/pgwire/catalog COLD PARSER
+  DEPS common/foundation/json sql/catalog sql/functions sql/pgwire sql/pull sql/syntax sql/types)
 highwater_module(sql/runtime
   DEPS client/internal common/foundation/crypto common/foundation/regex common/http common/io/linux common/machines/supervisor
     common/protocol/api service/host service/topic_log sql/catalog sql/engine sql/execution sql/formats sql/plan sql/pull sql/syntax

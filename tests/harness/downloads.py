@@ -82,8 +82,8 @@ def lake_readers(folder):
         *(f"duckdb-extension-{name}=={DUCKDB}" for name in ("iceberg", "avro", "httpfs")))
 
 
-def npm(folder, package):
-    subprocess.run(["npm", "install", "--silent", "--no-audit", "--no-fund", "--ignore-scripts", "--prefix", folder, package], check=True)
+def npm(folder, *packages):
+    subprocess.run(["npm", "install", "--silent", "--no-audit", "--no-fund", "--ignore-scripts", "--prefix", folder, *packages], check=True)
 
 
 def go(folder, package):
@@ -124,6 +124,9 @@ INSTALLERS = {
     "kafkajs": lambda folder: npm(folder, "kafkajs@2.2.4"),
     "django": lambda folder: pip(folder, "django==5.2.*", "psycopg[binary]==3.2.*", "pymysql==1.1.*"),
     "postgres-drivers": lambda folder: pip(folder, "psycopg[binary]==3.3.*", "psycopg2-binary==2.9.*", "sqlalchemy==2.1.*", "pandas==3.1.*"),
+    "postgres-tools": lambda folder: pip(folder, "asyncpg==0.32.*", "pgcli==4.7.*", "psycopg[binary]==3.3.*", "polars==2.2.*", "connectorx==0.4.*",
+                                         "adbc-driver-postgresql==1.*", "pyarrow", "pyodbc==5.*"),
+    "sequelize": lambda folder: npm(folder, "sequelize@6.37.8", "pg@8.16.3"),
     "pgjdbc": lambda folder: maven(folder, "org.postgresql:postgresql:42.7.7"),
     "node-postgres": lambda folder: npm(folder, "pg@8.16.3"),
     "flyway": flyway,
@@ -153,6 +156,6 @@ def make_importable(name: str, first: bool = False) -> str:
 
 if __name__ == "__main__":
     not_for_connectors = ("azurite", "fake-gcs-server", "keycloak", "duckdb", "duckdb-tpch", "flink", "flink-1.20", "kafka-2.8", "kafka-3.9", "kafka-4.4", "kafkajs",
-                          "postgres-drivers", "pgjdbc", "node-postgres")
+                          "postgres-drivers", "postgres-tools", "sequelize", "pgjdbc", "node-postgres")
     for package in sys.argv[1:] or [name for name in INSTALLERS if name not in not_for_connectors]:
         installed(package)

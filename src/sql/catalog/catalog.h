@@ -12,10 +12,13 @@
 
 namespace highwater::sql {
 
+class SystemFunctions;
+
 struct Catalog {
   std::map<std::string, SourcePtr> sources;
   std::map<std::string, Type> types;
   DefinedFunctions functions;
+  const SystemFunctions* system = nullptr;  // only for one pull query of a client of PostgreSQL
 
   // Null if there is none.
   SourcePtr find_source(const std::string& name) const;

@@ -25,6 +25,8 @@ std::string_view difference_of(DatabaseType::Kind kind) {
     case duration:
     case real:
     case varying_scale:
+    case system:
+    case vector:
       break;
     case unknown:
       return "no event has shown the database's type yet, so comparisons may differ. Once the topic has one, declare "

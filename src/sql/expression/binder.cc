@@ -15,6 +15,7 @@
 #include "sql/functions/registry.h"
 #include "sql/functions/standard_aggregates.h"
 #include "sql/functions/standard_scalars.h"
+#include "sql/functions/system_functions.h"
 #include "sql/syntax/parser.h"
 #include "sql/types/database_type.h"
 
@@ -35,9 +36,24 @@ std::vector<Argument> describe_arguments(const Expr& call, const Nodes& nodes) {
   return arguments;
 }
 
-SqlResult<ResolvedFunction> resolve_and_coerce(const Expr& call, Nodes& nodes, const ExpressionRules& rules) {
+bool is_system_call(const Expr& call, const SystemFunctions* system) {
+  return system != nullptr && !system->find(call.text).empty();
+}
+
+// Clients write OIDs in quotes.
+SqlResult<ResolvedFunction> resolve_system_call(const Expr& call, Nodes& nodes, const SystemFunctions& system) {
+  if (auto function = resolve_system_function(call, describe_arguments(call, nodes), system)) return function;
+  for (std::size_t i = 0; i < nodes.size(); ++i)
+    if (call.args[i]->kind == ExprKind::string_literal && whole_number<Oid>(call.args[i]->text))
+      nodes[i] = number_literal(call.args[i]->text);
+  return resolve_system_function(call, describe_arguments(call, nodes), system);
+}
+
+SqlResult<ResolvedFunction> resolve_and_coerce(const Expr& call, Nodes& nodes, const ExpressionRules& rules,
+                                               const SystemFunctions* system = nullptr) {
   const auto resolve = rules.postgres_functions ? resolve_postgres_function : resolve_function;
-  HW_ASSIGN(ResolvedFunction function, resolve(call, describe_arguments(call, nodes)));
+  HW_ASSIGN(ResolvedFunction function, is_system_call(call, system) ? resolve_system_call(call, nodes, *system)
+                                                                    : resolve(call, describe_arguments(call, nodes)));
   function.match.zone = rules.zone;
   for (std::size_t i = 0; i < nodes.size(); ++i) {
     // A function sees each decimal with its own scale.
@@ -151,6 +167,8 @@ class Binder {
 
   SqlResult<NodePtr> bind(const Expr& expr) {
     ++own_terms_;
+    if (expr.kind == ExprKind::outer_value)
+      return make_node(expr.outer->type, [outer = expr.outer](EvalFrame& /*frame*/) { return outer->value; });
     if (const auto slot = scope_.find && !is_literal(expr) ? scope_.find(expr) : std::nullopt) {
       const NodePtr column = make_column_node(slot->type, slot->index);
       return rules_.postgres_types ? in_one_interval_unit(column) : column;
@@ -175,6 +193,12 @@ class Binder {
       return bind_function(*make_call(
           call.text, {call.args[0], call.args[1], make_literal(ExprKind::string_literal, " ")}, call.position));
     HW_ASSIGN(Nodes operands, bind_all(call.args));
+    const auto is_array = [](const NodePtr& it) { return it->type().is(TypeKind::array); };
+    if (rules_.postgres_types && call.text == "CONCAT" && !call.names.empty() && std::ranges::any_of(operands, is_array))
+      return concatenate_arrays(call, operands);
+    constexpr std::string_view writing_text[] = {"ARRAY_TO_STRING", "CONCAT", "CONCAT_WS", "FORMAT", "JSON_BUILD_OBJECT"};
+    if (std::ranges::count(writing_text, call.text) > 0)
+      for (NodePtr& operand : operands) operand = with_object_names(operand, scope_);
     adapt_database_operands(call, operands);
     const NodePtr first = operands.empty() ? nullptr : operands[0];
     HW_ASSIGN(const DatabaseType inherited, adapt_to_postgres(call, operands));
@@ -183,7 +207,7 @@ class Binder {
     if (call.text == "DATE_PART" && operands.size() == 2 &&
         !(rules_.postgres_types && is_duration(operands[1]->type())))
       HW_TRY(check_interval_part(call, operands));
-    HW_ASSIGN(ResolvedFunction resolved, resolve_and_coerce(call, operands, rules_));
+    HW_ASSIGN(ResolvedFunction resolved, resolve_and_coerce(call, operands, rules_, scope_.system));
     if (function_kind(call.text) == FunctionKind::table) resolved.match.result = Type::array(resolved.match.result);
     if (rules_.coalesces_lazily && call.text == "COALESCE")
       return inheriting(fold(coalesce_node(resolved.match.result, operands), operands), inherited);
@@ -212,6 +236,36 @@ class Binder {
   }
 
  private:
+  // A NULL counts as an empty array.
+  SqlResult<NodePtr> concatenate_arrays(const Expr& call, const Nodes& operands) {
+    const ExprPtr pair = make_call("ARRAY_CONCAT", {call.args[0], call.args[1]}, call.position);
+    if (operands.size() > max_nesting) return invalid("Too many arrays are concatenated.");
+    NodePtr result = operands[0];
+    for (const NodePtr& next : std::span(operands).subspan(1)) {
+      Nodes both{result, next};
+      HW_ASSIGN(ResolvedFunction resolved, resolve_and_coerce(*pair, both, rules_));
+      resolved.match.result = Type::array(resolved.match.result.element());
+      const PreparedScalar function(*resolved.overload.scalar, std::move(resolved.match), {});
+      result = fold(call_node(function, both, NullArgument::as_defined), both);
+    }
+    return result;
+  }
+
+  SqlResult<NodePtr> bind_any(const Expr& call, std::string_view op) {
+    HW_ASSIGN(Nodes operands, bind_all(call.args));
+    const Type type = operands[0]->type();
+    if (call.args[1]->kind == ExprKind::string_literal && !type.is_nested() && !type.is(TypeKind::null))
+      operands[1] = postgres_conversion(operands[1], Type::array(type), rules_.zone);
+    if (!operands[1]->type().is(TypeKind::array)) return invalid("ANY and ALL need an array or a subquery.");
+    const ExprPtr written = make_operator(ExprKind::comparison, {call.args[0], make_column("", "")}, std::string(op));
+    Nodes pair{is_constant_node(operands[0]) ? operands[0] : make_column_node(type, 0),
+               make_column_node(operands[1]->type().element(), 1)};
+    HW_TRY(adapt_to_postgres(*written, pair));
+    adapt_literals(*written, pair);
+    HW_ASSIGN(const NodePtr test, bind_comparison(op, pair[0], pair[1], logic()));
+    return fold(any_element_node(operands[0], operands[1], test), operands);
+  }
+
   SqlResult<NodePtr> bind_defined_call(const Expr& call, const DefinedFunction& function) {
     if (call.args.size() != function.parameters.size())
       return invalid("The number of arguments does not match " + function.signature() + ".");
@@ -350,7 +404,7 @@ class Binder {
       case ExprKind::searched_case:
         return bind_case(args);
       case ExprKind::cast:
-        if (rules_.postgres_types) return bind_postgres_cast(expr, args[0], scope_.types, rules_.zone);
+        if (rules_.postgres_types) return bind_postgres_cast(expr, args[0], scope_);
         return bind_cast(expr, args[0], scope_.types, overflow(),
                          rules_.postgres_literals ? CastRules::postgres : CastRules::java);
       case ExprKind::make_array:
@@ -374,6 +428,7 @@ class Binder {
       case ExprKind::single_value:
         return single_value_node(args[0], args[1]);
       case ExprKind::column:
+      case ExprKind::outer_value:
       case ExprKind::call:
       case ExprKind::lambda:
         break;
@@ -406,7 +461,9 @@ class Binder {
     // These come first, so that a new built-in function changes no stored query.
     if (scope_.functions != nullptr && scope_.functions->contains(call.text))
       return bind_defined_call(*without_time_unit(call), *scope_.functions->at(call.text));
-    if (rules_.postgres_functions && has_postgres_override(call.text)) return bind_function(call);
+    if (const std::string_view op = any_operator(call); !op.empty()) return bind_any(call, op);
+    if (is_system_call(call, scope_.system) || (rules_.postgres_functions && has_postgres_override(call.text)))
+      return bind_function(call);
     HW_ASSIGN(const FunctionEntry* entry, find_function(call.text, call.position));
     if (function_kind(call.text) != FunctionKind::scalar)
       return invalid(call.text + " is not a scalar function and cannot be used here.");
@@ -555,6 +612,9 @@ SqlResult<BoundAggregate> bind_aggregate(const Expr& call, const Scope& scope) {
   if (is_standard) full.text = standard_aggregate_name(call.text);
   if (full.args.empty() && full.text != "COUNT") full.args.push_back(make_column("", "ROWTIME", call.position));
   HW_ASSIGN(Nodes operands, Binder(scope).bind_all(full.args));
+  if (full.text == "SUM" || full.text == "AVG")
+    for (NodePtr& operand : operands)
+      if (is_system_type(operand->type())) operand = retyped(operand, {});
   BoundAggregate bound{.is_null_without_values = is_standard};
   std::vector<Type> inputs;
   for (const NodePtr& operand : operands) inputs.push_back(operand->type());

@@ -25,6 +25,15 @@ struct Slot {
   Type type;
 };
 
+// What a subquery reads of the enclosing row, which is set before each of its runs. An expression with such a value
+// is not thread-safe.
+struct OuterValue {
+  Type type;
+  Value value = {};
+};
+
+class SystemFunctions;
+
 // Used only while binding.
 struct Scope {
   // Asked for every node except literals, outermost first, so a row may also hold aggregates and grouping expressions.
@@ -34,6 +43,7 @@ struct Scope {
   Properties properties;  // ksql.functions.*
   const DefinedFunctions* functions = nullptr;
   ExpressionRules rules;
+  const SystemFunctions* system = nullptr;  // outlives the bound expression
 };
 
 // Immutable, cheap to copy and thread-safe.

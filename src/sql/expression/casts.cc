@@ -7,8 +7,10 @@
 #include "sql/expression/operators.h"
 #include "sql/functions/postgres_numbers.h"
 #include "sql/syntax/parser.h"
+#include "sql/types/array_text.h"
 #include "sql/types/database_type.h"
 #include "sql/types/postgres_output.h"
+#include "sql/types/system_type.h"
 
 namespace highwater::sql {
 namespace {
@@ -142,7 +144,7 @@ std::optional<Value> converted_number(Value value, const Type& from, const Type&
   return number && number->precision() <= to.precision() ? number.transform(Value::decimal) : std::nullopt;
 }
 
-// Both types are primitive, and the value is not NULL.
+// The target is primitive, and the value is not NULL.
 std::optional<Value> postgres_value(const Value& value, const Type& from, const Type& to, const TimeZone& zone) {
   if (to.is(TypeKind::string)) {
     std::string text;
@@ -175,7 +177,45 @@ NodePtr checked_smallint(const NodePtr& number) {
   });
 }
 
+bool is_plain_array(const Type& type) { return type.is(TypeKind::array) && !type.element().is_nested(); }
+
+SqlResult<NodePtr> bind_array_cast(const Expr& cast, const NodePtr& operand, const Scope& scope) {
+  NodePtr array = operand->type().is(TypeKind::string) ? split_array(operand) : operand;
+  if (array->type().is(TypeKind::null)) array = make_constant(Type::array({}), {});
+  if (!is_plain_array(array->type())) return invalid("Cannot CAST " + array->type().text() + " to an array.");
+  const Type& from = array->type().element();
+  Expr of_element = cast;
+  of_element.type = std::make_shared<TypeName>(cast.type->arguments[0]);
+  HW_ASSIGN(const NodePtr element, bind_postgres_cast(of_element, make_column_node(from, 0), scope));
+  // It keeps its subscripts.
+  const bool is_alike = element->type() == from && !object_type_of(element->type());
+  return is_vector(array->type()) && is_alike ? array : convert_elements(array, element);
+}
+
 }  // namespace
+
+NodePtr convert_elements(const NodePtr& array, const NodePtr& conversion) {
+  const NodePtr node = make_node(Type::array(conversion->type()), [array, conversion](EvalFrame& frame) {
+    Value result = array->evaluate(frame);
+    if (result.is_null()) return result;
+    for (Value& item : result.mutable_items()) {
+      EvalFrame inner{.row = {&item, 1}, .error = frame.error};
+      item = conversion->evaluate(inner);
+    }
+    return frame.charge(std::move(result));
+  });
+  return evaluated_if_constant(node, array);
+}
+
+NodePtr split_array(const NodePtr& text) {
+  const NodePtr node = make_node(Type::array(TypeKind::string), [text](EvalFrame& frame) {
+    const Value value = text->evaluate(frame);
+    if (value.is_null()) return value;
+    std::optional<std::vector<Value>> items = split_array_text(value.as_string());
+    return items ? frame.charge(Value::array(std::move(*items))) : frame.fail("Write an array as in '{1,2}'");
+  });
+  return evaluated_if_constant(node, text);
+}
 
 NodePtr retyped(const NodePtr& node, DatabaseType type) {
   if (node->type().database_type() == type) return node;
@@ -189,7 +229,9 @@ NodePtr postgres_conversion(const NodePtr& node, const Type& to, const TimeZone&
   const Type& from = node->type();
   if (from.is(TypeKind::null)) return make_constant(to, {});
   if (keeps_values(from, to, zone)) return retyped(node, to.database_type());
-  if (from.is_nested() || to.is_nested()) return make_conversion(node, to, Conversion::cast);
+  if (from.is(TypeKind::string) && is_plain_array(to))
+    return convert_elements(split_array(node), postgres_conversion(make_column_node(from, 0), to.element(), zone));
+  if ((from.is_nested() && !is_plain_array(from)) || to.is_nested()) return make_conversion(node, to, Conversion::cast);
   if (const NodePtr truth = boolean_cast(node, to.kind())) return evaluated_if_constant(truth, node);
   const NodePtr converted = make_node(to, [node, to, zone](EvalFrame& frame) {
     const Value value = node->evaluate(frame);
@@ -202,11 +244,17 @@ NodePtr postgres_conversion(const NodePtr& node, const Type& to, const TimeZone&
   return evaluated_if_constant(converted, node);
 }
 
-SqlResult<NodePtr> bind_postgres_cast(const Expr& cast, const NodePtr& operand, const CustomTypes& types,
-                                      const TimeZone& zone) {
+SqlResult<NodePtr> bind_postgres_cast(const Expr& cast, const NodePtr& operand, const Scope& scope) {
   const Type& from = operand->type();
   const std::string& name = cast.type->name;
-  HW_ASSIGN(Type to, postgres_target(*cast.type, from, types));
+  const TimeZone& zone = scope.rules.zone;
+  if (name == "[]" && !cast.type->arguments.empty()) return bind_array_cast(cast, operand, scope);
+  if (const std::optional<Type> system = scope.system != nullptr ? find_system_type(name) : std::nullopt;
+      system && !resolve_type(*cast.type, scope.types))
+    return bind_system_cast(operand, *system, scope);
+  HW_ASSIGN(Type to, postgres_target(*cast.type, from, scope.types));
+  if (to.is(TypeKind::string) && object_type_of(from))
+    return postgres_conversion(with_object_names(operand, scope), to, zone);
   if (name == "NUMERIC" && from.is(TypeKind::string) && operand->constant() != nullptr) {
     const NodePtr number = operand->constant()->is_null() ? nullptr : number_literal(operand->constant()->as_string());
     if (number) to = Type::decimal(number->type().precision(), number->type().scale());
@@ -217,8 +265,8 @@ SqlResult<NodePtr> bind_postgres_cast(const Expr& cast, const NodePtr& operand, 
   if (to.is(TypeKind::string) && !from.is(TypeKind::string)) {
     if (from.is(TypeKind::boolean) || (name == "STRING" && (cast.text.empty() || from.is_nested())))
       return make_conversion(operand, to, Conversion::cast);
-    if (from.is_nested())
-      return invalid(from.text() + " has no text in PostgreSQL's format here. Use ARRAY_TO_STRING, or CAST to STRING.");
+    if (from.is_nested() && !is_plain_array(from))
+      return invalid(from.text() + " has no text in PostgreSQL's format here. CAST it to STRING.");
   }
   const NodePtr node = postgres_conversion(operand, to, zone);
   return name == "SMALLINT" && to.is(TypeKind::integer) ? checked_smallint(node) : node;

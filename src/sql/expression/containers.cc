@@ -1,8 +1,10 @@
 #include <algorithm>
 #include <array>
+#include <utility>
 
 #include "common/foundation/base/nearest_word.h"
 #include "sql/expression/operators.h"
+#include "sql/types/system_type.h"
 
 namespace highwater::sql {
 namespace {
@@ -73,9 +75,14 @@ SqlResult<NodePtr> bind_subscript(const NodePtr& base, NodePtr index, NegativeIn
   }
   if (!type.is(TypeKind::array) || !can_assign(index->type(), TypeKind::bigint))
     return invalid("Cannot index " + type.text() + " with " + index->type().text() + ".");
-  return make_node(type.element(), [=](EvalFrame& frame) {
+  return make_node(type.element(), [=, starts_at_zero = is_vector(type)](EvalFrame& frame) {
     const Value array = base->evaluate(frame);
-    const std::int64_t position = index->evaluate(frame).as_int();
+    const Value subscript = index->evaluate(frame);
+    const std::int64_t position = subscript.as_int();
+    if (starts_at_zero)
+      return subscript.is_null() || std::cmp_greater_equal(position, array.size()) || position < 0
+                 ? Value()
+                 : array[static_cast<std::size_t>(position)];
     if (position < 0 && negative == NegativeIndex::missing) return Value();
     const auto at = static_cast<std::size_t>(position < 0 ? position + std::ssize(array.items()) : position - 1);
     return at < array.size() ? array[at] : Value();

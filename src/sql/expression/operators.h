@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <string_view>
 
+#include "sql/expression/binder.h"
 #include "sql/expression/node.h"
 #include "sql/types/postgres_time.h"
 
@@ -26,12 +27,21 @@ enum class CastRules : std::uint8_t { java, postgres };
 SqlResult<NodePtr> bind_cast(const Expr& cast, const NodePtr& operand, const CustomTypes& types, Overflow overflow,
                              CastRules rules);
 // Every spelling rounds, and text has PostgreSQL's format. Only CAST(x AS STRING) keeps ksqlDB's.
-SqlResult<NodePtr> bind_postgres_cast(const Expr& cast, const NodePtr& operand, const CustomTypes& types,
-                                      const TimeZone& zone);
+SqlResult<NodePtr> bind_postgres_cast(const Expr& cast, const NodePtr& operand, const Scope& scope);
+// Applies `conversion`, which reads a row of one element, to each element.
+NodePtr convert_elements(const NodePtr& array, const NodePtr& conversion);
+// The text of an array as an ARRAY<STRING>.
+NodePtr split_array(const NodePtr& text);
 // Also between database types. Requires can_cast(), or a target of STRING. A constant that fails stays an expression.
 NodePtr postgres_conversion(const NodePtr& node, const Type& to, const TimeZone& zone);
 // The same values with another database type.
 NodePtr retyped(const NodePtr& node, DatabaseType type);
+
+// system_casts.cc
+// `to` is a system type.
+SqlResult<NodePtr> bind_system_cast(const NodePtr& operand, const Type& to, const Scope& scope);
+// A regclass or the like, or an array of them, with names for the OIDs. Any other operand stays as it is.
+NodePtr with_object_names(const NodePtr& operand, const Scope& scope);
 
 // time_arithmetic.cc
 // The operand of `+` or `-` that is an INTERVAL of months, or null.
@@ -53,6 +63,8 @@ SqlResult<NodePtr> bind_comparison(std::string_view op, NodePtr left, NodePtr ri
 SqlResult<NodePtr> bind_is_distinct(NodePtr left, NodePtr right);
 SqlResult<NodePtr> bind_logical(ExprKind kind, const Nodes& operands, Logic logic);
 SqlResult<NodePtr> bind_in_list(Nodes operands, Logic logic);
+// Whether `test`, which reads a row of the value and one element, holds for any element.
+NodePtr any_element_node(const NodePtr& value, const NodePtr& array, const NodePtr& test);
 SqlResult<NodePtr> bind_case(const Nodes& operands);
 
 // like.cc

@@ -5,6 +5,7 @@
 
 #include "sql/expression/operators.h"
 #include "sql/types/database_type.h"
+#include "sql/types/system_type.h"
 
 namespace highwater::sql {
 namespace {
@@ -44,6 +45,12 @@ NodePtr checked_like_pattern(const NodePtr& pattern, const std::string& escape) 
   });
 }
 
+// 1 or -1 for the literal of an infinite time, also with a cast.
+int infinity_in(const Expr& expr, const Type& type) {
+  const Expr& literal = expr.kind == ExprKind::cast && type.is_temporal() ? *expr.args[0] : expr;
+  return literal.kind == ExprKind::string_literal ? sign_of_infinity(literal.text) : 0;
+}
+
 class OperandAdapter {
  public:
   OperandAdapter(const Expr& expr, Nodes& operands, const TimeZone& zone)
@@ -55,11 +62,12 @@ class OperandAdapter {
     const ExprKind kind = expr_.kind;
     if (kind == ExprKind::call) return adapt_call();
     if (kind == ExprKind::searched_case || kind == ExprKind::simple_case) return adapt_case();
+    if (kind == ExprKind::arithmetic || kind == ExprKind::sign) drop_system_types();
     if (kind == ExprKind::arithmetic) HW_TRY(adapt_arithmetic());
     if (kind == ExprKind::like && type_at(1).is(TypeKind::string))
       operands_[1] = checked_like_pattern(operands_[1], expr_.names.empty() ? "\\" : expr_.text);
     if (kind == ExprKind::make_array) return unify(all_, Reals::prevail);
-    if (kind == ExprKind::comparison || kind == ExprKind::between) HW_TRY(unify(all_, Reals::widen));
+    if (kind == ExprKind::comparison || kind == ExprKind::between) HW_TRY(adapt_comparison());
     if (kind == ExprKind::is_distinct || kind == ExprKind::in_list) {
       HW_TRY(unify(all_, all_.size() > 2 ? Reals::prevail : Reals::widen));
       unsign_zeros();
@@ -84,8 +92,34 @@ class OperandAdapter {
       if (operand->type().is(TypeKind::float64)) operand = without_signed_zero(operand);
   }
 
+  // A computed value may exceed such a type.
+  void drop_system_types() {
+    for (NodePtr& operand : operands_)
+      if (is_system_type(operand->type()) && !operand->type().is_nested()) operand = retyped(operand, {});
+  }
+
+  SqlResult<void> adapt_comparison() {
+    OperandIndexes finite;
+    for (const std::size_t index : all_)
+      if (infinity_in(*expr_.args[index], type_at(index)) == 0) finite.push_back(index);
+    const auto is_dated = [&](std::size_t index) {
+      return type_at(index).is(TypeKind::date) || type_at(index).is(TypeKind::timestamp);
+    };
+    if (std::ranges::none_of(finite, is_dated)) finite = all_;
+    HW_TRY(unify(finite, Reals::widen));
+    for (const std::size_t index : all_) {
+      if (std::ranges::count(finite, index) > 0) continue;
+      const Type type = type_at(*std::ranges::find_if(finite, is_dated));
+      const std::int64_t sign = infinity_in(*expr_.args[index], type_at(index));
+      operands_[index] = make_constant(
+          type, type.is(TypeKind::date) ? Value::date(sign * INT32_MAX) : Value::timestamp(sign * INT64_MAX));
+    }
+    return {};
+  }
+
   SqlResult<void> read_literal(std::size_t index, const Type& type) {
     const Expr& literal = *expr_.args[index];
+    if (type.is(TypeKind::array) && !type.element().is_nested()) convert_to(index, type);
     if (type.is_temporal() || is_duration(type) || type.is(TypeKind::boolean) || type.is(TypeKind::float64)) {
       convert_to(index, type);
       if (operands_[index]->constant() != nullptr) return {};
@@ -110,6 +144,13 @@ class OperandAdapter {
           (is_real(common) && reals == Reals::prevail && type.is_numeric()))
         convert_to(index, common);
     }
+    // The value of each operand must fit a system type.
+    const auto fits = [&](std::size_t index) {
+      if (!is_quoted(index)) return type_at(index).is(TypeKind::null) || type_at(index).database_type() == common.database_type();
+      return common.database_type().oid != oids::character || expr_.args[index]->text.size() <= 1;
+    };
+    if (common.database_type().oid != 0 && !std::ranges::all_of(group, fits)) return DatabaseType();
+    if (expr_.kind == ExprKind::make_array && is_vector(common)) return DatabaseType();
     return common.database_type().is_computable() ? common.database_type() : DatabaseType();
   }
 
@@ -155,6 +196,11 @@ class OperandAdapter {
     const std::string& name = expr_.text;
     if (name == "COALESCE" || name == "IFNULL" || name == "GREATEST" || name == "LEAST")
       return unify(all_, Reals::prevail);
+    if (name != "NULLIF") drop_system_types();
+    if (name == "SERIES_ARRAY" && all_.size() == 3 && (type_at(0).is_temporal() || type_at(1).is_temporal())) {
+      if (is_quoted(2)) HW_TRY(read_literal(2, duration_type()));
+      return unify({0, 1}, Reals::widen);
+    }
     if (name == "DATE_BIN" && all_.size() == 3) return unify({1, 2}, Reals::widen);
     if ((name == "TIMESTAMPADD" || name == "TIMESTAMPSUB") && all_.size() == 3) return unify({2}, Reals::widen);
     if (name == "MOD" && std::ranges::any_of(operands_, has_varying_scale, &ExprNode::type))

@@ -139,6 +139,22 @@ SqlResult<NodePtr> bind_in_list(Nodes operands, Logic logic) {
   });
 }
 
+NodePtr any_element_node(const NodePtr& value, const NodePtr& array, const NodePtr& test) {
+  return make_node(TypeKind::boolean, [=](EvalFrame& frame) {
+    Value pair[] = {value->evaluate(frame), {}};
+    const Value items = array->evaluate(frame);
+    bool has_null = items.is_null();
+    for (const Value& item : items.items()) {
+      pair[1] = item;
+      EvalFrame inner{.row = pair, .error = frame.error};
+      const Value truth = test->evaluate(inner);
+      if (truth.as_bool()) return truth;
+      has_null = has_null || truth.is_null();
+    }
+    return has_null ? Value() : Value::boolean(false);
+  });
+}
+
 SqlResult<NodePtr> bind_case(const Nodes& operands) {
   Nodes conditions;
   Nodes results;

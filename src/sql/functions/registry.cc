@@ -1,6 +1,7 @@
 #include "sql/functions/registry.h"
 
 #include "common/foundation/base/nearest_word.h"
+#include "sql/functions/system_functions.h"
 
 namespace highwater::sql {
 namespace {
@@ -60,7 +61,7 @@ const std::map<std::string_view, FunctionEntry>& postgres_overrides() {
   static const auto entries = [] {
     std::map<std::string_view, FunctionEntry> all;
     for (const ScalarFunctions functions : {numeric_overrides(), text_overrides(), regex_overrides(), match_overrides(),
-                                            time_overrides(), to_char_overrides(), conditional_overrides()})
+                                            time_overrides(), to_char_overrides(), conditional_overrides(), array_overrides(), from_char_overrides()})
       for (const ScalarFunction& function : functions)
         all[function_name(function.signature)].overloads.push_back({function.signature, &function});
     return all;
@@ -106,6 +107,7 @@ SqlResult<const FunctionEntry*> find_function(std::string_view name, Position po
       {"AGE", " Subtract the times: that gives days for dates, and milliseconds for timestamps."},
       {"TIMEZONE", " AT TIME ZONE needs a materialized view or PostgreSQL's protocol. Elsewhere, use CONVERT_TZ."},
       {"TIMESTAMPTZ", " Write CAST('...' AS TIMESTAMPTZ)."},
+      {"SERIES_ARRAY", " GENERATE_SERIES in FROM needs a materialized view or PostgreSQL's protocol."},
       {"NTILE", " Compute it from ROW_NUMBER() and COUNT(*) with OVER."}};
   for (const auto& [missing, advice] : alternatives)
     if (name == missing)
@@ -142,6 +144,19 @@ SqlResult<ResolvedFunction> resolve_postgres_function(const Expr& call, std::spa
       return refined_call(call, overload, std::move(*match), arguments);
   if (all_functions().contains(call.text)) return resolve_function(call, arguments);
   return wrong_arguments(call, found->second, arguments);
+}
+
+SqlResult<ResolvedFunction> resolve_system_function(const Expr& call, std::span<const Argument> arguments,
+                                                    const SystemFunctions& system) {
+  FunctionEntry entry;
+  for (const ScalarFunction& function : system.find(call.text)) {
+    const Overload& overload = entry.overloads.emplace_back(function.signature, &function);
+    std::optional<SignatureMatch> match = match_signature(overload.signature, arguments);
+    if (!match) continue;
+    match->system = &system;
+    return refined_call(call, overload, std::move(*match), arguments);
+  }
+  return wrong_arguments(call, entry, arguments);
 }
 
 bool has_postgres_override(std::string_view name) { return postgres_overrides().contains(name); }

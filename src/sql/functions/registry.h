@@ -36,6 +36,9 @@ SqlResult<ResolvedFunction> resolve_function(const Expr& call, std::span<const A
 // The same under PostgreSQL's rules, where some functions have other types or results, and a few more exist.
 SqlResult<ResolvedFunction> resolve_postgres_function(const Expr& call, std::span<const Argument> arguments);
 bool has_postgres_override(std::string_view name);
+// Requires that `system` has the function.
+SqlResult<ResolvedFunction> resolve_system_function(const Expr& call, std::span<const Argument> arguments,
+                                                    const SystemFunctions& system);
 // "Use A(...) or A(...)."
 std::string usage_of(const FunctionEntry& entry);
 

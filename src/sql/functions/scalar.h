@@ -105,6 +105,8 @@ ScalarFunctions match_overrides();
 ScalarFunctions time_overrides();
 ScalarFunctions to_char_overrides();
 ScalarFunctions conditional_overrides();
+ScalarFunctions array_overrides();
+ScalarFunctions from_char_overrides();
 
 // A `refine` for a body that needs the database types of its arguments.
 SqlResult<void> keep_argument_types(SignatureMatch& match, std::span<const Argument> arguments);

@@ -20,6 +20,8 @@
 
 namespace highwater::sql {
 
+class SystemFunctions;
+
 struct Argument {
   Type type;
   const Value* constant = nullptr;
@@ -31,6 +33,7 @@ struct SignatureMatch {
   std::vector<Type> types;                   // to which the arguments must be converted
   Type result;
   TimeZone zone;  // of the session, for PostgreSQL's functions
+  const SystemFunctions* system = nullptr;  // if the function is one of these
 };
 
 inline std::string_view function_name(std::string_view signature) { return signature.substr(0, signature.find('(')); }

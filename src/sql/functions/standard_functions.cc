@@ -249,6 +249,7 @@ std::optional<serde::Decimal> exact_part(const Call& call, TimePart part) {
   const Type& type = call.match.types[1];
   const std::int64_t time = local_time_of(call, 1);
   if (part == TimePart::epoch) return Decimal(is_instant(type) ? call.integer(1) : time, 3);
+  if (type.is(TypeKind::time) && part >= TimePart::day) return std::nullopt;
   if (!is_duration(type)) {
     if (part == TimePart::second) return Decimal(floor_mod(time, 60'000), 3);
     const std::int64_t number = part_of_time(part, time);
@@ -267,6 +268,7 @@ Value postgres_part(const Call& call) {
   if (is_exact && call.match.types[1].is(TypeKind::date) && *part < TimePart::day)
     return call.fail("A date has no time of day");
   const std::optional<serde::Decimal> number = exact_part(call, *part);
+  if (!number && call.match.types[1].is(TypeKind::time)) return call.fail("A time of day has no date");
   if (!number) return call.fail("An interval has the parts SECOND, MINUTE, HOUR, DAY and EPOCH");
   return is_exact ? Value::decimal(*number) : Value::float64(number->to_double());
 }
@@ -339,11 +341,13 @@ constexpr auto time_override_table = std::to_array<ScalarFunction>({
     {"DATE_PART(STRING, TIMESTAMP) DOUBLE", postgres_part, Evaluation::strict, type_of_part},
     {"DATE_PART(STRING, DATE) DOUBLE", postgres_part, Evaluation::strict, type_of_part},
     {"DATE_PART(STRING, INTERVAL) DOUBLE", postgres_part, Evaluation::strict, type_of_part},
+    {"DATE_PART(STRING, TIME) DOUBLE", postgres_part, Evaluation::strict, type_of_part},
     {"DATE_TRUNC(STRING, TIMESTAMP) TIMESTAMP", truncated_time, Evaluation::strict, type_of_truncated},
     {"DATE_TRUNC(STRING, DATE) TIMESTAMP", truncated_time, Evaluation::strict, type_of_truncated},
     {"EXTRACT(STRING, TIMESTAMP) NUMBER", postgres_part, Evaluation::strict, type_of_part},
     {"EXTRACT(STRING, DATE) NUMBER", postgres_part, Evaluation::strict, type_of_part},
     {"EXTRACT(STRING, INTERVAL) NUMBER", postgres_part, Evaluation::strict, type_of_part},
+    {"EXTRACT(STRING, TIME) NUMBER", postgres_part, Evaluation::strict, type_of_part},
     {"NOW() TIMESTAMP", wall_clock, Evaluation::varying, gives_instant},
     {"PROCTIME() TIMESTAMP", wall_clock, Evaluation::varying, gives_instant},
     {"TIMESTAMPTZ(STRING) TIMESTAMP", instant_of_text, Evaluation::strict, gives_instant},

@@ -22,6 +22,12 @@ void write_oids(MessageWriter& out, std::span<const Oid> types) {
 
 }  // namespace
 
+void SettingChange::append_to(std::string& out) const {
+  MessageWriter(out, setting_message).text(name).text(value).int16(is_local ? 1 : 0);
+}
+
+SettingChange SettingChange::read(FieldReader& in) { return {std::string(in.text()), std::string(in.text()), in.uint16() != 0}; }
+
 PgResult<Arguments> Arguments::parse(std::string_view bytes) {
   Arguments all;
   if (bytes.empty()) return all;
@@ -89,13 +95,10 @@ std::vector<Oid> read_oids(FieldReader& in) {
 }
 
 std::string column_signature(std::string_view description) {
-  FieldReader in(description);
   std::string signature;
-  for (std::size_t left = in.uint16(); left > 0; --left) {
-    signature.append(in.text()) += '\0';
-    in.bytes(6);  // the table and its column
-    signature += in.bytes(4);
-    in.bytes(8);  // the size, the modifier and the format
+  for (const PgColumn& column : read_row_description(description)) {
+    signature.append(column.name) += '\0';
+    append_integer(signature, column.type, 4);
   }
   return signature;
 }

@@ -1,7 +1,7 @@
 // What a connection asks the server to do with one statement. The reply is a sequence of messages:
 //
 //   ParameterDescription, RowDescription or NoData     a description ends here
-//   DataRow, NoticeResponse, properties_message        any number
+//   DataRow, NoticeResponse, the two messages below    any number
 //   CommandComplete                                    the tag SELECT lacks its count
 //
 // An ErrorResponse ends it at any point. The reply to a login is a CommandComplete.
@@ -23,6 +23,18 @@ namespace highwater::sql::pg {
 
 // Replaces Call::properties for the later statements. It does not reach the client.
 inline constexpr char properties_message = '=';
+// Has a SettingChange, and does not reach the client either.
+inline constexpr char setting_message = '~';
+
+// By set_config().
+struct SettingChange {
+  std::string name;
+  std::string value;
+  bool is_local = false;
+
+  void append_to(std::string& out) const;
+  static SettingChange read(FieldReader& in);
+};
 
 struct Parameter {
   std::optional<std::string> bytes;

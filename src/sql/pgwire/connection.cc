@@ -19,16 +19,38 @@ constexpr char cancelled_text[] = "The statement was cancelled.";
 
 // The reply that is being passed to the client.
 struct Transfer {
-  enum class Goal : std::uint8_t { describe_statement, describe_portal, execute };
+  enum class Goal : std::uint8_t { prepare, describe_statement, describe_portal, execute };
 
   PortalPtr portal;
   Goal goal = Goal::execute;
   std::int64_t max_rows = 0;  // not positive: all
   std::int64_t rows = 0;
   Instant deadline = Instant::never();
+  Encoding encoding = Encoding::utf8;
+  std::vector<PgColumn> columns = {};  // unless that is UTF-8
+  std::optional<CopyWriter> copy = {};
 
   bool changes() const { return goal == Goal::execute && portal->statement->kind == StatementClass::change; }
 };
+
+// A statement that the server has not planned yet. If it cannot, Parse has failed.
+struct Unchecked {
+  std::string name;
+  std::string completions = {};  // ParseComplete and perhaps BindComplete, which are held back until then
+};
+
+// Whether the messages make the server plan the statement. Usually they do, and Parse needs no call of its own.
+bool plans_statement(std::string_view messages, std::string_view name) {
+  const std::optional<Message> first = first_message(messages);
+  if (!first) return false;
+  FieldReader in(first->body);
+  if (first->type == 'D') return in.bytes(1) == "S" && in.text() == name;
+  const std::string_view portal = in.text();
+  const std::optional<Message> second = first_message(messages.substr(first->whole.size()));
+  if (first->type != 'B' || in.text() != name || !second) return false;
+  FieldReader next(second->body);
+  return (second->type == 'E' || (second->type == 'D' && next.bytes(1) == "P")) && next.text() == portal;
+}
 
 class ServerConnection final : public Connection {
  public:
@@ -115,11 +137,18 @@ class ServerConnection final : public Connection {
     const bool ends_block = transfer_ && transfer_->portal->statement->kind == StatementClass::ends_block;
     std::string outcome = ends_block ? "" : session_.remaining_changes();
     const std::string_view code = code_of(report);
+    if (unchecked_ && is_of_statement(code)) {
+      prepared_.close_statement(unchecked_->name);
+      unchecked_.reset();
+    }
+    complete_parse();
     if (transfer_ && transfer_->changes() && (code == sqlstate::system_error || code == sqlstate::internal_error)) {
       session_.note_change(SessionState::Outcome::unknown);
       outcome = fmt::format("The statement may have taken effect.{}{}", outcome.empty() ? "" : " ", outcome);
     }
-    append_extended_report(out_, report, outcome);
+    std::string extended;
+    append_extended_report(extended, report, outcome);
+    append_recoded(out_, extended, encoding());
     if (transfer_) prepared_.close_portal(transfer_->portal);
     transfer_.reset();
     session_.note_error();
@@ -127,13 +156,30 @@ class ServerConnection final : public Connection {
     if (script_) send_ready();
   }
 
+  // Whether PostgreSQL would have reported this error for Parse.
+  bool is_of_statement(std::string_view code) const {
+    if (code == sqlstate::failed_transaction) return true;
+    return transfer_ && (transfer_->goal <= Goal::describe_statement || code == sqlstate::not_supported ||
+                         (code.starts_with("42") && code != sqlstate::duplicate_table));
+  }
+
+  void complete_parse() {
+    if (unchecked_) out_ += unchecked_->completions;
+    unchecked_.reset();
+  }
+
+  Encoding encoding() const { return client_encoding(session_.settings()); }
+
   void send_ready() {
     script_.reset();
     skips_to_sync_ = is_cancelled_ = false;
     session_.note_ready();
     if (!session_.is_in_block()) prepared_.close_portals();
-    if (reported_ != session_.settings())
-      append_setting_changes(out_, std::exchange(reported_, session_.settings()), session_.settings());
+    if (reported_ != session_.settings()) {
+      std::string changes;
+      append_setting_changes(changes, std::exchange(reported_, session_.settings()), session_.settings());
+      append_recoded(out_, changes, encoding());
+    }
     const char status = session_.status();
     MessageWriter(out_, 'Z').bytes({&status, 1});
   }
@@ -161,12 +207,10 @@ class ServerConnection final : public Connection {
       case 'Q':
         return query(in);
       case 'P':
-        HW_TRY(prepared_.parse(in));
-        append_message(out_, '1');
-        return {};
+        return parse(in);
       case 'B':
         HW_TRY(prepared_.bind(message.body));
-        append_message(out_, '2');
+        append_message(unchecked_ ? unchecked_->completions : out_, '2');
         return {};
       case 'D':
         return describe(in);
@@ -196,10 +240,20 @@ class ServerConnection final : public Connection {
 
   PgResult<void> query(FieldReader& in) {
     script_ = Script();
-    script_->rest.tail() = in.text();
+    const std::string_view text = in.text();
     prepared_.close_statement("");
     HW_TRY(check_complete(in));
-    return script_->check_encoding();
+    return script_->assign(text, encoding());
+  }
+
+  PgResult<void> parse(FieldReader& in) {
+    HW_ASSIGN(const std::string name, prepared_.parse(in, encoding()));
+    HW_ASSIGN(const PreparedPtr statement, prepared_.find_statement(name));
+    append_message(unchecked_.emplace(name).completions, '1');
+    HW_TRY(session_.check_allowed(std::min(statement->kind, StatementClass::read)));
+    if (statement->kind < StatementClass::read) complete_parse();
+    if (!unchecked_ || plans_statement(input_.view(), name)) return {};
+    return begin_transfer({std::make_shared<Portal>(Portal{statement}), Goal::prepare});
   }
 
   PgResult<bool> continue_script() {
@@ -270,18 +324,27 @@ class ServerConnection final : public Connection {
   PgResult<void> begin_transfer(Transfer transfer) {
     Portal& portal = *transfer.portal;
     const Prepared& statement = *portal.statement;
-    HW_TRY(session_.check_allowed(statement.kind));
+    HW_TRY(session_.check_allowed(transfer.goal == Goal::execute ? statement.kind : std::min(statement.kind, StatementClass::read)));
     if (is_cancelled_ && statement.kind >= StatementClass::read) return pg_error(sqlstate::canceled, cancelled_text);
     if (const int ms = whole_number<int>(session_.settings().at("statement_timeout")).value_or(0); ms > 0)
       transfer.deadline = now_ + Duration::from_ms(ms);
     portal.last_read = now_;
+    // The rows of a suspended portal keep the encoding that it began with.
+    if (portal.phase == Portal::Phase::bound) portal.encoding = encoding();
+    transfer.encoding = portal.encoding;
+    if (!portal.description.empty()) transfer.columns = read_row_description(portal.description);
+    if (statement.copy) {
+      transfer.max_rows = 0;
+      // No parameters, and one format for all columns.
+      portal.arguments = std::string("\0\0\0\0\0\1\0", 7) + (statement.copy->style == CopyOptions::Style::binary ? '\1' : '\0');
+    }
     transfer_ = std::move(transfer);
     if (std::exchange(portal.phase, Portal::Phase::started) != Portal::Phase::bound) return {};
     if (statement.kind < StatementClass::read) return reply_here(portal);
     portal.reply =
         host_.start({transfer_->goal == Goal::execute ? Call::Kind::execute : Call::Kind::describe, statement.text,
                      statement.characters_before, statement.parameter_types(), portal.arguments,
-                     portal.owes_description ? "" : statement.columns, session_.settings(), session_.properties()});
+                     portal.owes_description || statement.copy ? "" : statement.columns, session_.settings(), session_.properties()});
     return {};
   }
 
@@ -296,6 +359,8 @@ class ServerConnection final : public Connection {
     if (statement.kind == StatementClass::empty || transfer_->goal != Goal::execute) return {};
     HW_ASSIGN(const std::string tag, statement.kind == StatementClass::release ? release(in) : session_.run(in));
     if (statement.kind == StatementClass::ends_block && !session_.is_in_block()) prepared_.close_portals();
+    if (session_.has_local_settings() && tag == "SET" && (!script_ || first_statement(script_->rest.view()).statement.empty()))
+      append_report(reply, Severity::warning, {sqlstate::no_transaction, "Outside a transaction block, this SET ends with its batch."});
     MessageWriter(reply, 'C').text(tag);
     return {};
   }
@@ -312,12 +377,24 @@ class ServerConnection final : public Connection {
   }
 
   PgResult<std::string> release(PgTokens& in) {
+    const bool closes = in.peek().is("close");
     const bool discards = in.take().is("discard");
     in.accept("prepare");
     const PgToken& name = in.take();
     HW_TRY(expect_end(in));
+    if (closes && name.is("all")) {
+      prepared_.close_portals();
+      return "CLOSE CURSOR ALL";
+    }
+    if (closes) {
+      HW_TRY(prepared_.find_portal(name.value));
+      prepared_.close_portal(name.value);
+      return "CLOSE CURSOR";
+    }
+    if (discards && name.is_any({"plans", "sequences", "temp", "temporary"}))
+      return name.is("temporary") ? "DISCARD TEMP" : "DISCARD " + upper_case(name.value);
     if (!name.is("all")) {
-      if (discards) return pg_error(sqlstate::not_supported, "Write DISCARD ALL.");
+      if (discards) return pg_error(sqlstate::syntax_error, "Write DISCARD ALL.");
       HW_TRY(prepared_.find_statement(name.value));
       prepared_.close_statement(name.value);
       return "DEALLOCATE";
@@ -332,7 +409,7 @@ class ServerConnection final : public Connection {
     const PortalPtr portal = transfer_->portal;
     if (const std::optional<Message> message = first_message(portal->received.view())) {
       portal->received.consume(message->whole.size());
-      pass_on(*message, *portal);
+      HW_TRY(pass_on(*message, *portal));
       return true;
     }
     const std::size_t before = portal->received.view().size();
@@ -340,12 +417,18 @@ class ServerConnection final : public Connection {
     return portal->received.view().size() > before;
   }
 
-  void pass_on(const Message& message, Portal& portal) {
+  PgResult<void> pass_on(const Message& message, Portal& portal) {
+    if (message.type == 'D') return pass_row(message);
+    // Without its values, a parameter is NULL, for which a query may be invalid.
+    const bool may_be_valid = message.type == 'E' && transfer_->goal == Goal::prepare && portal.statement->parameters > 0 &&
+                              (code_of(message) == sqlstate::rule_violation || code_of(message).starts_with("22"));
+    if (message.type == 'E' && !may_be_valid) {
+      pass_error(message);
+      return {};
+    }
+    complete_parse();
     FieldReader in(message.body);
-    if (message.type == 'D') {
-      out_ += message.whole;
-      if (++transfer_->rows != transfer_->max_rows) return;
-      append_message(out_, 's');
+    if (transfer_->goal == Goal::prepare) {
       transfer_.reset();
     } else if (message.type == 't') {
       portal.statement->types = read_oids(in);
@@ -355,13 +438,25 @@ class ServerConnection final : public Connection {
       pass_description(message, portal);
     } else if (message.type == properties_message) {
       session_.set_properties(read_properties(in));
+    } else if (message.type == setting_message) {
+      return session_.apply(SettingChange::read(in));
     } else if (message.type == 'N') {
-      if (wants(severity_of(message))) out_ += message.whole;
-    } else if (message.type == 'E') {
-      pass_error(message);
+      if (wants(severity_of(message))) append_recoded(out_, message.whole, transfer_->encoding);
     } else {
       pass_completion(message, portal);
     }
+    return {};
+  }
+
+  PgResult<void> pass_row(const Message& row) {
+    std::string recoded;
+    if (transfer_->encoding != Encoding::utf8) HW_TRY(append_recoded_row(recoded, row, transfer_->columns, transfer_->encoding));
+    const std::string_view whole = recoded.empty() ? row.whole : recoded;
+    transfer_->copy ? transfer_->copy->add(out_, whole.substr(message_header_bytes)) : void(out_ += whole);
+    if (++transfer_->rows != transfer_->max_rows) return {};
+    append_message(out_, 's');
+    transfer_.reset();
+    return {};
   }
 
   bool wants(Severity notice) const {
@@ -370,10 +465,20 @@ class ServerConnection final : public Connection {
   }
 
   void pass_description(const Message& message, Portal& portal) {
-    if (std::exchange(portal.owes_description, false) && (message.type == 'T' || !script_)) {
-      out_ += message.whole;
+    const std::optional<CopyOptions>& copy = portal.statement->copy;
+    if (std::exchange(portal.owes_description, false) && ((message.type == 'T' && !copy) || !script_)) {
+      copy ? append_message(out_, 'n') : append_recoded(out_, message.whole, transfer_->encoding);
       portal.statement->columns = column_signature(message.body);
       portal.statement->count();
+    }
+    if (transfer_->encoding != Encoding::utf8) {
+      portal.description = message.body;
+      transfer_->columns = read_row_description(message.body);
+    }
+    if (copy && transfer_->goal == Goal::execute) {
+      std::string recoded;
+      append_recoded(recoded, message.whole, transfer_->encoding);
+      transfer_->copy.emplace(out_, *copy, read_row_description(recoded.substr(message_header_bytes)));
     }
     if (transfer_->goal != Goal::execute) transfer_.reset();
   }
@@ -384,8 +489,9 @@ class ServerConnection final : public Connection {
       append_report(
           out_, Severity::warning,
           {sqlstate::warning, "There are no transactions: each change takes effect at once, without COMMIT."});
+    if (transfer_->copy) transfer_->copy->end(out_);
     if (FieldReader(message.body).text() == "SELECT") {
-      MessageWriter(out_, 'C').text(fmt::format("SELECT {}", transfer_->rows));
+      MessageWriter(out_, 'C').text(fmt::format("{} {}", transfer_->copy ? "COPY" : "SELECT", transfer_->rows));
     } else {
       out_ += message.whole;
     }
@@ -408,6 +514,7 @@ class ServerConnection final : public Connection {
   PreparedObjects prepared_;
   std::optional<Script> script_;
   std::optional<Transfer> transfer_;  // no message is read meanwhile
+  std::optional<Unchecked> unchecked_;
   bool skips_to_sync_ = false;
   bool is_cancelled_ = false;  // until ReadyForQuery
   bool is_closed_ = false;

@@ -42,7 +42,7 @@ TEST_CASE("a simple query runs its statements up to the first error") {
   Dialogue talk;
   CHECK(talk.query("select ';' /* /* ; */ ; */, $a$;$a$, E'\\';'; insert") == "TDDDCC/I");
   CHECK(talk.query(" ; -- nothing") == "I/I");
-  CHECK(talk.query("insert; copy t; insert") == "C(0A000)/I");
+  CHECK(talk.query("insert; copy t from stdin; insert") == "C(0A000)/I");
   CHECK(talk.query("select $1") == "(42P02)/I");
 }
 
@@ -65,6 +65,25 @@ TEST_CASE("an error skips the messages up to Sync") {
   CHECK(talk.send(Sent().parse("select; select").sync()) == "(42601)/I");
   CHECK(talk.send(Sent().parse("select", "a").parse("select", "a").sync()) == "1(42P05)/I");
   CHECK(talk.query("deallocate a; deallocate a") == "C(26000)/I");
+}
+
+TEST_CASE("a statement that cannot be planned fails at Parse, and its name stays free") {
+  Dialogue talk;
+  CHECK(talk.send(Sent().parse("select lost", "a").sync()) == "(58000)/I");
+  CHECK(talk.send(Sent().parse("select lost", "a").describe("Sa").sync()) == "(58000)/I");
+  CHECK(talk.send(Sent().parse("select", "a").sync()) == "1/I");
+  CHECK(talk.host.last.kind == Call::Kind::describe);
+}
+
+TEST_CASE("the rows of a COPY are sent as its messages") {
+  Dialogue talk;
+  CHECK(talk.query("copy (select) to stdout") == "HdddcC/I");
+  CHECK(talk.bytes.contains("COPY 3"));
+  CHECK(talk.query("copy (select) to stdout with csv header") == "HddddcC/I");
+  CHECK(talk.send(Sent().parse("copy (select) to stdout (format binary)").bind().describe("P").execute("", 1).sync()) ==
+        "12nHddddcC/I");
+  CHECK(talk.query("copy (select) to 'file'") == "(0A000)/I");
+  CHECK(talk.query("copy (insert) to stdout") == "(0A000)/I");
 }
 
 TEST_CASE("a portal is read in parts until its block ends or it is forgotten") {
@@ -103,7 +122,7 @@ TEST_CASE("a query is cancelled on request and after its timeout, but a change i
 
 TEST_CASE("an error counts the changes that PostgreSQL would roll back") {
   Dialogue talk;
-  CHECK(talk.send(Sent().query("insert").parse("insert").bind().execute().bind().execute().parse("copy").sync()) ==
+  CHECK(talk.send(Sent().query("insert").parse("insert").bind().execute().bind().execute().parse("listen").sync()) ==
         "C/I12C2C(0A000)/I");
   CHECK(talk.bytes.contains("Changes that remain: 2."));
   CHECK(talk.query("begin; insert; insert; commit; select lost") == "CNCCC(58000)/I");

@@ -9,13 +9,12 @@
 #include "serde/datetime/calendar.h"
 #include "sql/pgwire/message.h"
 #include "sql/pgwire/values.h"
+#include "sql/types/array_text.h"
 
 namespace highwater::sql::pg {
 namespace {
 
 using Decoded = std::optional<Value>;
-
-constexpr std::size_t max_array_items = 100'000;
 
 Decoded integer_value(std::optional<std::int64_t> number, const PgType& type) {
   if (!number || type.size == 8) return number.transform(Value::int64);
@@ -130,7 +129,7 @@ Decoded decode_binary_scalar(std::string_view bytes, const PgType& type) {
   if (type.kind == TypeKind::boolean) return Value::boolean(number != 0);
   if (type.oid == oids::float4) return Value::float64(double{std::bit_cast<float>(static_cast<std::int32_t>(number))});
   if (type.oid == oids::float8) return Value::float64(std::bit_cast<double>(number));
-  if (type.category != 'D') return integer_value(type.oid == oids::oid ? number & UINT32_MAX : number, type);
+  if (type.category != 'D') return integer_value(type.kind == TypeKind::bigint && type.size == 4 ? number & UINT32_MAX : number, type);
   const std::int64_t ms = datetime::floor_div(number, 1000);
   if (type.kind == TypeKind::time) return ms >= 0 && ms < ms_per_day ? Decoded(Value::time(ms)) : std::nullopt;
   const std::int64_t days = epoch_days + (type.kind == TypeKind::date ? number : datetime::floor_div(ms, ms_per_day));
@@ -157,45 +156,34 @@ Decoded decode_binary_array(std::string_view bytes, const PgType& element) {
   return in.is_complete() ? Decoded(Value::array(std::move(items))) : std::nullopt;
 }
 
-Decoded take_array_item(std::string_view& text, const PgType& element, const TimeZone& zone) {
-  if (!text.starts_with('"')) {
-    const std::string_view item = trimmed(text.substr(0, text.find_first_of(",{}\"\\")));
-    text.remove_prefix(item.size());
-    if (item.empty()) return std::nullopt;
-    return lower_case(item) == "null" ? Value() : decode_text_scalar(item, element, zone);
-  }
-  std::string item;
-  for (text.remove_prefix(1); text.size() > 1 && text[0] != '"'; text.remove_prefix(1)) {
-    if (text[0] == '\\') text.remove_prefix(1);
-    item += text[0];
-  }
-  if (!text.starts_with('"')) return std::nullopt;
-  text.remove_prefix(1);
-  return decode_text_scalar(item, element, zone);
-}
-
 Decoded decode_text_array(std::string_view text, const PgType& element, const TimeZone& zone) {
-  text = trimmed(text);
-  if (!text.starts_with('{')) return std::nullopt;
-  if (trimmed(text.substr(1)) == "}") return Value::array({});
-  std::vector<Value> items;
-  do {
-    text = trimmed(text.substr(1));
-    Decoded item = take_array_item(text, element, zone);
-    if (!item || items.size() == max_array_items) return std::nullopt;
-    items.push_back(std::move(*item));
-    text = trimmed(text);
-  } while (text.starts_with(','));
-  return text == "}" ? Decoded(Value::array(std::move(items))) : std::nullopt;
+  std::optional<std::vector<Value>> items = split_array_text(text);
+  if (!items) return std::nullopt;
+  for (Value& item : *items) {
+    Decoded value = item.is_null() ? item : decode_text_scalar(item.as_string(), element, zone);
+    if (!value) return std::nullopt;
+    item = std::move(*value);
+  }
+  return Value::array(std::move(*items));
 }
 
 }  // namespace
+
+int sign_of_infinite_time(std::string_view bytes, Oid type, Format format) {
+  const TypeKind kind = kind_of(type);
+  if (kind != TypeKind::date && kind != TypeKind::timestamp) return 0;
+  if (format == Format::text) return sign_of_infinity(bytes);
+  if (std::ssize(bytes) != find_scalar(type)->size) return 0;
+  const std::int64_t number = FieldReader(bytes).integer(bytes.size());
+  const std::int64_t greatest = kind == TypeKind::date ? INT32_MAX : INT64_MAX;
+  return number == greatest ? 1 : number == -greatest - 1 ? -1 : 0;
+}
 
 PgResult<Value> decode_value(std::string_view bytes, Oid type, Format format, const TimeZone& zone) {
   const bool is_text = format == Format::text;
   Decoded value;
   // The translation of a statement reads an interval, which may have months.
-  if (const PgType* scalar = find_scalar(type); scalar != nullptr && type != oids::interval) {
+  if (const PgType* scalar = find_scalar(type); scalar != nullptr && type != oids::interval && scalar->array != 0) {
     value = is_text ? decode_text_scalar(bytes, *scalar, zone) : decode_binary_scalar(bytes, *scalar);
   } else if (const PgType* element = find_element(type); element != nullptr && element->oid != oids::interval) {
     value = is_text ? decode_text_array(bytes, *element, zone) : decode_binary_array(bytes, *element);

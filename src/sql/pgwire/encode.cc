@@ -4,11 +4,11 @@
 #include <cmath>
 #include <utility>
 
-#include "common/foundation/base/text.h"
 #include "common/foundation/base/whole_number.h"
 #include "serde/datetime/calendar.h"
 #include "sql/pgwire/message.h"
 #include "sql/pgwire/values.h"
+#include "sql/types/array_text.h"
 #include "sql/types/conversion.h"
 #include "sql/types/database_type.h"
 #include "sql/types/json_value.h"
@@ -106,13 +106,13 @@ PgResult<void> encode_sized(std::string& out, const Value& value, Oid type, Form
   return {};
 }
 
-PgResult<void> encode_binary_array(std::string& out, std::span<const Value> items, Oid element) {
+PgResult<void> encode_binary_array(std::string& out, std::span<const Value> items, Oid element, int lower_bound = 1) {
   append_integer(out, items.empty() ? 0 : 1, 4);
   append_integer(out, std::ranges::any_of(items, &Value::is_null) ? 1 : 0, 4);
   append_integer(out, element, 4);
   if (items.empty()) return {};
   append_integer(out, std::ssize(items), 4);
-  append_integer(out, 1, 4);  // the lower bound
+  append_integer(out, lower_bound, 4);
   for (const Value& item : items) HW_TRY(encode_sized(out, item, element, Format::binary, {}));
   return {};
 }
@@ -127,11 +127,7 @@ PgResult<void> encode_text_array(std::string& out, std::span<const Value> items,
     }
     std::string text;
     HW_TRY(encode_value(text, item, element, Format::text, zone));
-    const bool needs_quotes =
-        text.empty() || text.find_first_of("{},\"\\ \t\n\r\v\f") != std::string::npos || lower_case(text) == "null";
-    if (needs_quotes) out += '"';
-    for (const char c : text) out.append(c == '"' || c == '\\' ? 1 : 0, '\\') += c;
-    if (needs_quotes) out += '"';
+    append_array_item(out, text);
   }
   out += '}';
   return {};
@@ -182,14 +178,16 @@ PgResult<void> encode_value(std::string& out, const Value& value, Oid type, Form
     return format == Format::text ? encode_text_array(out, value.items(), element->oid, zone)
                                   : encode_binary_array(out, value.items(), element->oid);
   }
+  if (scalar->kind == TypeKind::array && format == Format::binary)
+    return encode_binary_array(out, value.items(), oid_of(vector_type(type).element()), 0);
   if (scalar->category == 'D') return encode_temporal(out, value, scalar_type_of(type), format, zone);
   if (type == oids::interval) return encode_interval(out, value, format);
   if (type == oids::character && format == Format::binary) {
     out += value.as_string().empty() ? '\0' : value.as_string()[0];
-  } else if (scalar->kind == TypeKind::string) {
+  } else if (value.type() == serde::Type::string) {
     append_valid_text(out, value.as_string());
   } else if (format == Format::text) {
-    append_typed_output(out, value, scalar_type_of(type), zone);
+    append_typed_output(out, value, scalar->kind == TypeKind::array ? vector_type(type) : scalar_type_of(type), zone);
   } else {
     encode_binary_scalar(out, value, *scalar);
   }
@@ -213,6 +211,19 @@ void append_row_description(std::string& out, std::span<const PgColumn> columns)
     message.text(column.name).int32(0).int16(0).int32(column.type).int16(scalar != nullptr ? scalar->size : -1);
     message.int32(column.modifier).int16(static_cast<int>(column.format));
   }
+}
+
+std::vector<PgColumn> read_row_description(std::string_view body) {
+  FieldReader in(body);
+  std::vector<PgColumn> columns(in.uint16());
+  for (PgColumn& column : columns) {
+    column.name = in.text();
+    in.bytes(6);  // the table and its column
+    column.type = in.uint32();
+    in.bytes(6);  // the size and the modifier
+    column.format = static_cast<Format>(in.uint16());
+  }
+  return columns;
 }
 
 PgResult<void> append_data_row(std::string& out, std::span<const PgColumn> columns, std::span<const Value> row) {

@@ -5,6 +5,7 @@
 #include "common/foundation/base/whole_number.h"
 #include "sql/expression/binder.h"
 #include "sql/functions/registry.h"
+#include "sql/functions/system_functions.h"
 #include "sql/pgwire/translate.h"
 #include "sql/types/database_type.h"
 
@@ -64,7 +65,7 @@ class TypeFinder {
 
   void expect(const Expr& expr, const Type& type) {
     if (Oid* oid = placeholder(expr); oid != nullptr && *oid == oids::unspecified && !type.is(TypeKind::null))
-      *oid = oid_of(expr.text.ends_with(']') ? Type::array(type) : type);
+      *oid = object_type_of(type) ? oids::text : oid_of(expr.text.ends_with(']') ? Type::array(type) : type);
     if (expr.kind == ExprKind::sign) expect(*expr.args[0], type);
     if (expr.kind == ExprKind::make_array && type.is(TypeKind::array))
       for (const ExprPtr& item : expr.args) expect(*item, type.element());
@@ -76,7 +77,7 @@ class TypeFinder {
   }
 
   Type type_of(const Expr& expr, const Visible& visible) const {
-    Scope scope{.types = catalog_.custom_types(), .functions = &catalog_.functions, .rules = rules_};
+    Scope scope{.types = catalog_.custom_types(), .functions = &catalog_.functions, .rules = rules_, .system = catalog_.system};
     scope.find = [&](const Expr& part) -> std::optional<Slot> {
       if (const Oid* oid = placeholder(part)) {
         if (*oid == oids::numeric) return Slot{0, Type::decimal(38, 9)};
@@ -112,13 +113,16 @@ class TypeFinder {
     std::vector<Argument> arguments;
     for (const ExprPtr& arg : call.args)
       arguments.push_back({type_of(*arg, visible), nullptr, arg->kind == ExprKind::interval_unit});
-    const SqlResult<ResolvedFunction> resolved = resolve_function(call, arguments);
+    const bool is_system = catalog_.system != nullptr && !catalog_.system->find(call.text).empty();
+    SqlResult<ResolvedFunction> resolved =
+        is_system ? resolve_system_function(call, arguments, *catalog_.system) : resolve_function(call, arguments);
+    if (!resolved) resolved = resolve_postgres_function(call, arguments);
     if (!resolved) return;
     // A driver would cut the fraction off a number that is taken for an integer.
     for (std::size_t i = 0; i < call.args.size(); ++i)
       expect(*call.args[i],
              resolved->match.parameters[i] == "NUMBER" ||
-                     (i == 0 && resolved->match.types[i].is_numeric() && resolved->match.result.is_numeric())
+                     (i == 0 && !is_system && resolved->match.types[i].is_numeric() && resolved->match.result.is_numeric())
                  ? TypeKind::float64
                  : resolved->match.types[i]);
   }
@@ -167,6 +171,7 @@ class TypeFinder {
     } else if (relation.unnest) {
       const Type array = type_of(*relation.unnest, visible);
       columns.push_back({relation.column, array.is(TypeKind::array) ? array.element() : Type()});
+      if (!relation.ordinality.empty()) columns.push_back({relation.ordinality, TypeKind::bigint});
     } else if (const SourcePtr source = catalog_.find_source(relation.name)) {
       columns = source->readable_columns();
     }

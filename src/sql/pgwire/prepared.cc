@@ -33,7 +33,8 @@ std::vector<Oid> Prepared::parameter_types() const {
   return all;
 }
 
-PgResult<void> Script::check_encoding() const {
+PgResult<void> Script::assign(std::string_view text, Encoding encoding) {
+  HW_ASSIGN(rest.tail(), to_utf8(text, oids::text, Format::text, encoding));
   return is_utf8(rest.view()) ? PgResult<void>() : pg_error(sqlstate::invalid_encoding, "The query is not UTF-8.");
 }
 
@@ -52,19 +53,26 @@ PgResult<PreparedPtr> PreparedObjects::take_statement(Script& script) {
   statement->parameters = part.parameters;
   if (!part.statement.empty()) script.characters_before += count_characters(window.substr(0, part.offset));
   statement->characters_before = script.characters_before;
+  if (PgLexer(part.statement).next().is("copy")) {
+    if (part.parameters > 0) return pg_error(sqlstate::undefined_parameter, "COPY has no parameters.");
+    HW_ASSIGN(CopyStatement copy, parse_copy(part.statement));
+    statement->text = std::move(copy.query);
+    statement->copy = std::move(copy.options);
+    statement->characters_before += count_characters(part.statement.substr(0, copy.offset));
+  }
   script.characters_before += count_characters(part.statement);
   script.rest.consume(end);
   return statement;
 }
 
-PgResult<void> PreparedObjects::parse(FieldReader& in) {
+PgResult<std::string> PreparedObjects::parse(FieldReader& in, Encoding encoding) {
   const std::string name(in.text());
-  Script script;
-  script.rest.tail() = in.text();
+  const std::string_view text = in.text();
   std::vector<Oid> types = read_oids(in);
   if (name.empty()) statements_.erase(name);
   HW_TRY(check_complete(in));
-  HW_TRY(script.check_encoding());
+  Script script;
+  HW_TRY(script.assign(text, encoding));
   HW_TRY(check_room(name, statements_.size(), max_prepared_statements, "prepared statements"));
   if (statements_.contains(name))
     return pg_error(sqlstate::duplicate_statement, "The prepared statement exists already.");
@@ -77,7 +85,7 @@ PgResult<void> PreparedObjects::parse(FieldReader& in) {
   statement->types = std::move(types);
   statement->count();
   statements_[name] = statement;
-  return {};
+  return name;
 }
 
 PgResult<PreparedPtr> PreparedObjects::find_statement(std::string_view name) const {

@@ -5,12 +5,15 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "sql/pgwire/backlog.h"
 #include "sql/pgwire/connection.h"
+#include "sql/pgwire/copy.h"
+#include "sql/pgwire/encoding.h"
 #include "sql/pgwire/session_state.h"
 
 namespace highwater::sql::pg {
@@ -25,7 +28,8 @@ struct Prepared {
   void count();
   std::vector<Oid> parameter_types() const;
 
-  std::string text;
+  std::string text;  // of a COPY: its query
+  std::optional<CopyOptions> copy;
   StatementClass kind = StatementClass::empty;
   std::size_t characters_before = 0;
   std::size_t parameters = 0;
@@ -46,8 +50,10 @@ struct Portal {
   std::unique_ptr<Reply> reply = {};  // null if `received` has all of it
   Backlog received = {};
   Instant last_read = {};
+  Encoding encoding = Encoding::utf8;
+  std::string description = {};  // the body of its RowDescription, unless that is UTF-8
 
-  std::size_t memory_bytes() const { return arguments.size() + received.memory_bytes(); }
+  std::size_t memory_bytes() const { return arguments.size() + received.memory_bytes() + description.size(); }
 };
 using PortalPtr = std::shared_ptr<Portal>;
 
@@ -56,14 +62,15 @@ struct Script {
   Backlog rest = {};
   std::size_t characters_before = 0;
 
-  PgResult<void> check_encoding() const;
+  // Converts it to UTF-8.
+  PgResult<void> assign(std::string_view text, Encoding encoding);
 };
 
 // It must outlive the statements and portals that it returns.
 class PreparedObjects {
  public:
-  // These read the body of a message.
-  PgResult<void> parse(FieldReader& in);
+  // These read the body of a message. The first returns the statement's name.
+  PgResult<std::string> parse(FieldReader& in, Encoding encoding);
   PgResult<void> bind(std::string_view body);
 
   // For simple queries. The statement is not stored, and the portal is the unnamed one.

@@ -21,11 +21,29 @@ std::unexpected<PgError> unexpected_token(const PgTokens& in) {
 std::string take_setting_name(PgTokens& in) {
   if (in.accept_all({"time", "zone"})) return "timezone";
   if (in.accept_all({"transaction", "isolation", "level"})) return "transaction_isolation";
+  if (in.accept_all({"session", "authorization"})) return "session_authorization";
   if (in.accept("names")) return "client_encoding";
   if (in.accept("schema")) return "search_path";
   std::string name = in.take().value;
   while (in.accept(".")) name += '.' + in.take().value;
   return lower_case(name);
+}
+
+std::string take_setting_value(PgTokens& in) {
+  const std::string sign = in.peek().is_any({"-", "+"}) ? in.take().value : "";
+  return sign + in.take().value;
+}
+
+// After SET TIME ZONE INTERVAL. In the name of a zone, the sign is the opposite.
+PgResult<std::string> take_zone_offset(PgTokens& in) {
+  std::string offset = in.take().value;
+  if (!in.accept_all({"hour", "to", "minute"}) && !in.accept("hour") && !offset.contains(':')) return unexpected_token(in);
+  const bool is_west = offset.starts_with('-');
+  if (is_west || offset.starts_with('+')) offset.erase(0, 1);
+  if (offset.ends_with(":00")) offset.resize(offset.size() - 3);
+  if (offset.size() == 1 || offset.find(':') == 1) offset.insert(0, "0");
+  if (offset == "00") return "UTC";
+  return fmt::format("<{0}{2}>{1}{2}", is_west ? '-' : '+', is_west ? '+' : '-', offset);
 }
 
 }  // namespace
@@ -39,15 +57,15 @@ PgResult<StatementClass> classify(std::string_view statement) {
   const PgToken second = lexer.next();
   if (first.kind == PgToken::Kind::end) return empty;
   if (first.is_any({"commit", "end", "rollback", "abort"})) return ends_block;
-  if (first.is_any({"begin", "start", "savepoint", "release", "reset"}) || (first.is("set") && second.is_name()))
+  if (first.is_any({"begin", "start", "savepoint", "release", "reset", "unlisten"}) || (first.is("set") && second.is_name()))
     return session;
-  if (first.is_any({"deallocate", "discard"})) return release;
+  if (first.is_any({"deallocate", "discard", "close"})) return release;
   // No listing of the engine has an underscore.
   if (first.is("show") &&
-      (second.value.contains('_') || second.is_any({"time", "timezone", "transaction", "datestyle", "intervalstyle"})))
+      (second.value.contains('_') || second.is_any({"time", "transaction", "session"}) || is_setting(lower_case(second.value))))
     return show;
   if (first.is_any(
-          {"copy", "declare", "fetch", "prepare", "execute", "listen", "notify", "print", "define", "undefine"}))
+          {"declare", "fetch", "prepare", "execute", "listen", "notify", "print", "define", "undefine"}))
     return pg_error(sqlstate::not_supported, upper_case(first.value) + " is not supported over PostgreSQL's protocol.");
   return first.is_any({"create", "drop", "alter", "insert", "delete", "terminate", "pause", "resume"}) ? change : read;
 }
@@ -58,18 +76,25 @@ char SessionState::status() const {
 }
 
 std::size_t SessionState::memory_bytes() const {
-  std::size_t bytes = (savepoints_.size() + 2) * savepoint_bytes;
+  std::size_t bytes = (savepoints_.size() + 3) * savepoint_bytes;
   for (const auto& [name, value] : properties_) bytes += name.size() + value.size();
   return bytes;
 }
 
+void SessionState::note_error() {
+  has_failed_ = is_in_block();
+  if (committed_) lasting_ = *committed_;
+}
+
 void SessionState::note_ready() {
   if (!is_in_block()) changes_ = {};
+  if (committed_) leave_block();
 }
 
 void SessionState::reset() {
   const std::string read_only = settings_.at("transaction_read_only");
   settings_ = lasting_ = initial_;
+  committed_.reset();
   if (is_in_block()) settings_["transaction_read_only"] = read_only;
   properties_.clear();
 }
@@ -93,6 +118,9 @@ PgResult<std::string> SessionState::run(PgTokens& in) {
     savepoints_.resize(index);
   } else if (in.accept("set")) {
     HW_TRY(set(in));
+  } else if (in.accept("unlisten")) {
+    in.take();
+    HW_TRY(expect_end(in));
   } else if (in.accept("reset")) {
     const std::string name = take_setting_name(in);
     HW_TRY(expect_end(in));
@@ -108,6 +136,7 @@ PgResult<void> SessionState::begin(PgTokens& in) {
   if (!in.accept("work")) in.accept("transaction");
   if (is_in_block()) return set_modes(in, Scope::block);
   savepoints_.push_back({"", {}, settings_, lasting_});
+  committed_.reset();
   const PgResult<void> result = set_modes(in, Scope::block);
   if (!result) leave_block();
   return result;
@@ -132,6 +161,7 @@ PgResult<std::string> SessionState::end(PgTokens& in) {
 
 void SessionState::leave_block() {
   savepoints_.clear();
+  committed_.reset();
   lasting_["transaction_read_only"] = lasting_.at("default_transaction_read_only");
   settings_ = lasting_;
 }
@@ -179,14 +209,18 @@ std::string SessionState::Changes::text_since(Changes earlier) const {
 
 PgResult<void> SessionState::set(PgTokens& in) {
   if (in.accept_all({"session", "characteristics", "as", "transaction"})) return set_modes(in, Scope::session);
-  const Scope scope = !in.accept("session") && in.accept("local") ? Scope::block : Scope::session;
+  const bool has_session_scope = !in.peek(1).is("authorization") && in.accept("session");
+  const Scope scope = !has_session_scope && in.accept("local") ? Scope::block : Scope::session;
   if (in.accept("transaction")) return set_modes(in, Scope::block);
   const std::string name = take_setting_name(in);
   if (!in.accept("=")) in.accept("to");
   if (in.at_end()) return unexpected_token(in);
   std::optional<std::string> value;
-  if (!in.accept("default"))
-    for (value = in.take().value; in.accept(",");) *value += ", " + in.take().value;
+  if (name == "timezone" && in.accept("interval")) {
+    HW_ASSIGN(value, take_zone_offset(in));
+  } else if (!in.accept("default") && !(name == "timezone" && in.accept("local"))) {
+    for (value = take_setting_value(in); in.accept(",");) *value += ", " + take_setting_value(in);
+  }
   HW_TRY(expect_end(in));
   return assign(name, value, scope);
 }
@@ -208,19 +242,24 @@ PgResult<void> SessionState::set_modes(PgTokens& in, Scope scope) {
 }
 
 PgResult<void> SessionState::assign(const std::string& name, const std::optional<std::string>& value, Scope scope) {
-  if (scope == Scope::block && !is_in_block())
-    return pg_error(sqlstate::no_transaction, "This SET needs a transaction block.");
-  HW_ASSIGN(settings_[name], check_setting(name, value.value_or(initial_.contains(name) ? initial_.at(name) : "")));
+  if (!value && !initial_.contains(name)) return {};  // pools reset what PostgreSQL has
+  HW_ASSIGN(settings_[name], value ? check_setting(name, *value) : initial_.at(name));
+  if (!is_in_block() && !committed_) committed_ = lasting_;
   if (scope == Scope::session) lasting_[name] = settings_[name];
-  if (!is_in_block()) leave_block();
+  if (!is_in_block() && name == "default_transaction_read_only" && scope == Scope::session)
+    lasting_["transaction_read_only"] = settings_["transaction_read_only"] = settings_[name];
   return {};
+}
+
+PgResult<void> SessionState::apply(const SettingChange& change) {
+  return assign(change.name, change.value, change.is_local ? Scope::block : Scope::session);
 }
 
 PgResult<std::pair<std::string, std::string>> SessionState::show(PgTokens& in) const {
   in.take();
   const std::string name = take_setting_name(in);
   HW_TRY(expect_end(in));
-  if (settings_.contains(name)) return std::pair(name, settings_.at(name));
+  if (settings_.contains(name)) return std::pair(std::string(setting_spelling(name)), shown_setting(name, settings_.at(name)));
   return pg_error(sqlstate::undefined_object, fmt::format("There is no setting {}.", name.substr(0, 200)));
 }
 

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "common/foundation/base/properties.h"
+#include "sql/pgwire/call.h"
 #include "sql/pgwire/tokens.h"
 
 namespace highwater::sql::pg {
@@ -22,9 +23,9 @@ enum class StatementClass : std::uint8_t {
   session,     // BEGIN, SET and the like
   ends_block,  // COMMIT and ROLLBACK, which a failed block accepts
   show,        // of a setting
-  release,     // DEALLOCATE and DISCARD
+  release,     // DEALLOCATE, DISCARD and CLOSE
   // The server runs these.
-  read,
+  read,  // also COPY
   change,
 };
 PgResult<StatementClass> classify(std::string_view statement);
@@ -47,7 +48,7 @@ class SessionState {
 
   PgResult<void> check_allowed(StatementClass statement) const;
   void note_change(Outcome outcome) { ++(outcome == Outcome::done ? changes_.done : changes_.unknown); }
-  void note_error() { has_failed_ = is_in_block(); }
+  void note_error();
   // Outside a block, PostgreSQL commits at ReadyForQuery.
   void note_ready();
   // Of the changes that PostgreSQL would not have committed yet. The text is for an error, and empty without any.
@@ -59,6 +60,9 @@ class SessionState {
   // Returns the name and the value.
   PgResult<std::pair<std::string, std::string>> show(PgTokens& in) const;
   void reset();
+  PgResult<void> apply(const SettingChange& change);
+  // Whether SET LOCAL or the like was used outside a block, where it lasts until ReadyForQuery.
+  bool has_local_settings() const { return !is_in_block() && settings_ != lasting_; }
 
  private:
   enum class Scope : std::uint8_t { session, block };
@@ -89,6 +93,7 @@ class SessionState {
   Properties initial_;
   Properties settings_;
   Properties lasting_;                 // without those of SET LOCAL
+  std::optional<Properties> committed_;  // outside a block: `lasting_` before the first SET since ReadyForQuery
   std::vector<Savepoint> savepoints_;  // the first is BEGIN
   Properties properties_;
   Changes changes_;

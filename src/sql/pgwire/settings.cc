@@ -6,6 +6,7 @@
 
 #include "common/foundation/base/text.h"
 #include "common/foundation/base/whole_number.h"
+#include "sql/pgwire/encoding.h"
 #include "sql/pgwire/message.h"
 #include "sql/pgwire/values.h"
 
@@ -22,6 +23,7 @@ struct SettingRule {
     any_text,
     flag,
     duration,
+    encoding,
     zone,  // `values` are other spellings of the initial one
   };
 
@@ -34,21 +36,28 @@ struct SettingRule {
 constexpr SettingRule setting_rules[] = {
     {"application_name", "", SettingRule::any_text},
     {"bytea_output", "hex"},
-    {"client_encoding", "UTF8", SettingRule::fixed, "utf-8,'utf-8',unicode,sql_ascii"},
+    {"client_encoding", "UTF8", SettingRule::encoding},
     {"client_min_messages", "notice", SettingRule::choice, "log, notice, warning, error"},
     {"datestyle", "ISO, MDY", SettingRule::list, "iso"},
     {"default_table_access_method", "heap"},
+    {"default_transaction_deferrable", "off", SettingRule::flag},
     {"default_transaction_isolation", "read committed", SettingRule::fixed, "read uncommitted"},
     {"default_transaction_read_only", "off", SettingRule::flag},
     {"extra_float_digits", "1", SettingRule::choice, "1, 2, 3"},
-    {"idle_in_transaction_session_timeout", "0"},
+    {"idle_in_transaction_session_timeout", "0", SettingRule::duration},  // such a session holds nothing
+    {"idle_session_timeout", "0"},
     {"in_hot_standby", "off"},
     {"integer_datetimes", "on"},
     {"intervalstyle", "postgres", SettingRule::any_text},  // checked when a result is an interval
     {"is_superuser", "off"},
+    {"jit", "off", SettingRule::flag},  // it changes no result
+    {"lc_collate", "C"},
+    {"lc_messages", "C"},
     {"lock_timeout", "0", SettingRule::duration},  // nothing waits for a lock
     {"max_identifier_length", "63"},
     {"max_index_keys", "32"},
+    {"role", "none"},
+    {"row_security", "on", SettingRule::flag},  // there are no policies
     {"search_path", "public", SettingRule::list, "public"},
     {"server_encoding", "UTF8"},
     // Clients choose their catalog queries by it.
@@ -56,17 +65,24 @@ constexpr SettingRule setting_rules[] = {
     {"server_version_num", "150000"},
     {"standard_conforming_strings", "on", SettingRule::fixed, "true"},
     {"statement_timeout", "0", SettingRule::duration},
+    {"synchronous_commit", "on", SettingRule::any_text},  // no value promises more than a write does
     {"timezone", "UTC", SettingRule::zone, "utc,etc/utc,gmt,0,+00:00"},
     {"transaction_isolation", "read committed", SettingRule::fixed, "read uncommitted"},
     {"transaction_read_only", "off", SettingRule::flag}};
 
+constexpr std::pair<std::string_view, std::int64_t> setting_units[] = {
+    {"d", 86'400'000}, {"h", 3'600'000}, {"min", 60'000}, {"s", 1000}, {"ms", 1}, {"", 1}};
+
+const SettingRule* find_rule(std::string_view name) {
+  const SettingRule* rule = std::ranges::find(setting_rules, name, &SettingRule::name);
+  return rule == std::end(setting_rules) ? nullptr : rule;
+}
+
 // In milliseconds.
 PgResult<std::string> check_duration(std::string_view text) {
-  constexpr std::pair<std::string_view, std::int64_t> units[] = {
-      {"", 1}, {"ms", 1}, {"s", 1000}, {"min", 60'000}, {"h", 3'600'000}};
   const std::string_view digits = text.substr(0, text.find_first_not_of("0123456789"));
   const auto count = whole_number<std::int32_t>(digits);
-  for (const auto& [unit, ms] : units)
+  for (const auto& [unit, ms] : setting_units)
     if (count && trimmed(text.substr(digits.size())) == unit && *count * ms <= INT32_MAX)
       return std::to_string(*count * ms);
   return pg_error(sqlstate::invalid_parameter_value, "Write a time such as 500, '30s' or '5min'.");
@@ -87,9 +103,25 @@ void add_options(std::string_view options, Properties& startup) {
 
 }  // namespace
 
+bool is_setting(std::string_view name) { return find_rule(name) != nullptr; }
+bool is_duration_setting(std::string_view name) { return is_setting(name) && find_rule(name)->kind == SettingRule::duration; }
+
+std::string_view setting_spelling(std::string_view name) {
+  for (const std::string_view spelling : {"DateStyle", "IntervalStyle", "TimeZone"})
+    if (lower_case(spelling) == name) return spelling;
+  return name;
+}
+
+std::string shown_setting(std::string_view name, const std::string& value) {
+  const std::int64_t length = is_duration_setting(name) ? whole_number<std::int64_t>(value).value_or(0) : 0;
+  for (const auto& [unit, ms] : setting_units)
+    if (length != 0 && length % ms == 0) return fmt::format("{}{}", length / ms, unit);
+  return value;
+}
+
 PgResult<std::string> check_setting(std::string_view name, std::string_view value) {
-  const SettingRule* rule = std::ranges::find(setting_rules, name, &SettingRule::name);
-  if (rule == std::end(setting_rules))
+  const SettingRule* rule = find_rule(name);
+  if (rule == nullptr)
     return pg_error(sqlstate::undefined_object,
                     fmt::format("There is no setting {} to change. For a query property, write SET 'name' = 'value'.",
                                 name.substr(0, 200)));
@@ -114,6 +146,9 @@ PgResult<std::string> check_setting(std::string_view name, std::string_view valu
     }
     case SettingRule::duration:
       return check_duration(lower);
+    case SettingRule::encoding:
+      if (const std::optional<std::string> known = encoding_name(value)) return *known;
+      return pg_error(sqlstate::not_supported, "client_encoding must be UTF8, LATIN1 or WIN1252.");
     case SettingRule::zone:
       if (is_listed) return std::string(rule->initial);
       if (find_session_zone(value)) return std::string(value);

@@ -11,8 +11,15 @@ namespace highwater::sql::pg {
 
 // All settings of a new session. `database` and `session_authorization` have the names that the client gave.
 PgResult<Properties> initial_settings(Properties startup);
-// Returns the value as SHOW gives it.
+// Returns the value as pg_settings has it.
 PgResult<std::string> check_setting(std::string_view name, std::string_view value);
+// Not for `database`, `session_authorization` and `backend_pid`, which a session keeps with its settings.
+bool is_setting(std::string_view name);
+bool is_duration_setting(std::string_view name);
+// "TimeZone" for "timezone".
+std::string_view setting_spelling(std::string_view name);
+// A time gets its unit.
+std::string shown_setting(std::string_view name, const std::string& value);
 // A ParameterStatus for each setting that clients follow, and that differs from `before`.
 void append_setting_changes(std::string& out, const Properties& before, const Properties& now);
 

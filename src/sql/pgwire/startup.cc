@@ -85,6 +85,7 @@ PgResult<bool> Startup::finish_login() {
   if (reply.empty()) return false;
   HW_ASSIGN(const Admission admission, host_.admit());
   if (!admission.user.empty()) settings_["session_authorization"] = admission.user;
+  settings_["backend_pid"] = std::to_string(FieldReader(admission.cancel_key).uint32());
   state_ = State::idle;
   MessageWriter(out_, 'R').int32(0);
   MessageWriter(out_, 'K').bytes(admission.cancel_key);

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "sql/syntax/lexer.h"
 #include "sql/syntax/parser.h"
 #include "sql/types/conversion.h"
 
@@ -136,7 +137,13 @@ class Translator {
       in_.seek(in_.position() + 2);
       return " ";
     }
-    if (in_.accept_all({"limit", "all"})) return " ";
+    if (in_.accept_all({"limit", "all"}) || take_default_collation()) return " ";
+    if (in_.peek(5).is(")") && in_.accept_all({"operator", "(", "pg_catalog", "."})) {
+      const std::string op(in_.take().text);
+      in_.take();
+      return ' ' + op + ' ';
+    }
+    if (at_reserved_name()) return quote_identifier(upper_case(in_.take().value));
     if (at_array_comparison()) return array_comparison();
     if (in_.peek().kind == parameter)
       return previous_.is_any({"limit", "offset", "first", "next"}) ? row_count() : operand();
@@ -144,7 +151,6 @@ class Translator {
     if (!brackets_.empty() && in_.accept("]")) {
       const bool is_list = brackets_.back();
       brackets_.pop_back();
-      if (is_list && !in_.peek().is(")")) return pg_error(sqlstate::not_supported, "Write IN with a list of values.");
       return is_list ? "" : "]";
     }
     const PgToken& token = in_.take();
@@ -153,10 +159,30 @@ class Translator {
     return std::string(token.text);
   }
 
+  // Only a system table keeps its schema.
   bool at_schema() const {
     const PgToken& name = in_.peek();
-    return !keeps_case_ && name.is_name() && (name.value == "public" || name.value == "pg_catalog") &&
-           in_.peek(1).is(".") && in_.peek(2).is_name();
+    if (keeps_case_ || !name.is_name() || !in_.peek(1).is(".") || !in_.peek(2).is_name()) return false;
+    const bool may_be_table = !in_.peek(3).is_any({".", "("});
+    if (name.value == "information_schema") return !may_be_table;
+    return name.value == "public" || (name.value == "pg_catalog" && !(may_be_table && in_.peek(2).value.starts_with("pg_")));
+  }
+
+  // Text is always ordered by its bytes.
+  bool take_default_collation() {
+    if (!in_.peek().is("collate")) return false;
+    const std::size_t at = in_.peek(1).value == "pg_catalog" && in_.peek(2).is(".") ? 3 : 1;
+    const PgToken& name = in_.peek(at);
+    if (!name.is_name() || (name.value != "default" && name.value != "C" && name.value != "POSIX")) return false;
+    in_.seek(in_.position() + at + 1);
+    return true;
+  }
+
+  // After a dot, and as the alias of a column, PostgreSQL takes any word for a name.
+  bool at_reserved_name() const {
+    if (keeps_case_ || in_.peek().kind != word || !previous_.is_any({".", "as"}) || !is_reserved(upper_case(in_.peek().value)))
+      return false;
+    return previous_.is(".") || in_.peek(1).kind == end || in_.peek(1).is_any({",", ")", "from"});
   }
 
   std::optional<Oid> take_cast() {
@@ -166,12 +192,15 @@ class Translator {
     return type;
   }
 
+  // The engine looks up their names.
+  static bool has_objects(Oid type) { return names_object(find_element(type) != nullptr ? find_element(type)->oid : type); }
+
   // Drivers that write values into the statement use casts that the engine lacks or reads differently.
   PgResult<std::string> string_literal() {
     const PgToken& token = in_.take();
     if (in_.accept_all({"::", "interval"})) return " INTERVAL " + quote_string(token.value) + ' ';
     const std::size_t after = in_.position();
-    if (const std::optional<Oid> type = take_cast(); type && type != oids::text) {
+    if (const std::optional<Oid> type = take_cast(); type && type != oids::text && !has_objects(*type)) {
       const PgResult<Value> value = decode_value(token.value, *type, Format::text, zone_);
       if (value) return ' ' + constant_text(*value, *type);
       if (!Type(kind_of(*type)).is_temporal()) return std::unexpected(value.error());
@@ -187,10 +216,12 @@ class Translator {
     if (index >= types_.size()) return pg_error(sqlstate::undefined_parameter, "There is no such parameter.");
     const std::size_t after = in_.position();
     const std::optional<Oid> cast = take_cast();
-    if (!inferred_.empty() && types_[index] == oids::unspecified) inferred_[index] = cast.value_or(fallback);
+    if (!inferred_.empty() && types_[index] == oids::unspecified)
+      inferred_[index] = cast && has_objects(*cast) ? oids::text : cast.value_or(fallback);
     Constant constant{types_[index], {}};
     if (cast && !is_widening(constant.type, *cast) && fallback == oids::unspecified) in_.seek(after);
-    if (inferred_.empty() && kind_of(constant.type) == TypeKind::null)
+    const PgType* scalar = find_scalar(constant.type);
+    if (scalar != nullptr ? scalar->array == 0 : inferred_.empty() && kind_of(constant.type) == TypeKind::null)
       return pg_error(sqlstate::not_supported,
                       fmt::format("The type with the OID {} is not supported.", constant.type));
     if (index < values_.size() && values_[index].bytes) {
@@ -210,6 +241,7 @@ class Translator {
   }
 
   static bool is_widening(Oid from, Oid to) {
+    if (has_objects(to) || (find_scalar(to) != nullptr && find_scalar(to)->array == 0)) return false;
     if (find_element(from) != nullptr && find_element(to) != nullptr)
       return kind_of(find_element(from)->oid) == kind_of(find_element(to)->oid) ||
              is_widening(find_element(from)->oid, find_element(to)->oid);
@@ -236,6 +268,14 @@ class Translator {
   PgResult<std::string> operand() {
     if (at_interval_parameter()) return interval_parameter();
     const std::size_t number = in_.peek().parameter_index() + 1;
+    if (const Parameter* value = number <= std::min(values_.size(), types_.size()) ? &values_[number - 1] : nullptr; value != nullptr && value->bytes) {
+      const Oid type = types_[number - 1];
+      if (const int sign = sign_of_infinite_time(*value->bytes, type, value->format)) {
+        in_.take();
+        if (const std::size_t after = in_.position(); !Type(kind_of(take_cast().value_or(0))).is_temporal()) in_.seek(after);
+        return fmt::format(" CAST('{}infinity' AS {})", sign < 0 ? "-" : "", type_text(type));
+      }
+    }
     HW_ASSIGN(const Constant constant, take_parameter());
     if (constant.type == oids::unspecified) return fmt::format(" `${}` ", number);
     return ' ' + constant_text(constant.value, constant.type);
@@ -252,12 +292,27 @@ class Translator {
     return fmt::format(" {} ", count.value.is_null() ? unlimited : count.value.as_int());
   }
 
-  bool at_array_comparison() const {
+  // With a list, or with a value that has no cast or one that changes nothing. The engine computes other arrays.
+  bool at_array_comparison() {
     const bool compares =
         (in_.peek().is("=") && in_.peek(1).is("any")) || (in_.peek().is_any({"<>", "!="}) && in_.peek(1).is("all"));
-    return compares && in_.peek(2).is("(") &&
-           (in_.peek(3).kind == parameter || in_.peek(3).kind == string ||
-            (in_.peek(3).is("array") && in_.peek(4).is("[")));
+    if (!compares || !in_.peek(2).is("(")) return false;
+    if (in_.peek(3).is("array") && in_.peek(4).is("[")) {
+      std::size_t after = 5;
+      for (int depth = 1; depth > 0 && in_.peek(after).kind != end && !in_.peek(after).is_any({"any", "all"}); ++after)
+        depth += in_.peek(after).is("[") ? 1 : in_.peek(after).is("]") ? -1 : 0;
+      return after > 6 && in_.peek(after - 1).is("]") && in_.peek(after).is(")");
+    }
+    const PgToken& value = in_.peek(3);
+    if (value.kind != parameter && value.kind != string) return false;
+    const std::size_t start = in_.position();
+    in_.seek(start + 4);
+    const std::optional<Oid> cast = take_cast();
+    const bool is_closed = in_.peek().is(")");
+    in_.seek(start);
+    if (!is_closed || (cast && has_objects(*cast))) return false;
+    const Oid own = value.kind == parameter && value.parameter_index() < types_.size() ? types_[value.parameter_index()] : 0;
+    return !cast || own == oids::unspecified || is_widening(own, *cast);
   }
 
   PgResult<Constant> take_array_literal() {
@@ -298,23 +353,6 @@ class Translator {
   Translation out_;
 };
 
-std::string implicit_name(const ExprPtr& expr) {
-  if (expr->kind == ExprKind::cast) return implicit_name(expr->args[0]);
-  if (expr->kind == ExprKind::aggregate_call) return implicit_name(split_aggregate(expr).call);
-  if (is_over(*expr)) return implicit_name(split_over(*expr).call);
-  if (expr->kind == ExprKind::exists_query) return "exists";
-  if (expr->kind == ExprKind::call && std::ranges::count(expr->names, "EXTRACT") > 0) return "extract";
-  if (expr->kind == ExprKind::searched_case || expr->kind == ExprKind::simple_case) return "case";
-  if (expr->kind == ExprKind::scalar_query) {
-    const SelectItem& item = expr->query->select[0];
-    if (item.expr) return item.alias.empty() ? implicit_name(item.expr) : swap_case(item.alias);
-  }
-  const bool has_name = expr->kind == ExprKind::column || expr->kind == ExprKind::field ||
-                        (expr->kind == ExprKind::call && expr->names.empty());
-  // A parameter has the same name with every value.
-  return has_name && expr->text != "TO_BYTES" && expr->text != "FILTER" ? swap_case(expr->text) : "?column?";
-}
-
 }  // namespace
 
 PgError Translation::error_of(const Error& error) const {
@@ -353,8 +391,8 @@ std::vector<PgColumn> result_columns(const Query& query, const Columns& columns)
   for (std::size_t i = 0; i < columns.size(); ++i) {
     const Type& type = columns[i].type;
     const bool is_unnamed = has_items && query.select[i].alias.empty();
-    result.push_back({is_unnamed ? implicit_name(query.select[i].expr) : swap_case(columns[i].name), oid_of(type),
-                      modifier_of(type), type});
+    const std::string name = is_unnamed ? implicit_name(query.select[i].expr) : columns[i].name;
+    result.push_back({swap_case(name.substr(0, name.find(repeated_name_mark))), oid_of(type), modifier_of(type), type});
   }
   return result;
 }

@@ -36,7 +36,12 @@ constexpr PgType known_types[] = {
     {oids::regclass, 2210, "regclass", "regclass", 4, 'N', TypeKind::bigint},
     {oids::regtype, 2211, "regtype", "regtype", 4, 'N', TypeKind::bigint},
     {oids::regnamespace, 4090, "regnamespace", "regnamespace", 4, 'N', TypeKind::bigint},
-    {oids::regproc, 1008, "regproc", "regproc", 4, 'N', TypeKind::string}};
+    {oids::regproc, 1008, "regproc", "regproc", 4, 'N', TypeKind::bigint},
+    {oids::regrole, 4097, "regrole", "regrole", 4, 'N', TypeKind::bigint},
+    {oids::int2vector, 0, "int2vector", "int2vector", -1, 'A', TypeKind::array},
+    {oids::oidvector, 0, "oidvector", "oidvector", -1, 'A', TypeKind::array},
+    {oids::no_result, 0, "void", "void", 4, 'P', TypeKind::string},
+    {oids::trigger, 0, "trigger", "trigger", 4, 'P', TypeKind::string}};
 
 const PgType* find_known(const auto& wanted, auto member) {
   const PgType* found = std::ranges::find(known_types, wanted, member);
@@ -61,7 +66,7 @@ const PgType* take_scalar_name(PgTokens& in) {
 
 std::span<const PgType> scalar_types() { return known_types; }
 const PgType* find_scalar(Oid type) { return find_known(type, &PgType::oid); }
-const PgType* find_element(Oid array) { return find_known(array, &PgType::array); }
+const PgType* find_element(Oid array) { return array != 0 ? find_known(array, &PgType::array) : nullptr; }
 
 TypeKind kind_of(Oid type) {
   if (const PgType* scalar = find_scalar(type)) return scalar->kind;
@@ -76,8 +81,13 @@ Type scalar_type_of(Oid type) {
 }
 
 Oid oid_of(const Type& type) {
-  if (type.is(TypeKind::array) && !type.element().is_nested()) return find_scalar(oid_of(type.element()))->array;
+  if (is_vector(type)) return type.database_type().oid;
+  if (type.is(TypeKind::array) && !type.element().is_nested()) {
+    const Oid array = find_scalar(oid_of(type.element()))->array;
+    return array != 0 ? array : oids::text_array;
+  }
   if (type.is_nested()) return oids::json;
+  if (is_system_type(type)) return type.database_type().oid;
   if (is_instant(type)) return oids::timestamptz;
   if (is_duration(type) || is_captured_duration(type)) return oids::interval;
   if (is_real(type)) return oids::float4;
@@ -102,7 +112,7 @@ std::string type_text(Oid type, std::int64_t modifier) {
 std::optional<Oid> take_type_name(PgTokens& in) {
   const std::size_t start = in.position();
   if (const PgType* type = take_scalar_name(in); type != nullptr && !in.peek().is("("))
-    return in.accept_all({"[", "]"}) ? type->array : type->oid;
+    return type->array != 0 && in.accept_all({"[", "]"}) ? type->array : type->oid;
   in.seek(start);
   return std::nullopt;
 }

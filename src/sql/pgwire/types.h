@@ -8,23 +8,13 @@
 #include <string_view>
 
 #include "sql/pgwire/tokens.h"
-#include "sql/types/type.h"
+#include "sql/types/system_type.h"
 
 namespace highwater::sql::pg {
 
-using Oid = std::uint32_t;
-
-namespace oids {
-inline constexpr Oid unspecified = 0, boolean = 16, bytea = 17, character = 18, name = 19, int8 = 20, int2 = 21,
-                     int4 = 23, regproc = 24, text = 25, oid = 26, json = 114, float4 = 700, float8 = 701,
-                     unknown = 705, int2_array = 1005, text_array = 1009, bpchar = 1042, varchar = 1043, date = 1082,
-                     time = 1083, timestamp = 1114, timestamptz = 1184, interval = 1186, numeric = 1700,
-                     regclass = 2205, regtype = 2206, uuid = 2950, jsonb = 3802, regnamespace = 4089;
-}  // namespace oids
-
 struct PgType {
   Oid oid;
-  Oid array;
+  Oid array;  // 0 if there is none
   std::string_view name;
   std::string_view sql_name;
   std::int16_t size;  // -1 if it varies

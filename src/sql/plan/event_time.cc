@@ -47,6 +47,7 @@ std::optional<TimeSkew> column_skew(const Node& node, std::size_t index) {
                                  : column.text == source.timestamp_column && source.timestamp_format.empty();
     return column.text == "ROWTIME" || is_declared ? std::optional(TimeSkew()) : std::nullopt;
   }
+  if (node.inputs.empty()) return std::nullopt;
   const Node& input = *node.inputs[0];
   if (const auto* project = operation_of<Node::Project>(node))
     return project->columns[index] ? time_skew(input, *project->columns[index]) : TimeSkew();

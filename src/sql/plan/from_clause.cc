@@ -160,7 +160,7 @@ SqlResult<FromClause::Input> FromClause::read_subquery(const Relation& relation)
     input.correlation.push_back(
         make_expr({.kind = ExprKind::comparison, .text = "=", .args = {outer, own}, .position = outer->position}));
   }
-  HW_ASSIGN(BoundQuery inner,
+  HW_ASSIGN(BoundQuery inner, relation.is_recursive ? resolve_recursion(relation, context) :
             resolve_subquery(relation.is_lateral ? lateral.query : *relation.query, context, enclosing));
   HW_TRY(rename_columns(std::span(inner.analysis.columns).first(inner.analysis.columns.size() - lateral.inner.size()),
                         relation));
@@ -194,7 +194,17 @@ std::vector<std::string> FromClause::aliases() const {
 }
 
 SqlResult<FromClause::Input> FromClause::read(const Relation& relation) const {
-  if (relation.unnest) return Input{relation.alias, nullptr, {relation.column}};
+  if (relation.unnest) {
+    Input input{relation.alias, nullptr, {relation.column}};
+    if (!relation.ordinality.empty()) input.star.push_back(relation.ordinality);
+    return input;
+  }
+  if (relation.is_recursive && !relation.query) {
+    Input input{relation.alias};
+    HW_ASSIGN(input.relation, iteration_relation(relation, context_));
+    for (const ExprPtr& column : input.relation->row.expressions()) input.star.push_back(column->text);
+    return input;
+  }
   if (!query_.has_from()) return Input{relation.alias, share({.operation = RelationNode::OneRow{}})};
   HW_ASSIGN(Input input, relation.query ? read_subquery(relation) : read_source(relation));
   if (!relation.window) return input;
@@ -212,7 +222,7 @@ SqlResult<void> FromClause::add_input(Relation& relation) {
   names_.add_alias(relation.alias);
   if (context_.rules.has_ksql_names) names_.add_synonym(relation.name, relation.alias);
   if (relation.unnest) {
-    names_.add(relation.alias, relation.column);
+    for (const std::string& name : input.star) names_.add(relation.alias, name);
   } else {
     for (const ExprPtr& column : input.relation->row.expressions()) names_.add(relation.alias, column->text);
   }
@@ -262,6 +272,22 @@ bool FromClause::moves_into_join(const ExprPtr& term) const {
          std::ranges::none_of(std::span(query_.joins).subspan(last), keeps_right_rows);
 }
 
+// For a LEFT JOIN. Each term with a subquery must read only one side, which gets its result before the join.
+SqlResult<RelationPtr> FromClause::join_condition_subqueries(RelationPtr right, Exprs& terms) {
+  const Exprs columns = right->row.expressions();
+  for (ExprPtr& term : terms) {
+    if (!contains_subquery(term)) continue;
+    if (columns_in({term}).empty() || right->row.missing_column(*term) != nullptr) {
+      HW_ASSIGN(term, subqueries_.value(term));
+      continue;
+    }
+    HW_TRY(SubqueryPlanner(right, names_, context_).filter({std::exchange(term, nullptr)}, "JOIN ON"));
+    HW_ASSIGN(right, project_relation(right, columns, columns, context_));
+  }
+  std::erase(terms, nullptr);
+  return right;
+}
+
 SqlResult<void> FromClause::join_input(std::size_t index, const Exprs& moved) {
   Join join = query_.joins[index - 1];
   const Input& input = inputs_[index];
@@ -282,13 +308,15 @@ SqlResult<void> FromClause::join_input(std::size_t index, const Exprs& moved) {
       std::ranges::copy_if(terms, std::back_inserter(tested), contains_subquery);
       std::erase_if(terms, contains_subquery);
     }
-    HW_ASSIGN(result_, join_relations(result_, input.relation, join, terms, context_));
+    HW_ASSIGN(const RelationPtr right, join.kind == JoinKind::left && is_postgres_pull(context_)
+                                           ? join_condition_subqueries(input.relation, terms)
+                                           : input.relation);
+    HW_ASSIGN(result_, join_relations(result_, right, join, terms, context_));
     return subqueries_.filter(tested, "JOIN ON");
   }
   if (join.kind != JoinKind::inner || join.within || join.right.as_of)
     return invalid("UNNEST is supported only with CROSS JOIN or an inner join.", join.right.position);
-  HW_ASSIGN(result_,
-            unnest_relation(result_, join.right.unnest, make_column(input.alias, join.right.column), context_));
+  HW_ASSIGN(result_, unnest_relation(result_, join.right, context_));
   HW_ASSIGN(result_, filter_relation(result_, terms, "WHERE", context_));
   return {};
 }
@@ -349,7 +377,12 @@ SqlResult<void> FromClause::join_inputs() {
   std::vector<Exprs> terms(inputs_.size() + 1);  // by input, then after all joins
   for (const ExprPtr& term : and_terms(query_.where))
     terms[moves_into_join(term) ? last_input_of(term) : inputs_.size()].push_back(term);
-  HW_ASSIGN(result_, filter_relation(inputs_[0].relation, terms[0], "WHERE", context_));
+  result_ = inputs_[0].relation;
+  if (!result_) {
+    HW_ASSIGN(query_.from.unnest, resolve_scalar(query_.from.unnest, "UNNEST"));
+    HW_ASSIGN(result_, unnest_relation(share({.operation = RelationNode::OneRow{}}), query_.from, context_));
+  }
+  HW_ASSIGN(result_, filter_relation(result_, terms[0], "WHERE", context_));
   for (std::size_t i = 1; i < inputs_.size(); ++i) HW_TRY(join_input(i, terms[i]));
   const Exprs joined_key =
       result_->keys.empty() || result_->keys[0].columns.empty() ? Exprs() : result_->keys[0].columns[0];

@@ -62,6 +62,7 @@ class FromClause {
   std::size_t last_input_of(const ExprPtr& term) const;
   SqlResult<void> join_records();
   bool moves_into_join(const ExprPtr& term) const;
+  SqlResult<RelationPtr> join_condition_subqueries(RelationPtr right, Exprs& terms);
   SqlResult<void> join_input(std::size_t index, const Exprs& moved);
   void add_domain();
   SqlResult<void> order_joins();

@@ -6,7 +6,7 @@
 
 namespace highwater::sql {
 
-NameScope::NameScope(const std::vector<AliasedSource>& sources) {
+NameScope::NameScope(const std::vector<AliasedSource>& sources, const OuterNames* enclosing) : enclosing_(enclosing) {
   for (const auto& [alias, source] : sources) {
     aliases_[alias] = alias;
     aliases_.emplace(source->name, alias);
@@ -35,6 +35,7 @@ SqlResult<std::string> NameScope::resolve_qualifier(const std::string& qualifier
 SqlResult<ExprPtr> NameScope::resolve_column(const Expr& column, std::string_view clause) const {
   if (const auto outer = outer_.empty() ? outer_.end() : outer_.find(to_sql(column)); outer != outer_.end())
     return outer->second;
+  if (ExprPtr value = enclosing_ != nullptr && !covers(column) ? (*enclosing_)(column) : nullptr) return value;
   std::string alias;
   if (!column.qualifier.empty()) {
     HW_ASSIGN(alias, resolve_qualifier(column.qualifier, column.position));
@@ -82,6 +83,10 @@ std::vector<ExprPtr> columns_in(const std::vector<ExprPtr>& expressions) {
   std::vector<ExprPtr> columns;
   for (const ExprPtr& expr : expressions) collect_columns(expr, columns);
   return columns;
+}
+
+bool has_outer_value(const ExprPtr& expr) {
+  return expr->kind == ExprKind::outer_value || std::ranges::any_of(expr->args, has_outer_value);
 }
 
 bool contains_expr(const std::vector<ExprPtr>& expressions, const Expr& expr) {

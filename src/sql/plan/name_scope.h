@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
@@ -17,9 +18,12 @@ struct AliasedSource {
   SourcePtr source;
 };
 
+// Gives a subquery a value of the enclosing row for a column, or null if that has none either.
+using OuterNames = std::function<ExprPtr(const Expr& column)>;
+
 class NameScope {
  public:
-  explicit NameScope(const std::vector<AliasedSource>& sources);
+  explicit NameScope(const std::vector<AliasedSource>& sources, const OuterNames* enclosing = nullptr);
 
   void add_alias(const std::string& alias) { aliases_[alias] = alias; }
   // Lets a source's name stand for its alias, unless it is an alias itself.
@@ -43,11 +47,13 @@ class NameScope {
   std::map<std::string, std::string> aliases_;           // by alias and by source name
   std::map<std::string, std::set<std::string>> owners_;  // aliases by column name
   std::map<std::string, ExprPtr> outer_;
+  const OuterNames* enclosing_;
 };
 
 // Appends the column references of `expr`, which may be null.
 void collect_columns(const ExprPtr& expr, std::vector<ExprPtr>& out);
 std::vector<ExprPtr> columns_in(const std::vector<ExprPtr>& expressions);
+bool has_outer_value(const ExprPtr& expr);
 bool contains_expr(const std::vector<ExprPtr>& expressions, const Expr& expr);
 
 }  // namespace highwater::sql

@@ -127,8 +127,25 @@ struct RelationNode {
   // The row has some expressions over the input, and then a generated key.
   struct Identity {};
 
+  // The rest is only in pull queries.
+  // Runs inputs[1] for each row of inputs[0], and appends the values of its one column as an ARRAY.
+  struct Apply {
+    Exprs arguments;  // over inputs[0]
+    Exprs values;     // the ExprKind::outer_value of each argument
+    std::optional<std::int64_t> limit;
+  };
+  // The rows of the last iteration of a Recursion.
+  struct Iteration {
+    std::shared_ptr<std::vector<std::vector<Value>>> rows;
+  };
+  // The rows of inputs[0], and then those of inputs[1] until it has none. All three have the columns of `row`.
+  struct Recursion {
+    Iteration last;
+    bool is_distinct = false;
+  };
+
   std::variant<OneRow, Read, Filter, Project, Explode, Rekey, Sort, Join, Group, Rank, Over, Windows, Union, TimeFilter,
-               Identity>
+               Identity, Apply, Iteration, Recursion>
       operation;
   std::vector<RelationPtr> inputs;
   Layout row;
@@ -143,6 +160,7 @@ struct RelationNode {
 };
 
 struct OuterReferenceCache;
+struct RecursiveName;
 
 struct RelationContext {
   const Catalog& catalog;
@@ -154,6 +172,8 @@ struct RelationContext {
   bool needs_stream = false;
   bool allows_cross_join = false;
   OuterReferenceCache* outer_references = nullptr;  // set by resolve_select()
+  const OuterNames* enclosing = nullptr;            // in a subquery that runs for each row
+  const RecursiveName* recursion = nullptr;         // the innermost one
 
   Scope scope(const Layout& row) const;
   // Also refuses functions such as RANDOM on rows that change.

@@ -36,6 +36,8 @@ SqlResult<std::vector<Type>> union_types(const std::vector<BoundQuery>& branches
       types[i] = *common;
     }
   }
+  for (Type& type : types)
+    if (type.is(TypeKind::null) && is_postgres_pull(context)) type = TypeKind::string;
   return types;
 }
 
@@ -111,6 +113,11 @@ SqlResult<BoundQuery> unite(const std::vector<BoundQuery>& branches, const Relat
     node.changes = node.changes || input->changes;
   }
   node.row = node.inputs[0]->row;
+  // A system type holds only if all branches have it.
+  if (context.catalog.system != nullptr) {
+    node.row = {};
+    for (std::size_t i = 0; i < names.size(); ++i) node.row.add(names[i], types[i]);
+  }
   // A stream keeps the key that all branches have in the same columns.
   for (const RowKey& key : node.inputs[0]->keys) {
     Exprs columns;
@@ -164,13 +171,21 @@ SqlResult<Membership> test_membership(const RelationPtr& input, const ExprPtr& v
                                                                   is_unknown, make_expr({}), truth("false")})};
 }
 
-SqlResult<RelationPtr> unnest_relation(const RelationPtr& input, const ExprPtr& array, const ExprPtr& column,
+SqlResult<RelationPtr> unnest_relation(const RelationPtr& input, const Relation& unnest,
                                        const RelationContext& context) {
+  const Position at = unnest.unnest->position;
   Exprs columns = input->row.expressions();
   Exprs names = columns;
-  columns.push_back(make_call("EXPLODE", {array}, array->position));
-  names.push_back(column);
-  HW_ASSIGN(const RelationPtr exploded, explode_relation(input, {columns.back()}, context));
+  Exprs calls{make_call("EXPLODE", {unnest.unnest}, at)};
+  names.push_back(make_column(unnest.alias, unnest.column));
+  if (!unnest.ordinality.empty()) {
+    HW_ASSIGN(const ExprPtr one, cast_to(make_literal(ExprKind::integer_literal, "1"), TypeKind::bigint));
+    const ExprPtr count = make_call("ARRAY_LENGTH", {unnest.unnest}, at);
+    calls.push_back(make_call("EXPLODE", {make_call("SERIES_ARRAY", {one, count}, at)}, at));
+    names.push_back(make_column(unnest.alias, unnest.ordinality));
+  }
+  columns.insert(columns.end(), calls.begin(), calls.end());
+  HW_ASSIGN(const RelationPtr exploded, explode_relation(input, calls, context));
   return project_relation(exploded, columns, names, context);
 }
 

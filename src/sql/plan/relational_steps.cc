@@ -115,7 +115,7 @@ class StepBuilder {
     return flow;
   }
 
-  // Rekey belongs to ksqlDB's rules, and Sort and OneRow to pull queries.
+  // Rekey belongs to ksqlDB's rules, and Sort, OneRow, Apply and recursions to pull queries.
   static SqlResult<Flow> build(const auto&, const RelationNode&, const Exprs&) {
     return invalid("The query has an operator that cannot run continuously.");
   }

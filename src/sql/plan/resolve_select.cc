@@ -181,7 +181,7 @@ class SelectResolver {
     const Exprs parts = find_all(results, [&](const Expr& it) { return it.kind == ExprKind::column || is_known(it); });
     for (const FromClause::Input& input : from_.inputs()) {
       const auto* read = input.relation ? std::get_if<RelationNode::Read>(&input.relation->operation) : nullptr;
-      if (read == nullptr || read->from.source->kind != SourceKind::table || read->from.source->window) continue;
+      if (read == nullptr || read->from.source->kind != SourceKind::table || read->from.source->window || read->from.source->is_system) continue;
       const auto is_grouped = [&](const Column& key) { return is_known(*make_column(input.alias, key.name)); };
       if (!std::ranges::all_of(read->from.source->columns_of(RecordPart::key), is_grouped)) continue;
       for (const ExprPtr& part : parts)
@@ -214,8 +214,12 @@ class SelectResolver {
       if (query_.having) return invalid("HAVING needs a GROUP BY clause.", query_.having->position);
       if (query_.window) return invalid("WINDOW needs a GROUP BY clause or an aggregate.", query_.window->position);
     }
-    for (const ExprPtr& call : aggregates_)
+    for (const ExprPtr& call : aggregates_) {
       for (const ExprPtr& arg : call->args) HW_TRY(check_scalar(arg, "an argument of " + call->text));
+      // By the standard, it would aggregate the outer rows.
+      if (has_outer_value(call) && columns_in({call}).empty())
+        return invalid("An aggregate in a subquery cannot have only outer columns.", call->position);
+    }
     if (context_.rules.has_ksql_groups) HW_TRY(check_ksql_groups(query_, results, *result_, context_));
     if (query_.group_by.empty() && aggregates_.empty()) return {};
     for (const ExprPtr& column : columns_in(query_.group_by)) {
@@ -357,7 +361,7 @@ class SelectResolver {
   Query query_;  // gets resolved clauses
   const RelationContext& context_;
   const Enclosing* outer_;
-  NameScope names_{std::vector<AliasedSource>()};
+  NameScope names_{{}, context_.enclosing};
   std::vector<ResultColumn> columns_;
   std::vector<SortItem> order_;
   Exprs aggregates_;
@@ -381,7 +385,7 @@ SqlResult<const OuterReferences*> find_outer_references(const Query& query, cons
 
 SqlResult<BoundQuery> resolve_subquery(const Query& query, const RelationContext& context, const Enclosing& outer) {
   if (query.union_all.empty()) return SelectResolver(query, context, &outer).resolve();
-  const Enclosing of_branch{.is_shared = outer.is_shared};
+  const Enclosing of_branch{.is_shared = outer.is_shared, .is_branch = true};
   std::vector<BoundQuery> branches;
   HW_ASSIGN(branches.emplace_back(), SelectResolver(query, context, &of_branch).resolve());
   for (const auto& branch : query.union_all) {

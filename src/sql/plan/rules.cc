@@ -178,6 +178,11 @@ bool combines_rows(const Query& query) {
 std::string_view extension_in(const Query& query, const Catalog& catalog, const Properties& properties, QueryUse use,
                               PlanVersion version) {
   if ((use == QueryUse::pull || !query.session_zone.empty()) && combines_rows(query)) return "it combines rows";
+  const auto is_system = [&](const Relation& relation) {
+    const SourcePtr source = catalog.find_source(relation.name);
+    return source && source->is_system;
+  };
+  if (catalog.system != nullptr && std::ranges::any_of(named_sources(query), is_system)) return "it reads the catalog";
   // A view may have a NULL key, which ksqlDB's operators lack.
   if (use != QueryUse::pull && reads_view(query, catalog)) return "it reads a view";
   if (const std::string_view cause = standard_syntax(query, catalog, version); !cause.empty()) return cause;

@@ -55,6 +55,7 @@ class SelectList {
   bool is_free(const std::string& name) const { return names_.count(name) == 0 && !taken_.contains(name); }
 
   std::string name_of(const Expr& expr, bool is_from_star = false) {
+    if (expr.kind == ExprKind::column && is_postgres_pull(context_)) return expr.text;
     if (expr.kind == ExprKind::column) {
       const bool is_plain = context_.use == QueryUse::pull || context_.rules.is_view
                                 ? !taken_.contains(expr.text)
@@ -66,6 +67,8 @@ class SelectList {
   }
 
   SqlResult<void> add_column(const std::string& name, const ExprPtr& expr, Position at) {
+    if (taken_.contains(name) && is_postgres_pull(context_))
+      return add_column(fmt::format("{}{}{}", name, repeated_name_mark, columns_.size()), expr, at);
     if (!taken_.insert(name).second)
       return invalid(fmt::format("The result has two columns named {}. Rename one with AS.", quote_identifier(name)),
                      at);
@@ -114,10 +117,14 @@ class SelectList {
 
   SqlResult<void> add_item(const SelectItem& item) {
     if (item.kind == SelectItem::Kind::all_columns) return add_star(item);
-    HW_ASSIGN(const ExprPtr expr, names_.resolve(item.expr, "SELECT"));
+    HW_ASSIGN(ExprPtr expr, names_.resolve(item.expr, "SELECT"));
+    if (expr->kind == ExprKind::null_literal && is_postgres_pull(context_) && (outer_ == nullptr || !outer_->is_branch)) {
+      HW_ASSIGN(expr, cast_to(expr, TypeKind::string));
+    }
     if (item.kind == SelectItem::Kind::all_fields) return add_fields(expr, item.position);
-    // A FULL JOIN with USING makes a call of a column.
-    const bool is_merged = item.expr->kind == ExprKind::column && expr->kind == ExprKind::call;
+    // A FULL JOIN with USING makes a call of a column, and the enclosing query a value.
+    const bool is_merged = item.expr->kind == ExprKind::column &&
+                           (expr->kind == ExprKind::call || expr->kind == ExprKind::outer_value);
     const std::string name = !item.alias.empty() ? item.alias : name_of(is_merged ? *item.expr : *expr);
     const bool has_own_name = expr->kind == ExprKind::column && expr->text == name;
     if (!is_system_column(name) ||

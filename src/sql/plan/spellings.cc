@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "sql/functions/system_functions.h"
 #include "sql/plan/standard_relations.h"
 #include "sql/syntax/parser.h"
 
@@ -33,6 +34,8 @@ bool has_pattern_after_text(const Expr& expr, const RelationContext& context) {
 
 ExprPtr respelled_column(const ExprPtr& column, const NameScope& names, const RelationContext& context) {
   if (names.count(column->text) > 0) return column;
+  if (context.catalog.system != nullptr && is_session_keyword(*column))
+    return make_call(column->text, {}, column->position);
   if (column->qualifier.empty() && column->text == "CURRENT_TIMESTAMP") return make_call("NOW", {}, column->position);
   if (column->qualifier.empty() && column->text == "CURRENT_DATE" && names.count("current_date") == 0)
     return cast_to(make_call("NOW", {}, column->position), TypeKind::date).value_or(column);
@@ -65,6 +68,21 @@ ExprPtr as_interval_literal(const Expr& expr) {
   return make_expr(std::move(interval));
 }
 
+// `x = ANY (array)`, and the functions that return rows. Null for other expressions.
+ExprPtr as_array_operation(const Expr& expr, const Catalog& catalog) {
+  const auto calls = [&](const Expr& call, std::string_view name) {
+    return call.kind == ExprKind::call && call.text == name && !catalog.functions.contains(name);
+  };
+  for (const auto& [name, array] : {std::pair{"GENERATE_SUBSCRIPTS", "SUBSCRIPT_ARRAY"}, {"_PG_EXPANDARRAY", "NUMBERED_ARRAY"}})
+    if (calls(expr, name)) return make_call("EXPLODE", {make_call(array, expr.args, expr.position)}, expr.position);
+  if (expr.kind != ExprKind::comparison || expr.args[1]->args.size() != 1) return nullptr;
+  const Expr& right = *expr.args[1];
+  if (calls(right, "ANY") || calls(right, "SOME")) return make_any(expr.text, expr.args[0], right.args[0]);
+  if (!calls(right, "ALL")) return nullptr;
+  return make_operator(ExprKind::logical_not,
+                       {make_any(std::string(opposite_comparison(expr.text)), expr.args[0], right.args[0])});
+}
+
 ExprPtr respelled(const ExprPtr& expr, const NameScope& names, const RelationContext& context) {
   return rewrite(expr, [&](const ExprPtr& node) -> ExprPtr {
     if (node->kind == ExprKind::call && !node->args.empty() && node->args[0]->kind == ExprKind::interval_unit &&
@@ -74,6 +92,9 @@ ExprPtr respelled(const ExprPtr& expr, const NameScope& names, const RelationCon
     if (node->kind == ExprKind::column) return respelled_column(node, names, context);
     if (const ExprPtr interval = context.rules.expressions.postgres_types ? as_interval_literal(*node) : nullptr)
       return respelled(interval, names, context);
+    if (const ExprPtr operation =
+            context.rules.expressions.postgres_functions ? as_array_operation(*node, context.catalog) : nullptr)
+      return respelled(operation, names, context);
     if (std::string distinction = distinction_of(*node, context.rules.expressions); !distinction.empty()) {
       Expr marked = *node;
       marked.qualifier = std::move(distinction);
@@ -115,7 +136,14 @@ void respell(Query& query, const NameScope& names, const RelationContext& contex
     if (expr->kind != ExprKind::column || std::ranges::count(query.select, expr->text, &SelectItem::alias) == 0)
       replace(expr);
   };
-  for (SelectItem& item : query.select) replace(item.expr);
+  for (SelectItem& item : query.select) {
+    const ExprPtr written = item.expr;
+    replace(item.expr);
+    if (is_postgres_pull(context) && item.kind == SelectItem::Kind::expression && item.alias.empty() &&
+        item.expr->kind != ExprKind::column && !is_system_column(implicit_name(written)))
+      item.alias = implicit_name(written);
+  }
+  replace(query.from.unnest);
   for (Join& join : query.joins)
     for (ExprPtr* expr : {&join.condition, &join.right.as_of, &join.right.unnest}) replace(*expr);
   replace(query.where);

@@ -48,11 +48,23 @@ struct Membership {
 // The columns that it adds have the qualifier `alias`.
 SqlResult<Membership> test_membership(const RelationPtr& input, const ExprPtr& value, const BoundQuery& subquery,
                                       const std::string& alias, MembershipUse use, const RelationContext& context);
-// Appends the elements of an array as `column`.
-SqlResult<RelationPtr> unnest_relation(const RelationPtr& input, const ExprPtr& array, const ExprPtr& column,
+// Appends the columns of UNNEST, whose array is resolved.
+SqlResult<RelationPtr> unnest_relation(const RelationPtr& input, const Relation& unnest,
                                        const RelationContext& context);
 SqlResult<RelationPtr> identity_relation(const RelationPtr& input, const Exprs& columns, const ExprPtr& key,
                                          const RelationContext& context);
+
+// recursion.cc
+// A name of WITH RECURSIVE, while the part of its query that reads it is resolved.
+struct RecursiveName {
+  std::string name;
+  Columns columns;
+  RelationNode::Iteration last;
+  const RecursiveName* outer = nullptr;
+};
+// For a recursive relation with its query, and for one without.
+SqlResult<BoundQuery> resolve_recursion(const Relation& relation, const RelationContext& context);
+SqlResult<RelationPtr> iteration_relation(const Relation& relation, const RelationContext& context);
 
 // time_filter.cc
 // Whether it has a call of NOW(), PROCTIME() or MZ_NOW().
@@ -63,6 +75,10 @@ SqlResult<RelationPtr> time_filter_relation(const RelationPtr& input, Exprs& ter
 SqlResult<void> check_clock_terms(const RelationNode& node, const Catalog& catalog);
 
 // spellings.cc
+// Whether selected expressions get PostgreSQL's names, which may repeat, and subqueries have all its forms.
+inline bool is_postgres_pull(const RelationContext& context) {
+  return context.use == QueryUse::pull && context.rules.has_postgres_clauses;
+}
 // Whether the call has a name from other dialects, for which respell() substitutes ours.
 bool is_function_synonym(const Expr& expr, const Catalog& catalog);
 // Substitutes in the clauses of one SELECT. Columns and defined functions keep their meaning.

@@ -99,6 +99,58 @@ SqlResult<ExprPtr> SubqueryPlanner::replace_subqueries(ExprPtr expr, std::string
 }
 
 SqlResult<Membership> SubqueryPlanner::join(const Expr& written, MembershipUse use, std::string_view clause) {
+  if (written.kind == ExprKind::scalar_query && !written.text.empty()) {
+    if (is_postgres_pull(context_)) return apply(written);
+    return invalid("ARRAY(SELECT ...) needs a pull query over PostgreSQL's protocol. Use ARRAY_AGG.", written.position);
+  }
+  const RelationPtr rows = rows_;
+  const RelationPtr domain_source = domain_source_;
+  SqlResult<Membership> joined = decorrelate(written, use, clause);
+  if (joined || !is_postgres_pull(context_)) return joined;
+  rows_ = rows;
+  domain_source_ = domain_source;
+  return apply(written);
+}
+
+SqlResult<Membership> SubqueryPlanner::apply(const Expr& written) {
+  RelationNode::Apply operation;
+  const OuterNames enclosing = [&](const Expr& column) -> ExprPtr {
+    const ExprPtr argument = resolve_outer(make_expr(column)).value_or(nullptr);
+    const BoundExpr bound = argument ? context_.bind(argument, *rows_).value_or(BoundExpr()) : BoundExpr();
+    if (!bound) return nullptr;
+    for (std::size_t i = 0; i < operation.arguments.size(); ++i)
+      if (same_expr(*operation.arguments[i], *argument)) return operation.values[i];
+    operation.arguments.push_back(argument);
+    return operation.values.emplace_back(make_expr({.kind = ExprKind::outer_value,
+                                                    .text = std::to_string(operation.arguments.size()),
+                                                    .position = column.position,
+                                                    .outer = std::make_shared<OuterValue>(bound.type())}));
+  };
+  RelationContext inner = context_;
+  inner.enclosing = &enclosing;
+  HW_ASSIGN(const BoundQuery bound, resolve_subquery(*written.query, inner, {}));
+  const bool is_exists = written.kind == ExprKind::exists_query;
+  const bool is_value = written.kind == ExprKind::scalar_query && written.text.empty();
+  if (!is_exists && bound.analysis.columns.size() != 1)
+    return invalid("This subquery must select one column.", written.position);
+  if (is_exists || is_value) operation.limit = is_exists ? 1 : 2;
+  const ExprPtr selected = is_exists ? make_literal(ExprKind::boolean_literal, "true") : bound.analysis.columns[0].expr;
+  const ExprPtr all = make_column(fmt::format("$SUB{}", ++count_), "ROWS", written.position);
+  HW_ASSIGN(const RelationPtr values, project_relation(bound.input, {selected}, {all}, context_));
+  RelationNode node = above(rows_, std::move(operation));
+  node.inputs.push_back(values);
+  node.row.add(all, Type::array(values->row.type(0)));
+
+  const ExprPtr one = make_literal(ExprKind::integer_literal, "1");
+  const ExprPtr count = make_call("ARRAY_LENGTH", {all});
+  ExprPtr result = all;
+  if (is_exists) result = make_operator(ExprKind::comparison, {count, one}, "=");
+  if (is_value) result = make_operator(ExprKind::single_value, {make_operator(ExprKind::subscript, {all, one}), count});
+  if (written.kind == ExprKind::in_query) result = make_any(written.text.empty() ? "=" : written.text, written.args[0], all);
+  return Membership{share(std::move(node)), result};
+}
+
+SqlResult<Membership> SubqueryPlanner::decorrelate(const Expr& written, MembershipUse use, std::string_view clause) {
   const bool is_filtering_in = written.kind == ExprKind::in_query && written.text.empty() && clause == "WHERE" &&
                                (context_.use == QueryUse::pull || !columns_in(written.args).empty());
   RelationContext inner = context_;

@@ -2,7 +2,8 @@
 //
 // A subquery that reads the outer row only in equalities of its WHERE is computed for each value of their inner sides.
 // Any other gets a further input, its domain: the distinct values of the outer columns that it reads. See Neumann and
-// Kemper, "Unnesting Arbitrary Queries" (2015).
+// Kemper, "Unnesting Arbitrary Queries" (2015). What neither can do, a pull query of PostgreSQL's clients runs for each
+// outer row.
 #pragma once
 
 #include <map>
@@ -24,6 +25,7 @@ struct Enclosing {
   bool is_expression = false;  // then groups and OVER also apply within those values
   RelationPtr domain;          // has the columns `correlated`; may be null
   Exprs domain_names;          // what the subquery calls them
+  bool is_branch = false;      // of a union, which gives a NULL its type
 };
 
 // The columns that none of a subquery's own sources has.
@@ -70,7 +72,9 @@ bool contains_subquery(const ExprPtr& expr);
 class SubqueryPlanner {
  public:
   SubqueryPlanner(RelationPtr& rows, const NameScope& names, const RelationContext& context)
-      : rows_(rows), names_(names), context_(context) {}
+      : rows_(rows), names_(names), context_(context) {
+    context_.enclosing = nullptr;  // in a joined subquery, it would hide the names of this query
+  }
 
   // The terms and expressions are resolved.
   SqlResult<void> filter(const Exprs& terms, std::string_view clause);
@@ -81,6 +85,8 @@ class SubqueryPlanner {
   void start_clause();
   SqlResult<ExprPtr> replace_subqueries(ExprPtr expr, std::string_view clause);
   SqlResult<Membership> join(const Expr& written, MembershipUse use, std::string_view clause);
+  SqlResult<Membership> decorrelate(const Expr& written, MembershipUse use, std::string_view clause);
+  SqlResult<Membership> apply(const Expr& written);
   SqlResult<ExprPtr> resolve_outer(const ExprPtr& expr) const;
   SqlResult<RelationPtr> domain_of(const Exprs& columns, const RelationContext& context);
   SqlResult<KeyedSubquery> resolve(ExprKind kind, const OuterReferences& references, const Exprs& outer_columns,
@@ -88,7 +94,7 @@ class SubqueryPlanner {
 
   RelationPtr& rows_;
   const NameScope& names_;
-  const RelationContext& context_;
+  RelationContext context_;
   RelationPtr domain_source_;              // an input of `rows_`, or null
   std::map<std::string, ExprPtr> values_;  // by their text
   std::size_t count_ = 0;

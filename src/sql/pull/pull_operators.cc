@@ -306,17 +306,15 @@ const std::vector<Row>& PullState::shared_rows(std::size_t id, const std::functi
   const auto [entry, is_new] = shared_.try_emplace(id);
   std::vector<Row>& rows = entry->second;
   if (!is_new) return rows;
-  read_all([&](RowView row) {
-    const std::size_t bytes = row_bytes(rows.emplace_back(row.begin(), row.end()));
-    shared_bytes_ += bytes;
-    return resize(0, bytes);
-  });
+  read_all([&](RowView row) { return resize(0, row_bytes(rows.emplace_back(row.begin(), row.end()))); });
   return rows;
 }
 
-void PullState::release_shared() {
-  shared_.clear();
-  resize(std::exchange(shared_bytes_, 0), 0);
+void PullState::release_shared(std::size_t first, std::size_t end) {
+  std::size_t bytes = 0;
+  for (auto entry = shared_.lower_bound(first); entry != shared_.end() && entry->first < end; entry = shared_.erase(entry))
+    for (const Row& row : entry->second) bytes += row_bytes(row);
+  resize(bytes, 0);
 }
 
 bool PullState::test(const BoundExpr& predicate, RowView row) {
@@ -334,6 +332,25 @@ void PullState::evaluate(const BoundExprs& expressions, RowView row, Row& values
 RowSource share_rows(RowSource input, std::size_t id) {
   return [source = std::make_shared<RowSource>(std::move(input)), id](PullState& state, const RowVisitor& visit) {
     for (const Row& row : state.shared_rows(id, [&](const RowVisitor& hold) { (*source)(state, hold); }))
+      if (!state.step() || !visit(row)) return;
+  };
+}
+
+RowSource unshare_rows(RowSource input, std::size_t first, std::size_t end) {
+  return [input = std::move(input), first, end](PullState& state, const RowVisitor& visit) {
+    input(state, visit);
+    state.release_shared(first, end);
+  };
+}
+
+RowSource look_up_rows(RowSource input, std::size_t id, BoundExpr value) {
+  return [input = std::move(input), id, value = BoundExprs{std::move(value)}](PullState& state, const RowVisitor& visit) {
+    const std::vector<Row>& rows = state.shared_rows(id, [&](const RowVisitor& hold) { input(state, hold); });
+    Row wanted;
+    state.evaluate(value, {}, wanted);
+    const SortKey keys[] = {{}};
+    const auto precedes = [&](const Row& first, const Row& second) { return row_precedes(keys, first, second); };
+    for (const Row& row : std::ranges::equal_range(rows, wanted, precedes))
       if (!state.step() || !visit(row)) return;
   };
 }
@@ -442,6 +459,61 @@ RowSource over_rows(RowSource input, BoundExprs partition, std::vector<SortKey> 
       std::vector<Row> rows = sorted.take();
       if (!append_over(state, function, keys, rows)) return;
       for (const Row& row : rows)
+        if (!state.step() || !visit(row)) return;
+    }
+  };
+}
+
+// It holds its input, so that no table is read during the scan of another.
+RowSource apply_rows(RowSource input, BoundExprs arguments, std::vector<std::shared_ptr<OuterValue>> values,
+                     RowSource inner) {
+  return [input = std::move(input), arguments = std::move(arguments), values = std::move(values),
+          inner = std::move(inner)](PullState& state, const RowVisitor& visit) {
+    HeldBytes held(state);
+    std::vector<Row> rows;
+    input(state, [&](RowView row) { return held.add(row_bytes(rows.emplace_back(row.begin(), row.end()))); });
+    Row current, previous;
+    Value result;
+    std::size_t result_bytes = 0;
+    for (Row& stored : rows) {
+      Row row = std::move(stored);
+      state.evaluate(arguments, row, current);
+      if (state.is_ok() && (result.is_null() || current != previous)) {
+        for (std::size_t i = 0; i < values.size(); ++i) values[i]->value = current[i];
+        held.change(std::exchange(result_bytes, 0), 0);
+        Row items;
+        inner(state, [&](RowView found) {
+          const std::size_t bytes = items.emplace_back(found[0]).memory_bytes();
+          result_bytes += bytes;
+          return held.add(bytes);
+        });
+        result = Value::array(std::move(items));
+        previous = current;
+      }
+      row.push_back(result);
+      if (!state.step() || !visit(row)) return;
+    }
+  };
+}
+
+RowSource recurse_rows(RowSource first, RowSource next, std::shared_ptr<std::vector<Row>> last, bool is_distinct) {
+  return [first = std::move(first), next = std::move(next), last = std::move(last), is_distinct](
+             PullState& state, const RowVisitor& visit) {
+    HeldBytes held(state);
+    std::unordered_set<Row, RowHash> seen;
+    std::size_t last_bytes = 0;
+    for (const RowSource* input = &first; input == &first || !last->empty(); input = &next) {
+      std::vector<Row> rows;
+      std::size_t bytes = 0;
+      (*input)(state, [&](RowView row) {
+        if (is_distinct && !seen.emplace(row.begin(), row.end()).second) return true;
+        const std::size_t size = row_bytes(rows.emplace_back(row.begin(), row.end()));
+        bytes += size;
+        return held.add(is_distinct ? 2 * size + hash_entry_bytes : size);
+      });
+      held.change(std::exchange(last_bytes, bytes), 0);
+      *last = std::move(rows);
+      for (const Row& row : *last)
         if (!state.step() || !visit(row)) return;
     }
   };

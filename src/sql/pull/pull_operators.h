@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -59,7 +60,8 @@ class PullState {
   void read(std::size_t scan, const RowVisitor& visit);
   // Calls `read_all` only the first time, and holds its rows until release_shared().
   const std::vector<Row>& shared_rows(std::size_t id, const std::function<void(const RowVisitor&)>& read_all);
-  void release_shared();
+  // Those with ids from `first` to before `end`.
+  void release_shared(std::size_t first = 0, std::size_t end = SIZE_MAX);
   // An expression that fails ends the query.
   bool test(const BoundExpr& predicate, RowView row);
   void evaluate(const BoundExprs& expressions, RowView row, Row& values);
@@ -74,7 +76,6 @@ class PullState {
   std::uint64_t steps_ = 0;
   std::size_t bytes_ = 0;
   std::map<std::size_t, std::vector<Row>> shared_;
-  std::size_t shared_bytes_ = 0;
   std::string error_;
   SqlResult<void> result_;
 };
@@ -83,6 +84,10 @@ using RowSource = std::function<void(PullState&, const RowVisitor&)>;
 
 // All readers get the same rows, even while the tables change.
 RowSource share_rows(RowSource input, std::size_t id);
+// For an input that runs many times. Releases these shared rows after each run.
+RowSource unshare_rows(RowSource input, std::size_t first, std::size_t end);
+// Shares rows that are sorted by their first column, and visits those in which it equals the value.
+RowSource look_up_rows(RowSource input, std::size_t id, BoundExpr value);
 RowSource filter_rows(RowSource input, BoundExpr predicate);
 RowSource project_rows(RowSource input, BoundExprs columns);
 RowSource concatenate_rows(std::vector<RowSource> inputs);
@@ -98,6 +103,12 @@ RowSource sort_rows(RowSource input, std::vector<SortKey> keys, std::optional<st
 RowSource rank_rows(RowSource input, BoundExprs partition, std::vector<SortKey> keys, std::int64_t limit);
 // Appends the function's result.
 RowSource over_rows(RowSource input, BoundExprs partition, std::vector<SortKey> keys, OverFunction function);
+
+// Sets the values from each row, runs `inner`, and appends its first column as an array.
+RowSource apply_rows(RowSource input, BoundExprs arguments, std::vector<std::shared_ptr<OuterValue>> values,
+                     RowSource inner);
+// `next` reads `last`, which has the rows of the iteration before.
+RowSource recurse_rows(RowSource first, RowSource next, std::shared_ptr<std::vector<Row>> last, bool is_distinct);
 
 struct PullCall {
   BoundAggregate aggregate;

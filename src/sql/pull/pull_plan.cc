@@ -245,6 +245,7 @@ SqlResult<void> check_pull_clauses(const Query& query, const Catalog& catalog) {
       {query.from.window.has_value(), "TUMBLE or HOP"},
       {query.from.as_of != nullptr, "FOR SYSTEM_TIME"},
       {!query.has_from(), "a SELECT without FROM"},
+      {query.from.unnest || query.from.is_recursive, "a function or a recursive query in FROM"},
       {!find_all(expressions, is_over).empty(), "OVER"},
       {!find_all(expressions, [](const Expr& expr) { return expr.query != nullptr; }).empty(),
        "a subquery in an expression"},
@@ -281,6 +282,7 @@ SqlResult<PullPlan> plan_scan(const AliasedSource& from, const std::vector<Resul
   if (where) {
     scope.rules = scope.rules.standard();  // so that a query has the rows that COUNT(*) counts
     HW_ASSIGN(plan.where, bind_predicate(*where, scope, "WHERE"));
+    if (plan.table->is_system) return plan;
     const KeyFinder finder(plan.table->columns_of(RecordPart::key), scope.rules);
     HW_ASSIGN(const KeyPatterns patterns, finder.patterns(*where));
     plan.keys = complete_keys(patterns);
@@ -290,7 +292,7 @@ SqlResult<PullPlan> plan_scan(const AliasedSource& from, const std::vector<Resul
     is_range = !plan.table->window && finder.is_one_string() && finder.count_ranges(*where) == 1;
     narrow_windows(*where, scope.rules, plan);
   }
-  if (plan.keys || policy.allows_table_scan || (is_range && policy.allows_range_scan)) return plan;
+  if (plan.keys || plan.table->is_system || policy.allows_table_scan || (is_range && policy.allows_range_scan)) return plan;
   return invalid(
       "This query needs a table scan. Compare every key column with a value, or set "
       "ksql.query.pull.table.scan.enabled=true.",

@@ -97,6 +97,44 @@ class PullTreeBuilder {
   SqlResult<Flow> scan(const RelationNode& node, const Exprs& conditions, Exprs used) {
     if (const auto* filter = std::get_if<RelationNode::Filter>(&node.operation))
       return scan(*node.inputs[0], followed_by({filter->condition}, conditions), std::move(used));
+    return repetitions_ > 0 ? held_scan(node, conditions, used) : read_once(node, conditions, std::move(used));
+  }
+
+  // In a part that runs many times, a table is read once, and an equality with the enclosing row finds its rows.
+  SqlResult<Flow> held_scan(const RelationNode& node, const Exprs& conditions, const Exprs& used) {
+    Exprs fixed, varying, wanted;
+    for (const ExprPtr& term : and_terms(conjunction(conditions))) (has_outer_value(term) ? varying : fixed).push_back(term);
+    for (const std::size_t index : node.row.used_by(followed_by(used, varying))) wanted.push_back(node.row.expr(index));
+    const std::size_t id = SIZE_MAX - 1 - scans_.size();  // apart from those of shared_
+    HW_ASSIGN(Flow flow, read_once(node, fixed, wanted));
+    if (const auto [column, value] = find_lookup(varying, flow.row); column) {
+      HW_ASSIGN(std::vector<SortKey> keys, make_sortable(flow, {{column}}, wanted));
+      flow.rows = look_up_rows(sort_rows(std::move(flow.rows), std::move(keys), std::nullopt), id, value);
+    } else {
+      flow.rows = share_rows(std::move(flow.rows), id);
+    }
+    if (varying.empty()) return flow;
+    HW_ASSIGN(BoundExpr predicate, bind_predicate(*conjunction(varying), context_.scope(flow.row), "WHERE"));
+    flow.rows = filter_rows(std::move(flow.rows), std::move(predicate));
+    return flow;
+  }
+
+  // A column of integers or strings, and the value that it must have. The column is null if there is none.
+  std::pair<ExprPtr, BoundExpr> find_lookup(const Exprs& terms, const Layout& row) const {
+    const auto is_whole = [](const Type& type) { return type.is(TypeKind::integer) || type.is(TypeKind::bigint); };
+    for (const auto& [op, left, right] : comparisons_in(terms)) {
+      for (const auto& [column, other] : {std::pair{left, right}, {right, left}}) {
+        if (op != "=" || column->kind != ExprKind::column) continue;
+        const SqlResult<BoundExpr> value = bind_expression(*other, context_.scope(Layout()));
+        const Type type = row.find(*column).value_or(Slot()).type;
+        if (value && (is_whole(type) ? is_whole(value->type()) : type.is(TypeKind::string) && type == value->type()))
+          return {column, *value};
+      }
+    }
+    return {};
+  }
+
+  SqlResult<Flow> read_once(const RelationNode& node, const Exprs& conditions, Exprs used) {
     // Between servers, an empty row has another meaning.
     if (used.empty()) used.push_back(make_expr({.kind = ExprKind::boolean_literal, .text = "true"}));
     std::vector<ResultColumn> columns;
@@ -227,7 +265,54 @@ class PullTreeBuilder {
       HW_TRY(project(flow, columns, used));
       inputs.push_back(std::move(flow.rows));
     }
-    return Flow{concatenate_rows(std::move(inputs)), flow.row};
+    if (context_.catalog.system == nullptr) return Flow{concatenate_rows(std::move(inputs)), flow.row};
+    Flow united{concatenate_rows(std::move(inputs))};
+    for (const std::size_t index : node.row.used_by(used)) united.row.add(node.row.expr(index), node.row.type(index));
+    return united;
+  }
+
+  SqlResult<RowSource> all_columns(const RelationNode& node) {
+    const Exprs columns = node.row.expressions();
+    HW_ASSIGN(Flow flow, build(node, columns));
+    HW_TRY(project(flow, columns, columns));
+    return std::move(flow.rows);
+  }
+
+  SqlResult<RowSource> repeated(const RelationNode& node) {
+    const std::size_t first_shared = shared_.size();
+    ++repetitions_;
+    HW_ASSIGN(RowSource rows, all_columns(node));
+    --repetitions_;
+    return unshare_rows(std::move(rows), first_shared, shared_.size());
+  }
+
+  SqlResult<Flow> build(const RelationNode::Apply& apply, const RelationNode& node, const Exprs& used) {
+    const RelationNode& input = *node.inputs[0];
+    const ExprPtr& result = node.row.expr(input.row.size());
+    if (!contains_expr(used, *result)) return build(input, used);
+    HW_ASSIGN(Flow flow, build(input, followed_by(used, apply.arguments)));
+    HW_ASSIGN(BoundExprs arguments, bind_all(apply.arguments, flow.row));
+    HW_ASSIGN(RowSource inner, repeated(*node.inputs[1]));
+    std::vector<std::shared_ptr<OuterValue>> values;
+    for (const ExprPtr& value : apply.values) values.push_back(value->outer);
+    flow.rows = apply_rows(std::move(flow.rows), std::move(arguments), std::move(values),
+                           page_rows(std::move(inner), apply.limit, 0));
+    flow.row.add(result, node.row.type(input.row.size()));
+    return flow;
+  }
+
+  static SqlResult<Flow> build(const RelationNode::Iteration& last, const RelationNode& node, const Exprs& /*used*/) {
+    const auto visit_all = [rows = last.rows](PullState& state, const RowVisitor& visit) {
+      for (const Row& row : *rows)
+        if (!state.step() || !visit(row)) return;
+    };
+    return Flow{visit_all, node.row, true};
+  }
+
+  SqlResult<Flow> build(const RelationNode::Recursion& recursion, const RelationNode& node, const Exprs& /*used*/) {
+    HW_ASSIGN(RowSource first, all_columns(*node.inputs[0]));
+    HW_ASSIGN(RowSource next, repeated(*node.inputs[1]));
+    return Flow{recurse_rows(std::move(first), std::move(next), recursion.last.rows, recursion.is_distinct), node.row};
   }
 
   SqlResult<Flow> build(const RelationNode::Windows& windows, const RelationNode& node, const Exprs& used) {
@@ -290,6 +375,7 @@ class PullTreeBuilder {
   Position position_;
   std::vector<PullPlan> scans_;
   std::map<const RelationNode*, Flow> shared_;
+  int repetitions_ = 0;  // the enclosing parts that run many times
 };
 
 }  // namespace

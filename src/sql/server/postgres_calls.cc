@@ -5,13 +5,15 @@
 #include <algorithm>
 
 #include "sql/execution/insert.h"
-#include "sql/pgwire/catalog/query.h"
+#include "sql/pgwire/catalog/system_catalog.h"
+#include "sql/pgwire/encoding.h"
 #include "sql/pgwire/translate.h"
 #include "sql/runtime/query_properties.h"
 #include "sql/server/audit.h"
 #include "sql/server/errors.h"
 #include "sql/server/queries.h"
 #include "sql/server/statements.h"
+#include "sql/server/system_tables.h"
 #include "sql/shell/entity_text.h"
 #include "sql/types/database_type.h"
 
@@ -30,6 +32,7 @@ struct PostgresReply final : ResultEncoder {
   pg::Translation translation;
   std::shared_ptr<const Query> query;
   std::vector<pg::PgColumn> columns;
+  std::shared_ptr<const pg::SystemCatalog> system;  // may be null
   TimeZone zone;
   std::string zone_warning;
   std::optional<pg::PgError> own_error;  // behind the Error that begin() or add() has returned
@@ -51,12 +54,23 @@ struct PostgresReply final : ResultEncoder {
   }
 
   SqlResult<void> add(std::string& out, std::span<const Value> row) override {
-    return remember(pg::append_data_row(out, columns, row));
+    if (!system) return remember(pg::append_data_row(out, columns, row));
+    append_setting_changes(out);  // before the row, because the client may read no further
+    Row named(row.begin(), row.end());
+    for (std::size_t i = 0; i < columns.size(); ++i)
+      if (const auto type = object_type_of(columns[i].source); type && columns[i].format == pg::Format::text)
+        named[i] = system->with_names(*type, named[i]);
+    return remember(pg::append_data_row(out, columns, named));
   }
 
   void end(std::string& out, const std::optional<Error>& error) override {
     if (error) return append_error(out, error_of(*error));
+    if (system) append_setting_changes(out);
     pg::MessageWriter(out, 'C').text("SELECT");
+  }
+
+  void append_setting_changes(std::string& out) const {
+    for (const pg::SettingChange& change : system->take_changes()) change.append_to(out);
   }
 
   PgResult<void> describe(std::string& out) {
@@ -81,7 +95,7 @@ struct PostgresReply final : ResultEncoder {
     const auto is_interval_text = [](const pg::PgColumn& column) {
       const pg::PgType* element = pg::find_element(column.type);
       return column.format == pg::Format::text &&
-             (element != nullptr ? element->oid : column.type) == pg::oids::interval;
+             (element != nullptr ? element->oid : column.type) == oids::interval;
     };
     if (only_describes() || std::ranges::none_of(columns, is_interval_text) ||
         upper_case(property_or(call.settings, "intervalstyle", "postgres")) == "POSTGRES")
@@ -158,14 +172,16 @@ class PostgresCall {
     HW_TRY(reserve(count * bytes_per_postgres_token + 4 * session_.exchange->request().body.size()));
     HW_ASSIGN(reply_->arguments, pg::Arguments::parse(call_.arguments));
     HW_ASSIGN(pg::PgTokens tokens, pg::PgTokens::read(call_.statement, count));
-    if (pg::is_catalog_query(tokens, catalog())) return query_catalog(std::move(tokens));
-    if (std::ranges::count(call_.parameter_types, pg::oids::unspecified) > 0) HW_TRY(infer_types(tokens));
+    if (std::ranges::count(call_.parameter_types, oids::unspecified) > 0) HW_TRY(infer_types(tokens));
+    HW_TRY(recode_parameters());
     const std::string zone = property_or(call_.settings, "timezone", "UTC");
     reply_->zone = find_session_zone(zone).value_or(TimeZone());
     HW_ASSIGN(Statement statement, parse(pg::translate(std::move(tokens), call_.parameter_types,
                                                        reply_->arguments.parameters, reply_->zone)));
+    HW_TRY(checked(open_system_catalog(session_, statement, call_.settings)));
+    reply_->system = session_.system;
     // All servers that a pull query reads from must have the same rules.
-    if (!session_.backend.servers.has_untyped_server()) set_session_zone(statement, zone);
+    if (session_.system || !session_.backend.servers.has_untyped_server()) set_session_zone(statement, zone);
     if (zone != "UTC" && computes_instants_in_utc(statement, catalog()))
       reply_->zone_warning = fmt::format(
           "This query takes the dates and hours of instants in UTC. For the session's, write AT TIME ZONE {}.",
@@ -201,38 +217,36 @@ class PostgresCall {
 
   PgResult<void> infer_types(const pg::PgTokens& tokens) {
     HW_ASSIGN(const Statement statement, parse(pg::translate_with_placeholders(tokens, call_.parameter_types)));
-    const auto is_known = [&](const Relation& from) { return catalog().sources.contains(from.name); };
-    if (statement.query ? !std::ranges::all_of(named_sources(*statement.query), is_known)
-                        : !catalog().sources.contains(statement.name))
-      HW_TRY(checked(session_.refresh()));
-    // The types would tell something about a hidden source.
-    const SqlResult<void> visible = session_.rights().check_names(statement);
-    if (!visible) audit(session_, statement, &visible.error());
-    HW_TRY(checked(visible));
-    pg::infer_parameter_types(statement, catalog(), postgres_expression_rules(), call_.parameter_types);
+    HW_TRY(checked(open_system_catalog(session_, statement, call_.settings)));
+    HW_TRY(check_names(statement));  // the types would tell something about a hidden source
+    const Catalog with_system = session_.system ? session_.system->catalog_for(*statement.query, catalog()) : Catalog();
+    pg::infer_parameter_types(statement, session_.system ? with_system : catalog(),
+                              postgres_expression_rules(), call_.parameter_types);
     return {};
   }
 
-  PgResult<void> query_catalog(pg::PgTokens tokens) {
-    HW_TRY(checked(session_.refresh()));
-    HW_ASSIGN(const std::vector<SourcePtr> sources, checked(session_.rights().visible_sources()));
-    pg::Snapshot snapshot{call_.settings};
-    for (const SourcePtr& source : sources) snapshot.add(source, session_.engine().source_owner(source->name));
-    std::size_t reserved = 0;
-    const auto check = [&](std::size_t bytes) -> PgResult<void> {
-      if (session_.exchange->is_closed()) return pg::pg_error(pg::sqlstate::canceled, "The query was closed.");
-      return reserve(bytes - std::exchange(reserved, bytes));
-    };
-    HW_ASSIGN(const pg::Table table,
-              pg::run_catalog_query(std::move(tokens), {snapshot, call_.parameter_types, reply_->arguments.parameters,
-                                                        reply_->only_describes(), check}));
-    reply_->columns = table.columns;
-    HW_TRY(reply_->describe(out_));
-    for (const pg::Tuple& row : table.rows) HW_TRY(pg::append_data_row(out_, reply_->columns, row));
-    return respond("SELECT");
+  PgResult<void> check_names(const Statement& statement) {
+    const SqlResult<void> visible = check_named_sources(session_, statement);
+    if (!visible) audit(session_, statement, &visible.error());
+    return checked(visible);
+  }
+
+  PgResult<void> recode_parameters() {
+    const pg::Encoding encoding = pg::client_encoding(call_.settings);
+    std::vector<pg::Parameter>& all = reply_->arguments.parameters;
+    for (std::size_t i = 0; i < std::min(all.size(), call_.parameter_types.size()) && encoding != pg::Encoding::utf8; ++i) {
+      if (!all[i].bytes) continue;
+      HW_ASSIGN(all[i].bytes, pg::to_utf8(*all[i].bytes, call_.parameter_types[i], all[i].format, encoding));
+    }
+    return {};
   }
 
   PgResult<void> run_other(const Statement& statement) {
+    const bool changes_rows = statement.kind == StatementKind::insert_values || statement.kind == StatementKind::delete_rows;
+    if (changes_rows && reply_->only_describes()) {
+      HW_TRY(check_names(statement));
+      HW_TRY(checked(session_.rights().require_source(statement.name, statement.position)));
+    }
     if (has_listing(statement.kind)) reply_->columns = {{"result"}};
     HW_TRY(reply_->describe(out_));
     if (reply_->only_describes()) return respond("");
@@ -258,7 +272,7 @@ class PostgresCall {
       if (reply_->columns.empty()) {
         pg::append_report(out_, pg::Severity::notice, {pg::sqlstate::success, std::string(line)});
       } else {
-        HW_TRY(pg::append_data_row(out_, reply_->columns, pg::Tuple{Value::string(line)}));
+        HW_TRY(pg::append_data_row(out_, reply_->columns, Row{Value::string(line)}));
       }
     }
     return {};

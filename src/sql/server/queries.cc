@@ -9,6 +9,7 @@
 
 #include "common/foundation/base/whole_number.h"
 #include "common/foundation/crypto/secrets.h"
+#include "sql/pgwire/catalog/system_catalog.h"
 #include "sql/plan/join_order.h"
 #include "sql/pull/merge_subqueries.h"
 #include "sql/runtime/pull_query.h"
@@ -21,6 +22,7 @@
 #include "sql/server/print.h"
 #include "sql/server/renewal.h"
 #include "sql/server/statements.h"
+#include "sql/server/system_tables.h"
 
 namespace highwater::sql {
 namespace {
@@ -97,14 +99,14 @@ class QueryRequest {
     if (statement_.kind == StatementKind::print && !is_forwarded()) return print();
     if (statement_.kind != StatementKind::select) return invalid("Send this statement to /ksql.", statement_.position);
     const Query& query = *statement_.query;
-    const auto is_known = [&](const Relation& from) { return session_.engine().catalog().sources.contains(from.name); };
-    if (!std::ranges::all_of(named_sources(query), is_known)) {
-      HW_TRY(session_.refresh());
-      HW_TRY(create_processing_log_stream(session_, {{statement_.text}}));
-    }
-    HW_TRY(session_.rights().check_names(statement_));
+    HW_TRY(check_named_sources(session_, statement_));
     properties_ = session_.properties();
     open_->is_pull = query.emit == Emit::none;
+    if (session_.system) {
+      with_system_ = session_.system->catalog_for(query, session_.engine().catalog());
+      if (std::ranges::any_of(with_system_.sources, [](const auto& it) { return it.second->is_system; }))
+        return pull_combined(query);
+    }
     SqlResult<Query> plain = open_->is_pull ? merge_subqueries(query, catalog()) : query;
     if (!plain && reads_only_tables_and_views(query)) return pull_combined(query);
     HW_ASSIGN(query_, std::move(plain));
@@ -121,7 +123,7 @@ class QueryRequest {
     return push();
   }
 
-  const Catalog& catalog() const { return session_.engine().catalog(); }
+  const Catalog& catalog() const { return session_.system ? with_system_ : session_.engine().catalog(); }
   bool is_forwarded() const { return format_.items == ResultFormat::Items::internal; }
 
   bool only_describes() const { return format_.encoder && format_.encoder->only_describes(); }
@@ -301,15 +303,21 @@ class QueryRequest {
 
   // Another server asks for the rows of one scan.
   SqlResult<void> pull_combined(const Query& query) {
-    HW_TRY(check_pull(SourceKind::table));
+    const auto is_system = [](const auto& entry) { return entry.second->is_system; };
+    // Drivers need the catalog to connect.
+    if (!session_.system || !std::ranges::all_of(with_system_.sources, is_system)) HW_TRY(check_pull(SourceKind::table));
     // The order of joins decides the numbers, columns and filters of the scans, so all servers must use the same.
-    orders_joins_ = is_forwarded() ? body_.contains("ordersJoins") : backend_.servers.all_order_joins();
+    orders_joins_ = is_forwarded() ? body_.contains("ordersJoins") : session_.system || backend_.servers.all_order_joins();
     Properties planning = properties_;
     if (!orders_joins_) planning[written_join_order_property] = "true";
     HW_ASSIGN(const PullTree tree, plan_pull_tree(query, catalog(), planning, scan_policy()));
     std::vector<const PersistentQuery*> sources;
     std::vector<SourcePtr> topics;
     for (const PullPlan& scan : tree.scans) {
+      if (scan.table->is_system) {
+        sources.emplace_back();
+        continue;
+      }
       HW_TRY(require(*session_.user, Operation::read, scan.table->topic));
       if (scan.of_stream) {
         sources.emplace_back();
@@ -323,6 +331,8 @@ class QueryRequest {
     if (is_forwarded() && (asked >= sources.size() || sources[asked] == nullptr))
       return invalid("The query has no such scan.");
     const ScanReader read = [&](std::size_t scan, RowSink& sink) {
+      if (tree.scans[scan].table->is_system)
+        return session_.system->scan(tree.scans[scan], [&](RowView row) { return sink.add({row}); });
       if (const auto& stream = tree.scans[scan].of_stream) return read_stream(*stream, sink);
       return read_table(pull_query(tree.scans[scan], *sources[scan]), sink, scan);
     };
@@ -360,6 +370,10 @@ class QueryRequest {
     if (orders_joins_) forwarding.body.add("ordersJoins", true);
     if (const std::string& zone = statement_.query->session_zone; !zone.empty())
       forwarding.body.add("sessionZone", zone);
+    if (session_.system) {
+      Json& settings = forwarding.body.add("sessionSettings", Json::object());
+      for (const auto& [name, value] : session_.system->snapshot().settings()) settings.add(name, value);
+    }
     return run_pull_query(query, backend_.queries, forwarding, backend_.settings.pull_timeout, sink);
   }
 
@@ -400,6 +414,7 @@ class QueryRequest {
   const Json& body_;
   ResultFormat format_;
   Properties properties_;
+  Catalog with_system_;
   Query query_;  // if it is a pull query: from merge_subqueries()
   std::optional<SortPlan> sort_;
   bool is_outdated_ = false;  // run_once() has sent nothing, and must be repeated
@@ -430,8 +445,13 @@ void run_query(Backend& backend, const http::ExchangePtr& exchange) {
       return exchange->respond(generic_error(400, "A server lacks the session's time zone. Install tzdata there."));
     set_session_zone(*statement, zone);
   }
-  const SqlResult<void> result =
-      statement ? QueryRequest(*session, *statement, *body, *format).run() : std::unexpected(statement.error());
+  SqlResult<void> result = statement ? SqlResult<void>() : std::unexpected(statement.error());
+  if (result && body->contains("sessionSettings") && request.path() == forwarded_pull_path) {
+    Properties settings;
+    for (const auto& [name, value] : (*body)["sessionSettings"].members()) settings[name] = value.text();
+    result = open_system_catalog(*session, *statement, settings);
+  }
+  if (result) result = QueryRequest(*session, *statement, *body, *format).run();
   if (result) return;
   if (statement) audit(*session, *statement, &result.error());
   exchange->respond(statement_error(result.error(), texts->front().text));

@@ -18,6 +18,10 @@
 
 namespace highwater::sql {
 
+namespace pg {
+class SystemCatalog;
+}
+
 // Thread-safe. In the order of construction.
 struct Backend {
   Backend(ServerSettings read_settings, ClientsPtr own, services::Context& service);
@@ -57,6 +61,7 @@ struct Session {
   // If set, a statement replaces what exists, whatever its text says. It is the query's id for an INSERT INTO.
   std::optional<std::string> replaced_query = {};
   bool allows_variables = true;  // otherwise ${name} in a string is data
+  std::shared_ptr<const pg::SystemCatalog> system = {};  // see open_system_catalog()
 
   // Reads the properties, the variables and commandSequenceNumber of a request's body.
   static SqlResult<Session> open(Backend& backend, const http::ExchangePtr& exchange, const Json& body);

@@ -1,6 +1,7 @@
 #include "sql/syntax/expression.h"
 
 #include <algorithm>
+#include <array>
 
 #include "common/foundation/base/whole_number.h"
 #include "sql/syntax/statement.h"
@@ -32,6 +33,20 @@ ExprPtr make_literal(ExprKind kind, std::string text) { return make_expr({.kind 
 
 ExprPtr make_interval(std::int64_t milliseconds, Position position) {
   return make_expr({.kind = ExprKind::interval_literal, .text = std::to_string(milliseconds), .position = position});
+}
+
+ExprPtr make_any(const std::string& op, const ExprPtr& value, const ExprPtr& array) {
+  return make_call(op + " ANY", {value, array}, value->position);
+}
+
+std::string_view any_operator(const Expr& call) {
+  const std::string_view name = call.text;
+  return name.ends_with(" ANY") && call.args.size() == 2 ? name.substr(0, name.find(' ')) : "";
+}
+
+std::string_view opposite_comparison(std::string_view op) {
+  constexpr std::array<std::string_view, 6> pairs{"=", "<>", "<", ">=", ">", "<="};
+  return pairs.at(static_cast<std::size_t>(std::ranges::find(pairs, op) - pairs.begin()) ^ 1U);
 }
 
 std::optional<std::int64_t> fixed_interval(const Expr& expr) {

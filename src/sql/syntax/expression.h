@@ -15,6 +15,7 @@
 namespace highwater::sql {
 
 // A type as written. `name` is ARRAY, MAP, STRUCT, DECIMAL, a primitive such as INT or VARCHAR, or a custom type.
+// In a cast, "[]" is PostgreSQL's spelling of ARRAY.
 struct TypeName {
   std::string name;
   std::vector<TypeName> arguments;       // ARRAY: the element; MAP: key and value; STRUCT: the fields
@@ -64,11 +65,13 @@ enum class ExprKind : std::uint8_t {
   over_call,         // any other function with OVER; see split_over()
   in_query,          // args[0] IN (*query); with a comparison in text: args[0] text ANY (*query)
   exists_query,      // EXISTS (*query)
-  scalar_query,      // (*query)
+  scalar_query,      // (*query); with "ARRAY" in text: ARRAY(*query)
+  outer_value,       // *outer; text: its number in the subquery; only the planner makes it
   single_value,      // args[0], which fails if the number of rows args[1] exceeds 1; only the planner makes it
 };
 
 struct Expr;
+struct OuterValue;
 struct Query;
 using ExprPtr = std::shared_ptr<const Expr>;
 
@@ -83,6 +86,7 @@ struct Expr {
   std::uint32_t depth = 1;  // set by make_expr()
   std::shared_ptr<const Query> query;
   std::int64_t calendar_days = 0;  // of an interval_literal: how much of it was written as days
+  std::shared_ptr<OuterValue> outer = {};
 };
 
 ExprPtr make_expr(Expr node);
@@ -92,6 +96,12 @@ ExprPtr make_call(std::string function, std::vector<ExprPtr> args, Position posi
 ExprPtr make_operator(ExprKind kind, std::vector<ExprPtr> args, std::string text = {});
 ExprPtr make_literal(ExprKind kind, std::string text);
 ExprPtr make_interval(std::int64_t milliseconds, Position position = {});
+// `value op ANY (array)`, as a call.
+ExprPtr make_any(const std::string& op, const ExprPtr& value, const ExprPtr& array);
+// The operator of such a call; empty for any other.
+std::string_view any_operator(const Expr& call);
+// The comparison that is true where `op` is false.
+std::string_view opposite_comparison(std::string_view op);
 // The milliseconds of an INTERVAL without months.
 std::optional<std::int64_t> fixed_interval(const Expr& expr);
 

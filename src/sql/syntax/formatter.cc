@@ -1,3 +1,5 @@
+#include <algorithm>
+
 #include "sql/syntax/grammar.h"
 
 namespace highwater::sql {
@@ -102,8 +104,10 @@ std::string relation_sql(const Relation& relation) {
                                 ? ""
                                 : " AS " + quote_identifier(relation.alias) + names_sql(relation.column_names);
   if (relation.unnest) {
-    return "UNNEST(" + to_sql(*relation.unnest) + ")" +
-           (alias.empty() ? "" : alias + " (" + quote_identifier(relation.column) + ")");
+    std::vector<std::string> names{relation.column};
+    if (!relation.ordinality.empty()) names.push_back(relation.ordinality);
+    return "UNNEST(" + to_sql(*relation.unnest) + (names.size() > 1 ? ") WITH ORDINALITY" : ")") +
+           (alias.empty() ? "" : alias + names_sql(names));
   }
   std::string out = relation.name.empty() ? "(" + to_sql(*relation.query) + ")" : quote_identifier(relation.name);
   if (const auto& window = relation.window) {
@@ -144,6 +148,7 @@ std::string to_sql(const TypeName& type) {
     return type.name + "(" + std::to_string(type.parameters[0]) + ", " + std::to_string(type.parameters[1]) + ")";
   }
   if (type.arguments.empty() && type.name != "STRUCT") return quote_identifier(type.name);
+  if (type.name == "[]") return to_sql(type.arguments[0]) + type.name;
   std::string out = type.name + "<";
   for (std::size_t i = 0; i < type.arguments.size(); ++i) {
     if (i > 0) out += ", ";
@@ -226,7 +231,9 @@ std::string to_sql(const Expr& expr) {
     case ExprKind::exists_query:
       return "EXISTS (" + to_sql(*expr.query) + ")";
     case ExprKind::scalar_query:
-      return "(" + to_sql(*expr.query) + ")";
+      return expr.text + "(" + to_sql(*expr.query) + ")";
+    case ExprKind::outer_value:
+      return "OUTER VALUE(" + expr.text + ")";
     case ExprKind::single_value:
       return "SINGLE VALUE(" + list_sql(args) + ")";
   }
@@ -280,8 +287,9 @@ std::string to_sql(const WindowClause& window) {
 
 std::string to_sql(const Query& query) {
   std::string out;
+  const char* with = std::ranges::any_of(query.with, &Relation::is_recursive) ? "WITH RECURSIVE " : "WITH ";
   for (const Relation& named : query.with)
-    out += (out.empty() ? "WITH " : ",\n") + quote_identifier(named.name) + names_sql(named.column_names) + " AS (" +
+    out += (out.empty() ? with : ",\n") + quote_identifier(named.name) + names_sql(named.column_names) + " AS (" +
            to_sql(*named.query) + ")";
   if (!out.empty()) out += "\n";
   out += query.is_distinct ? "SELECT DISTINCT " : "SELECT ";

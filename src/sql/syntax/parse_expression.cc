@@ -1,5 +1,4 @@
 #include <algorithm>
-#include <array>
 #include <cmath>
 #include <cstdlib>
 #include <utility>
@@ -116,8 +115,7 @@ class ExpressionParser {
     if (!is_quantified || !at_select(2)) return node(ExprKind::comparison, at, op, {left, concatenation()});
     in_.take();
     in_.take();
-    constexpr std::array<std::string_view, 6> opposites{"=", "<>", "<", ">=", ">", "<="};
-    if (is_all) op = opposites[static_cast<std::size_t>(std::ranges::find(opposites, op) - opposites.begin()) ^ 1U];
+    if (is_all) op = opposite_comparison(op);
     ExprPtr any = subquery(
         {.kind = ExprKind::in_query, .text = std::string(op == "=" ? "" : op), .args = {left}, .position = at});
     return is_all ? node(ExprKind::logical_not, at, {}, {any}) : any;
@@ -201,11 +199,20 @@ class ExpressionParser {
   }
 
   ExprPtr concatenation() {
-    const std::vector<ExprPtr> parts = separated(&ExpressionParser::sum, "||");
+    const std::vector<ExprPtr> parts = separated(&ExpressionParser::bitwise_and, "||");
     if (parts.size() == 1) return parts[0];
     // The name tells the binder that a NULL makes the result NULL under the standard rules.
     return finish(
         {.kind = ExprKind::call, .text = "CONCAT", .args = parts, .names = {"||"}, .position = parts[0]->position});
+  }
+
+  ExprPtr bitwise_and() {
+    ExprPtr left = sum();
+    while (in_.peek().is("&")) {
+      const Position at = in_.take().position;
+      left = operator_call("&", "BITWISE_AND", {left, sum()}, at);
+    }
+    return left;
   }
 
   ExprPtr arithmetic(Rule operand, std::string_view operators) {
@@ -297,6 +304,8 @@ class ExpressionParser {
     if (in_.accept("CASE")) return case_expression(at);
     if (in_.accept("CAST", "(")) return cast(at);
     if (accept_constructor("ARRAY", "[")) return constructor(ExprKind::make_array, at, "]");
+    if (at_select(2) && accept_constructor("ARRAY", "("))
+      return subquery({.kind = ExprKind::scalar_query, .text = "ARRAY", .position = at});
     if (accept_constructor("MAP", "(")) return constructor(ExprKind::make_map, at, ")");
     if (accept_constructor("STRUCT", "(")) return constructor(ExprKind::make_struct, at, ")");
     if (accept_constructor("EXISTS", "(")) return subquery({.kind = ExprKind::exists_query, .position = at});

@@ -25,6 +25,12 @@ bool at_unreserved_clause(const TokenCursor& in) {
          (first.is("FETCH") && (next.is("FIRST") || next.is("NEXT"))) || first.is("EMIT") || first.is("PARTITION");
 }
 
+// RECURSIVE may also be the name that is defined.
+bool at_recursive_with(const TokenCursor& in, std::size_t ahead = 0) {
+  return in.peek(ahead).is("WITH") && in.peek(ahead + 1).is("RECURSIVE") && !in.peek(ahead + 2).is("AS") &&
+         !in.peek(ahead + 2).is("(");
+}
+
 std::string read_alias(TokenCursor& in) {
   if (in.accept("AS")) return in.identifier();
   return in.at_identifier() && !at_unreserved_clause(in) ? in.identifier() : "";
@@ -163,8 +169,8 @@ class QueryParser {
 
   Query statement(StatementKind kind) {
     Query result = query(true);
-    if (without_from_ && (kind != StatementKind::select || result.emit != Emit::none))
-      in_.fail("Only a pull query can have a SELECT without FROM.", *without_from_);
+    if (pull_only_ && (kind != StatementKind::select || result.emit != Emit::none))
+      in_.fail("Only a pull query can have " + std::string(pull_only_->first) + ".", pull_only_->second);
     return result;
   }
 
@@ -229,20 +235,39 @@ class QueryParser {
       query.select.push_back(read_select_item(in_, enclosing_));
     } while (in_.accept(","));
     if (ends_without_from()) {
-      without_from_ = query.from.position;
+      pull_only_ = {"a SELECT without FROM", query.from.position};
     } else {
-      in_.expect("FROM");
-      query.from = relation();
-      if (query.from.as_of || query.from.unnest || query.from.is_lateral)
-        in_.fail("FOR SYSTEM_TIME, UNNEST and LATERAL can stand only on the right of a join.", query.from.position);
-      while (read_join(query)) {
-      }
+      read_from(query);
     }
     read_clauses(query, windows);
     for (SelectItem& item : query.select) item.expr = with_windows(item.expr, windows);
     if (const auto rest = find_all(own_expressions(query), names_window); !rest.empty())
       in_.fail("OVER can be used only in SELECT and ORDER BY.", rest[0]->position);
     return query;
+  }
+
+  bool at_parenthesized_join() const {
+    std::size_t first = 0;
+    while (first < max_nesting && in_.peek(first).is("(")) ++first;
+    const Token& token = in_.peek(first);
+    return first > 0 && !token.is("(") && !token.is("SELECT") && !token.is("WITH");
+  }
+
+  // Parentheses around the first joins change nothing.
+  void read_from(Query& query) {
+    in_.expect("FROM");
+    std::size_t open = 0;
+    for (; at_parenthesized_join(); ++open) in_.take();
+    query.from = relation();
+    if (query.from.as_of || query.from.is_lateral)
+      in_.fail("FOR SYSTEM_TIME and LATERAL can stand only on the right of a join.", query.from.position);
+    if (query.from.unnest) pull_only_ = {"UNNEST or another function at the start of FROM", query.from.position};
+    for (;; --open) {
+      while (read_join(query)) {
+      }
+      if (open == 0) return;
+      in_.expect(")");
+    }
   }
 
   bool ends_without_from() const {
@@ -294,7 +319,9 @@ class QueryParser {
   std::vector<Relation> read_with() {
     std::vector<Relation> with;
     if (!in_.peek().is("WITH")) return with;
+    const bool may_recurse = at_recursive_with(in_);
     in_.take();
+    if (may_recurse) in_.take();
     do {
       Relation named{.position = in_.position()};
       named.name = in_.identifier();
@@ -303,7 +330,13 @@ class QueryParser {
       if (in_.peek().is("(")) named.column_names = read_column_names(in_);
       in_.expect("AS");
       in_.expect("(");
+      if (may_recurse) names_.push_back({{.name = named.name, .is_recursive = true}});
       named.query = subquery();
+      if (may_recurse) {
+        named.is_recursive = names_.back().is_used;
+        names_.pop_back();
+      }
+      if (named.is_recursive) pull_only_ = {"WITH RECURSIVE", named.position};
       names_.push_back({named, in_.error() ? 0 : 1 + expanded_subqueries(*named.query)});
       with.push_back(std::move(named));
     } while (in_.accept(","));
@@ -335,11 +368,18 @@ class QueryParser {
       return relation;
     }
     relation.name = in_.identifier();
+    if ((relation.name == "PG_CATALOG" || relation.name == "INFORMATION_SCHEMA") && in_.accept(".")) {
+      relation.alias = in_.identifier();
+      relation.name += '.' + relation.alias;
+    }
     const auto named = std::find_if(names_.rbegin(), names_.rend(),
                                     [&](const Named& it) { return it.relation.name == relation.name; });
     if (named != names_.rend()) {
+      if (named->is_used && !named->relation.query)
+        in_.fail("A recursive query can read itself only once.", relation.position);
       if (std::exchange(named->is_used, true)) count_subqueries(named->subqueries, relation.position);
       relation.query = named->relation.query;
+      relation.is_recursive = named->relation.is_recursive;
       relation.column_names = named->relation.column_names;
     }
     return relation;
@@ -383,7 +423,37 @@ class QueryParser {
     return relation;
   }
 
+  // The alias is the default one.
+  Relation function_relation() {
+    const Position at = in_.position();
+    const std::string name = upper_case(in_.peek().text);
+    if (accept_function("PG_GET_KEYWORDS")) {
+      in_.expect(")");
+      return {.name = name, .position = at};
+    }
+    ExprPtr call = expression();
+    if (name == "GENERATE_SERIES" && call->kind == ExprKind::call) {
+      call = make_call("SERIES_ARRAY", call->args, at);
+    } else if (name == "GENERATE_SUBSCRIPTS" && call->kind == ExprKind::call) {
+      call = make_call("SUBSCRIPT_ARRAY", call->args, at);
+    } else if (name == "REGEXP_MATCHES") {
+      in_.fail("REGEXP_MATCHES cannot stand in FROM. Write UNNEST(REGEXP_MATCHES(...)).", at);
+    } else {
+      call = make_operator(ExprKind::make_array, {call});
+    }
+    return {.alias = name, .position = at, .unnest = call};
+  }
+
+  bool at_table_window() const {
+    constexpr std::string_view names[] = {"TABLE", "TUMBLE", "HOP", "SESSION", "CUMULATE", "EXPLODE"};
+    return std::ranges::any_of(names, [&](std::string_view name) { return in_.peek().is(name); });
+  }
+
   Relation unaliased_relation() {
+    // A function may read the sources before it anyway.
+    if (in_.peek().is("LATERAL") && in_.peek(1).kind == TokenKind::word && in_.peek(2).is("(") &&
+        !is_reserved(upper_case(in_.peek(1).text)) && !in_.peek(1).is("TABLE"))
+      in_.take();
     const Position at = in_.position();
     if (!in_.at_identifier() || !in_.peek(1).is("(") || in_.peek().is("LATERAL")) {
       const bool is_lateral = in_.peek(1).is("(") && in_.peek().is("LATERAL") && in_.accept("LATERAL");
@@ -396,6 +466,7 @@ class QueryParser {
       in_.expect(")");
       return relation;
     }
+    if (!at_table_window()) return function_relation();
     const bool is_wrapped = accept_function("TABLE");
     Relation relation = table_window();
     if (is_wrapped) in_.expect(")");
@@ -410,14 +481,17 @@ class QueryParser {
 
   Relation relation() {
     Relation relation = unaliased_relation();
+    if (relation.unnest && in_.peek(1).is("ORDINALITY") && in_.accept("WITH", "ORDINALITY"))
+      relation.ordinality = "ORDINALITY";
     read_as_of(relation);
     has_cross_as_alias_ = in_.peek().is("CROSS") && in_.peek(1).is("JOIN");
-    relation.alias = read_alias(in_);
+    if (std::string alias = read_alias(in_); !alias.empty()) relation.alias = std::move(alias);
     if (relation.alias.empty()) relation.alias = relation.name;
     if (relation.query && !relation.alias.empty() && in_.peek().is("(")) {
       relation.column_names = read_column_names(in_);
     } else if (relation.unnest && in_.accept("(")) {
       relation.column = in_.identifier();
+      if (!relation.ordinality.empty() && in_.accept(",")) relation.ordinality = in_.identifier();
       in_.expect(")");
     } else if (relation.unnest) {
       relation.column = relation.alias.empty() || has_cross_as_alias_ ? "UNNEST" : relation.alias;
@@ -439,7 +513,9 @@ class QueryParser {
     // In `a CROSS JOIN b ON ...`, CROSS is the alias of a, as it is in ksqlDB.
     if (follows_cross && !in_.peek().is("ON") && !in_.peek().is("WITHIN")) {
       Relation& left = query.joins.empty() ? query.from : query.joins.back().right;
-      left.alias = left.name;
+      left.alias = left.name.starts_with("PG_CATALOG.") || left.name.starts_with("INFORMATION_SCHEMA.")
+                       ? left.name.substr(left.name.find('.') + 1)
+                       : left.name;
     } else if (in_.peek().is("USING")) {
       in_.take();
       join.using_columns = read_column_names(in_);
@@ -500,7 +576,7 @@ class QueryParser {
   std::size_t window_uses_ = 0;
   std::size_t tested_nesting_ = 0;
   bool has_cross_as_alias_ = false;  // the last relation
-  std::optional<Position> without_from_;
+  std::optional<std::pair<std::string_view, Position>> pull_only_;  // a part that other queries cannot have
 };
 
 }  // namespace
@@ -538,7 +614,7 @@ SortItem read_sort_item(TokenCursor& in, ExprPtr expr) {
 
 bool at_query(const TokenCursor& in) {
   const std::size_t first = in.peek().is("(") ? 1 : 0;
-  return in.peek(first).is("SELECT") || (in.peek(first).is("WITH") && !in.peek(first + 1).is("(") &&
+  return in.peek(first).is("SELECT") || at_recursive_with(in, first) || (in.peek(first).is("WITH") && !in.peek(first + 1).is("(") &&
                                          (in.peek(first + 2).is("AS") || in.peek(first + 2).is("(")));
 }
 

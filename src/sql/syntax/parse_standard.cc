@@ -103,9 +103,7 @@ Frame read_frame(TokenCursor& in) {
   return frame;
 }
 
-}  // namespace
-
-TypeName read_cast_type(TokenCursor& in) {
+TypeName read_element_type(TokenCursor& in) {
   TypeName type{.position = in.position()};
   if (in.peek().is("DECIMAL") || in.peek().is("NUMERIC")) {
     in.take();
@@ -118,6 +116,9 @@ TypeName read_cast_type(TokenCursor& in) {
   }
   type = read_type(in);
   if (type.name == "DOUBLE") in.accept("PRECISION");
+  if (type.name == "CHARACTER" && in.peek().is("VARYING") && in.accept("VARYING")) type.name = "VARCHAR";
+  if (type.name == "TIME" && in.peek().is("WITHOUT") && in.peek(1).is("TIME"))
+    for (const std::string_view word : {"WITHOUT", "TIME", "ZONE"}) in.expect(word);
   if (!type.name.starts_with("TIMESTAMP")) return type;
   if (in.accept("(")) {
     if (in.integer() < 3) in.fail("A TIMESTAMP has milliseconds. To cut them off, use DATE_TRUNC.", type.position);
@@ -129,6 +130,14 @@ TypeName read_cast_type(TokenCursor& in) {
     if (has_zone && type.name == "TIMESTAMP") type.name = "TIMESTAMP WITH TIME ZONE";
   }
   return type;
+}
+
+}  // namespace
+
+TypeName read_cast_type(TokenCursor& in) {
+  TypeName type = read_element_type(in);
+  if (!in.peek().is("[") || !in.peek(1).is("]") || !in.accept("[", "]")) return type;
+  return {.name = "[]", .arguments = {type}, .position = type.position};
 }
 
 bool at_interval(const TokenCursor& in) {

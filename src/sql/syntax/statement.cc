@@ -80,6 +80,24 @@ OverCall split_over(const Expr& expr) {
           {expr.names[frame_unit] == "RANGE", number(frame_start), number(frame_end)}};
 }
 
+std::string implicit_name(const ExprPtr& expr) {
+  if (expr->kind == ExprKind::cast || expr->kind == ExprKind::subscript) return implicit_name(expr->args[0]);
+  if (expr->kind == ExprKind::aggregate_call) return implicit_name(split_aggregate(expr).call);
+  if (is_over(*expr)) return implicit_name(split_over(*expr).call);
+  if (expr->kind == ExprKind::exists_query) return "EXISTS";
+  if (expr->kind == ExprKind::call && std::ranges::count(expr->names, "EXTRACT") > 0) return "EXTRACT";
+  if (expr->kind == ExprKind::searched_case || expr->kind == ExprKind::simple_case) return "CASE";
+  if (expr->kind == ExprKind::scalar_query) {
+    if (!expr->text.empty()) return expr->text;
+    const SelectItem& item = expr->query->select[0];
+    if (item.expr) return item.alias.empty() ? implicit_name(item.expr) : item.alias;
+  }
+  const bool has_name = expr->kind == ExprKind::column || expr->kind == ExprKind::field ||
+                        (expr->kind == ExprKind::call && expr->names.empty());
+  // A parameter has the same name with every value.
+  return has_name && expr->text != "TO_BYTES" && expr->text != "FILTER" ? expr->text : "?COLUMN?";
+}
+
 std::vector<ExprPtr> own_expressions(const Query& query) {
   std::vector<ExprPtr> all{query.where, query.having};
   for (const SelectItem& item : query.select) all.push_back(item.expr);

@@ -36,7 +36,8 @@ struct TableWindow {
   std::int64_t offset = 0;
 };
 
-// A source, a subquery, a name that WITH has given to one, or UNNEST.
+// A source, a subquery, a name that WITH has given to one, or UNNEST. The parser writes other functions in FROM
+// with UNNEST. The name of a system table may have its schema, as in "PG_CATALOG.PG_CLASS".
 struct Relation {
   std::string name;   // empty for a subquery and for UNNEST
   std::string alias;  // the name if none was written
@@ -48,8 +49,11 @@ struct Relation {
   std::string column;  // of its elements
   bool is_lateral = false;
   std::vector<std::string> column_names;  // for the first columns of a subquery
+  std::string ordinality = {};            // the column that numbers the elements of UNNEST; may be empty
+  // The query of WITH reads its own name. There, `query` is null.
+  bool is_recursive = false;
 
-  bool is_source() const { return !name.empty() && !query; }
+  bool is_source() const { return !name.empty() && !query && !is_recursive; }
 };
 
 struct JoinWindow {
@@ -135,8 +139,13 @@ struct Query {
   std::string session_zone;   // of an outermost SELECT from a client of PostgreSQL; otherwise empty
 
   // Only a pull query may lack FROM.
-  bool has_from() const { return !from.name.empty() || from.query; }
+  bool has_from() const { return !from.name.empty() || from.query || from.unnest; }
 };
+
+// The name that PostgreSQL gives a selected expression without an alias, in the engine's case.
+std::string implicit_name(const ExprPtr& expr);
+// Columns need distinct names. Where PostgreSQL repeats one, this character and a number follow it.
+inline constexpr char repeated_name_mark = '\x1f';
 
 // Without subqueries. None is null.
 std::vector<ExprPtr> own_expressions(const Query& query);

@@ -43,7 +43,6 @@ std::string_view dialect_hint(const Token& first, const Token* previous, const T
     if (token.is(word) || (previous != nullptr && previous->is(word))) return hint;
   if (token.is("ON") && previous != nullptr && previous->is("DISTINCT"))
     return " DISTINCT ON is not supported. Keep the rows whose ROW_NUMBER() is 1.";
-  if (token.is("WITH") && next.is("RECURSIVE")) return " Recursive queries are not supported.";
   if (previous == nullptr && token.is("UPDATE"))
     return " Records cannot be changed. To replace a row of a table, INSERT one with the same key.";
   if (first.is("INSERT") && token.is(",") && next.is("(")) return " Write one INSERT per row.";

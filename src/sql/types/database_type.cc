@@ -43,6 +43,7 @@ DatabaseType parse_database_type(std::string_view name) {
 
 std::string database_type_name(DatabaseType type) {
   if (type.kind == DatabaseType::Kind::padded) return fmt::format("char({})", type.length);
+  if (type.kind >= DatabaseType::Kind::system) return {};
   return std::string(database_type_names[static_cast<std::size_t>(type.kind)]);
 }
 

@@ -8,8 +8,10 @@
 #include <cstdlib>
 
 #include "serde/datetime/calendar.h"
+#include "sql/types/array_text.h"
 #include "sql/types/conversion.h"
 #include "sql/types/database_type.h"
+#include "sql/types/system_type.h"
 
 namespace highwater::sql {
 namespace {
@@ -62,6 +64,17 @@ void append_shortest(std::string& out, Float number, Float limit) {
   out.append(text.data(), std::to_chars(text.begin(), text.end(), number, std::chars_format::scientific).ptr);
 }
 
+void append_array(std::string& out, const Value& array, const Type& type, const TimeZone& zone) {
+  if (!is_vector(type)) out += '{';
+  for (const Value& item : array.items()) {
+    if (&item != array.items().data()) out += is_vector(type) ? ' ' : ',';
+    std::string text;
+    if (!item.is_null()) append_typed_output(text, item, type.element(), zone);
+    item.is_null() ? void(out += "NULL") : append_array_item(out, text);
+  }
+  if (!is_vector(type)) out += '}';
+}
+
 }  // namespace
 
 void append_postgres_output(std::string& out, const Value& value, const Type& type) {
@@ -81,7 +94,9 @@ void append_postgres_output(std::string& out, const Value& value, const Type& ty
 }
 
 void append_typed_output(std::string& out, const Value& value, const Type& type, const TimeZone& zone) {
-  if (is_instant(type)) {
+  if (type.is(TypeKind::array) && !type.element().is_nested()) {
+    append_array(out, value, type, zone);
+  } else if (is_instant(type)) {
     append_temporal(out, zone.to_local(value.as_int()), type.kind(), offset_text(zone.offset_at(value.as_int())));
   } else if (is_duration(type)) {
     append_duration(out, value.as_int());

@@ -28,6 +28,7 @@ std::optional<TimeZone> find_named_zone(std::string_view name) {
   const std::string upper = upper_case(name);
   if (upper == "UTC" || upper == "GMT" || upper == "Z" || upper == "ETC/UTC") return TimeZone();
   std::string offset = upper.substr(upper.starts_with("UTC") || upper.starts_with("GMT") ? 3 : 0);
+  if (upper.starts_with('<')) offset = upper.substr(upper.find('>') + 1);  // an abbreviation, as in <+02>-02
   if (!is_zone_offset(offset)) return name.contains('/') ? zone_with_id(name) : std::nullopt;
   offset[0] = offset[0] == '+' ? '-' : '+';
   return zone_with_id(offset);
@@ -48,10 +49,16 @@ std::int64_t instant_of(std::int64_t local_time, const TimeZone& zone) {
   return zone.offset_at(later) == offset ? later : earlier;
 }
 
+int sign_of_infinity(std::string_view text) {
+  const std::string word = lower_case(trimmed(text));
+  return word == "infinity" ? 1 : word == "-infinity" ? -1 : 0;
+}
+
 // JDBC sends an offset with every type.
 std::optional<Value> parse_postgres_time(std::string_view text, const Type& type, const TimeZone& zone) {
   constexpr std::size_t date_size = 10;
   text = trimmed(text);
+  if (text == "epoch" && !type.is(TypeKind::time)) text = "1970-01-01 00:00Z";
   std::optional<std::int64_t> days;
   if (text.size() >= date_size) days = datetime::parse_iso_date(text.substr(0, date_size));
   if (days) text = trimmed(text.substr(text.substr(date_size).starts_with('T') ? date_size + 1 : date_size));

@@ -81,7 +81,8 @@ Type Type::map(const Type& key, const Type& value) { return {TypeKind::map, {{""
 Type Type::structure(std::vector<Field> fields) { return {TypeKind::structure, std::move(fields)}; }
 
 Type Type::with_database_type(DatabaseType type) const {
-  Type copy = is(TypeKind::array) && type.is_computable() ? array(element().with_database_type(type)) : *this;
+  const bool is_of_elements = is(TypeKind::array) && type.is_computable() && type.kind != DatabaseType::Kind::vector;
+  Type copy = is_of_elements ? array(element().with_database_type(type)) : *this;
   copy.database_type_ = type;
   return copy;
 }

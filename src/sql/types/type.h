@@ -63,10 +63,14 @@ struct DatabaseType {
     duration,       // interval, as a BIGINT of milliseconds
     real,           // a DOUBLE that fits a float
     varying_scale,  // numeric: the zeros at the end only fill the DECIMAL
+    // Only in queries of PostgreSQL's catalog, so these are never stored. See system_type.h.
+    system,
+    vector,
   };
 
   Kind kind = Kind::none;
   std::uint32_t length = 0;  // if padded, in characters; 0 if it has no limit
+  std::uint32_t oid = 0;     // of a system type or a vector
 
   bool is_computable() const { return kind >= Kind::instant; }
   bool operator==(const DatabaseType&) const = default;
@@ -104,7 +108,7 @@ class Type {
 
   // Of a captured column, and of the columns that select it unchanged. Neither text() nor == depends on it.
   DatabaseType database_type() const { return database_type_; }
-  // The elements of an ARRAY get a computable one too.
+  // The elements of an ARRAY get a computable one too, unless it is that of a vector.
   Type with_database_type(DatabaseType type) const;
 
   // As ksqlDB prints it: "STRUCT<`A` DECIMAL(4, 2)>".

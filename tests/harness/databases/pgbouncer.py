@@ -1,4 +1,4 @@
-"""PgBouncer in transaction mode, on loopback, in front of a private PostgreSQL."""
+"""PgBouncer on loopback, in front of a private PostgreSQL."""
 
 import shutil
 
@@ -9,16 +9,16 @@ PGBOUNCER = shutil.which("pgbouncer") or shutil.which("pgbouncer", path="/usr/sb
 
 
 class PgBouncer:
-    """Hands out its `sessions` in turn, and resets none of them."""
+    """Hands out its `sessions` in turn. In transaction mode, it resets none of them."""
 
-    def __init__(self, database, sessions=2):
+    def __init__(self, database, sessions=2, mode="transaction"):
         self.port = free_port()
         self.base = f"{database.folder}/pgbouncer-{self.port}"
         with open(f"{self.base}.users", "w", encoding="utf-8") as file:
             file.write(f'"{USER}" "{PASSWORD}"\n')
         with open(f"{self.base}.ini", "w", encoding="utf-8") as file:
             file.write(f"[databases]\n* = host=127.0.0.1 port={database.port}\n[pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = {self.port}\n"
-                       f"unix_socket_dir =\nauth_type = md5\nauth_file = {self.base}.users\npool_mode = transaction\n"
+                       f"unix_socket_dir =\nauth_type = md5\nauth_file = {self.base}.users\npool_mode = {mode}\n"
                        f"default_pool_size = {sessions}\nserver_round_robin = 1\nserver_login_retry = 0.2\n")
         self.start()
 

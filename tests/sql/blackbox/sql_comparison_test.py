@@ -269,6 +269,15 @@ def special_forms() -> Iterator[list[str]]:
     yield cases_of("SUBSTRING({} FROM {} FOR {})", "text", "int", "int")
     for form in ("POSITION({} IN {})", "TRIM(LEADING {} FROM {})", "TRIM(BOTH {} FROM {})", "concat_ws(',', {}, {})"):
         yield cases_of(form, "text", "text")
+    for text, pattern in itertools.product(("2024-02-29", "2023-02-29", "20240331023000", "2024-11-03 01:30:07.5", "29 Feb 2024 1 PM", " 1969-1-2"),
+                                           ("YYYY-MM-DD", "YYYYMMDDHH24MISS", "YYYY-MM-DD HH24:MI:SS.US", "DD Mon YYYY HH12 AM")):
+        yield [f"to_date('{text}', '{pattern}')", f"to_timestamp('{text}', '{pattern}')"]
+    for name in TIMES:
+        yield cases_of("({} < 'infinity')", name) + cases_of("({} <= '-infinity')", name)
+    for form in ("format('%s|%L', {0}, {0})", "({} = ANY('{{1,NULL}}'))", "({} <> ALL('{{1,2}}'))"):
+        for name in ("int", "text"):
+            yield cases_of(form, name)
+    yield cases_of("({} & {})", "int", "bigint")
     for name in ("hex", "base64", "escape"):
         yield cases_of(f"encode({{}}, '{name}')", "bytea")
 

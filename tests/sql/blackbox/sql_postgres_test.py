@@ -10,23 +10,51 @@ import subprocess
 import unittest
 
 from tests.harness.cases.page_runner import PageTest, commands_of
-from tests.harness.databases.postgres import PROGRAMS, Postgres
-from tests.harness.paths import BINARY
+from tests.harness.databases.postgres import CLIENT, PROGRAMS, Postgres
+from tests.harness.paths import BINARY, ROOT
 from tests.harness.services import Platform, unsigned_token, write_properties
 from tests.harness.waiting import PATIENCE
 from tests.sql.blackbox.sql_server_test import BROKER, EARLIEST, SqlTest, eventually, stream
 
 needs_psql = unittest.skipUnless(PROGRAMS, "needs Debian's postgresql")
-OURS = "FROM pg_class c JOIN pg_attribute a ON attrelid = c.oid AND attnum > 0 WHERE relname LIKE 'listed%'"
+OURS = "FROM pg_class c JOIN pg_attribute a ON attrelid = c.oid AND attnum > 0 WHERE relname LIKE 'listed%' AND relkind <> 'i'"
 CATALOG_QUERIES = [
-    r"\d listed", r"\d public.listed_*",
+    r"\d listed", r"\d public.keyed*", r"\df", r"\dT",
     "SELECT column_name, ordinal_position, data_type, udt_name, numeric_precision, numeric_scale, is_nullable FROM information_schema.columns "
     "WHERE table_schema = current_schema AND table_name = 'listed' ORDER BY 2",
     f"SELECT c.oid::regclass, count(*), string_agg(attname, ',' ORDER BY attnum DESC), bool_or(attlen < 0) {OURS} GROUP BY c.oid, relname ORDER BY relname",
     f"SELECT DISTINCT atttypid::regtype::text AS t, nullif(attlen, -1) {OURS} ORDER BY 2 DESC, t LIMIT 3 OFFSET 1",
     f"SELECT attname, row_number() OVER (PARTITION BY relname ORDER BY attname), attnum NOT IN (1, NULL) AS x {OURS} ORDER BY relname, attnum",
-    "SELECT relname, attname FROM pg_class c LEFT JOIN pg_attribute ON attrelid = c.oid AND attname = 'price' WHERE relname ~ '^listed' ORDER BY 2",
-    f"SELECT typname, oid, typarray, typlen FROM pg_type t WHERE EXISTS (SELECT 1 {OURS} AND atttypid = t.oid) UNION SELECT 'x', 1, 2, NULL ORDER BY 1"]
+    "SELECT relname, attname FROM pg_class c LEFT JOIN pg_attribute ON attrelid = c.oid AND attname = 'price' WHERE relname ~ '^listed' AND relkind <> 'i' ORDER BY 2",
+    f"SELECT typname, oid, typarray, typlen FROM pg_type t WHERE EXISTS (SELECT 1 {OURS} AND atttypid = t.oid) UNION SELECT 'x', 1, 2, NULL ORDER BY 1",
+    "SELECT indexdef FROM pg_indexes WHERE tablename = 'keyed'",
+    "SELECT constraint_name, constraint_type, column_name, ordinal_position FROM information_schema.table_constraints "
+    "JOIN information_schema.key_column_usage k USING (constraint_name) WHERE k.table_name = 'keyed' AND constraint_type = 'PRIMARY KEY' ORDER BY 4",
+    "SELECT indkey, indkey[0], (information_schema._pg_expandarray(indkey)).n, indoption[0] & 1 AS d FROM pg_index WHERE indrelid = 'keyed'::regclass",
+    "SELECT k.n, attname FROM pg_constraint, unnest(conkey) WITH ORDINALITY k(a, n), pg_attribute WHERE conname = 'keyed_pkey' "
+    "AND attrelid = conrelid AND attnum = k.a ORDER BY 1",
+    "SELECT relname, ARRAY(SELECT attname FROM pg_attribute WHERE attrelid = c.oid AND attnum BETWEEN 1 AND c.relnatts ORDER BY attnum DESC LIMIT 2) "
+    "FROM pg_class c WHERE relname IN ('keyed', 'listed') ORDER BY 1",
+    "WITH RECURSIVE t(id, depth) AS (SELECT 1007::oid, 0 UNION ALL SELECT typelem, depth + 1 FROM pg_type JOIN t ON oid = id WHERE typelem <> 0) "
+    "SELECT id::regtype, depth FROM t ORDER BY 2",
+    "SELECT p[i], i, i FROM generate_series(1, array_length(parse_ident('a.\"B\"'), 1)) i, parse_ident('a.\"B\"') p ORDER BY 2",
+    "SELECT format('%I.%I %L', 'a', 'B', 'c''d'), to_regclass('absent'), has_table_privilege('keyed', 'select'), 1, 2, NULL"]
+# Each is one message of a session. They read the table `keyed` through the view `shown`.
+SESSION_SCRIPTS = [
+    ["SET LOCAL statement_timeout = '5s'; SHOW statement_timeout", "SHOW statement_timeout"],
+    ["SET application_name = 'a'", "SET application_name = 'b'; SELECT 1 / 0", "SHOW application_name"],
+    ["SELECT set_config('TimeZone', 'Asia/Tokyo', false)", "SELECT to_timestamp(0), current_setting('timezone')"],
+    ["BEGIN", "SELECT set_config('jit', 'off', true)", "SHOW jit", "SET application_name = 'c'", "ROLLBACK", "SHOW application_name"],
+    ["SET TIME ZONE INTERVAL '+05:30' HOUR TO MINUTE", "SELECT to_timestamp(0)", "SET TIME ZONE -3", "SELECT to_timestamp(0)"],
+    ["SET lock_timeout = 7", "SELECT pg_advisory_unlock_all(); CLOSE ALL; UNLISTEN *; RESET ALL", "SHOW lock_timeout", "DISCARD PLANS"],
+    ["SELECT a FROM shown WHERE at < 'infinity' AND at > '-infinity'::timestamp ORDER BY 1"],
+    *([f"SET client_encoding = {encoding}", f"COPY (SELECT * FROM shown ORDER BY a) TO STDOUT {options}"] for encoding, options in (
+        ("UTF8", ""), ("UTF8", "WITH CSV HEADER"), ("UTF8", "(FORMAT csv, DELIMITER ';', NULL 'x', FORCE_QUOTE *)"), ("UTF8", "(FORMAT binary)"),
+        ("UTF8", "(HEADER, DELIMITER ',')"), ("WIN1252", "(FORMAT binary)"), ("WIN1252", ""))),
+    ["SET client_encoding = WIN1252", "SELECT b, length('\udc80\udce9') FROM shown ORDER BY a"],
+    ["COPY shown (b) TO STDOUT (FORMAT binary, HEADER)", "COPY (SELECT b FROM shown WHERE a = 2) TO STDOUT CSV"]]
+KEYED = "CREATE TABLE keyed (a INT PRIMARY KEY, b STRING PRIMARY KEY, at TIMESTAMP) WITH (kafka_topic='keyed', format='JSON', partitions=2)"
+KEYED_IN_POSTGRESQL = "CREATE TABLE keyed (a int, b text, at timestamp, PRIMARY KEY (a, b))"
 
 
 class Wire:
@@ -91,7 +119,7 @@ class Statements(PostgresTest):
         self.start()
         self.assertIn("CREATE STREAM", self.psql(stream("coded")))
         for text, code in (("SELECT * FROM absent", "42P01"), ("SELECT vv FROM coded", "42703"), ("SELECT absent(1)", "42883"), ("SELEC 1", "42601"),
-                           (stream("coded"), "42P07"), ("SELECT 1 / 0", "22000"), ("COPY coded TO STDOUT", "0A000"), (r"\df", "42P01")):
+                           (stream("coded"), "42P07"), ("SELECT 1 / 0", "22000"), ("COPY coded FROM STDIN", "0A000"), ("SELECT * FROM pg_absent", "42P01")):
             with self.subTest(text):
                 self.assertRegex(self.psql(text, "SELECT 7"), rf"(?s)ERROR:  {code}.*\n7$")
         line, caret = self.psql("SELECT 'é'; SELECT E'\\n', /* */ vv FROM public.coded").splitlines()[-2:]
@@ -152,15 +180,40 @@ class Statements(PostgresTest):
         self.start()
         view = "CREATE MATERIALIZED VIEW listed_counts AS SELECT k, COUNT(*) AS n FROM listed GROUP BY k"
         self.psql('CREATE STREAM listed (k INT KEY, price DECIMAL(9, 2), "Tags" ARRAY<STRING>, "AT" TIMESTAMP, m MAP<STRING, INT>) '
-                  "WITH (kafka_topic='listed', format='JSON', partitions=1)", view)
+                  "WITH (kafka_topic='listed', format='JSON', partitions=1)", view, KEYED)
         database = self.enterContext(Postgres())
-        database.run(f'CREATE TABLE listed (k int, price numeric(9, 2), "Tags" text[], "AT" timestamp, m json); {view}')
+        database.run(f'CREATE TABLE listed (k int, price numeric(9, 2), "Tags" text[], "AT" timestamp, m json); {view}; {KEYED_IN_POSTGRESQL}')
         for text in CATALOG_QUERIES:
             with self.subTest(text):
                 self.assertEqual(self.psql(r"\t off", text), database.run(f"\\t off\n{text}"))
-        self.assertEqual(self.psql(r"\d"), "public|listed|table|highwater\npublic|listed_counts|materialized view|highwater")
+        self.assertEqual(self.psql(r"\d"), "public|keyed|table|highwater\npublic|listed|table|highwater\npublic|listed_counts|materialized view|highwater")
         self.assertIn(view, self.psql(r"\t off", r"\d+ listed_counts"))
         self.assertNotIn("ERROR", self.psql(r"\d+", r"\d+ listed", r"\dt", r"\dm+", r"\dv", r"\di", r"\dn", r"\l"))
+        self.assertRegex(self.psql("CREATE FUNCTION twice(x INT) RETURNS INT RETURN x * 2", r"\df", r"\df+", r"\du", r"\dp", r"\dconfig"),
+                         r"(?s)^(?!.*ERROR).*\npublic\|twice\|integer\|x integer\|func\n")
+        self.assertEqual(self.psql("SELECT indexname FROM pg_indexes WHERE tablename = 'listed_counts'"), "listed_counts_pkey")
+
+    def test_sessions_and_copy_answer_as_postgresql_does(self):
+        self.start()
+        database = self.enterContext(Postgres())
+        rows = ["1, E'a\\t\\\\\\n\"é€,;', '2024-02-29 13:25:00'", "2, '', NULL", "3, 'x', '1969-12-31'", "4, '\\.', NULL"]
+        fill = "".join(f"INSERT INTO keyed VALUES ({row});" for row in rows) + "CREATE MATERIALIZED VIEW shown AS SELECT * FROM keyed"
+        database.run(f"{KEYED_IN_POSTGRESQL}; {fill}")
+        self.psql(KEYED, fill)
+        eventually("the rows", lambda: self.psql("SELECT count(*) FROM shown") == "4")
+        for script in SESSION_SCRIPTS:
+            with self.subTest(script):
+                ours, theirs = (subprocess.run([*database.psql(port=port), "-vON_ERROR_STOP=0", *(f"-c{it}" for it in script)], env=CLIENT,
+                                               capture_output=True, timeout=PATIENCE, check=False) for port in (self.port, None))
+                self.assertEqual((ours.stdout, ours.stderr.count(b"ERROR")), (theirs.stdout, theirs.stderr.count(b"ERROR")), ours.stderr)
+
+    def test_a_statement_that_cannot_be_prepared_leaves_its_name_free(self):
+        self.start()
+        wire = Wire(self, self.port)
+        for text, expected in (("SELECT * FROM absent", ["42P01"]), ("INSERT INTO absent VALUES ($1)", ["42P01"]), ("SELECT 1", []), ("SELECT 1", ["42P05"])):
+            wire.send("P", f"named\0{text}\0\0\0".encode())
+            wire.send("S", b"")
+            self.assertEqual(wire.read(), expected, text)
 
     def test_parameters_stay_data_on_two_servers(self):
         servers = self.start(), self.start()
@@ -176,6 +229,8 @@ class Statements(PostgresTest):
         self.assertEqual(wire.run(None, "a", "0 OR TRUE"), ["22P02"])
         self.assertEqual(wire.run("SELECT k FROM sums WHERE k = ANY($1) LIMIT ALL", f"{{a,{json.dumps(keys[1])}}}"), [keys[1]])
         self.assertEqual(wire.run(None, "{}"), [])
+        self.assertEqual(wire.run("SELECT count(*) FROM sums JOIN pg_tables ON tablename = $1 AND n < 0 AND k <> current_user", "bound"), ["4"])
+        self.assertEqual(wire.run("SELECT min(current_setting('timezone') || current_user) FROM sums WHERE k <> current_user"), ["UTCann"])
 
     def test_literals_and_casts_are_those_of_postgresql(self):
         self.start()
@@ -262,6 +317,28 @@ class Logins(PostgresTest):
         self.wait_for_push_queries(1)
         self.platform.add_user("ann", "another")
         self.assertIn("FATAL:  28P01", client.communicate(timeout=PATIENCE)[0])
+
+    def test_the_catalog_shows_no_name_that_the_user_may_not_describe(self):
+        bob = self.platform.add_user("bob")
+        self.platform.allow("bob", "Read", "--topic", "SUMMARY")
+        self.start()
+        self.psql("CREATE TABLE secret (secret_key INT PRIMARY KEY, v INT) WITH (kafka_topic='secret', format='JSON', partitions=1)",
+                  "CREATE MATERIALIZED VIEW summary AS SELECT v, count(*) AS n FROM secret GROUP BY v")
+        oid = int(self.psql("SELECT 'secret'::regclass::oid"))
+        tables = re.findall(r'^    \{"([\w.]+)", \d+,', (ROOT / "src/sql/pgwire/catalog/tables.cc").read_text(encoding="utf-8"), re.MULTILINE)
+        self.assertGreater(len(tables), 50)
+        queries = [*(f"SELECT * FROM {table}" for table in tables), r"\d+ *", f"SELECT pg_get_viewdef('summary'::regclass), obj_description({oid})",
+                   *(f"SELECT {it}::regclass, pg_get_indexdef({it}), pg_get_constraintdef({it})" for it in range(oid, oid + 3))]
+        everything, shown = self.psql(*queries), self.psql(*queries, login=bob)
+        self.assertIn("secret_key", everything)
+        self.assertNotIn("ERROR", everything + shown)
+        self.assertIn("summary", shown)
+        self.assertNotIn("secret", shown.lower())
+        self.assertEqual(self.psql("SELECT to_regclass('secret'), has_table_privilege('summary', 'select'), has_table_privilege('summary', 'insert')",
+                                   login=bob), "|t|f")
+        for text in ("SELECT * FROM pg_class, secret", "COPY secret TO STDOUT", "SELECT (SELECT max(v) FROM secret WHERE v < relnatts) FROM pg_class"):
+            self.assertIn("42501", self.psql(text, login=bob))
+        self.assertNotIn("secret", self.psql("SELECT * FROM pg_class, secre", login=bob).lower())
 
 
 @needs_psql

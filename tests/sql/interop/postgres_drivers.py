@@ -79,6 +79,7 @@ def read_frames(url, driver):
     inspector = sqlalchemy.inspect(engine)
     yield inspector.get_table_names(), inspector.get_materialized_view_names(), inspector.get_schema_names()
     yield from inspector.get_columns("typed")
+    yield inspector.get_pk_constraint("written"), inspector.get_indexes("written"), inspector.get_foreign_keys("written")
     engine.dispose()
 
 
@@ -91,7 +92,7 @@ def read_jdbc(url):
 
 
 READERS = {
-    "psql": lambda url: lines_of(f"{PROGRAMS}/psql", "-X", url, "-c", ALL, "-c", r"\d typed"),
+    "psql": lambda url: lines_of(f"{PROGRAMS}/psql", "-X", url, "-c", ALL, "-c", r"\d written"),
     "psycopg 2": lambda url: read_cursor(psycopg2.connect(url).cursor()),
     "psycopg 3, text": lambda url: read_cursor(psycopg.connect(url).cursor()),
     "psycopg 3, binary and prepared": lambda url: read_cursor(psycopg.connect(url, prepare_threshold=0).cursor(binary=True)),
@@ -102,7 +103,30 @@ READERS = {
     "pgx": lambda url: lines_of("go", "run", ".", url)}
 
 
-class Drivers(PostgresTest):
+class TypesTest(PostgresTest):
+    def compare_readers(self, url, readers):
+        reference = f"postgresql://127.0.0.1:{self.enterContext(Postgres()).port}/postgres?user={USER}&password={PASSWORD}"
+        view = "CREATE MATERIALIZED VIEW typed AS SELECT * FROM written"
+        with psycopg.connect(reference) as connection:
+            connection.execute(f"CREATE TABLE written (id int PRIMARY KEY, {definitions([*SCALARS, *(f'{it}[]' for it in SCALARS), *['json'] * 3])})")
+            fill(connection, [f"'{text}'" for _, _, text in NESTED])
+            connection.execute(f"{view}; CREATE UNIQUE INDEX typed_pkey ON typed (id)")
+        with psycopg.connect(url) as connection:
+            types = [it[0] for it in SCALARS.values()]
+            columns = definitions([*types, *(f"ARRAY<{it}>" for it in types), *(it[0] for it in NESTED)])
+            connection.execute(f"CREATE TABLE written (id INT PRIMARY KEY, {columns}) WITH (kafka_topic='written', format='JSON', partitions=2)")
+            fill(connection, [value for _, value, _ in NESTED])
+            connection.execute(view)
+            eventually("the rows", lambda: len(connection.execute(ALL).fetchall()) == 5)
+        for name, read in readers.items():
+            with self.subTest(name):
+                expected = list(map(repr, read(reference)))
+                self.assertGreater(len(expected), 30)
+                self.assertEqual(list(map(repr, read(url))), expected)
+                print(f"{name}: {len(expected)} results are equal")
+
+
+class Drivers(TypesTest):
     secure = True
 
     def setUp(self):
@@ -112,25 +136,7 @@ class Drivers(PostgresTest):
         self.url = f"postgresql://127.0.0.1:{self.port}/postgres?user={user}&password={password}&sslmode=verify-full&sslrootcert={self.platform.ca}"
 
     def test_every_client_reads_every_type(self):
-        reference = f"postgresql://127.0.0.1:{self.enterContext(Postgres()).port}/postgres?user={USER}&password={PASSWORD}"
-        view = "CREATE MATERIALIZED VIEW typed AS SELECT * FROM written"
-        with psycopg.connect(reference) as connection:
-            connection.execute(f"CREATE TABLE written (id int, {definitions([*SCALARS, *(f'{it}[]' for it in SCALARS), *['json'] * 3])})")
-            fill(connection, [f"'{text}'" for _, _, text in NESTED])
-            connection.execute(view)
-        with psycopg.connect(self.url) as connection:
-            types = [it[0] for it in SCALARS.values()]
-            columns = definitions([*types, *(f"ARRAY<{it}>" for it in types), *(it[0] for it in NESTED)])
-            connection.execute(f"CREATE TABLE written (id INT PRIMARY KEY, {columns}) WITH (kafka_topic='written', format='JSON', partitions=2)")
-            fill(connection, [value for _, value, _ in NESTED])
-            connection.execute(view)
-            eventually("the rows", lambda: len(connection.execute(ALL).fetchall()) == 5)
-        for name, read in READERS.items():
-            with self.subTest(name):
-                expected = list(map(repr, read(reference)))
-                self.assertGreater(len(expected), 30)
-                self.assertEqual(list(map(repr, read(self.url))), expected)
-                print(f"{name}: {len(expected)} results are equal")
+        self.compare_readers(self.url, READERS)
 
     def test_psycopg_pipelines_streams_and_cancels(self):
         with psycopg.connect(self.url, autocommit=True) as connection:

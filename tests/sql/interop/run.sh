@@ -24,6 +24,7 @@ if compgen -G '/usr/lib/postgresql/*/bin/postgres' > /dev/null; then
   step $python -m tests.sql.interop.package_index
   step $python -m tests.sql.interop.package_chain
   step $python -m tests.sql.interop.postgres_drivers
+  step $python -m tests.sql.interop.postgres_tools
   step $python -m tests.sql.interop.captured_view
   step $python -m tests.sql.interop.captured_answers
 else

@@ -1,266 +1,262 @@
+#include "sql/pgwire/catalog/functions.h"
+
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <array>
 
 #include "common/foundation/base/text.h"
-#include "sql/pgwire/catalog/terms.h"
+#include "common/foundation/base/whole_number.h"
+#include "sql/pgwire/catalog/system_catalog.h"
+#include "sql/pgwire/catalog/tables.h"
+#include "sql/pgwire/settings.h"
 
 namespace highwater::sql::pg {
 namespace {
 
-// The arguments of a call. None is NULL.
-struct Given {
-  Evaluation& run;
-  Tuple values;
+using Entry = Snapshot::Entry;
 
-  std::string_view text(std::size_t index) const { return values[index].as_string(); }
-  std::int64_t number(std::size_t index) const { return values[index].as_int(); }
-  const Snapshot& snapshot() const { return run.request().snapshot; }
-  const Snapshot::Entry* relation() const { return snapshot().find(values[0]); }
-  Value setting(const std::string& name) const {
-    if (snapshot().settings.contains(name)) return Value::string(snapshot().settings.at(name));
-    return run.fail(sqlstate::undefined_object, fmt::format("There is no setting {}.", name.substr(0, 200)));
+const SystemCatalog& catalog_of(const sql::Call& call) { return static_cast<const SystemCatalog&>(*call.match.system); }
+const Snapshot& snapshot_of(const sql::Call& call) { return catalog_of(call).snapshot(); }
+
+// The engine adds a full stop.
+Value fail_with(const sql::Call& call, std::string_view sentence) { return call.fail(sentence.substr(0, sentence.size() - 1)); }
+
+// An argument that is the OID or the name of an object. NULL after a failure.
+Value object_at(const sql::Call& call, std::size_t index, Oid type) {
+  if (call[index].type() != serde::Type::string) return call[index];
+  const SqlResult<Value> oid = catalog_of(call).find_object(type, call.text(index));
+  return oid ? *oid : fail_with(call, oid.error().text);
+}
+
+const Entry* entry_at(const sql::Call& call, Oid (*oid_in)(const Entry&)) {
+  const std::int64_t oid = object_at(call, 0, oids::regclass).as_int();
+  const Entry* entry = snapshot_of(call).find_owner(oid);
+  return entry != nullptr && oid_in(*entry) == oid ? entry : nullptr;
+}
+
+const Entry* source_at(const sql::Call& call) {
+  return entry_at(call, [](const Entry& it) { return it.oid; });
+}
+
+// For what no object here has, or what is unknown.
+Value no_value(const sql::Call& /*call*/) { return {}; }
+Value always_true(const sql::Call& /*call*/) { return Value::boolean(true); }
+Value always_false(const sql::Call& /*call*/) { return Value::boolean(false); }
+
+// -- The session --
+
+Value database_name(const sql::Call& call) { return Value::string(snapshot_of(call).setting("database")); }
+Value user_name(const sql::Call& call) { return Value::string(snapshot_of(call).setting("session_authorization")); }
+
+Value searched_schemas(const sql::Call& call) {
+  if (!call[0].as_bool()) return Value::array({Value::string("public")});
+  return Value::array({Value::string("pg_catalog"), Value::string("public")});
+}
+
+Value read_setting(const sql::Call& call) {
+  const std::string name = lower_case(call.text(0));
+  if (const std::optional<std::string> value = catalog_of(call).setting(name)) return Value::string(shown_setting(name, *value));
+  return call.has(1) && call[1].as_bool() ? Value() : call.fail("There is no setting " + name.substr(0, 200));
+}
+
+Value change_setting(const sql::Call& call) {
+  const std::string name = lower_case(call.text(0));
+  const PgResult<std::string> value = check_setting(name, call.text(1));
+  if (!value) return fail_with(call, value.error().text);
+  catalog_of(call).change({name, *value, call[2].as_bool()});
+  return Value::string(shown_setting(name, *value));
+}
+
+Value format_type(const sql::Call& call) {
+  if (call[0].is_null()) return {};
+  return Value::string(type_text(static_cast<Oid>(call.integer(0)), call[1].is_null() ? -1 : call.integer(1)));
+}
+
+template <Oid type>
+Value object_if_known(const sql::Call& call) {
+  const SqlResult<Value> oid = catalog_of(call).find_object(type, call.text(0));
+  if (oid || oid.error().kind != ErrorKind::syntax) return whole_number<Oid>(call.text(0)) ? call.fail("It needs a name") : oid.value_or(Value());
+  return fail_with(call, oid.error().text);
+}
+
+constexpr auto session_table = std::to_array<ScalarFunction>({
+    {"CURRENT_CATALOG() STRING", database_name, Evaluation::strict, gives<oids::name>},
+    {"CURRENT_DATABASE() STRING", database_name, Evaluation::strict, gives<oids::name>},
+    {"CURRENT_ROLE() STRING", user_name, Evaluation::strict, gives<oids::name>},
+    {"CURRENT_SCHEMA() STRING", [](const sql::Call&) { return Value::string("public"); }, Evaluation::strict, gives<oids::name>},
+    {"CURRENT_SCHEMAS(BOOLEAN) ARRAY<STRING>", searched_schemas, Evaluation::strict, gives<oids::name>},
+    {"CURRENT_SETTING(STRING, [BOOLEAN]) STRING",
+     [](const sql::Call& call) { return std::ranges::any_of(call.args, &Value::is_null) ? Value() : read_setting(call); }, Evaluation::varying},
+    {"CURRENT_USER() STRING", user_name, Evaluation::strict, gives<oids::name>},
+    {"FORMAT_TYPE(BIGINT, BIGINT) STRING", format_type, Evaluation::takes_nulls},
+    {"PG_ADVISORY_UNLOCK_ALL() STRING", [](const sql::Call&) { return Value::string(""); }, Evaluation::strict, gives<oids::no_result>},
+    {"PG_BACKEND_PID() INTEGER",
+     [](const sql::Call& call) { return Value::int32(whole_number<std::int32_t>(snapshot_of(call).setting("backend_pid")).value_or(0)); }},
+    {"PG_ENCODING_TO_CHAR(INTEGER) STRING",
+     [](const sql::Call& call) { return call.integer(0) == 6 ? Value::string("UTF8") : call.fail("Only UTF8 is known"); },
+     Evaluation::strict, gives<oids::name>},
+    {"PG_IS_IN_RECOVERY() BOOLEAN", always_false},
+    {"SESSION_USER() STRING", user_name, Evaluation::strict, gives<oids::name>},
+    {"SET_CONFIG(STRING, STRING, BOOLEAN) STRING",
+     [](const sql::Call& call) { return call[0].is_null() || call[1].is_null() ? call.fail("It needs a name and a value") : change_setting(call); },
+     Evaluation::varying},
+    {"TO_REGNAMESPACE(STRING) BIGINT", object_if_known<oids::regnamespace>, Evaluation::strict, gives<oids::regnamespace>},
+    {"TO_REGTYPE(STRING) BIGINT", object_if_known<oids::regtype>, Evaluation::strict, gives<oids::regtype>},
+    {"USER() STRING", user_name, Evaluation::strict, gives<oids::name>},
+    {"VERSION() STRING",
+     [](const sql::Call& call) { return Value::string(fmt::format("PostgreSQL {} (Highwater)", snapshot_of(call).setting("server_version"))); }},
+});
+
+// -- Sources, their keys, and defined functions --
+
+Value describe_object(const sql::Call& call) {
+  const Entry* entry = !call.has(1) || call.text(1) == "pg_class" ? source_at(call) : nullptr;
+  return entry != nullptr ? Value::string(entry->description()) : Value();
+}
+
+Value define_view(const sql::Call& call) {
+  const Entry* entry = source_at(call);
+  return entry != nullptr ? snapshot_of(call).view_definition(*entry) : Value();
+}
+
+Value define_index(const sql::Call& call) {
+  const Entry* entry = entry_at(call, [](const Entry& it) { return it.index(); });
+  if (entry == nullptr) return {};
+  const auto column = static_cast<std::size_t>(call.integer_or(1, 0));
+  if (column > entry->key_width()) return Value::string("");
+  if (column > 0) return Value::string(quote_name(swap_case(entry->columns()[column - 1].name)));
+  std::string text = entry->index_definition();
+  // The readable form omits the schema.
+  if (constexpr std::string_view schema = " ON public."; call.has(2) && call[2].as_bool())
+    text.replace(text.find(schema, quote_name(entry->key_name()).size()), schema.size(), " ON ");
+  return Value::string(text);
+}
+
+Value define_constraint(const sql::Call& call) {
+  const Entry* entry = entry_at(call, [](const Entry& it) { return it.constraint(); });
+  return entry != nullptr ? Value::string(fmt::format("PRIMARY KEY ({})", entry->key_text())) : Value();
+}
+
+template <bool is_result>
+Value describe_function(const sql::Call& call) {
+  const auto found = snapshot_of(call).functions().find(static_cast<Oid>(call.integer(0)));
+  if (found == snapshot_of(call).functions().end()) return {};
+  if (is_result) return Value::string(type_text(oid_of(found->second->result)));
+  std::string text;
+  for (const auto& [name, type] : found->second->parameters)
+    text += fmt::format("{}{} {}", text.empty() ? "" : ", ", quote_name(swap_case(name)), type_text(oid_of(type)));
+  return Value::string(text);
+}
+
+Value role_name(const sql::Call& call) {
+  const auto found = snapshot_of(call).roles().find(static_cast<Oid>(call.integer(0)));
+  return Value::string(found != snapshot_of(call).roles().end() ? found->second : fmt::format("unknown (OID={})", call.integer(0)));
+}
+
+Value is_visible(const sql::Call& call) {
+  const bool exists = snapshot_of(call).find_owner(call.integer(0)) != nullptr ||
+                      system_table_names().contains(static_cast<Oid>(call.integer(0)));
+  return exists ? Value::boolean(true) : Value();
+}
+
+// The relation must exist.
+Value no_value_of_relation(const sql::Call& call) {
+  object_at(call, 0, oids::regclass);
+  return {};
+}
+
+constexpr auto relation_table = std::to_array<ScalarFunction>({
+    {"COL_DESCRIPTION(BIGINT, BIGINT) STRING", no_value},
+    {"OBJ_DESCRIPTION(BIGINT, [STRING]) STRING", describe_object},
+    {"PG_COLLATION_IS_VISIBLE(BIGINT) BOOLEAN", no_value},
+    {"PG_DATABASE_SIZE(ANY) BIGINT", no_value},
+    {"PG_FUNCTION_IS_VISIBLE(BIGINT) BOOLEAN", always_true},
+    {"PG_GET_CONSTRAINTDEF(BIGINT, [BOOLEAN]) STRING", define_constraint},
+    {"PG_GET_EXPR(STRING, BIGINT, [BOOLEAN]) STRING", no_value},
+    {"PG_GET_FUNCTION_ARGUMENTS(BIGINT) STRING", describe_function<false>},
+    {"PG_GET_FUNCTION_RESULT(BIGINT) STRING", describe_function<true>},
+    {"PG_GET_FUNCTION_SQLBODY(BIGINT) STRING", no_value},
+    {"PG_GET_INDEXDEF(BIGINT, [BIGINT], [BOOLEAN]) STRING", define_index},
+    {"PG_GET_PARTKEYDEF(BIGINT) STRING", no_value},
+    {"PG_GET_RULEDEF(BIGINT, [BOOLEAN]) STRING", no_value},
+    {"PG_GET_SERIAL_SEQUENCE(STRING, STRING) STRING",
+     [](const sql::Call& call) { return whole_number<Oid>(call.text(0)) ? call.fail("It needs a name") : no_value_of_relation(call); }},
+    {"PG_GET_STATISTICSOBJDEF_COLUMNS(BIGINT) STRING", no_value},
+    {"PG_GET_TRIGGERDEF(BIGINT, [BOOLEAN]) STRING", no_value},
+    {"PG_GET_USERBYID(BIGINT) STRING", role_name, Evaluation::strict, gives<oids::name>},
+    {"PG_GET_VIEWDEF(BIGINT, [BOOLEAN]) STRING", define_view},
+    {"PG_GET_VIEWDEF(STRING, [BOOLEAN]) STRING",
+     [](const sql::Call& call) { return whole_number<Oid>(call.text(0)) && source_at(call) == nullptr ? call.fail("There is no such view") : define_view(call); }},
+    {"PG_INDEXES_SIZE(ANY) BIGINT", no_value_of_relation},
+    {"PG_RELATION_IS_PUBLISHABLE(ANY) BOOLEAN", always_false},
+    {"PG_RELATION_SIZE(ANY) BIGINT", no_value_of_relation},
+    {"PG_STAT_GET_NUMSCANS(BIGINT) BIGINT", no_value},
+    {"PG_TABLESPACE_LOCATION(BIGINT) STRING", [](const sql::Call&) { return Value::string(""); }},
+    {"PG_TABLE_IS_VISIBLE(BIGINT) BOOLEAN", is_visible},
+    {"PG_TABLE_SIZE(ANY) BIGINT", no_value_of_relation},
+    {"PG_TOTAL_RELATION_SIZE(ANY) BIGINT", no_value_of_relation},
+    {"PG_TYPE_IS_VISIBLE(BIGINT) BOOLEAN", always_true},
+    {"SHOBJ_DESCRIPTION(BIGINT, STRING) STRING", no_value},
+    {"TO_REGCLASS(STRING) BIGINT", object_if_known<oids::regclass>, Evaluation::strict, gives<oids::regclass>},
+});
+
+// -- Privileges. The arguments are perhaps a user, an object, and a list of which any must be granted --
+
+using Grants = std::initializer_list<std::pair<std::string_view, bool>>;
+
+Value is_granted(const sql::Call& call, Grants grants) {
+  const std::string user = snapshot_of(call).setting("session_authorization");
+  if (call.has(2) && (call[0].type() == serde::Type::string ? std::string(call.text(0)) : std::string(role_name(call).as_string())) != user)
+    return call.fail("Only the privileges of the session's user are known");
+  const std::vector<std::string> wanted = list_items(lower_case(call.text(call.args.size() - 1)));
+  bool has_any = false;
+  for (const std::string& privilege : wanted) {
+    const auto* found = std::ranges::find(grants, privilege.substr(0, privilege.find(" with grant option")),
+                                          [](const auto& it) { return it.first; });
+    if (found == grants.end()) return call.fail("There is no such privilege");
+    has_any = has_any || (found->second && found->first == privilege);
   }
-};
-using In = const Given&;
-
-Value match_like(In in, std::string pattern) {
-  if (in.text(2).size() > 1) return in.run.fail(sqlstate::not_supported, "ESCAPE takes one ASCII character.");
-  bool is_escaped = false;
-  for (const char c : in.text(1)) {
-    const bool is_literal = std::exchange(is_escaped, !is_escaped && in.text(2).contains(c));
-    if (is_escaped) continue;
-    if (!is_literal && (c == '%' || c == '_')) {
-      pattern += c == '%' ? ".*" : ".";
-    } else {
-      pattern.append(std::string_view("\\^$.|?*+()[]{}").contains(c) ? 1 : 0, '\\') += c;
-    }
-  }
-  if (is_escaped) return in.run.fail(sqlstate::data_exception, "The pattern ends with its escape character.");
-  return in.run.search(in.text(0), pattern + "\\z");
+  return wanted.empty() ? call.fail("There is no such privilege") : Value::boolean(has_any);
 }
 
-Value match_regex(In in, std::string_view flags) {
-  // PostgreSQL and our library read these differently.
-  for (const std::string_view syntax : {"[:", "\\b", "\\B", "&&"})
-    if (in.text(1).contains(syntax))
-      return in.run.fail(sqlstate::not_supported, fmt::format("{} is not supported in a pattern.", syntax));
-  return in.run.search(in.text(0), fmt::format("{}{}", flags, in.text(1)));
+Value table_privilege(const sql::Call& call) {
+  const std::int64_t oid = object_at(call, call.args.size() - 2, oids::regclass).as_int();
+  const Entry* entry = snapshot_of(call).find_owner(oid);
+  const bool reads = entry == nullptr || entry->may_read;
+  const bool writes = entry != nullptr && entry->may_write && !entry->source->read_only && !entry->source->is_view;
+  const Value result = is_granted(call, {{"select", reads}, {"insert", writes}, {"delete", writes && entry->key_width() > 0},
+                                         {"update", false}, {"truncate", false}, {"references", false}, {"trigger", false}, {"rule", false}});
+  return entry != nullptr || system_table_names().contains(static_cast<Oid>(oid)) ? result : Value();
 }
 
-Value replace_text(In in) {
-  std::string result;
-  std::string_view rest = in.text(0);
-  for (std::size_t at = 0; !in.text(1).empty() && (at = rest.find(in.text(1))) != std::string_view::npos &&
-                           in.run.hold(in.text(2).size());) {
-    result.append(rest.substr(0, at)).append(in.text(2));
-    rest.remove_prefix(at + in.text(1).size());
-  }
-  return Value::string(result.append(rest));
+Value schema_privilege(const sql::Call& call) {
+  const Value schema = object_at(call, call.args.size() - 2, oids::regnamespace);
+  const Value result = is_granted(call, {{"usage", true}, {"create", schema.as_int() == public_schema && snapshot_of(call).may_create}});
+  return std::ranges::any_of(all_schemas, [&](const auto& it) { return it.first == schema.as_int(); }) ? result : Value();
 }
 
-Value join_array(In in) {
-  std::string result;
-  std::string_view separator;
-  for (const Value& item : in.values[0].items())
-    if (!item.is_null() && in.run.hold(item.as_string().size() + separator.size()))
-      result.append(std::exchange(separator, in.text(1))).append(item.as_string());
-  return Value::string(result);
+Value database_privilege(const sql::Call& call) {
+  const Value& database = call[call.args.size() - 2];
+  if (database != database_name(call) && database != Value::int64(database_oid)) return call.fail("There is no such database");
+  return is_granted(call, {{"connect", true}, {"create", false}, {"temp", false}, {"temporary", false}});
 }
 
-Value add_numbers(In in, int sign) {
-  if (!std::in_range<std::int32_t>(in.number(0)) || !std::in_range<std::int32_t>(in.number(1)))
-    return in.run.fail(sqlstate::out_of_range, "The number is too large for a query of the catalog.");
-  return Value::int64(in.number(0) + sign * in.number(1));
-}
-
-Value array_size(In in) {
-  return in.values[0].size() == 0 || in.number(1) != 1 ? Value() : Value::int64(std::ssize(in.values[0].items()));
-}
-
-Value role_name(In in) {
-  const auto found = in.snapshot().roles.find(static_cast<Oid>(in.number(0)));
-  return Value::string(found != in.snapshot().roles.end() ? found->second
-                                                          : fmt::format("unknown (OID={})", in.number(0)));
-}
-
-Value no_value(In) { return {}; }
-
-struct CatalogFunction {
-  std::string_view name;
-  Oid result;
-  // text, number, relation, boolean, array. After '|' they are optional, and '*' is any number of any type.
-  std::string_view parameters;
-  // Null for those that clients call only on the rows of empty tables.
-  Value (*compute)(In) = nullptr;
-};
-
-constexpr CatalogFunction catalog_functions[] = {
-    {"NOT", oids::boolean, "b", [](In in) { return Value::boolean(!in.values[0].as_bool()); }},
-    {"LIKE", oids::boolean, "ttt", [](In in) { return match_like(in, "(?s)^"); }},
-    {"ILIKE", oids::boolean, "ttt", [](In in) { return match_like(in, "(?si)^"); }},
-    {"~", oids::boolean, "tt", [](In in) { return match_regex(in, "(?s)"); }},
-    {"~*", oids::boolean, "tt", [](In in) { return match_regex(in, "(?si)"); }},
-    {"+", oids::int8, "nn", [](In in) { return add_numbers(in, 1); }},
-    {"-", oids::int8, "nn", [](In in) { return add_numbers(in, -1); }},
-    {"||", oids::text, "tt",
-     [](In in) {
-       return in.run.hold(in.text(0).size() + in.text(1).size())
-                  ? Value::string(std::string(in.text(0)).append(in.text(1)))
-                  : Value();
-     }},
-    {"array_length", oids::int4, "an", array_size},
-    {"array_to_string", oids::text, "at", join_array},
-    {"array_upper", oids::int4, "an", array_size},
-    {"col_description", oids::text, "nn", no_value},
-    {"current_catalog", oids::name, "", [](In in) { return in.setting("database"); }},
-    {"current_database", oids::name, "", [](In in) { return in.setting("database"); }},
-    {"current_schema", oids::name, "", [](In) { return Value::string("public"); }},
-    {"current_schemas", oids::text_array, "b",
-     [](In in) {
-       return in.values[0].as_bool() ? Value::array({Value::string("pg_catalog"), Value::string("public")})
-                                     : Value::array({Value::string("public")});
-     }},
-    {"current_setting", oids::text, "t", [](In in) { return in.setting(lower_case(in.text(0))); }},
-    {"current_user", oids::name, "", [](In in) { return in.setting("session_authorization"); }},
-    {"format_type", oids::text, "nn",
-     [](In in) { return Value::string(type_text(static_cast<Oid>(in.number(0)), in.number(1))); }},
-    {"length", oids::int4, "t",
-     [](In in) { return Value::int64(static_cast<std::int64_t>(count_characters(in.text(0)))); }},
-    {"lower", oids::text, "t", [](In in) { return Value::string(lower_case(in.text(0))); }},
-    {"obj_description", oids::text, "n|t",
-     [](In in) { return in.relation() != nullptr ? Value::string(in.relation()->description()) : Value(); }},
-    {"pg_encoding_to_char", oids::name, "n", [](In in) { return Value::string(in.number(0) == 6 ? "UTF8" : ""); }},
-    {"pg_get_userbyid", oids::name, "n", role_name},
-    {"pg_get_viewdef", oids::text, "r|b",
-     [](In in) {
-       return in.relation() != nullptr && in.relation()->source->is_view
-                  ? Value::string(in.relation()->source->statement)
-                  : Value();
-     }},
-    {"pg_is_in_recovery", oids::boolean, "", [](In) { return Value::boolean(false); }},
-    {"pg_relation_is_publishable", oids::boolean, "r", [](In) { return Value::boolean(false); }},
-    {"pg_table_is_visible", oids::boolean, "n",
-     [](In in) { return in.relation() != nullptr ? Value::boolean(true) : Value(); }},
-    {"pg_table_size", oids::int8, "r", no_value},
-    {"pg_type_is_visible", oids::boolean, "n", [](In) { return Value::boolean(true); }},
-    {"quote_ident", oids::text, "t",
-     [](In in) { return in.run.hold(2 * in.text(0).size()) ? Value::string(quote_name(in.text(0))) : Value(); }},
-    {"replace", oids::text, "ttt", replace_text},
-    {"session_user", oids::name, "", [](In in) { return in.setting("session_authorization"); }},
-    {"to_regclass", oids::regclass, "t", [](In in) { return in.run.find_object(oids::regclass, in.text(0)); }},
-    {"to_regtype", oids::regtype, "t", [](In in) { return in.run.find_object(oids::regtype, in.text(0)); }},
-    {"upper", oids::text, "t", [](In in) { return Value::string(upper_case(in.text(0))); }},
-    {"version", oids::text, "",
-     [](In in) {
-       return Value::string(fmt::format("PostgreSQL {} (Highwater)", in.setting("server_version").as_string()));
-     }},
-    {".", oids::int4, "*"},
-    {"_pg_expandarray", oids::text, "*"},
-    {"generate_subscripts", oids::int4, "*"},
-    {"json_build_object", oids::json, "*"},
-    {"pg_collation_is_visible", oids::boolean, "n"},
-    {"pg_get_constraintdef", oids::text, "n|b"},
-    {"pg_get_expr", oids::text, "tn|b"},
-    {"pg_get_indexdef", oids::text, "n|nb"},
-    {"pg_get_ruledef", oids::text, "n|b"},
-    {"pg_get_serial_sequence", oids::text, "tt"},
-    {"pg_get_statisticsobjdef_columns", oids::text, "n"},
-    {"pg_size_pretty", oids::text, "n"},
-    {"rtrim", oids::text, "t|t"},
-    {"unnest", oids::int8, "*"}};
-
-std::string unsupported_text(std::string_view name) {
-  return fmt::format("A query of the catalog cannot use {} in this way.", name.substr(0, 200));
-}
-
-bool coerce_arguments(std::string parameters, Terms& args) {
-  if (parameters == "*") return true;
-  const std::size_t required = std::min(parameters.find('|'), parameters.size());
-  std::erase(parameters, '|');
-  if (args.size() < required || args.size() > parameters.size()) return false;
-  constexpr Oid types[] = {oids::text, oids::int8, oids::regclass, oids::boolean, oids::text_array};
-  for (std::size_t i = 0; i < args.size(); ++i) {
-    const Oid type = types[std::string_view("tnrba").find(parameters[i])];
-    const bool converts =
-        type == oids::regclass || (type == oids::text_array && kind_of(args[i].type()) == TypeKind::array);
-    args[i] = converts ? args[i].cast(type) : args[i].coerce(type);
-  }
-  return true;
-}
-
-Term bind_listed(Evaluation& run, const std::string& name, Terms args) {
-  const CatalogFunction* function = std::ranges::find(catalog_functions, name, &CatalogFunction::name);
-  if (function == std::end(catalog_functions) || !coerce_arguments(std::string(function->parameters), args))
-    return Term::invalid(run, sqlstate::undefined_function, unsupported_text(name));
-  if (name == "format_type")
-    args[1] = bind_function(run, "coalesce", {args[1], Term::constant(run, oids::int8, Value::int64(-1))});
-  return {run, function->result, [&run, function, args] {
-            Given in{run, {}};
-            for (std::size_t i = 0; i < args.size() && function->parameters != "*"; ++i)
-              if (in.values.emplace_back(args[i]()).is_null() || !run.step(in.values.back().memory_bytes() / 64))
-                return Value();
-            return function->compute != nullptr ? function->compute(in)
-                                                : run.fail(sqlstate::not_supported, unsupported_text(function->name));
-          }};
-}
-
-Term bind_connective(Evaluation& run, const Value& decisive, Terms args) {
-  for (Term& arg : args) arg = arg.coerce(oids::boolean);
-  return {run, oids::boolean, [decisive, args] {
-            Value result = Value::boolean(!decisive.as_bool());
-            for (const Term& arg : args) {
-              const Value value = arg();
-              if (value == decisive) return decisive;
-              if (value.is_null()) result = {};
-            }
-            return result;
-          }};
-}
-
-Term bind_subscript(Evaluation& run, const Term& array, const Term& index) {
-  return {run, element_type(run, array.type()), [array, index] {
-            const Value items = array();
-            const std::size_t at = static_cast<std::size_t>(index().as_int()) - 1;
-            return at < items.size() ? items[at] : Value();
-          }};
-}
-
-// For operands of one type, which may be NULL.
-Value compute_pair(std::string_view name, const Value& left, const Value& right) {
-  if (name == "IS") return Value::boolean(left == right);
-  if (name == "nullif") return left == right ? Value() : left;
-  if (name != "||") return compare(name, left, right);
-  if (left.is_null()) return right;
-  Tuple items(left.items().begin(), left.items().end());
-  items.insert(items.end(), right.items().begin(), right.items().end());
-  return Value::array(std::move(items));
-}
+constexpr auto privilege_table = std::to_array<ScalarFunction>({
+    {"HAS_ANY_COLUMN_PRIVILEGE(ANY, STRING) BOOLEAN", table_privilege},
+    {"HAS_ANY_COLUMN_PRIVILEGE(ANY, ANY, STRING) BOOLEAN", table_privilege},
+    {"HAS_DATABASE_PRIVILEGE(ANY, STRING) BOOLEAN", database_privilege},
+    {"HAS_DATABASE_PRIVILEGE(ANY, ANY, STRING) BOOLEAN", database_privilege},
+    {"HAS_SCHEMA_PRIVILEGE(ANY, STRING) BOOLEAN", schema_privilege},
+    {"HAS_SCHEMA_PRIVILEGE(ANY, ANY, STRING) BOOLEAN", schema_privilege},
+    {"HAS_TABLE_PRIVILEGE(ANY, STRING) BOOLEAN", table_privilege},
+    {"HAS_TABLE_PRIVILEGE(ANY, ANY, STRING) BOOLEAN", table_privilege},
+});
 
 }  // namespace
 
-Term bind_function(Evaluation& run, const std::string& name, Terms args) {
-  if (name == "AND" || name == "OR") return bind_connective(run, Value::boolean(name == "OR"), std::move(args));
-  if (name == "coalesce") {
-    const Oid type = unify(args);
-    return {run, type, [args] {
-              for (const Term& arg : args)
-                if (Value value = arg(); !value.is_null()) return value;
-              return Value();
-            }};
-  }
-  if (args.size() != 2) return bind_listed(run, name, std::move(args));
-  if (name == "[]") return bind_subscript(run, args[0], args[1].coerce(oids::int8));
-  constexpr std::string_view tests[] = {"=", "<>", "<", "<=", ">", ">=", "IS"};
-  const bool is_test = std::ranges::count(tests, name) > 0;
-  if (!is_test && name != "nullif" && (name != "||" || kind_of(args[0].type()) != TypeKind::array))
-    return bind_listed(run, name, std::move(args));
-  const Oid type = unify(args);
-  return {run, is_test ? oids::boolean : type, [&run, name, args] {
-            Value result = compute_pair(name, args[0](), args[1]());
-            run.hold(result.size() * sizeof(Value));
-            return result;
-          }};
-}
+ScalarFunctions session_functions() { return session_table; }
+ScalarFunctions relation_functions() { return relation_table; }
+ScalarFunctions privilege_functions() { return privilege_table; }
 
 }  // namespace highwater::sql::pg

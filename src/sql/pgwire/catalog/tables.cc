@@ -3,35 +3,61 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <type_traits>
 
-#include "common/foundation/base/murmur2.h"
 #include "common/foundation/base/text.h"
+#include "sql/pgwire/settings.h"
+#include "sql/pgwire/values.h"
 
 namespace highwater::sql::pg {
 namespace {
 
-constexpr Oid first_user_oid = 16'384;
-constexpr std::pair<Oid, std::string_view> schemas[] = {
-    {11, "pg_catalog"}, {2200, "public"}, {13'000, "information_schema"}};
+using Entry = Snapshot::Entry;
 
-Value cell(Value value) { return value; }
-Value cell(std::string_view text) { return Value::string(text); }
-Value cell(std::int64_t number) { return Value::int64(number); }
-
-// A row gives the first columns. The others have their defaults.
+// Passes on one row after the other. Each gives the columns that are marked with `?`; the others have their defaults.
 struct Filler {
   const Snapshot& snapshot;
-  Tuple defaults = {};
-  Table table = {};
+  const std::function<bool(std::span<const Value>)>& visit;
+  std::vector<Value> row = {};
+  std::vector<std::pair<std::size_t, TypeKind>> marked = {};
+  bool continues = true;
+  Value database = Value::string(snapshot.setting("database"));
+
+  template <class T>
+  static Value cell(const T& value, TypeKind kind) {
+    if constexpr (std::is_same_v<T, Value>) {
+      return value;
+    } else if constexpr (std::is_same_v<T, bool>) {
+      return Value::boolean(value);
+    } else if constexpr (std::is_integral_v<T>) {
+      return Value::integer(kind == TypeKind::integer ? serde::Type::int32 : serde::Type::int64, static_cast<std::int64_t>(value));
+    } else {
+      return Value::string(value);
+    }
+  }
 
   void add(const auto&... values) {
-    auto next = table.rows.emplace_back(defaults).begin();
-    ((*next++ = cell(values)), ...);
+    auto next = marked.begin();
+    ((row[next->first] = cell(values, next->second), ++next), ...);
+    continues = continues && visit(row);
   }
-  std::string database() const {
-    return snapshot.settings.contains("database") ? snapshot.settings.at("database") : "";
-  }
+
+  // The sources that information_schema has.
+  bool is_listed(const Entry& entry) const { return !entry.source->is_view || snapshot.has_views_in_information_schema; }
+  const std::string& owner_of(const Entry& entry) const { return snapshot.roles().at(entry.owner); }
 };
+
+template <void (*fill)(Filler&, const Entry&)>
+void for_each_source(Filler& out) {
+  for (const auto& [oid, entry] : out.snapshot.relations())
+    if (out.continues) fill(out, entry);
+}
+
+template <void (*fill)(Filler&, const Entry&)>
+void for_each_key(Filler& out) {
+  for (const auto& [oid, entry] : out.snapshot.relations())
+    if (out.continues && entry.key_width() > 0) fill(out, entry);
+}
 
 std::int64_t length_of(Oid type) { return find_scalar(type) != nullptr ? find_scalar(type)->size : -1; }
 
@@ -40,204 +66,384 @@ std::string name_of_type(Oid type) {
   return std::string(find_scalar(type)->name);
 }
 
-// As SELECT * gives them.
-Columns listed_columns(const Source& source) {
-  Columns columns = with_role(source.columns, ColumnRole::key);
-  if (source.window)
-    for (const char* name : {"WINDOWSTART", "WINDOWEND"}) columns.push_back({name, TypeKind::bigint});
-  std::ranges::copy_if(source.columns, std::back_inserter(columns),
-                       [](const Column& it) { return it.role != ColumnRole::key; });
-  return columns;
+std::string_view storage_of(Oid type) { return length_of(type) > 0 ? "p" : type == oids::numeric ? "m" : "x"; }
+
+// The key of a view may be NULL, because that is a group.
+bool is_required(const Entry& entry, std::size_t number) { return number <= entry.key_width() && !entry.source->is_view; }
+
+Value numbers(std::size_t count, serde::Type type, std::int64_t first, std::int64_t step) {
+  std::vector<Value> items;
+  for (; items.size() < count; first += step) items.push_back(Value::integer(type, first));
+  return Value::array(std::move(items));
 }
 
-void fill_classes(Filler& out) {
-  for (const auto& [oid, entry] : out.snapshot.relations)
-    out.add(oid, entry.name(), entry.owner, entry.source->is_view ? "m" : "r",
-            std::ssize(listed_columns(*entry.source)));
+void fill_class(Filler& out, const Entry& entry) {
+  const bool has_key = entry.key_width() > 0;
+  out.add(entry.oid, entry.name, entry.owner, 2, has_key, entry.source->is_view ? "m" : "r",
+          entry.source->columns.size() + (entry.source->window ? 2 : 0), "d");
+  if (has_key) out.add(entry.index(), entry.key_name(), entry.owner, 403, false, "i", entry.key_width(), "n");
 }
 
-void fill_attributes(Filler& out) {
-  for (const auto& [oid, entry] : out.snapshot.relations)
-    for (int number = 0; const Column& column : listed_columns(*entry.source))
-      out.add(oid, swap_case(column.name), ++number, oid_of(column.type), modifier_of(column.type),
-              length_of(oid_of(column.type)));
-}
-
-void fill_types(Filler& out) {
-  for (const PgType& type : scalar_types()) {
-    out.add(type.oid, type.name, type.size, std::string(1, type.category), 0, type.array);
-    out.add(type.array, name_of_type(type.array), -1, "A", type.oid, 0);
+void fill_attributes(Filler& out, const Entry& entry) {
+  for (std::size_t number = 0; const Column& column : entry.columns()) {
+    const Oid type = oid_of(column.type);
+    const Value name = Value::string(swap_case(column.name));
+    ++number;
+    for (const Oid relation : {entry.oid, entry.index()})
+      if (relation == entry.oid || number <= entry.key_width())
+        out.add(relation, name, type, length_of(type), number, modifier_of(column.type), storage_of(type),
+                relation == entry.oid && is_required(entry, number));
   }
 }
 
-void fill_columns(Filler& out) {
-  for (const auto& [oid, entry] : out.snapshot.relations) {
-    for (int number = 0; const Column& column : listed_columns(*entry.source)) {
-      const Type& type = column.type;
-      const Oid id = oid_of(type);
-      Value precision, radix, scale;
-      if (type.is_numeric()) {
-        const std::int64_t bits = id == oids::float8 ? 53 : 8 * length_of(id);
-        precision = cell(id == oids::numeric ? type.precision() : bits);
-        radix = cell(id == oids::numeric ? 10 : 2);
-        if (id != oids::float8) scale = cell(type.scale());
-      }
-      out.add(out.database(), "public", entry.name(), swap_case(column.name), ++number,
-              kind_of(id) == TypeKind::array ? "ARRAY" : type_text(id), name_of_type(id), precision, radix, scale,
-              type.is_temporal() ? cell(id == oids::date ? 0 : 3) : Value());
+void fill_index(Filler& out, const Entry& entry) {
+  const std::size_t width = entry.key_width();
+  const Value none = numbers(width, serde::Type::int64, 0, 0);
+  out.add(entry.index(), entry.oid, width, width, numbers(width, serde::Type::int32, 1, 1), none, none,
+          numbers(width, serde::Type::int32, 0, 0));
+}
+
+void fill_constraint(Filler& out, const Entry& entry) {
+  out.add(entry.constraint(), entry.key_name(), entry.oid, entry.index(), numbers(entry.key_width(), serde::Type::int32, 1, 1));
+}
+
+// Drivers tell arrays and some other types by the names of their four functions.
+constexpr std::string_view type_function_roles[] = {"in", "out", "recv", "send"};
+constexpr Oid array_functions_oid = 8000;
+Oid first_function_of(const PgType& type) { return array_functions_oid + 4 * static_cast<Oid>(&type - scalar_types().data() + 1); }
+
+void fill_types(Filler& out) {
+  const auto add = [&](Oid oid, std::string_view name, std::int64_t size, char category, Oid element, Oid array, Oid first) {
+    out.add(oid, name, size, size > 0 && size <= 8, category == 'P' ? "p" : "b", std::string(1, category), element, array,
+            first, first + 1, first + 2, first + 3, storage_of(oid));
+  };
+  for (const PgType& type : scalar_types()) {
+    add(type.oid, type.name, type.size, type.category, 0, type.array, first_function_of(type));
+    if (type.array != 0) add(type.array, name_of_type(type.array), -1, 'A', type.oid, 0, array_functions_oid);
+  }
+}
+
+void fill_functions(Filler& out) {
+  for (const auto& [oid, name] : type_function_names())
+    out.add(oid, name, catalog_schema, 0, 0, Value::array({}), Value(), Value());
+  for (const auto& [oid, function] : out.snapshot.functions()) {
+    std::vector<Value> types, names;
+    for (const auto& [name, type] : function->parameters) {
+      types.push_back(Value::int64(oid_of(type)));
+      names.push_back(Value::string(swap_case(name)));
+    }
+    out.add(oid, swap_case(function->name), public_schema, types.size(), oid_of(function->result), Value::array(types),
+            Value::array(names), function->statement);
+  }
+}
+
+void fill_settings(Filler& out) {
+  for (const auto& [name, value] : out.snapshot.settings())
+    if (is_setting(name)) out.add(setting_spelling(name), value, is_duration_setting(name) ? Value::string("ms") : Value());
+}
+
+void fill_columns(Filler& out, const Entry& entry) {
+  for (std::size_t number = 0; const Column& column : out.is_listed(entry) ? entry.columns() : Columns()) {
+    const Type& type = column.type;
+    const Oid id = oid_of(type);
+    Value precision, radix, scale, fraction;
+    if (type.is_numeric() && id != oids::interval) {
+      const bool is_float = type.is(TypeKind::float64);
+      const std::int64_t bits = id == oids::float8 ? 53 : id == oids::float4 ? 24 : 8 * length_of(id);
+      const bool is_limited = id != oids::numeric || modifier_of(type) >= 0;
+      if (is_limited) precision = Value::int32(id == oids::numeric ? type.precision() : static_cast<int>(bits));
+      radix = Value::int32(id == oids::numeric ? 10 : 2);
+      if (is_limited && !is_float) scale = Value::int32(type.scale());
+    }
+    if (type.is_temporal() || id == oids::interval) fraction = Value::int32(id == oids::date ? 0 : 3);
+    ++number;
+    out.add(out.database, entry.name, swap_case(column.name), number, is_required(entry, number) ? "NO" : "YES",
+            kind_of(id) == TypeKind::array ? "ARRAY" : type_text(id), precision, radix, scale, fraction, out.database,
+            name_of_type(id));
+  }
+}
+
+template <bool has_position>
+void fill_key_columns(Filler& out, const Entry& entry) {
+  const Columns columns = entry.columns();
+  for (std::size_t i = 0; i < entry.key_width() && out.is_listed(entry); ++i) {
+    const std::string name = swap_case(columns[i].name);
+    if constexpr (has_position) {
+      out.add(out.database, entry.key_name(), out.database, entry.name, name, i + 1);
+    } else {
+      out.add(out.database, entry.name, name, out.database, entry.key_name());
     }
   }
 }
 
-struct TableDefinition {
+}  // namespace
+
+struct SystemTable {
   std::string_view name;
-  Oid oid;                   // 0 for a view
-  std::string_view columns;  // "name type [default], ..."
+  Oid oid;  // 0 for a view
+  // "name type [default or ?], ...". Without either, a boolean is false, a number 0, a "char" empty, and the rest NULL.
+  std::string_view columns;
   void (*fill)(Filler&) = nullptr;
 };
 
-constexpr TableDefinition table_definitions[] = {
+namespace {
+
+constexpr std::string_view table_statistics =
+    "relid oid ?, schemaname name public, relname name ?, n_live_tup int8 null, n_dead_tup int8 null";
+void fill_statistics(Filler& out, const Entry& entry) { out.add(entry.oid, entry.name); }
+
+constexpr SystemTable system_tables[] = {
     {"pg_class", 1259,
-     "oid oid, relname name, relowner oid, relkind char, relnatts int2, relnamespace oid 2200, reltype oid 0, "
-     "reloftype oid 0, relam oid 0, reltablespace oid 0, reltoastrelid oid 0, relchecks int2 0, relhasindex bool f, "
-     "relhasrules bool f, relhastriggers bool f, relhassubclass bool f, relrowsecurity bool f, relforcerowsecurity "
-     "bool f, relispartition bool f, relispopulated bool t, relpersistence char p, relreplident char d, relacl text[], "
-     "reloptions text[], relpartbound text",
-     fill_classes},
+     "oid oid ?, relname name ?, relnamespace oid 2200, reltype oid, reloftype oid, relowner oid ?, relam oid ?, "
+     "relfilenode oid, reltablespace oid, relpages int4, reltuples float4 '-1', relallvisible int4, reltoastrelid oid, "
+     "relhasindex bool ?, relisshared bool, relpersistence char p, relkind char ?, relnatts int2 ?, relchecks int2, "
+     "relhasrules bool, relhastriggers bool, relhassubclass bool, relrowsecurity bool, relforcerowsecurity bool, "
+     "relispopulated bool t, relreplident char ?, relispartition bool, relacl text[], reloptions text[], "
+     "relpartbound text",
+     for_each_source<fill_class>},
     {"pg_attribute", 1249,
-     "attrelid oid, attname name, attnum int2, atttypid oid, atttypmod int4, attlen int2, attnotnull bool f, atthasdef "
-     "bool f, attisdropped bool f, attislocal bool t, attidentity char '', attgenerated char '', attstorage char p, "
-     "attcompression char '', attcollation oid 0, attstattarget int4 '-1', attacl text[], attoptions text[]",
-     fill_attributes},
+     "attrelid oid ?, attname name ?, atttypid oid ?, attstattarget int4 '-1', attlen int2 ?, attnum int2 ?, "
+     "attndims int4, atttypmod int4 ?, attstorage char ?, attcompression char, attnotnull bool ?, atthasdef bool, "
+     "atthasmissing bool, attidentity char, attgenerated char, attisdropped bool, attislocal bool t, attinhcount int4, "
+     "attcollation oid, attacl text[], attoptions text[], attfdwoptions text[]",
+     for_each_source<fill_attributes>},
+    {"pg_index", 2610,
+     "indexrelid oid ?, indrelid oid ?, indnatts int2 ?, indnkeyatts int2 ?, indisunique bool t, indnullsnotdistinct "
+     "bool, indisprimary bool t, indisexclusion bool, indimmediate bool t, indisclustered bool, indisvalid bool t, "
+     "indcheckxmin bool, indisready bool t, indislive bool t, indisreplident bool, indkey int2vector ?, indcollation "
+     "oidvector ?, indclass oidvector ?, indoption int2vector ?, indexprs text, indpred text",
+     for_each_key<fill_index>},
+    {"pg_constraint", 2606,
+     "oid oid ?, conname name ?, connamespace oid 2200, contype char p, condeferrable bool, condeferred bool, "
+     "convalidated bool t, conrelid oid ?, contypid oid, conindid oid ?, conparentid oid, confrelid oid, confupdtype "
+     "char ' ', confdeltype char ' ', confmatchtype char ' ', conislocal bool t, coninhcount int4, connoinherit bool t, "
+     "conkey int2[] ?, confkey int2[], conbin text",
+     for_each_key<fill_constraint>},
     {"pg_type", 1247,
-     "oid oid, typname name, typlen int2, typcategory char, typelem oid, typarray oid, typnamespace oid 11, typowner "
-     "oid 10, typtype char b, typdelim char ',', typrelid oid 0, typnotnull bool f, typbasetype oid 0, typtypmod int4 "
-     "'-1', typcollation oid 0, typdefault text",
+     "oid oid ?, typname name ?, typnamespace oid 11, typowner oid 10, typlen int2 ?, typbyval bool ?, typtype char ?, "
+     "typcategory char ?, typispreferred bool, typisdefined bool t, typdelim char ',', typrelid oid, typelem oid ?, "
+     "typarray oid ?, typinput regproc ?, typoutput regproc ?, typreceive regproc ?, typsend regproc ?, typmodin "
+     "regproc, typmodout regproc, typanalyze regproc, typalign char i, typstorage char ?, typnotnull bool, typbasetype "
+     "oid, typtypmod int4 '-1', typndims int4, typcollation oid, typdefaultbin text, typdefault text, typacl text[]",
      fill_types},
-    {"pg_namespace", 2615, "oid oid, nspname name, nspowner oid 10, nspacl text[]",
+    {"pg_proc", 1255,
+     "oid oid ?, proname name ?, pronamespace oid ?, proowner oid 10, prolang oid, provariadic oid, prokind char f, "
+     "prosecdef bool, proisstrict bool, proretset bool, provolatile char v, proparallel char u, pronargs int2 ?, "
+     "pronargdefaults int2, prorettype oid ?, proargtypes oidvector ?, proallargtypes oid[], proargmodes char[], "
+     "proargnames text[] ?, proargdefaults text, prosrc text ?, probin text, proconfig text[], proacl text[]",
+     fill_functions},
+    {"pg_namespace", 2615, "oid oid ?, nspname name ?, nspowner oid 10, nspacl text[]",
      [](Filler& out) {
-       for (const auto& [oid, name] : schemas) out.add(oid, name);
+       for (const auto& [oid, name] : all_schemas) out.add(oid, name);
      }},
     {"pg_database", 1262,
-     "oid oid, datname name, datdba oid 10, encoding int4 6, datlocprovider char c, datistemplate bool f, datallowconn "
-     "bool t, datcollate text 'C', datctype text 'C', daticulocale text, datacl text[]",
-     [](Filler& out) { out.add(5, out.database()); }},
-    {"pg_description", 2609, "objoid oid, description text, classoid oid 1259, objsubid int4 0",
+     "oid oid ?, datname name ?, datdba oid 10, encoding int4 6, datlocprovider char c, datistemplate bool, "
+     "datallowconn bool t, datconnlimit int4 '-1', dattablespace oid 1663, datcollate text 'C', datctype text 'C', "
+     "daticulocale text, datacl text[]",
+     [](Filler& out) { out.add(database_oid, out.database); }},
+    {"pg_tablespace", 1213, "oid oid 1663, spcname name pg_default, spcowner oid 10, spcacl text[], spcoptions text[]",
+     [](Filler& out) { out.add(); }},
+    {"pg_description", 2609, "objoid oid ?, classoid oid 1259, objsubid int4, description text ?",
+     for_each_source<[](Filler& out, const Entry& entry) { out.add(entry.oid, entry.description()); }>},
+    {"pg_am", 2601, "oid oid ?, amname name ?, amtype char ?",
      [](Filler& out) {
-       for (const auto& [oid, entry] : out.snapshot.relations) out.add(oid, entry.description());
+       out.add(2, "heap", "t");
+       out.add(403, "btree", "i");
      }},
-    {"pg_roles", 0, "oid oid, rolname name",
+    {"pg_roles", 0,
+     "rolname name ?, rolsuper bool, rolinherit bool t, rolcreaterole bool, rolcreatedb bool, rolcanlogin bool t, "
+     "rolreplication bool, rolconnlimit int4 '-1', rolpassword text '********', rolvaliduntil timestamptz, "
+     "rolbypassrls bool, rolconfig text[], oid oid ?",
      [](Filler& out) {
-       for (const auto& [oid, name] : out.snapshot.roles) out.add(oid, name);
+       for (const auto& [oid, name] : out.snapshot.roles()) out.add(name, oid);
      }},
-    {"pg_settings", 0, "name text, setting text",
+    {"pg_user", 0, "usename name ?, usesysid oid ?, usecreatedb bool, usesuper bool, userepl bool, usebypassrls bool",
      [](Filler& out) {
-       for (const auto& [name, value] : out.snapshot.settings) out.add(name, value);
+       for (const auto& [oid, name] : out.snapshot.roles()) out.add(name, oid);
      }},
-    {"pg_tables", 0, "schemaname name, tablename name, tableowner name",
+    {"pg_settings", 0, "name text ?, setting text ?, unit text ?, context text user, source text session, boot_val text", fill_settings},
+    {"pg_get_keywords", 0, "word text ?, catcode char ?",
      [](Filler& out) {
-       for (const auto& [oid, entry] : out.snapshot.relations)
-         if (!entry.source->is_view) out.add("public", entry.name(), out.snapshot.roles.at(entry.owner));
+       for (const auto& [word, category] : postgres_keywords()) out.add(word, std::string(1, category));
      }},
-    {"pg_matviews", 0, "schemaname name, matviewname name, matviewowner name, definition text",
+    {"pg_tables", 0,
+     "schemaname name public, tablename name ?, tableowner name ?, tablespace name, hasindexes bool ?, hasrules bool, "
+     "hastriggers bool, rowsecurity bool",
+     for_each_source<[](Filler& out, const Entry& entry) {
+       if (!entry.source->is_view) out.add(entry.name, out.owner_of(entry), entry.key_width() > 0);
+     }>},
+    {"pg_matviews", 0,
+     "schemaname name public, matviewname name ?, matviewowner name ?, tablespace name, hasindexes bool ?, ispopulated "
+     "bool t, definition text ?",
+     for_each_source<[](Filler& out, const Entry& entry) {
+       if (entry.source->is_view)
+         out.add(entry.name, out.owner_of(entry), entry.key_width() > 0, out.snapshot.view_definition(entry));
+     }>},
+    {"pg_indexes", 0, "schemaname name public, tablename name ?, indexname name ?, tablespace name, indexdef text ?",
+     for_each_key<[](Filler& out, const Entry& entry) { out.add(entry.name, entry.key_name(), entry.index_definition()); }>},
+    {"pg_stat_all_tables", 0, table_statistics, for_each_source<fill_statistics>},
+    {"pg_stat_user_tables", 0, table_statistics, for_each_source<fill_statistics>},
+    {"pg_statio_all_tables", 0, table_statistics, for_each_source<fill_statistics>},
+    {"pg_statio_user_tables", 0, table_statistics, for_each_source<fill_statistics>},
+
+    {"information_schema.schemata", 0, "catalog_name name ?, schema_name name ?, schema_owner name highwater",
      [](Filler& out) {
-       for (const auto& [oid, entry] : out.snapshot.relations)
-         if (entry.source->is_view)
-           out.add("public", entry.name(), out.snapshot.roles.at(entry.owner), entry.source->statement);
+       for (const auto& [oid, name] : all_schemas) out.add(out.database, name);
      }},
-    {"information_schema.schemata", 0, "catalog_name name, schema_name name",
-     [](Filler& out) {
-       for (const auto& [oid, name] : schemas) out.add(out.database(), name);
-     }},
-    {"information_schema.tables", 0, "table_catalog name, table_schema name, table_name name, table_type varchar",
-     [](Filler& out) {
-       for (const auto& [oid, entry] : out.snapshot.relations)
-         out.add(out.database(), "public", entry.name(), entry.source->is_view ? "VIEW" : "BASE TABLE");
-     }},
-    {"information_schema.views", 0, "table_catalog name, table_schema name, table_name name, view_definition varchar",
-     [](Filler& out) {
-       for (const auto& [oid, entry] : out.snapshot.relations)
-         if (entry.source->is_view) out.add(out.database(), "public", entry.name(), entry.source->statement);
-     }},
+    {"information_schema.tables", 0, "table_catalog name ?, table_schema name public, table_name name ?, table_type varchar ?",
+     for_each_source<[](Filler& out, const Entry& entry) {
+       if (out.is_listed(entry)) out.add(out.database, entry.name, entry.source->is_view ? "VIEW" : "BASE TABLE");
+     }>},
+    {"information_schema.views", 0,
+     "table_catalog name ?, table_schema name public, table_name name ?, view_definition varchar ?, check_option "
+     "varchar 'NONE', is_updatable varchar 'NO'",
+     for_each_source<[](Filler& out, const Entry& entry) {
+       if (entry.source->is_view && out.is_listed(entry)) out.add(out.database, entry.name, out.snapshot.view_definition(entry));
+     }>},
     {"information_schema.columns", 0,
-     "table_catalog name, table_schema name, table_name name, column_name name, ordinal_position int4, data_type "
-     "varchar, udt_name name, numeric_precision int4, numeric_precision_radix int4, numeric_scale int4, "
-     "datetime_precision int4, udt_schema name pg_catalog, is_nullable varchar 'YES', column_default varchar, "
-     "character_maximum_length int4",
-     fill_columns},
-    {"pg_am", 2601, "oid oid, amname name",
-     [](Filler& out) {
-       out.add(2, "heap");
-       out.add(403, "btree");
-     }},
+     "table_catalog name ?, table_schema name public, table_name name ?, column_name name ?, ordinal_position int4 ?, "
+     "column_default varchar, is_nullable varchar ?, data_type varchar ?, character_maximum_length int4 null, "
+     "character_octet_length int4 null, numeric_precision int4 ?, numeric_precision_radix int4 ?, numeric_scale int4 ?, "
+     "datetime_precision int4 ?, interval_type varchar, character_set_name name, collation_name name, domain_schema "
+     "name, domain_name name, udt_catalog name ?, udt_schema name pg_catalog, udt_name name ?, is_identity varchar "
+     "'NO', identity_generation varchar, is_generated varchar 'NEVER', generation_expression varchar",
+     for_each_source<fill_columns>},
+    {"information_schema.table_constraints", 0,
+     "constraint_catalog name ?, constraint_schema name public, constraint_name name ?, table_catalog name ?, "
+     "table_schema name public, table_name name ?, constraint_type varchar 'PRIMARY KEY', is_deferrable varchar 'NO', "
+     "initially_deferred varchar 'NO', enforced varchar 'YES'",
+     for_each_key<[](Filler& out, const Entry& entry) {
+       if (out.is_listed(entry)) out.add(out.database, entry.key_name(), out.database, entry.name);
+     }>},
+    {"information_schema.key_column_usage", 0,
+     "constraint_catalog name ?, constraint_schema name public, constraint_name name ?, table_catalog name ?, "
+     "table_schema name public, table_name name ?, column_name name ?, ordinal_position int4 ?, "
+     "position_in_unique_constraint int4 null",
+     for_each_key<fill_key_columns<true>>},
+    {"information_schema.constraint_column_usage", 0,
+     "table_catalog name ?, table_schema name public, table_name name ?, column_name name ?, constraint_catalog name ?, "
+     "constraint_schema name public, constraint_name name ?",
+     for_each_key<fill_key_columns<false>>},
+
+    {"information_schema.referential_constraints", 0,
+     "constraint_catalog name, constraint_schema name, constraint_name name, unique_constraint_catalog name, "
+     "unique_constraint_schema name, unique_constraint_name name, match_option varchar, update_rule varchar, "
+     "delete_rule varchar"},
+    {"information_schema.sequences", 0,
+     "sequence_catalog name, sequence_schema name, sequence_name name, data_type varchar, start_value varchar, "
+     "minimum_value varchar, maximum_value varchar, increment varchar, cycle_option varchar"},
+    {"pg_aggregate", 2600, "aggfnoid regproc, aggkind char, aggtransfn regproc, aggtranstype oid"},
     {"pg_attrdef", 2604, "oid oid, adrelid oid, adnum int2, adbin text"},
+    {"pg_auth_members", 1261, "roleid oid, member oid, grantor oid, admin_option bool"},
+    {"pg_available_extensions", 0, "name name, default_version text, installed_version text, comment text"},
     {"pg_collation", 3456, "oid oid, collname name, collnamespace oid"},
-    {"pg_constraint", 2606,
-     "oid oid, conname name, connamespace oid, contype char, condeferrable bool, condeferred bool, conrelid oid, "
-     "contypid oid, conindid oid, conparentid oid, confrelid oid, conkey int2[], confkey int2[]"},
+    {"pg_conversion", 2607, "oid oid, conname name, conforencoding int4, contoencoding int4"},
+    {"pg_default_acl", 826, "oid oid, defaclrole oid, defaclnamespace oid, defaclobjtype char, defaclacl text[]"},
+    {"pg_depend", 2608, "classid oid, objid oid, objsubid int4, refclassid oid, refobjid oid, refobjsubid int4, deptype char"},
     {"pg_enum", 3501, "oid oid, enumtypid oid, enumsortorder float4, enumlabel name"},
-    {"pg_extension", 3079, "oid oid, extname name, extnamespace oid, extversion text"},
-    {"pg_index", 2610,
-     "indexrelid oid, indrelid oid, indnatts int2, indnkeyatts int2, indisunique bool, indnullsnotdistinct bool, "
-     "indisprimary bool, indisclustered bool, indisvalid bool, indisreplident bool, indkey int2[], indclass oid[], "
-     "indoption int2[], indexprs text, indpred text"},
+    {"pg_event_trigger", 3466, "oid oid, evtname name, evtevent name, evtfoid oid, evtenabled char"},
+    {"pg_extension", 3079, "oid oid, extname name, extowner oid, extnamespace oid, extversion text, extconfig oid[]"},
+    {"pg_foreign_data_wrapper", 2328, "oid oid, fdwname name, fdwhandler oid"},
+    {"pg_foreign_server", 1417, "oid oid, srvname name, srvowner oid, srvfdw oid, srvoptions text[]"},
+    {"pg_foreign_table", 3118, "ftrelid oid, ftserver oid, ftoptions text[]"},
     {"pg_inherits", 2611, "inhrelid oid, inhparent oid, inhseqno int4, inhdetachpending bool"},
+    {"pg_language", 2612, "oid oid, lanname name"},
     {"pg_opclass", 2616, "oid oid, opcname name, opcdefault bool"},
+    {"pg_partitioned_table", 3350, "partrelid oid, partstrat char, partnatts int2, partattrs int2vector"},
+    {"pg_policies", 0,
+     "schemaname name, tablename name, policyname name, permissive text, roles name[], cmd text, qual text, with_check text"},
     {"pg_policy", 3256,
      "oid oid, polname name, polrelid oid, polcmd char, polpermissive bool, polroles oid[], polqual text, polwithcheck "
      "text"},
     {"pg_publication", 6104, "oid oid, pubname name, puballtables bool"},
     {"pg_publication_namespace", 6237, "oid oid, pnpubid oid, pnnspid oid"},
     {"pg_publication_rel", 6106, "oid oid, prpubid oid, prrelid oid, prqual text, prattrs int2[]"},
-    {"pg_rewrite", 2618, "oid oid, rulename name, ev_class oid"},
+    {"pg_range", 3541, "rngtypid oid, rngsubtype oid, rngmultitypid oid, rngcollation oid"},
+    {"pg_rewrite", 2618, "oid oid, rulename name, ev_class oid, ev_type char, ev_enabled char"},
     {"pg_sequence", 2224,
-     "seqrelid oid, seqstart int8, seqincrement int8, seqmax int8, seqmin int8, seqcache int8, seqcycle bool"},
-    {"pg_statistic_ext", 3381,
-     "oid oid, stxrelid oid, stxname name, stxnamespace oid, stxstattarget int4, stxkind char[]"},
-    {"pg_tablespace", 1213, "oid oid, spcname name"},
+     "seqrelid oid, seqtypid oid, seqstart int8, seqincrement int8, seqmax int8, seqmin int8, seqcache int8, seqcycle bool"},
+    {"pg_shdescription", 2396, "objoid oid, classoid oid, description text"},
+    {"pg_statistic_ext", 3381, "oid oid, stxrelid oid, stxname name, stxnamespace oid, stxstattarget int4, stxkind char[]"},
+    {"pg_trigger", 2620, "oid oid, tgrelid oid, tgname name, tgfoid oid, tgtype int2, tgenabled char, tgisinternal bool, tgconstraint oid"},
     {"pg_views", 0, "schemaname name, viewname name, viewowner name, definition text"}};
 
-Oid oid_for(std::string_view name) { return first_user_oid + (static_cast<Oid>(murmur2_hash(as_bytes(name))) >> 2U); }
+Type column_type(Oid oid) {
+  if (const PgType* element = find_element(oid)) return Type::array(column_type(element->oid));
+  if (oid == oids::int2vector || oid == oids::oidvector) return vector_type(oid);
+  const Type plain = scalar_type_of(oid);
+  return oid_of(plain) == oid ? plain : system_type(plain, oid);
+}
+
+// Calls `visit` with the name, the type and the token of the default, which may be the end.
+void for_each_column(const SystemTable& table, const auto& visit) {
+  PgTokens in = PgTokens::read(table.columns, SIZE_MAX).value();
+  do {
+    const std::string name = in.take().value;
+    const Oid type = take_type_name(in).value();
+    visit(name, type, in.peek().is(",") ? PgToken() : in.take());
+  } while (in.accept(","));
+}
+
+Value default_value(Oid type, const PgToken& written) {
+  if (written.is("?") || written.is("null")) return {};
+  if (written.kind != PgToken::Kind::end) return decode_value(written.value, type, Format::text).value();
+  if (type == oids::character) return Value::string("");
+  const bool has_zero = type == oids::boolean || Type(kind_of(type)).is_numeric();
+  return has_zero ? decode_value("0", type, Format::text).value() : Value();
+}
 
 }  // namespace
 
-std::string Snapshot::Entry::description() const {
-  return fmt::format("{} on the topic {}", lower_case(to_sql(source->kind)), source->topic);
+const SystemTable* find_system_table(std::string_view name) {
+  constexpr std::string_view schema = "PG_CATALOG.";
+  if (name.starts_with(schema)) name.remove_prefix(schema.size());
+  if (!name.starts_with("PG_") && !name.starts_with("INFORMATION_SCHEMA.")) return nullptr;
+  const SystemTable* found = std::ranges::find(system_tables, std::string_view(swap_case(name)), &SystemTable::name);
+  return found == std::end(system_tables) ? nullptr : found;
 }
 
-void Snapshot::add(const SourcePtr& source, std::string_view owner) {
-  if (owner.starts_with("User:")) owner.remove_prefix(5);
-  Oid role = owner.empty() ? roles.begin()->first : oid_for(owner);
-  while (!owner.empty() && roles.emplace(role, owner).first->second != owner) ++role;
-  for (Oid oid = oid_for(source->name); !relations.emplace(oid, Entry{source, role}).second;) ++oid;
+SourcePtr source_of(const SystemTable& table, const std::string& name) {
+  Source source{.name = name, .kind = SourceKind::table, .read_only = true, .is_system = true};
+  for_each_column(table, [&](const std::string& column, Oid type, const PgToken& /*written*/) {
+    source.columns.push_back({swap_case(column), column_type(type)});
+  });
+  return std::make_shared<Source>(std::move(source));
 }
 
-const Snapshot::Entry* Snapshot::find(const Value& oid) const {
-  const auto found = relations.find(static_cast<Oid>(oid.as_int()));
-  return found == relations.end() || found->first != oid.as_int() ? nullptr : &found->second;
+void read_system_table(const SystemTable& table, const Snapshot& snapshot,
+                       const std::function<bool(std::span<const Value>)>& visit) {
+  if (table.fill == nullptr) return;
+  Filler out{snapshot, visit};
+  out.row.resize(Source().readable_columns().size());
+  for_each_column(table, [&](const std::string& /*column*/, Oid type, const PgToken& written) {
+    if (written.is("?")) out.marked.emplace_back(out.row.size(), kind_of(type));
+    out.row.push_back(default_value(type, written));
+  });
+  table.fill(out);
 }
 
-std::optional<Table> system_table(std::string_view name, const Snapshot& snapshot) {
-  const TableDefinition* definition = std::ranges::find(table_definitions, name, &TableDefinition::name);
-  if (definition == std::end(table_definitions)) return std::nullopt;
-  Filler out{snapshot};
-  PgTokens in = PgTokens::read(definition->columns, SIZE_MAX).value();
-  do {
-    out.table.columns.push_back({in.take().value, take_type_name(in).value()});
-    const bool has_default = !in.at_end() && !in.peek().is(",");
-    out.defaults.push_back(
-        has_default ? decode_value(in.take().value, out.table.columns.back().type, Format::text).value() : Value());
-  } while (in.accept(","));
-  if (definition->fill != nullptr) definition->fill(out);
-  return std::move(out.table);
+const std::map<Oid, std::string>& system_table_names() {
+  static const auto names = [] {
+    std::map<Oid, std::string> all;
+    for (const SystemTable& table : system_tables)
+      if (table.oid != 0) all[table.oid] = table.name;
+    return all;
+  }();
+  return names;
 }
 
-std::map<Oid, std::string> object_names(Oid type, const Snapshot& snapshot) {
-  if (type == oids::regnamespace) return {std::begin(schemas), std::end(schemas)};
-  std::map<Oid, std::string> names;
-  for (const TableDefinition& table : table_definitions)
-    if (table.oid != 0) names[table.oid] = table.name;
-  for (const auto& [oid, entry] : snapshot.relations) names[oid] = entry.name();
+const std::map<Oid, std::string>& type_function_names() {
+  static const auto names = [] {
+    std::map<Oid, std::string> all;
+    const auto add = [&](Oid oid, std::string_view name, bool is_separated) {
+      for (const std::string_view role : type_function_roles) all[oid++] = fmt::format("{}{}{}", name, is_separated ? "_" : "", role);
+    };
+    add(array_functions_oid, "array", true);
+    for (const PgType& type : scalar_types())
+      add(first_function_of(type), type.name,
+          std::string_view("DTP").contains(type.category) || type.oid == oids::numeric || (type.category == 'U' && type.oid != oids::bytea));
+    return all;
+  }();
   return names;
 }
 

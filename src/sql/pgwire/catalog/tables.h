@@ -1,47 +1,28 @@
-// The tables of pg_catalog and information_schema, for the streams, tables and views that one user may see. The tables
-// for what does not exist here, such as indexes and policies, are empty.
+// The tables of pg_catalog and information_schema. Those for what does not exist here, such as triggers, are empty.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
-#include <vector>
 
-#include "common/foundation/base/properties.h"
-#include "sql/catalog/source.h"
-#include "sql/pgwire/values.h"
+#include "sql/pgwire/catalog/snapshot.h"
 
 namespace highwater::sql::pg {
 
-using Tuple = std::vector<Value>;
+struct SystemTable;
 
-struct Table {
-  std::vector<PgColumn> columns;
-  std::vector<Tuple> rows;
-};
+// `name` is as in a syntax tree: "PG_CLASS", "PG_CATALOG.PG_CLASS" or "INFORMATION_SCHEMA.TABLES". Null if there is none.
+const SystemTable* find_system_table(std::string_view name);
+SourcePtr source_of(const SystemTable& table, const std::string& name);
+// Visits rows of Source::readable_columns(), until the visitor returns false.
+void read_system_table(const SystemTable& table, const Snapshot& snapshot,
+                       const std::function<bool(std::span<const Value>)>& visit);
 
-struct Snapshot {
-  struct Entry {
-    SourcePtr source;
-    Oid owner = 0;
-
-    std::string name() const { return swap_case(source->name); }
-    std::string description() const;
-  };
-
-  // An OID follows from the name, so all servers give the same. `owner` may be empty.
-  void add(const SourcePtr& source, std::string_view owner);
-  const Entry* find(const Value& oid) const;
-
-  Properties settings;
-  std::map<Oid, Entry> relations = {};
-  std::map<Oid, std::string> roles = {{10, "highwater"}};
-};
-
-// `name` is "pg_class" or "information_schema.tables".
-std::optional<Table> system_table(std::string_view name, const Snapshot& snapshot);
-// The objects that regclass or regnamespace can name.
-std::map<Oid, std::string> object_names(Oid type, const Snapshot& snapshot);
+// The tables that have an OID, and the functions that pg_type refers to.
+const std::map<Oid, std::string>& system_table_names();
+const std::map<Oid, std::string>& type_function_names();
 
 }  // namespace highwater::sql::pg

@@ -19,7 +19,11 @@ public class ReadTypes {
                 print(connection.getMetaData().getTables(null, "public", "%", null), "TABLE_NAME", "TABLE_TYPE");
                 print(connection.getMetaData().getColumns(null, null, "typed", "%"), "COLUMN_NAME", "DATA_TYPE", "TYPE_NAME", "COLUMN_SIZE", "ORDINAL_POSITION");
                 print(connection.getMetaData().getSchemas(), "TABLE_SCHEM");
-                print(connection.getMetaData().getPrimaryKeys(null, null, "typed"), "COLUMN_NAME");
+                print(connection.getMetaData().getPrimaryKeys(null, null, "written"), "COLUMN_NAME", "KEY_SEQ", "PK_NAME");
+                print(connection.getMetaData().getIndexInfo(null, null, "written", true, true), "INDEX_NAME", "COLUMN_NAME", "NON_UNIQUE", "ASC_OR_DESC");
+                print(connection.getMetaData().getImportedKeys(null, null, "written"), "FK_NAME");
+                print(connection.getMetaData().getFunctions(null, "public", "%"), "FUNCTION_NAME");
+                print(connection.getMetaData().getBestRowIdentifier(null, null, "written", 0, true), "COLUMN_NAME");
                 show(connection.isValid(60), connection.getSchema(), connection.getTransactionIsolation());
             }
         }

@@ -7,6 +7,7 @@ import (
 	"os"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 )
 
 func must[T any](value T, err error) T {
@@ -21,6 +22,10 @@ func main() {
 	for _, mode := range []string{"cache_statement", "exec"} {
 		connection := must(pgx.Connect(ctx, os.Args[1]+"&default_query_exec_mode="+mode))
 		must(0, connection.Ping(ctx))
+		for range 2 {
+			_, err := connection.Exec(ctx, "SELECT absent FROM typed WHERE id = $1", 1)
+			fmt.Println(err.(*pgconn.PgError).Code)
+		}
 		batch := &pgx.Batch{}
 		rows := must(connection.Query(ctx, "SELECT * FROM typed WHERE id = ANY($1) ORDER BY id LIMIT $2", []int{0, 1, 2, 3, 4}, 9))
 		for rows.Next() {

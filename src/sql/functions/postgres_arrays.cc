@@ -1,0 +1,105 @@
+// PostgreSQL's functions on the subscripts of arrays, and the arrays behind its functions that return rows.
+#include <algorithm>
+#include <array>
+
+#include "serde/datetime/calendar.h"
+#include "sql/functions/scalar.h"
+#include "sql/types/database_type.h"
+#include "sql/types/system_type.h"
+
+namespace highwater::sql {
+namespace {
+
+SqlResult<void> keep_lower_bound(SignatureMatch& match, std::span<const Argument> arguments) {
+  const Type& array = arguments[0].type;
+  if (match.types[0].element().is(TypeKind::array)) return invalid("The array must have one dimension.");
+  if (is_vector(array)) match.types[0] = match.types[0].with_database_type(array.database_type());
+  return {};
+}
+
+Value subscript_at(const Call& call, std::size_t index) {
+  return Value::int32(static_cast<std::int32_t>(index) + (is_vector(call.match.types[0]) ? 0 : 1));
+}
+
+// An empty array has no dimension.
+std::size_t dimension_size(const Call& call) { return call.integer(1) == 1 ? call[0].size() : 0; }
+
+Value dimension_length(const Call& call) {
+  return dimension_size(call) > 0 ? wrap_integer(TypeKind::integer, dimension_size(call)) : Value();
+}
+
+template <bool is_upper>
+Value dimension_bound(const Call& call) {
+  return dimension_size(call) > 0 ? subscript_at(call, is_upper ? dimension_size(call) - 1 : 0) : Value();
+}
+
+Value first_subscript_of(const Call& call) {
+  const std::span<const Value> items = call[0].items();
+  const auto found = std::ranges::find(items, call[1]);
+  return found == items.end() ? Value() : subscript_at(call, static_cast<std::size_t>(found - items.begin()));
+}
+
+Value all_subscripts(const Call& call) {
+  std::vector<Value> items;
+  while (items.size() < dimension_size(call)) items.push_back(subscript_at(call, items.size()));
+  return Value::array(std::move(items));
+}
+
+Value numbered_elements(const Call& call) {
+  std::vector<Value> items;
+  for (const Value& item : call[0].items())
+    items.push_back(Value::structure({item, wrap_integer(TypeKind::integer, items.size() + 1)}));
+  return Value::array(std::move(items));
+}
+
+SqlResult<void> type_of_numbered(SignatureMatch& match, std::span<const Argument> /*arguments*/) {
+  match.result = Type::array(Type::structure({{"X", match.types[0].element()}, {"N", TypeKind::integer}}));
+  return {};
+}
+
+Value series_of(const Call& call) {
+  const std::int64_t step = call.integer_or(2, 1);
+  if (step == 0) return call.fail("The step cannot be zero");
+  if (is_instant(call.match.types[0]) && call.match.zone.id() != "UTC" &&
+      (step >= datetime::ms_per_day || step <= -datetime::ms_per_day))
+    return call.fail("Outside UTC, a step of days needs TIMESTAMPs without a time zone");
+  const __int128_t distance = __int128_t{call.integer(1)} - call.integer(0);
+  if (distance != 0 && (distance < 0) != (step < 0)) return Value::array({});
+  if (distance / step >= max_result_elements) return call.too_large();
+  Value series = Value::container(serde::Type::array, static_cast<std::size_t>(distance / step) + 1);
+  __int128_t next = call.integer(0);
+  for (Value& item : series.mutable_items()) {
+    item = Value::integer(call[0].type(), static_cast<std::int64_t>(next));
+    next += step;
+  }
+  return series;
+}
+
+SqlResult<void> type_of_time_series(SignatureMatch& match, std::span<const Argument> arguments) {
+  if (arguments[0].type.is(TypeKind::string)) return invalid("CAST the bounds to TIMESTAMP or TIMESTAMPTZ.");
+  return keep_argument_types(match, arguments);
+}
+
+Value common_bits(const Call& call) { return Value::integer(call[0].type(), call.integer(0) & call.integer(1)); }
+
+constexpr auto array_override_table = std::to_array<ScalarFunction>({
+    {"ARRAY_LENGTH(ARRAY<T>, INTEGER) INTEGER", dimension_length, Evaluation::strict, keep_lower_bound},
+    {"ARRAY_LOWER(ARRAY<T>, INTEGER) INTEGER", dimension_bound<false>, Evaluation::strict, keep_lower_bound},
+    {"ARRAY_POSITION(ARRAY<T>, T) INTEGER", first_subscript_of, Evaluation::takes_nulls, keep_lower_bound},
+    {"ARRAY_UPPER(ARRAY<T>, INTEGER) INTEGER", dimension_bound<true>, Evaluation::strict, keep_lower_bound},
+    // The parser and the planner write these for &, _PG_EXPANDARRAY, GENERATE_SERIES and GENERATE_SUBSCRIPTS.
+    {"BITWISE_AND(INTEGER, INTEGER) INTEGER", common_bits},
+    {"BITWISE_AND(BIGINT, BIGINT) BIGINT", common_bits},
+    {"NUMBERED_ARRAY(ARRAY<T>) ARRAY<STRUCT>", numbered_elements, Evaluation::strict, type_of_numbered},
+    {"SERIES_ARRAY(INTEGER, INTEGER, [INTEGER]) ARRAY<INTEGER>", series_of},
+    {"SERIES_ARRAY(BIGINT, BIGINT, [BIGINT]) ARRAY<BIGINT>", series_of},
+    {"SERIES_ARRAY(TIMESTAMP, TIMESTAMP, INTERVAL) ARRAY<TIMESTAMP>", series_of, Evaluation::strict,
+     type_of_time_series},
+    {"SUBSCRIPT_ARRAY(ARRAY<T>, INTEGER) ARRAY<INTEGER>", all_subscripts, Evaluation::strict, keep_lower_bound},
+});
+
+}  // namespace
+
+ScalarFunctions array_overrides() { return array_override_table; }
+
+}  // namespace highwater::sql

@@ -1,0 +1,87 @@
+// What one query can learn from PostgreSQL's catalog: the session, and the sources that its user may describe.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "common/foundation/base/properties.h"
+#include "sql/catalog/catalog.h"
+#include "sql/pgwire/types.h"
+
+namespace highwater::sql::pg {
+
+inline constexpr Oid catalog_schema = 11, public_schema = 2200, database_oid = 5;
+inline constexpr std::pair<Oid, std::string_view> all_schemas[] = {
+    {catalog_schema, "pg_catalog"}, {public_schema, "public"}, {13'000, "information_schema"}};
+
+class Snapshot {
+ public:
+  struct Entry {
+    SourcePtr source;
+    bool may_read = false;
+    bool may_write = false;
+    // add() sets these.
+    std::string name = {};
+    Oid oid = 0;
+    Oid owner = 0;
+
+    // As SELECT * gives them. The first key_width() are the primary key, which a stream lacks.
+    Columns columns() const;
+    std::size_t key_width() const;
+    // The index and the constraint of the primary key.
+    Oid index() const { return oid + 1; }
+    Oid constraint() const { return oid + 2; }
+    std::string key_name() const { return name + "_pkey"; }
+    std::string key_text() const;
+    std::string index_definition() const;
+    std::string description() const;
+  };
+
+  explicit Snapshot(Properties session);
+
+  // An OID follows from the name, so all servers give the same. `owner` may be empty.
+  void add(Entry entry, std::string_view owner);
+  void add(const DefinedFunctions& all);
+
+  // By the OID of a source, of its index or of its constraint. Null if there is none.
+  const Entry* find_owner(std::int64_t oid) const;
+  // Of a source or an index.
+  std::optional<Oid> find_relation(const std::string& name) const;
+  // NULL for what is no view, and if the statement names a source that the user may not describe.
+  Value view_definition(const Entry& entry) const;
+  std::string setting(std::string_view name) const;
+
+  const Properties& settings() const { return settings_; }
+  const std::map<Oid, Entry>& relations() const { return relations_; }
+  const std::map<Oid, std::string>& roles() const { return roles_; }
+  const std::map<Oid, std::shared_ptr<const DefinedFunction>>& functions() const { return functions_; }
+
+  bool hides_sources = true;
+  bool may_create = false;
+  bool has_views_in_information_schema = true;
+
+ private:
+  Oid add_role(std::string_view name);
+
+  Properties settings_;
+  std::map<Oid, Entry> relations_;
+  std::map<std::string, Oid> by_name_;
+  std::map<Oid, std::string> roles_ = {{10, "highwater"}};
+  std::map<Oid, std::shared_ptr<const DefinedFunction>> functions_;
+};
+
+// As pg_get_keywords() has them: the words that need quotes, each with its category.
+const std::map<std::string, char, std::less<>>& postgres_keywords();
+// As quote_ident(). It also quotes the few words that only the engine reserves.
+std::string quote_name(std::string_view name);
+// The parts of `a."B"`. Nothing if it is malformed.
+std::optional<std::vector<std::string>> split_name(std::string_view text);
+
+}  // namespace highwater::sql::pg

@@ -1,0 +1,57 @@
+#include "sql/server/system_tables.h"
+
+#include <algorithm>
+
+#include "sql/pgwire/catalog/system_catalog.h"
+#include "sql/server/statements.h"
+
+namespace highwater::sql {
+namespace {
+
+SqlResult<void> add_sources(const Session& session, bool needs_rights, pg::Snapshot& snapshot) {
+  HW_ASSIGN(const std::vector<SourcePtr> sources, session.rights().visible_sources());
+  std::vector<std::string> topics;
+  for (const SourcePtr& source : needs_rights ? sources : std::vector<SourcePtr>()) topics.push_back(source->topic);
+  const auto reads = session.user->may_each(api::AclOperation::read, api::AclResource::topic, topics);
+  const auto writes = session.user->may_each(api::AclOperation::write, api::AclResource::topic, topics);
+  if (!reads || !writes) return unavailable((reads ? writes : reads).error().text);
+  for (std::size_t i = 0; i < sources.size(); ++i)
+    snapshot.add({sources[i], needs_rights && (*reads)[i], needs_rights && (*writes)[i]},
+                 session.engine().source_owner(sources[i]->name));
+  snapshot.add(session.engine().catalog().functions);
+  snapshot.hides_sources = sources.size() < session.engine().catalog().sources.size();
+  if (needs_rights) {
+    HW_ASSIGN(snapshot.may_create, is_granted(session.require_command_permission()));
+  }
+  return {};
+}
+
+}  // namespace
+
+SqlResult<void> open_system_catalog(Session& session, const Statement& statement, const Properties& settings) {
+  if (session.system || statement.kind != StatementKind::select) return {};
+  const pg::CatalogUse use = pg::catalog_use(*statement.query, session.engine().catalog());
+  if (use == pg::CatalogUse::none) return {};
+  pg::Snapshot snapshot(settings);
+  if (use >= pg::CatalogUse::sources) {
+    HW_TRY(session.refresh());
+    HW_TRY(add_sources(session, use == pg::CatalogUse::rights, snapshot));
+  }
+  session.system = std::make_shared<pg::SystemCatalog>(*statement.query, std::move(snapshot));
+  return {};
+}
+
+SqlResult<void> check_named_sources(Session& session, const Statement& statement) {
+  const auto defined = [&]() -> const Catalog& { return session.engine().catalog(); };
+  std::vector<Relation> named = statement.query ? named_sources(*statement.query) : std::vector<Relation>{{statement.name}};
+  if (session.system) std::erase_if(named, [&](const Relation& it) { return pg::names_system_table(it, defined()); });
+  if (!std::ranges::all_of(named, [&](const Relation& it) { return defined().sources.contains(it.name); })) {
+    HW_TRY(session.refresh());
+    HW_TRY(create_processing_log_stream(session, {{statement.text}}));
+  }
+  if (!session.system) return session.rights().check_names(statement);
+  for (const Relation& source : named) HW_TRY(session.rights().require_source(source.name, source.position));
+  return {};
+}
+
+}  // namespace highwater::sql
