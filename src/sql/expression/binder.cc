@@ -194,9 +194,11 @@ class Binder {
           call.text, {call.args[0], call.args[1], make_literal(ExprKind::string_literal, " ")}, call.position));
     HW_ASSIGN(Nodes operands, bind_all(call.args));
     const auto is_array = [](const NodePtr& it) { return it->type().is(TypeKind::array); };
-    if (rules_.postgres_types && call.text == "CONCAT" && !call.names.empty() && std::ranges::any_of(operands, is_array))
+    if (rules_.postgres_types && call.text == "CONCAT" && !call.names.empty() &&
+        std::ranges::any_of(operands, is_array))
       return concatenate_arrays(call, operands);
-    constexpr std::string_view writing_text[] = {"ARRAY_TO_STRING", "CONCAT", "CONCAT_WS", "FORMAT", "JSON_BUILD_OBJECT"};
+    constexpr std::string_view writing_text[] = {"ARRAY_TO_STRING", "CONCAT", "CONCAT_WS", "FORMAT",
+                                                 "JSON_BUILD_OBJECT"};
     if (std::ranges::count(writing_text, call.text) > 0)
       for (NodePtr& operand : operands) operand = with_object_names(operand, scope_);
     adapt_database_operands(call, operands);

@@ -146,7 +146,8 @@ class OperandAdapter {
     }
     // The value of each operand must fit a system type.
     const auto fits = [&](std::size_t index) {
-      if (!is_quoted(index)) return type_at(index).is(TypeKind::null) || type_at(index).database_type() == common.database_type();
+      if (!is_quoted(index))
+        return type_at(index).is(TypeKind::null) || type_at(index).database_type() == common.database_type();
       return common.database_type().oid != oids::character || expr_.args[index]->text.size() <= 1;
     };
     if (common.database_type().oid != 0 && !std::ranges::all_of(group, fits)) return DatabaseType();

@@ -36,10 +36,10 @@ struct DigitPattern {
 };
 
 constexpr DigitPattern digit_patterns[] = {
-    {"YYYY", year_field, 4, 1, 9999},   {"MM", month_field, 2, 1, 12},      {"DD", day_field, 2, 1, 31},
-    {"HH24", hour_field, 2, 0, 23},     {"HH12", dial_field, 2, 1, 12},     {"HH", dial_field, 2, 1, 12},
-    {"MI", minute_field, 2, 0, 59},     {"SS", second_field, 2, 0, 59},     {"MS", fraction_field, 3, 0, 999},
-    {"US", fraction_field, 6, 0, 999},  {"FF3", fraction_field, 3, 0, 999}, {"FF6", fraction_field, 6, 0, 999},
+    {"YYYY", year_field, 4, 1, 9999},   {"MM", month_field, 2, 1, 12},       {"DD", day_field, 2, 1, 31},
+    {"HH24", hour_field, 2, 0, 23},     {"HH12", dial_field, 2, 1, 12},      {"HH", dial_field, 2, 1, 12},
+    {"MI", minute_field, 2, 0, 59},     {"SS", second_field, 2, 0, 59},      {"MS", fraction_field, 3, 0, 999},
+    {"US", fraction_field, 6, 0, 999},  {"FF3", fraction_field, 3, 0, 999},  {"FF6", fraction_field, 6, 0, 999},
     {"TZH", zone_hour_field, 2, 0, 15}, {"TZM", zone_minute_field, 2, 0, 59}};
 constexpr std::string_view month_words[] = {"JANUARY", "FEBRUARY", "MARCH",     "APRIL",   "MAY",      "JUNE",
                                             "JULY",    "AUGUST",   "SEPTEMBER", "OCTOBER", "NOVEMBER", "DECEMBER"};

@@ -60,8 +60,9 @@ std::map<std::string_view, FunctionEntry> collect_functions() {
 const std::map<std::string_view, FunctionEntry>& postgres_overrides() {
   static const auto entries = [] {
     std::map<std::string_view, FunctionEntry> all;
-    for (const ScalarFunctions functions : {numeric_overrides(), text_overrides(), regex_overrides(), match_overrides(),
-                                            time_overrides(), to_char_overrides(), conditional_overrides(), array_overrides(), from_char_overrides()})
+    for (const ScalarFunctions functions :
+         {numeric_overrides(), text_overrides(), regex_overrides(), match_overrides(), time_overrides(),
+          to_char_overrides(), conditional_overrides(), array_overrides(), from_char_overrides()})
       for (const ScalarFunction& function : functions)
         all[function_name(function.signature)].overloads.push_back({function.signature, &function});
     return all;

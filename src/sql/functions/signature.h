@@ -32,7 +32,7 @@ struct SignatureMatch {
   std::vector<std::string_view> parameters;  // for each argument, without brackets and dots
   std::vector<Type> types;                   // to which the arguments must be converted
   Type result;
-  TimeZone zone;  // of the session, for PostgreSQL's functions
+  TimeZone zone;                            // of the session, for PostgreSQL's functions
   const SystemFunctions* system = nullptr;  // if the function is one of these
 };
 

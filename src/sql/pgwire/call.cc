@@ -26,7 +26,9 @@ void SettingChange::append_to(std::string& out) const {
   MessageWriter(out, setting_message).text(name).text(value).int16(is_local ? 1 : 0);
 }
 
-SettingChange SettingChange::read(FieldReader& in) { return {std::string(in.text()), std::string(in.text()), in.uint16() != 0}; }
+SettingChange SettingChange::read(FieldReader& in) {
+  return {std::string(in.text()), std::string(in.text()), in.uint16() != 0};
+}
 
 PgResult<Arguments> Arguments::parse(std::string_view bytes) {
   Arguments all;

@@ -324,7 +324,8 @@ class ServerConnection final : public Connection {
   PgResult<void> begin_transfer(Transfer transfer) {
     Portal& portal = *transfer.portal;
     const Prepared& statement = *portal.statement;
-    HW_TRY(session_.check_allowed(transfer.goal == Goal::execute ? statement.kind : std::min(statement.kind, StatementClass::read)));
+    HW_TRY(session_.check_allowed(transfer.goal == Goal::execute ? statement.kind
+                                                                 : std::min(statement.kind, StatementClass::read)));
     if (is_cancelled_ && statement.kind >= StatementClass::read) return pg_error(sqlstate::canceled, cancelled_text);
     if (const int ms = whole_number<int>(session_.settings().at("statement_timeout")).value_or(0); ms > 0)
       transfer.deadline = now_ + Duration::from_ms(ms);
@@ -336,15 +337,16 @@ class ServerConnection final : public Connection {
     if (statement.copy) {
       transfer.max_rows = 0;
       // No parameters, and one format for all columns.
-      portal.arguments = std::string("\0\0\0\0\0\1\0", 7) + (statement.copy->style == CopyOptions::Style::binary ? '\1' : '\0');
+      portal.arguments =
+          std::string("\0\0\0\0\0\1\0", 7) + (statement.copy->style == CopyOptions::Style::binary ? '\1' : '\0');
     }
     transfer_ = std::move(transfer);
     if (std::exchange(portal.phase, Portal::Phase::started) != Portal::Phase::bound) return {};
     if (statement.kind < StatementClass::read) return reply_here(portal);
-    portal.reply =
-        host_.start({transfer_->goal == Goal::execute ? Call::Kind::execute : Call::Kind::describe, statement.text,
-                     statement.characters_before, statement.parameter_types(), portal.arguments,
-                     portal.owes_description || statement.copy ? "" : statement.columns, session_.settings(), session_.properties()});
+    portal.reply = host_.start({transfer_->goal == Goal::execute ? Call::Kind::execute : Call::Kind::describe,
+                                statement.text, statement.characters_before, statement.parameter_types(),
+                                portal.arguments, portal.owes_description || statement.copy ? "" : statement.columns,
+                                session_.settings(), session_.properties()});
     return {};
   }
 
@@ -359,8 +361,10 @@ class ServerConnection final : public Connection {
     if (statement.kind == StatementClass::empty || transfer_->goal != Goal::execute) return {};
     HW_ASSIGN(const std::string tag, statement.kind == StatementClass::release ? release(in) : session_.run(in));
     if (statement.kind == StatementClass::ends_block && !session_.is_in_block()) prepared_.close_portals();
-    if (session_.has_local_settings() && tag == "SET" && (!script_ || first_statement(script_->rest.view()).statement.empty()))
-      append_report(reply, Severity::warning, {sqlstate::no_transaction, "Outside a transaction block, this SET ends with its batch."});
+    if (session_.has_local_settings() && tag == "SET" &&
+        (!script_ || first_statement(script_->rest.view()).statement.empty()))
+      append_report(reply, Severity::warning,
+                    {sqlstate::no_transaction, "Outside a transaction block, this SET ends with its batch."});
     MessageWriter(reply, 'C').text(tag);
     return {};
   }
@@ -420,7 +424,8 @@ class ServerConnection final : public Connection {
   PgResult<void> pass_on(const Message& message, Portal& portal) {
     if (message.type == 'D') return pass_row(message);
     // Without its values, a parameter is NULL, for which a query may be invalid.
-    const bool may_be_valid = message.type == 'E' && transfer_->goal == Goal::prepare && portal.statement->parameters > 0 &&
+    const bool may_be_valid = message.type == 'E' && transfer_->goal == Goal::prepare &&
+                              portal.statement->parameters > 0 &&
                               (code_of(message) == sqlstate::rule_violation || code_of(message).starts_with("22"));
     if (message.type == 'E' && !may_be_valid) {
       pass_error(message);
@@ -450,7 +455,8 @@ class ServerConnection final : public Connection {
 
   PgResult<void> pass_row(const Message& row) {
     std::string recoded;
-    if (transfer_->encoding != Encoding::utf8) HW_TRY(append_recoded_row(recoded, row, transfer_->columns, transfer_->encoding));
+    if (transfer_->encoding != Encoding::utf8)
+      HW_TRY(append_recoded_row(recoded, row, transfer_->columns, transfer_->encoding));
     const std::string_view whole = recoded.empty() ? row.whole : recoded;
     transfer_->copy ? transfer_->copy->add(out_, whole.substr(message_header_bytes)) : void(out_ += whole);
     if (++transfer_->rows != transfer_->max_rows) return {};

@@ -75,8 +75,15 @@ static std::vector<Input> seeds() {
               .query("begin read only; set local search_path to a, public; savepoint a; show time zone; rollback to a; "
                      "discard all")
               .bytes,
-          Sent().query("set client_encoding = win1252").query("copy (select '\x80') to stdout (format csv, header, null 'x')").bytes,
-          Sent().parse("copy t (a) to stdout with binary", "a").sync().query("set time zone interval '+02:00'; close all").bytes,
+          Sent()
+              .query("set client_encoding = win1252")
+              .query("copy (select '\x80') to stdout (format csv, header, null 'x')")
+              .bytes,
+          Sent()
+              .parse("copy t (a) to stdout with binary", "a")
+              .sync()
+              .query("set time zone interval '+02:00'; close all")
+              .bytes,
           Sent()
               .parse("select")
               .describe("S")

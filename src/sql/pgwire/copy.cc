@@ -17,7 +17,8 @@ constexpr std::size_t max_copy_tokens = 10'000;
 constexpr std::size_t max_null_bytes = 100;
 
 std::unexpected<PgError> malformed_copy() {
-  return pg_error(sqlstate::syntax_error, "Write COPY name TO STDOUT or COPY (SELECT ...) TO STDOUT, and then the options.");
+  return pg_error(sqlstate::syntax_error,
+                  "Write COPY name TO STDOUT or COPY (SELECT ...) TO STDOUT, and then the options.");
 }
 
 struct WrittenOptions {
@@ -55,7 +56,8 @@ struct WrittenOptions {
     const bool is_csv = style == Style::csv;
     if ((!is_csv && (quote || escape || quotes_all)) || (style == Style::binary && (delimiter || null || has_header)))
       return pg_error(sqlstate::not_supported, "An option does not apply to this format of COPY.");
-    const std::string characters = delimiter.value_or(is_csv ? "," : "\t") + quote.value_or("\"") + escape.value_or(quote.value_or("\""));
+    const std::string characters =
+        delimiter.value_or(is_csv ? "," : "\t") + quote.value_or("\"") + escape.value_or(quote.value_or("\""));
     const std::string null_text = null.value_or(is_csv ? "" : "\\N");
     const auto is_one = [](const std::optional<std::string>& text) { return !text || text->size() == 1; };
     const auto is_odd = [](char c) { return c == '\r' || c == '\n' || (c & 0x80) != 0; };
@@ -63,8 +65,9 @@ struct WrittenOptions {
         std::ranges::any_of(characters + null_text, is_odd) || null_text.contains(characters[0]) ||
         (is_csv ? characters[0] == characters[1] || null_text.contains(characters[1])
                 : std::string_view("\\.abcdefghijklmnopqrstuvwxyz0123456789").contains(characters[0])))
-      return pg_error(sqlstate::invalid_parameter_value,
-                      "DELIMITER, QUOTE and ESCAPE of COPY take one ASCII character that the format and NULL do not use.");
+      return pg_error(
+          sqlstate::invalid_parameter_value,
+          "DELIMITER, QUOTE and ESCAPE of COPY take one ASCII character that the format and NULL do not use.");
     return CopyOptions{style, characters[0], characters[1], characters[2], has_header, quotes_all, null_text};
   }
 };
@@ -73,7 +76,8 @@ struct WrittenOptions {
 PgResult<CopyOptions> read_copy_options(PgTokens& in) {
   if (in.peek().is("from")) return pg_error(sqlstate::not_supported, "COPY FROM is not supported. Use INSERT.");
   if (!in.accept("to")) return malformed_copy();
-  if (!in.accept("stdout")) return pg_error(sqlstate::not_supported, "COPY can write only to STDOUT. In psql, use \\copy.");
+  if (!in.accept("stdout"))
+    return pg_error(sqlstate::not_supported, "COPY can write only to STDOUT. In psql, use \\copy.");
   in.accept("with");
   WrittenOptions options;
   if (in.accept("(")) {
@@ -142,12 +146,12 @@ CopyWriter::CopyWriter(std::string& out, const CopyOptions& options, std::span<c
   const MessageWriter header(out, 'd');
   for (const PgColumn& column : columns) {
     if (&column != columns.data()) out += options.delimiter;
-    append_field(out, column.name, false);
+    append_field(out, column.name, Field::name);
   }
   out += '\n';
 }
 
-void CopyWriter::append_field(std::string& out, std::string_view text, bool is_quoted) const {
+void CopyWriter::append_field(std::string& out, std::string_view text, Field field) const {
   if (options_.style == Style::text) {
     for (const char c : text) {
       const std::size_t control = c >= '\b' && c <= '\r' ? static_cast<std::size_t>(c - '\b') : std::string_view::npos;
@@ -158,7 +162,7 @@ void CopyWriter::append_field(std::string& out, std::string_view text, bool is_q
   }
   const char special[] = {options_.delimiter, options_.quote, '\n', '\r'};
   // A line with only \. would end the data.
-  if (!is_quoted && text != options_.null && (width_ > 1 || text != "\\.") &&
+  if ((field == Field::name || !options_.quotes_all) && text != options_.null && (width_ > 1 || text != "\\.") &&
       text.find_first_of(special, 0, std::size(special)) == std::string_view::npos) {
     out += text;
     return;
@@ -178,7 +182,7 @@ void CopyWriter::add(std::string& out, std::string_view row) {
   for (std::size_t i = 0; i < width_; ++i) {
     if (i > 0) out += options_.delimiter;
     const std::optional<std::string_view> text = in.sized();
-    text ? append_field(out, *text, options_.quotes_all) : void(out += options_.null);
+    text ? append_field(out, *text, Field::value) : void(out += options_.null);
   }
   out += '\n';
 }

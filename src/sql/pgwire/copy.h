@@ -40,7 +40,9 @@ class CopyWriter {
   void end(std::string& out);
 
  private:
-  void append_field(std::string& out, std::string_view text, bool is_quoted) const;
+  enum class Field : std::uint8_t { name, value };
+
+  void append_field(std::string& out, std::string_view text, Field field) const;
 
   CopyOptions options_;
   std::size_t width_;

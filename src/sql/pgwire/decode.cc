@@ -129,7 +129,8 @@ Decoded decode_binary_scalar(std::string_view bytes, const PgType& type) {
   if (type.kind == TypeKind::boolean) return Value::boolean(number != 0);
   if (type.oid == oids::float4) return Value::float64(double{std::bit_cast<float>(static_cast<std::int32_t>(number))});
   if (type.oid == oids::float8) return Value::float64(std::bit_cast<double>(number));
-  if (type.category != 'D') return integer_value(type.kind == TypeKind::bigint && type.size == 4 ? number & UINT32_MAX : number, type);
+  if (type.category != 'D')
+    return integer_value(type.kind == TypeKind::bigint && type.size == 4 ? number & UINT32_MAX : number, type);
   const std::int64_t ms = datetime::floor_div(number, 1000);
   if (type.kind == TypeKind::time) return ms >= 0 && ms < ms_per_day ? Decoded(Value::time(ms)) : std::nullopt;
   const std::int64_t days = epoch_days + (type.kind == TypeKind::date ? number : datetime::floor_div(ms, ms_per_day));

@@ -49,9 +49,11 @@ bool append_encoded(std::string& out, std::string_view text, Encoding encoding) 
 
 using Recoding = bool (*)(std::string&, std::string_view, Encoding);
 
-bool append_value(std::string& out, std::string_view bytes, Oid type, Format format, Encoding encoding, Recoding convert);
+bool append_value(std::string& out, std::string_view bytes, Oid type, Format format, Encoding encoding,
+                  Recoding convert);
 
-bool append_sized_value(std::string& out, FieldReader& in, Oid type, Format format, Encoding encoding, Recoding convert) {
+bool append_sized_value(std::string& out, FieldReader& in, Oid type, Format format, Encoding encoding,
+                        Recoding convert) {
   const std::optional<std::string_view> bytes = in.sized();
   const std::size_t start = out.size();
   append_integer(out, -1, 4);
@@ -61,8 +63,10 @@ bool append_sized_value(std::string& out, FieldReader& in, Oid type, Format form
   return is_exact && !in.has_failed();
 }
 
-bool append_value(std::string& out, std::string_view bytes, Oid type, Format format, Encoding encoding, Recoding convert) {
-  if (format == Format::text || (kind_of(type) == TypeKind::string && type != oids::uuid)) return convert(out, bytes, encoding);
+bool append_value(std::string& out, std::string_view bytes, Oid type, Format format, Encoding encoding,
+                  Recoding convert) {
+  if (format == Format::text || (kind_of(type) == TypeKind::string && type != oids::uuid))
+    return convert(out, bytes, encoding);
   const PgType* element = find_element(type);
   constexpr std::size_t array_header_bytes = 20;
   if (element == nullptr || element->kind != TypeKind::string || bytes.size() < array_header_bytes) {
@@ -109,7 +113,8 @@ void append_recoded(std::string& out, std::string_view messages, Encoding encodi
     out += messages;
     return;
   }
-  for (; const std::optional<Message> message = first_message(messages); messages.remove_prefix(message->whole.size())) {
+  for (; const std::optional<Message> message = first_message(messages);
+       messages.remove_prefix(message->whole.size())) {
     const MessageWriter copy(out, message->type);
     if (message->type != 'T') {
       append_encoded(out, message->body, encoding);
@@ -124,7 +129,8 @@ void append_recoded(std::string& out, std::string_view messages, Encoding encodi
   }
 }
 
-PgResult<void> append_recoded_row(std::string& out, const Message& row, std::span<const PgColumn> columns, Encoding encoding) {
+PgResult<void> append_recoded_row(std::string& out, const Message& row, std::span<const PgColumn> columns,
+                                  Encoding encoding) {
   FieldReader in(row.body);
   const MessageWriter copy(out, 'D');
   out += in.bytes(2);

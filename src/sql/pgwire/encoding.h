@@ -25,6 +25,7 @@ PgResult<std::string> to_utf8(std::string_view bytes, Oid type, Format format, E
 // These append messages in the client's encoding. Only a row fails on a character that it lacks; elsewhere that is '?'.
 // For errors, notices, settings and descriptions of rows.
 void append_recoded(std::string& out, std::string_view messages, Encoding encoding);
-PgResult<void> append_recoded_row(std::string& out, const Message& row, std::span<const PgColumn> columns, Encoding encoding);
+PgResult<void> append_recoded_row(std::string& out, const Message& row, std::span<const PgColumn> columns,
+                                  Encoding encoding);
 
 }  // namespace highwater::sql::pg

@@ -77,7 +77,8 @@ class TypeFinder {
   }
 
   Type type_of(const Expr& expr, const Visible& visible) const {
-    Scope scope{.types = catalog_.custom_types(), .functions = &catalog_.functions, .rules = rules_, .system = catalog_.system};
+    Scope scope{
+        .types = catalog_.custom_types(), .functions = &catalog_.functions, .rules = rules_, .system = catalog_.system};
     scope.find = [&](const Expr& part) -> std::optional<Slot> {
       if (const Oid* oid = placeholder(part)) {
         if (*oid == oids::numeric) return Slot{0, Type::decimal(38, 9)};
@@ -120,11 +121,11 @@ class TypeFinder {
     if (!resolved) return;
     // A driver would cut the fraction off a number that is taken for an integer.
     for (std::size_t i = 0; i < call.args.size(); ++i)
-      expect(*call.args[i],
-             resolved->match.parameters[i] == "NUMBER" ||
-                     (i == 0 && !is_system && resolved->match.types[i].is_numeric() && resolved->match.result.is_numeric())
-                 ? TypeKind::float64
-                 : resolved->match.types[i]);
+      expect(*call.args[i], resolved->match.parameters[i] == "NUMBER" ||
+                                    (i == 0 && !is_system && resolved->match.types[i].is_numeric() &&
+                                     resolved->match.result.is_numeric())
+                                ? TypeKind::float64
+                                : resolved->match.types[i]);
   }
 
   void visit_case(const Expr& expr, const Visible& visible) {

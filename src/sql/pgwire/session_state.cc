@@ -37,7 +37,8 @@ std::string take_setting_value(PgTokens& in) {
 // After SET TIME ZONE INTERVAL. In the name of a zone, the sign is the opposite.
 PgResult<std::string> take_zone_offset(PgTokens& in) {
   std::string offset = in.take().value;
-  if (!in.accept_all({"hour", "to", "minute"}) && !in.accept("hour") && !offset.contains(':')) return unexpected_token(in);
+  if (!in.accept_all({"hour", "to", "minute"}) && !in.accept("hour") && !offset.contains(':'))
+    return unexpected_token(in);
   const bool is_west = offset.starts_with('-');
   if (is_west || offset.starts_with('+')) offset.erase(0, 1);
   if (offset.ends_with(":00")) offset.resize(offset.size() - 3);
@@ -57,15 +58,15 @@ PgResult<StatementClass> classify(std::string_view statement) {
   const PgToken second = lexer.next();
   if (first.kind == PgToken::Kind::end) return empty;
   if (first.is_any({"commit", "end", "rollback", "abort"})) return ends_block;
-  if (first.is_any({"begin", "start", "savepoint", "release", "reset", "unlisten"}) || (first.is("set") && second.is_name()))
+  if (first.is_any({"begin", "start", "savepoint", "release", "reset", "unlisten"}) ||
+      (first.is("set") && second.is_name()))
     return session;
   if (first.is_any({"deallocate", "discard", "close"})) return release;
   // No listing of the engine has an underscore.
-  if (first.is("show") &&
-      (second.value.contains('_') || second.is_any({"time", "transaction", "session"}) || is_setting(lower_case(second.value))))
+  if (first.is("show") && (second.value.contains('_') || second.is_any({"time", "transaction", "session"}) ||
+                           is_setting(lower_case(second.value))))
     return show;
-  if (first.is_any(
-          {"declare", "fetch", "prepare", "execute", "listen", "notify", "print", "define", "undefine"}))
+  if (first.is_any({"declare", "fetch", "prepare", "execute", "listen", "notify", "print", "define", "undefine"}))
     return pg_error(sqlstate::not_supported, upper_case(first.value) + " is not supported over PostgreSQL's protocol.");
   return first.is_any({"create", "drop", "alter", "insert", "delete", "terminate", "pause", "resume"}) ? change : read;
 }
@@ -259,7 +260,8 @@ PgResult<std::pair<std::string, std::string>> SessionState::show(PgTokens& in) c
   in.take();
   const std::string name = take_setting_name(in);
   HW_TRY(expect_end(in));
-  if (settings_.contains(name)) return std::pair(std::string(setting_spelling(name)), shown_setting(name, settings_.at(name)));
+  if (settings_.contains(name))
+    return std::pair(std::string(setting_spelling(name)), shown_setting(name, settings_.at(name)));
   return pg_error(sqlstate::undefined_object, fmt::format("There is no setting {}.", name.substr(0, 200)));
 }
 

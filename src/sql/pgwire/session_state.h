@@ -92,9 +92,9 @@ class SessionState {
 
   Properties initial_;
   Properties settings_;
-  Properties lasting_;                 // without those of SET LOCAL
+  Properties lasting_;                   // without those of SET LOCAL
   std::optional<Properties> committed_;  // outside a block: `lasting_` before the first SET since ReadyForQuery
-  std::vector<Savepoint> savepoints_;  // the first is BEGIN
+  std::vector<Savepoint> savepoints_;    // the first is BEGIN
   Properties properties_;
   Changes changes_;
   bool has_failed_ = false;

@@ -104,7 +104,9 @@ void add_options(std::string_view options, Properties& startup) {
 }  // namespace
 
 bool is_setting(std::string_view name) { return find_rule(name) != nullptr; }
-bool is_duration_setting(std::string_view name) { return is_setting(name) && find_rule(name)->kind == SettingRule::duration; }
+bool is_duration_setting(std::string_view name) {
+  return is_setting(name) && find_rule(name)->kind == SettingRule::duration;
+}
 
 std::string_view setting_spelling(std::string_view name) {
   for (const std::string_view spelling : {"DateStyle", "IntervalStyle", "TimeZone"})

@@ -165,7 +165,8 @@ class Translator {
     if (keeps_case_ || !name.is_name() || !in_.peek(1).is(".") || !in_.peek(2).is_name()) return false;
     const bool may_be_table = !in_.peek(3).is_any({".", "("});
     if (name.value == "information_schema") return !may_be_table;
-    return name.value == "public" || (name.value == "pg_catalog" && !(may_be_table && in_.peek(2).value.starts_with("pg_")));
+    return name.value == "public" ||
+           (name.value == "pg_catalog" && !(may_be_table && in_.peek(2).value.starts_with("pg_")));
   }
 
   // Text is always ordered by its bytes.
@@ -180,7 +181,8 @@ class Translator {
 
   // After a dot, and as the alias of a column, PostgreSQL takes any word for a name.
   bool at_reserved_name() const {
-    if (keeps_case_ || in_.peek().kind != word || !previous_.is_any({".", "as"}) || !is_reserved(upper_case(in_.peek().value)))
+    if (keeps_case_ || in_.peek().kind != word || !previous_.is_any({".", "as"}) ||
+        !is_reserved(upper_case(in_.peek().value)))
       return false;
     return previous_.is(".") || in_.peek(1).kind == end || in_.peek(1).is_any({",", ")", "from"});
   }
@@ -193,7 +195,9 @@ class Translator {
   }
 
   // The engine looks up their names.
-  static bool has_objects(Oid type) { return names_object(find_element(type) != nullptr ? find_element(type)->oid : type); }
+  static bool has_objects(Oid type) {
+    return names_object(find_element(type) != nullptr ? find_element(type)->oid : type);
+  }
 
   // Drivers that write values into the statement use casts that the engine lacks or reads differently.
   PgResult<std::string> string_literal() {
@@ -268,11 +272,13 @@ class Translator {
   PgResult<std::string> operand() {
     if (at_interval_parameter()) return interval_parameter();
     const std::size_t number = in_.peek().parameter_index() + 1;
-    if (const Parameter* value = number <= std::min(values_.size(), types_.size()) ? &values_[number - 1] : nullptr; value != nullptr && value->bytes) {
+    if (const Parameter* value = number <= std::min(values_.size(), types_.size()) ? &values_[number - 1] : nullptr;
+        value != nullptr && value->bytes) {
       const Oid type = types_[number - 1];
       if (const int sign = sign_of_infinite_time(*value->bytes, type, value->format)) {
         in_.take();
-        if (const std::size_t after = in_.position(); !Type(kind_of(take_cast().value_or(0))).is_temporal()) in_.seek(after);
+        if (const std::size_t after = in_.position(); !Type(kind_of(take_cast().value_or(0))).is_temporal())
+          in_.seek(after);
         return fmt::format(" CAST('{}infinity' AS {})", sign < 0 ? "-" : "", type_text(type));
       }
     }
@@ -311,7 +317,8 @@ class Translator {
     const bool is_closed = in_.peek().is(")");
     in_.seek(start);
     if (!is_closed || (cast && has_objects(*cast))) return false;
-    const Oid own = value.kind == parameter && value.parameter_index() < types_.size() ? types_[value.parameter_index()] : 0;
+    const Oid own =
+        value.kind == parameter && value.parameter_index() < types_.size() ? types_[value.parameter_index()] : 0;
     return !cast || own == oids::unspecified || is_widening(own, *cast);
   }
 

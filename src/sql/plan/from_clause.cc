@@ -186,8 +186,10 @@ SqlResult<FromClause::Input> FromClause::read_subquery(const Relation& relation)
     input.correlation.push_back(
         make_expr({.kind = ExprKind::comparison, .text = "=", .args = {outer, own}, .position = outer->position}));
   }
-  HW_ASSIGN(BoundQuery inner, relation.is_recursive ? resolve_recursion(relation, context) :
-            resolve_subquery(relation.is_lateral ? lateral.query : *relation.query, context, enclosing));
+  HW_ASSIGN(BoundQuery inner,
+            relation.is_recursive
+                ? resolve_recursion(relation, context)
+                : resolve_subquery(relation.is_lateral ? lateral.query : *relation.query, context, enclosing));
   HW_TRY(rename_columns(std::span(inner.analysis.columns).first(inner.analysis.columns.size() - lateral.inner.size()),
                         relation));
   Exprs columns;

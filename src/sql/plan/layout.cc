@@ -78,7 +78,11 @@ const Expr* Layout::missing_column(const Expr& expr) const {
 
 Scope Layout::scope(const Catalog& catalog, const Properties& properties) const {
   return {[this](const Expr& expr) { return find(expr); },
-          catalog.custom_types(), properties, &catalog.functions, {}, catalog.system};
+          catalog.custom_types(),
+          properties,
+          &catalog.functions,
+          {},
+          catalog.system};
 }
 
 std::string Layout::text() const {

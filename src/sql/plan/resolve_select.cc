@@ -181,7 +181,9 @@ class SelectResolver {
     const Exprs parts = find_all(results, [&](const Expr& it) { return it.kind == ExprKind::column || is_known(it); });
     for (const FromClause::Input& input : from_.inputs()) {
       const auto* read = input.relation ? std::get_if<RelationNode::Read>(&input.relation->operation) : nullptr;
-      if (read == nullptr || read->from.source->kind != SourceKind::table || read->from.source->window || read->from.source->is_system) continue;
+      if (read == nullptr || read->from.source->kind != SourceKind::table || read->from.source->window ||
+          read->from.source->is_system)
+        continue;
       const auto is_grouped = [&](const Column& key) { return is_known(*make_column(input.alias, key.name)); };
       if (!std::ranges::all_of(read->from.source->columns_of(RecordPart::key), is_grouped)) continue;
       for (const ExprPtr& part : parts)

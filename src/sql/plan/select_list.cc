@@ -118,13 +118,14 @@ class SelectList {
   SqlResult<void> add_item(const SelectItem& item) {
     if (item.kind == SelectItem::Kind::all_columns) return add_star(item);
     HW_ASSIGN(ExprPtr expr, names_.resolve(item.expr, "SELECT"));
-    if (expr->kind == ExprKind::null_literal && is_postgres_pull(context_) && (outer_ == nullptr || !outer_->is_branch)) {
+    if (expr->kind == ExprKind::null_literal && is_postgres_pull(context_) &&
+        (outer_ == nullptr || !outer_->is_branch)) {
       HW_ASSIGN(expr, cast_to(expr, TypeKind::string));
     }
     if (item.kind == SelectItem::Kind::all_fields) return add_fields(expr, item.position);
     // A FULL JOIN with USING makes a call of a column, and the enclosing query a value.
-    const bool is_merged = item.expr->kind == ExprKind::column &&
-                           (expr->kind == ExprKind::call || expr->kind == ExprKind::outer_value);
+    const bool is_merged =
+        item.expr->kind == ExprKind::column && (expr->kind == ExprKind::call || expr->kind == ExprKind::outer_value);
     const std::string name = !item.alias.empty() ? item.alias : name_of(is_merged ? *item.expr : *expr);
     const bool has_own_name = expr->kind == ExprKind::column && expr->text == name;
     if (!is_system_column(name) ||

@@ -73,7 +73,8 @@ ExprPtr as_array_operation(const Expr& expr, const Catalog& catalog) {
   const auto calls = [&](const Expr& call, std::string_view name) {
     return call.kind == ExprKind::call && call.text == name && !catalog.functions.contains(name);
   };
-  for (const auto& [name, array] : {std::pair{"GENERATE_SUBSCRIPTS", "SUBSCRIPT_ARRAY"}, {"_PG_EXPANDARRAY", "NUMBERED_ARRAY"}})
+  for (const auto& [name, array] :
+       {std::pair{"GENERATE_SUBSCRIPTS", "SUBSCRIPT_ARRAY"}, {"_PG_EXPANDARRAY", "NUMBERED_ARRAY"}})
     if (calls(expr, name)) return make_call("EXPLODE", {make_call(array, expr.args, expr.position)}, expr.position);
   if (expr.kind != ExprKind::comparison || expr.args[1]->args.size() != 1) return nullptr;
   const Expr& right = *expr.args[1];

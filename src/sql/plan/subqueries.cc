@@ -146,7 +146,8 @@ SqlResult<Membership> SubqueryPlanner::apply(const Expr& written) {
   ExprPtr result = all;
   if (is_exists) result = make_operator(ExprKind::comparison, {count, one}, "=");
   if (is_value) result = make_operator(ExprKind::single_value, {make_operator(ExprKind::subscript, {all, one}), count});
-  if (written.kind == ExprKind::in_query) result = make_any(written.text.empty() ? "=" : written.text, written.args[0], all);
+  if (written.kind == ExprKind::in_query)
+    result = make_any(written.text.empty() ? "=" : written.text, written.args[0], all);
   return Membership{share(std::move(node)), result};
 }
 

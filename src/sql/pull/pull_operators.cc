@@ -312,7 +312,8 @@ const std::vector<Row>& PullState::shared_rows(std::size_t id, const std::functi
 
 void PullState::release_shared(std::size_t first, std::size_t end) {
   std::size_t bytes = 0;
-  for (auto entry = shared_.lower_bound(first); entry != shared_.end() && entry->first < end; entry = shared_.erase(entry))
+  for (auto entry = shared_.lower_bound(first); entry != shared_.end() && entry->first < end;
+       entry = shared_.erase(entry))
     for (const Row& row : entry->second) bytes += row_bytes(row);
   resize(bytes, 0);
 }
@@ -344,15 +345,16 @@ RowSource unshare_rows(RowSource input, std::size_t first, std::size_t end) {
 }
 
 RowSource look_up_rows(RowSource input, std::size_t id, BoundExpr value) {
-  return [input = std::move(input), id, value = BoundExprs{std::move(value)}](PullState& state, const RowVisitor& visit) {
-    const std::vector<Row>& rows = state.shared_rows(id, [&](const RowVisitor& hold) { input(state, hold); });
-    Row wanted;
-    state.evaluate(value, {}, wanted);
-    const SortKey keys[] = {{}};
-    const auto precedes = [&](const Row& first, const Row& second) { return row_precedes(keys, first, second); };
-    for (const Row& row : std::ranges::equal_range(rows, wanted, precedes))
-      if (!state.step() || !visit(row)) return;
-  };
+  return
+      [input = std::move(input), id, value = BoundExprs{std::move(value)}](PullState& state, const RowVisitor& visit) {
+        const std::vector<Row>& rows = state.shared_rows(id, [&](const RowVisitor& hold) { input(state, hold); });
+        Row wanted;
+        state.evaluate(value, {}, wanted);
+        const SortKey keys[] = {{}};
+        const auto precedes = [&](const Row& first, const Row& second) { return row_precedes(keys, first, second); };
+        for (const Row& row : std::ranges::equal_range(rows, wanted, precedes))
+          if (!state.step() || !visit(row)) return;
+      };
 }
 
 RowSource filter_rows(RowSource input, BoundExpr predicate) {
@@ -496,8 +498,9 @@ RowSource apply_rows(RowSource input, BoundExprs arguments, std::vector<std::sha
   };
 }
 
-RowSource recurse_rows(RowSource first, RowSource next, std::shared_ptr<std::vector<Row>> last, bool is_distinct) {
-  return [first = std::move(first), next = std::move(next), last = std::move(last), is_distinct](
+RowSource recurse_rows(RowSource first, RowSource next, std::shared_ptr<std::vector<Row>> last,
+                       RecursionOptions options) {
+  return [first = std::move(first), next = std::move(next), last = std::move(last), is_distinct = options.is_distinct](
              PullState& state, const RowVisitor& visit) {
     HeldBytes held(state);
     std::unordered_set<Row, RowHash> seen;

@@ -107,8 +107,12 @@ RowSource over_rows(RowSource input, BoundExprs partition, std::vector<SortKey> 
 // Sets the values from each row, runs `inner`, and appends its first column as an array.
 RowSource apply_rows(RowSource input, BoundExprs arguments, std::vector<std::shared_ptr<OuterValue>> values,
                      RowSource inner);
+struct RecursionOptions {
+  bool is_distinct = false;
+};
 // `next` reads `last`, which has the rows of the iteration before.
-RowSource recurse_rows(RowSource first, RowSource next, std::shared_ptr<std::vector<Row>> last, bool is_distinct);
+RowSource recurse_rows(RowSource first, RowSource next, std::shared_ptr<std::vector<Row>> last,
+                       RecursionOptions options);
 
 struct PullCall {
   BoundAggregate aggregate;

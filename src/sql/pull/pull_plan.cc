@@ -292,7 +292,8 @@ SqlResult<PullPlan> plan_scan(const AliasedSource& from, const std::vector<Resul
     is_range = !plan.table->window && finder.is_one_string() && finder.count_ranges(*where) == 1;
     narrow_windows(*where, scope.rules, plan);
   }
-  if (plan.keys || plan.table->is_system || policy.allows_table_scan || (is_range && policy.allows_range_scan)) return plan;
+  if (plan.keys || plan.table->is_system || policy.allows_table_scan || (is_range && policy.allows_range_scan))
+    return plan;
   return invalid(
       "This query needs a table scan. Compare every key column with a value, or set "
       "ksql.query.pull.table.scan.enabled=true.",

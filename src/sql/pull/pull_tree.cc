@@ -103,7 +103,8 @@ class PullTreeBuilder {
   // In a part that runs many times, a table is read once, and an equality with the enclosing row finds its rows.
   SqlResult<Flow> held_scan(const RelationNode& node, const Exprs& conditions, const Exprs& used) {
     Exprs fixed, varying, wanted;
-    for (const ExprPtr& term : and_terms(conjunction(conditions))) (has_outer_value(term) ? varying : fixed).push_back(term);
+    for (const ExprPtr& term : and_terms(conjunction(conditions)))
+      (has_outer_value(term) ? varying : fixed).push_back(term);
     for (const std::size_t index : node.row.used_by(followed_by(used, varying))) wanted.push_back(node.row.expr(index));
     const std::size_t id = SIZE_MAX - 1 - scans_.size();  // apart from those of shared_
     HW_ASSIGN(Flow flow, read_once(node, fixed, wanted));
@@ -312,7 +313,9 @@ class PullTreeBuilder {
   SqlResult<Flow> build(const RelationNode::Recursion& recursion, const RelationNode& node, const Exprs& /*used*/) {
     HW_ASSIGN(RowSource first, all_columns(*node.inputs[0]));
     HW_ASSIGN(RowSource next, repeated(*node.inputs[1]));
-    return Flow{recurse_rows(std::move(first), std::move(next), recursion.last.rows, recursion.is_distinct), node.row};
+    return Flow{
+        recurse_rows(std::move(first), std::move(next), recursion.last.rows, {.is_distinct = recursion.is_distinct}),
+        node.row};
   }
 
   SqlResult<Flow> build(const RelationNode::Windows& windows, const RelationNode& node, const Exprs& used) {

@@ -94,8 +94,7 @@ struct PostgresReply final : ResultEncoder {
   PgResult<void> check_interval_style() const {
     const auto is_interval_text = [](const pg::PgColumn& column) {
       const pg::PgType* element = pg::find_element(column.type);
-      return column.format == pg::Format::text &&
-             (element != nullptr ? element->oid : column.type) == oids::interval;
+      return column.format == pg::Format::text && (element != nullptr ? element->oid : column.type) == oids::interval;
     };
     if (only_describes() || std::ranges::none_of(columns, is_interval_text) ||
         upper_case(property_or(call.settings, "intervalstyle", "postgres")) == "POSTGRES")
@@ -232,8 +231,8 @@ class PostgresCall {
     HW_TRY(checked(open_system_catalog(session_, statement, call_.settings)));
     HW_TRY(check_names(statement));  // the types would tell something about a hidden source
     const Catalog with_system = session_.system ? session_.system->catalog_for(*statement.query, catalog()) : Catalog();
-    pg::infer_parameter_types(statement, session_.system ? with_system : catalog(),
-                              postgres_expression_rules(), call_.parameter_types);
+    pg::infer_parameter_types(statement, session_.system ? with_system : catalog(), postgres_expression_rules(),
+                              call_.parameter_types);
     return {};
   }
 
@@ -246,7 +245,8 @@ class PostgresCall {
   PgResult<void> recode_parameters() {
     const pg::Encoding encoding = pg::client_encoding(call_.settings);
     std::vector<pg::Parameter>& all = reply_->arguments.parameters;
-    for (std::size_t i = 0; i < std::min(all.size(), call_.parameter_types.size()) && encoding != pg::Encoding::utf8; ++i) {
+    for (std::size_t i = 0; i < std::min(all.size(), call_.parameter_types.size()) && encoding != pg::Encoding::utf8;
+         ++i) {
       if (!all[i].bytes) continue;
       HW_ASSIGN(all[i].bytes, pg::to_utf8(*all[i].bytes, call_.parameter_types[i], all[i].format, encoding));
     }
@@ -254,7 +254,8 @@ class PostgresCall {
   }
 
   PgResult<void> run_other(const Statement& statement) {
-    const bool changes_rows = statement.kind == StatementKind::insert_values || statement.kind == StatementKind::delete_rows;
+    const bool changes_rows =
+        statement.kind == StatementKind::insert_values || statement.kind == StatementKind::delete_rows;
     if (changes_rows && reply_->only_describes()) {
       HW_TRY(check_names(statement));
       HW_TRY(checked(session_.rights().require_source(statement.name, statement.position)));

@@ -305,9 +305,11 @@ class QueryRequest {
   SqlResult<void> pull_combined(const Query& query) {
     const auto is_system = [](const auto& entry) { return entry.second->is_system; };
     // Drivers need the catalog to connect.
-    if (!session_.system || !std::ranges::all_of(with_system_.sources, is_system)) HW_TRY(check_pull(SourceKind::table));
+    if (!session_.system || !std::ranges::all_of(with_system_.sources, is_system))
+      HW_TRY(check_pull(SourceKind::table));
     // The order of joins decides the numbers, columns and filters of the scans, so all servers must use the same.
-    orders_joins_ = is_forwarded() ? body_.contains("ordersJoins") : session_.system || backend_.servers.all_order_joins();
+    orders_joins_ =
+        is_forwarded() ? body_.contains("ordersJoins") : session_.system || backend_.servers.all_order_joins();
     Properties planning = properties_;
     if (!orders_joins_) planning[written_join_order_property] = "true";
     HW_ASSIGN(const PullTree tree, plan_pull_tree(query, catalog(), planning, scan_policy()));

@@ -60,7 +60,7 @@ struct Session {
   std::shared_ptr<http::Reservation> memory = std::make_shared<http::Reservation>(exchange->request().reservation());
   // If set, a statement replaces what exists, whatever its text says. It is the query's id for an INSERT INTO.
   std::optional<std::string> replaced_query = {};
-  bool allows_variables = true;  // otherwise ${name} in a string is data
+  bool allows_variables = true;                          // otherwise ${name} in a string is data
   std::shared_ptr<const pg::SystemCatalog> system = {};  // see open_system_catalog()
 
   // Reads the properties, the variables and commandSequenceNumber of a request's body.

@@ -43,7 +43,8 @@ SqlResult<void> open_system_catalog(Session& session, const Statement& statement
 
 SqlResult<void> check_named_sources(Session& session, const Statement& statement) {
   const auto defined = [&]() -> const Catalog& { return session.engine().catalog(); };
-  std::vector<Relation> named = statement.query ? named_sources(*statement.query) : std::vector<Relation>{{statement.name}};
+  std::vector<Relation> named =
+      statement.query ? named_sources(*statement.query) : std::vector<Relation>{{statement.name}};
   if (session.system) std::erase_if(named, [&](const Relation& it) { return pg::names_system_table(it, defined()); });
   if (!std::ranges::all_of(named, [&](const Relation& it) { return defined().sources.contains(it.name); })) {
     HW_TRY(session.refresh());

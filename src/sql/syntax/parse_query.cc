@@ -575,7 +575,7 @@ class QueryParser {
   std::size_t subqueries_ = 0;
   std::size_t window_uses_ = 0;
   std::size_t tested_nesting_ = 0;
-  bool has_cross_as_alias_ = false;  // the last relation
+  bool has_cross_as_alias_ = false;                                 // the last relation
   std::optional<std::pair<std::string_view, Position>> pull_only_;  // a part that other queries cannot have
 };
 
@@ -614,8 +614,9 @@ SortItem read_sort_item(TokenCursor& in, ExprPtr expr) {
 
 bool at_query(const TokenCursor& in) {
   const std::size_t first = in.peek().is("(") ? 1 : 0;
-  return in.peek(first).is("SELECT") || at_recursive_with(in, first) || (in.peek(first).is("WITH") && !in.peek(first + 1).is("(") &&
-                                         (in.peek(first + 2).is("AS") || in.peek(first + 2).is("(")));
+  return in.peek(first).is("SELECT") || at_recursive_with(in, first) ||
+         (in.peek(first).is("WITH") && !in.peek(first + 1).is("(") &&
+          (in.peek(first + 2).is("AS") || in.peek(first + 2).is("(")));
 }
 
 Query read_query(TokenCursor& in, StatementKind statement) { return QueryParser(in).statement(statement); }

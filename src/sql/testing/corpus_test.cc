@@ -310,9 +310,10 @@ std::string_view signature_of(const Expr& call) {
 }
 
 struct ExpressionCoverage {
-  std::set<ExprKind> kinds{ExprKind::column,       ExprKind::aggregate_call, ExprKind::row_number,
-                           ExprKind::over_call,    ExprKind::in_query,       ExprKind::exists_query,
-                           ExprKind::scalar_query, ExprKind::outer_value, ExprKind::single_value};  // only in scripts
+  std::set<ExprKind> kinds{
+      ExprKind::column,       ExprKind::aggregate_call, ExprKind::row_number,
+      ExprKind::over_call,    ExprKind::in_query,       ExprKind::exists_query,
+      ExprKind::scalar_query, ExprKind::outer_value,    ExprKind::single_value};  // only in scripts
   std::set<std::string_view> signatures;
   std::set<std::string> with_null;
 

@@ -20,7 +20,8 @@ std::optional<TimeZone> find_named_zone(std::string_view name);
 // A local time that is repeated is the later instant. One that is skipped has the offset before the transition.
 std::int64_t instant_of(std::int64_t local_time, const TimeZone& zone);
 
-// 1 for 'infinity', -1 for '-infinity', and otherwise 0. No value stands for these times, but one can compare with them.
+// 1 for 'infinity', -1 for '-infinity', and otherwise 0. No value stands for these times, but one can compare with
+// them.
 int sign_of_infinity(std::string_view text);
 
 // ISO 8601, also with a blank before the time. Only an instant applies an offset; without one, it is in `zone`.

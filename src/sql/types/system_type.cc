@@ -19,15 +19,12 @@ std::optional<Type> find_system_type(std::string_view name) {
     TypeKind kind;
     Oid oid;
   };
-  constexpr Named all[] = {{"CHAR", TypeKind::string, oids::character},
-                           {"NAME", TypeKind::string, oids::name},
-                           {"INT2", TypeKind::integer, oids::int2},
-                           {"OID", TypeKind::bigint, oids::oid},
-                           {"REGCLASS", TypeKind::bigint, oids::regclass},
-                           {"REGNAMESPACE", TypeKind::bigint, oids::regnamespace},
-                           {"REGPROC", TypeKind::bigint, oids::regproc},
-                           {"REGROLE", TypeKind::bigint, oids::regrole},
-                           {"REGTYPE", TypeKind::bigint, oids::regtype}};
+  constexpr Named all[] = {
+      {"CHAR", TypeKind::string, oids::character},    {"NAME", TypeKind::string, oids::name},
+      {"INT2", TypeKind::integer, oids::int2},        {"OID", TypeKind::bigint, oids::oid},
+      {"REGCLASS", TypeKind::bigint, oids::regclass}, {"REGNAMESPACE", TypeKind::bigint, oids::regnamespace},
+      {"REGPROC", TypeKind::bigint, oids::regproc},   {"REGROLE", TypeKind::bigint, oids::regrole},
+      {"REGTYPE", TypeKind::bigint, oids::regtype}};
   for (const Named& type : all)
     if (type.name == name) return system_type(type.kind, type.oid);
   return std::nullopt;

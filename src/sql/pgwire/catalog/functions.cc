@@ -20,7 +20,9 @@ const SystemCatalog& catalog_of(const sql::Call& call) { return static_cast<cons
 const Snapshot& snapshot_of(const sql::Call& call) { return catalog_of(call).snapshot(); }
 
 // The engine adds a full stop.
-Value fail_with(const sql::Call& call, std::string_view sentence) { return call.fail(sentence.substr(0, sentence.size() - 1)); }
+Value fail_with(const sql::Call& call, std::string_view sentence) {
+  return call.fail(sentence.substr(0, sentence.size() - 1));
+}
 
 // An argument that is the OID or the name of an object. NULL after a failure.
 Value object_at(const sql::Call& call, std::size_t index, Oid type) {
@@ -56,7 +58,8 @@ Value searched_schemas(const sql::Call& call) {
 
 Value read_setting(const sql::Call& call) {
   const std::string name = lower_case(call.text(0));
-  if (const std::optional<std::string> value = catalog_of(call).setting(name)) return Value::string(shown_setting(name, *value));
+  if (const std::optional<std::string> value = catalog_of(call).setting(name))
+    return Value::string(shown_setting(name, *value));
   return call.has(1) && call[1].as_bool() ? Value() : call.fail("There is no setting " + name.substr(0, 200));
 }
 
@@ -76,7 +79,8 @@ Value format_type(const sql::Call& call) {
 template <Oid type>
 Value object_if_known(const sql::Call& call) {
   const SqlResult<Value> oid = catalog_of(call).find_object(type, call.text(0));
-  if (oid || oid.error().kind != ErrorKind::syntax) return whole_number<Oid>(call.text(0)) ? call.fail("It needs a name") : oid.value_or(Value());
+  if (oid || oid.error().kind != ErrorKind::syntax)
+    return whole_number<Oid>(call.text(0)) ? call.fail("It needs a name") : oid.value_or(Value());
   return fail_with(call, oid.error().text);
 }
 
@@ -84,28 +88,42 @@ constexpr auto session_table = std::to_array<ScalarFunction>({
     {"CURRENT_CATALOG() STRING", database_name, Evaluation::strict, gives<oids::name>},
     {"CURRENT_DATABASE() STRING", database_name, Evaluation::strict, gives<oids::name>},
     {"CURRENT_ROLE() STRING", user_name, Evaluation::strict, gives<oids::name>},
-    {"CURRENT_SCHEMA() STRING", [](const sql::Call&) { return Value::string("public"); }, Evaluation::strict, gives<oids::name>},
+    {"CURRENT_SCHEMA() STRING", [](const sql::Call&) { return Value::string("public"); }, Evaluation::strict,
+     gives<oids::name>},
     {"CURRENT_SCHEMAS(BOOLEAN) ARRAY<STRING>", searched_schemas, Evaluation::strict, gives<oids::name>},
     {"CURRENT_SETTING(STRING, [BOOLEAN]) STRING",
-     [](const sql::Call& call) { return std::ranges::any_of(call.args, &Value::is_null) ? Value() : read_setting(call); }, Evaluation::varying},
+     [](const sql::Call& call) {
+       return std::ranges::any_of(call.args, &Value::is_null) ? Value() : read_setting(call);
+     },
+     Evaluation::varying},
     {"CURRENT_USER() STRING", user_name, Evaluation::strict, gives<oids::name>},
     {"FORMAT_TYPE(BIGINT, BIGINT) STRING", format_type, Evaluation::takes_nulls},
-    {"PG_ADVISORY_UNLOCK_ALL() STRING", [](const sql::Call&) { return Value::string(""); }, Evaluation::strict, gives<oids::no_result>},
+    {"PG_ADVISORY_UNLOCK_ALL() STRING", [](const sql::Call&) { return Value::string(""); }, Evaluation::strict,
+     gives<oids::no_result>},
     {"PG_BACKEND_PID() INTEGER",
-     [](const sql::Call& call) { return Value::int32(whole_number<std::int32_t>(snapshot_of(call).setting("backend_pid")).value_or(0)); }},
+     [](const sql::Call& call) {
+       return Value::int32(whole_number<std::int32_t>(snapshot_of(call).setting("backend_pid")).value_or(0));
+     }},
     {"PG_ENCODING_TO_CHAR(INTEGER) STRING",
-     [](const sql::Call& call) { return call.integer(0) == 6 ? Value::string("UTF8") : call.fail("Only UTF8 is known"); },
+     [](const sql::Call& call) {
+       return call.integer(0) == 6 ? Value::string("UTF8") : call.fail("Only UTF8 is known");
+     },
      Evaluation::strict, gives<oids::name>},
     {"PG_IS_IN_RECOVERY() BOOLEAN", always_false},
     {"SESSION_USER() STRING", user_name, Evaluation::strict, gives<oids::name>},
     {"SET_CONFIG(STRING, STRING, BOOLEAN) STRING",
-     [](const sql::Call& call) { return call[0].is_null() || call[1].is_null() ? call.fail("It needs a name and a value") : change_setting(call); },
+     [](const sql::Call& call) {
+       return call[0].is_null() || call[1].is_null() ? call.fail("It needs a name and a value") : change_setting(call);
+     },
      Evaluation::varying},
-    {"TO_REGNAMESPACE(STRING) BIGINT", object_if_known<oids::regnamespace>, Evaluation::strict, gives<oids::regnamespace>},
+    {"TO_REGNAMESPACE(STRING) BIGINT", object_if_known<oids::regnamespace>, Evaluation::strict,
+     gives<oids::regnamespace>},
     {"TO_REGTYPE(STRING) BIGINT", object_if_known<oids::regtype>, Evaluation::strict, gives<oids::regtype>},
     {"USER() STRING", user_name, Evaluation::strict, gives<oids::name>},
     {"VERSION() STRING",
-     [](const sql::Call& call) { return Value::string(fmt::format("PostgreSQL {} (Highwater)", snapshot_of(call).setting("server_version"))); }},
+     [](const sql::Call& call) {
+       return Value::string(fmt::format("PostgreSQL {} (Highwater)", snapshot_of(call).setting("server_version")));
+     }},
 });
 
 // -- Sources, their keys, and defined functions --
@@ -151,7 +169,8 @@ Value describe_function(const sql::Call& call) {
 
 Value role_name(const sql::Call& call) {
   const auto found = snapshot_of(call).roles().find(static_cast<Oid>(call.integer(0)));
-  return Value::string(found != snapshot_of(call).roles().end() ? found->second : fmt::format("unknown (OID={})", call.integer(0)));
+  return Value::string(found != snapshot_of(call).roles().end() ? found->second
+                                                                : fmt::format("unknown (OID={})", call.integer(0)));
 }
 
 Value is_visible(const sql::Call& call) {
@@ -181,13 +200,18 @@ constexpr auto relation_table = std::to_array<ScalarFunction>({
     {"PG_GET_PARTKEYDEF(BIGINT) STRING", no_value},
     {"PG_GET_RULEDEF(BIGINT, [BOOLEAN]) STRING", no_value},
     {"PG_GET_SERIAL_SEQUENCE(STRING, STRING) STRING",
-     [](const sql::Call& call) { return whole_number<Oid>(call.text(0)) ? call.fail("It needs a name") : no_value_of_relation(call); }},
+     [](const sql::Call& call) {
+       return whole_number<Oid>(call.text(0)) ? call.fail("It needs a name") : no_value_of_relation(call);
+     }},
     {"PG_GET_STATISTICSOBJDEF_COLUMNS(BIGINT) STRING", no_value},
     {"PG_GET_TRIGGERDEF(BIGINT, [BOOLEAN]) STRING", no_value},
     {"PG_GET_USERBYID(BIGINT) STRING", role_name, Evaluation::strict, gives<oids::name>},
     {"PG_GET_VIEWDEF(BIGINT, [BOOLEAN]) STRING", define_view},
     {"PG_GET_VIEWDEF(STRING, [BOOLEAN]) STRING",
-     [](const sql::Call& call) { return whole_number<Oid>(call.text(0)) && source_at(call) == nullptr ? call.fail("There is no such view") : define_view(call); }},
+     [](const sql::Call& call) {
+       return whole_number<Oid>(call.text(0)) && source_at(call) == nullptr ? call.fail("There is no such view")
+                                                                            : define_view(call);
+     }},
     {"PG_INDEXES_SIZE(ANY) BIGINT", no_value_of_relation},
     {"PG_RELATION_IS_PUBLISHABLE(ANY) BOOLEAN", always_false},
     {"PG_RELATION_SIZE(ANY) BIGINT", no_value_of_relation},
@@ -207,7 +231,8 @@ using Grants = std::initializer_list<std::pair<std::string_view, bool>>;
 
 Value is_granted(const sql::Call& call, Grants grants) {
   const std::string user = snapshot_of(call).setting("session_authorization");
-  if (call.has(2) && (call[0].type() == serde::Type::string ? std::string(call.text(0)) : std::string(role_name(call).as_string())) != user)
+  if (call.has(2) && (call[0].type() == serde::Type::string ? std::string(call.text(0))
+                                                            : std::string(role_name(call).as_string())) != user)
     return call.fail("Only the privileges of the session's user are known");
   const std::vector<std::string> wanted = list_items(lower_case(call.text(call.args.size() - 1)));
   bool has_any = false;
@@ -225,20 +250,29 @@ Value table_privilege(const sql::Call& call) {
   const Entry* entry = snapshot_of(call).find_owner(oid);
   const bool reads = entry == nullptr || entry->may_read;
   const bool writes = entry != nullptr && entry->may_write && !entry->source->read_only && !entry->source->is_view;
-  const Value result = is_granted(call, {{"select", reads}, {"insert", writes}, {"delete", writes && entry->key_width() > 0},
-                                         {"update", false}, {"truncate", false}, {"references", false}, {"trigger", false}, {"rule", false}});
+  const Value result = is_granted(call, {{"select", reads},
+                                         {"insert", writes},
+                                         {"delete", writes && entry->key_width() > 0},
+                                         {"update", false},
+                                         {"truncate", false},
+                                         {"references", false},
+                                         {"trigger", false},
+                                         {"rule", false}});
   return entry != nullptr || system_table_names().contains(static_cast<Oid>(oid)) ? result : Value();
 }
 
 Value schema_privilege(const sql::Call& call) {
   const Value schema = object_at(call, call.args.size() - 2, oids::regnamespace);
-  const Value result = is_granted(call, {{"usage", true}, {"create", schema.as_int() == public_schema && snapshot_of(call).may_create}});
-  return std::ranges::any_of(all_schemas, [&](const auto& it) { return it.first == schema.as_int(); }) ? result : Value();
+  const Value result =
+      is_granted(call, {{"usage", true}, {"create", schema.as_int() == public_schema && snapshot_of(call).may_create}});
+  return std::ranges::any_of(all_schemas, [&](const auto& it) { return it.first == schema.as_int(); }) ? result
+                                                                                                       : Value();
 }
 
 Value database_privilege(const sql::Call& call) {
   const Value& database = call[call.args.size() - 2];
-  if (database != database_name(call) && database != Value::int64(database_oid)) return call.fail("There is no such database");
+  if (database != database_name(call) && database != Value::int64(database_oid))
+    return call.fail("There is no such database");
   return is_granted(call, {{"connect", true}, {"create", false}, {"temp", false}, {"temporary", false}});
 }
 

@@ -92,14 +92,16 @@ void Snapshot::add(Entry entry, std::string_view owner) {
 
 void Snapshot::add(const DefinedFunctions& all) {
   for (const auto& [name, function] : all)
-    for (Oid oid = oid_for(name) + oids_per_source - 1; !functions_.emplace(oid, function).second;) oid += oids_per_source;
+    for (Oid oid = oid_for(name) + oids_per_source - 1; !functions_.emplace(oid, function).second;)
+      oid += oids_per_source;
 }
 
 const Snapshot::Entry* Snapshot::find_owner(std::int64_t oid) const {
   const auto found = relations_.find(static_cast<Oid>(oid) / oids_per_source * oids_per_source);
   if (found == relations_.end()) return nullptr;
   const Entry& entry = found->second;
-  return oid == entry.oid || ((oid == entry.index() || oid == entry.constraint()) && entry.key_width() > 0) ? &entry : nullptr;
+  return oid == entry.oid || ((oid == entry.index() || oid == entry.constraint()) && entry.key_width() > 0) ? &entry
+                                                                                                            : nullptr;
 }
 
 std::optional<Oid> Snapshot::find_relation(const std::string& name) const {
@@ -128,7 +130,8 @@ const std::map<std::string, char, std::less<>>& postgres_keywords() {
   static const auto all = [] {
     std::map<std::string, char, std::less<>> words;
     for (const auto& [category, text] : keywords_by_category)
-      for (const auto word : std::views::split(text, ' ')) words.emplace(std::string(word.begin(), word.end()), category);
+      for (const auto word : std::views::split(text, ' '))
+        words.emplace(std::string(word.begin(), word.end()), category);
     return words;
   }();
   return all;
@@ -136,7 +139,8 @@ const std::map<std::string, char, std::less<>>& postgres_keywords() {
 
 std::string quote_name(std::string_view name) {
   const bool is_plain = name.find_first_not_of("abcdefghijklmnopqrstuvwxyz_0123456789") == std::string_view::npos;
-  if (is_plain && !name.empty() && name[0] > '9' && !postgres_keywords().contains(name) && !is_reserved(upper_case(name)))
+  if (is_plain && !name.empty() && name[0] > '9' && !postgres_keywords().contains(name) &&
+      !is_reserved(upper_case(name)))
     return std::string(name);
   std::string quoted = "\"";
   for (const char c : name) quoted.append(c == '"' ? 2 : 1, c);

@@ -16,7 +16,9 @@ std::pair<ScalarFunctions, CatalogUse> find_overloads(std::string_view name) {
                                                            {session_functions(), CatalogUse::session},
                                                            {relation_functions(), CatalogUse::sources},
                                                            {privilege_functions(), CatalogUse::rights}};
-  const auto has_name = [&](const ScalarFunction& it) { return it.signature.starts_with(name) && function_name(it.signature) == name; };
+  const auto has_name = [&](const ScalarFunction& it) {
+    return it.signature.starts_with(name) && function_name(it.signature) == name;
+  };
   for (const auto& [functions, use] : groups)
     if (const auto first = std::ranges::find_if(functions, has_name); first != functions.end())
       return {ScalarFunctions(first, std::find_if_not(first, functions.end(), has_name)), use};
@@ -39,7 +41,9 @@ CatalogUse use_of(const Expr& expr, const std::vector<Relation>& sources, const 
 
 // PostgreSQL's information_schema lacks materialized views, so clients that want them add them by a union.
 bool adds_views_itself(const Query& query) {
-  const auto lists_views = [](const Relation& it) { return it.name.ends_with("PG_CLASS") || it.name.ends_with("PG_MATVIEWS"); };
+  const auto lists_views = [](const Relation& it) {
+    return it.name.ends_with("PG_CLASS") || it.name.ends_with("PG_MATVIEWS");
+  };
   return (!query.union_all.empty() && std::ranges::any_of(named_sources(query), lists_views)) ||
          std::ranges::any_of(inputs_of(query), [](const Query* input) { return adds_views_itself(*input); });
 }
@@ -60,7 +64,9 @@ std::optional<Oid> find_named(const Snapshot& snapshot, Oid type, std::vector<st
   const std::string name = std::move(parts.back());
   parts.pop_back();
   if (parts.size() == 2 && parts[0] == snapshot.setting("database")) parts.erase(parts.begin());
-  const auto may_be_in = [&](std::string_view schema) { return parts.empty() || (parts.size() == 1 && parts[0] == schema); };
+  const auto may_be_in = [&](std::string_view schema) {
+    return parts.empty() || (parts.size() == 1 && parts[0] == schema);
+  };
   if (type == oids::regnamespace) return parts.empty() ? oid_named(all_schemas, name) : std::nullopt;
   if (type == oids::regrole) return parts.empty() ? oid_named(snapshot.roles(), name) : std::nullopt;
   if (type == oids::regproc) {
@@ -82,7 +88,8 @@ std::optional<Oid> find_type(std::string_view name) {
 }  // namespace
 
 bool names_system_table(const Relation& relation, const Catalog& defined) {
-  return find_system_table(relation.name) != nullptr && (relation.name.contains('.') || !defined.sources.contains(relation.name));
+  return find_system_table(relation.name) != nullptr &&
+         (relation.name.contains('.') || !defined.sources.contains(relation.name));
 }
 
 CatalogUse catalog_use(const Query& query, const Catalog& defined) {
@@ -105,8 +112,9 @@ Catalog SystemCatalog::catalog_for(const Query& query, const Catalog& defined) c
   Catalog catalog{.types = defined.types, .functions = defined.functions, .system = this};
   for (const Relation& relation : named_sources(query)) {
     if (catalog.sources.contains(relation.name)) continue;
-    const SourcePtr source = names_system_table(relation, defined) ? source_of(*find_system_table(relation.name), relation.name)
-                                                                   : defined.find_source(relation.name);
+    const SourcePtr source = names_system_table(relation, defined)
+                                 ? source_of(*find_system_table(relation.name), relation.name)
+                                 : defined.find_source(relation.name);
     if (source) catalog.sources[relation.name] = source;
   }
   return catalog;
@@ -130,7 +138,8 @@ SqlResult<Value> SystemCatalog::find_object(Oid type, std::string_view name) con
   if (const std::optional<Oid> number = whole_number<Oid>(name)) return Value::int64(*number);
   std::optional<Oid> oid = type == oids::regtype ? find_type(name) : std::nullopt;
   const auto parts = split_name(name);
-  if (!oid && !parts) return std::unexpected(Error{ErrorKind::syntax, quote_string(name.substr(0, 200)) + " is not a valid name."});
+  if (!oid && !parts)
+    return std::unexpected(Error{ErrorKind::syntax, quote_string(name.substr(0, 200)) + " is not a valid name."});
   if (type != oids::regtype) oid = find_named(snapshot_, type, *parts);
   if (oid) return Value::int64(*oid);
   return invalid(type == oids::regclass ? ErrorCause::unknown_source : ErrorCause::other,
@@ -149,7 +158,8 @@ std::string SystemCatalog::object_name(Oid type, std::int64_t oid) const {
   if (type == oids::regclass) {
     const Snapshot::Entry* entry = snapshot_.find_owner(oid);
     if (entry == nullptr) name = name_with(system_table_names(), oid);
-    if (entry != nullptr && id != entry->constraint()) name = quote_name(id == entry->oid ? entry->name : entry->key_name());
+    if (entry != nullptr && id != entry->constraint())
+      name = quote_name(id == entry->oid ? entry->name : entry->key_name());
   }
   return name.value_or(std::to_string(oid));
 }

@@ -16,7 +16,9 @@ std::string catalog_answer(const std::string& text, int sources = 2, std::uint64
   const Columns columns = *parse_schema("V DECIMAL(9, 2), K INT KEY");
   for (int i = 0; i < sources; ++i) {
     const SourceKind kind = i == 0 ? SourceKind::stream : SourceKind::table;
-    catalog.snapshot.add({std::make_shared<Source>(Source{.name = "T" + std::to_string(i), .kind = kind, .columns = columns})}, "User:ann");
+    catalog.snapshot.add(
+        {std::make_shared<Source>(Source{.name = "T" + std::to_string(i), .kind = kind, .columns = columns})},
+        "User:ann");
   }
   if (const PgResult<void> result = catalog.run(text); !result) return std::string(result.error().code);
   std::string out;
@@ -34,7 +36,8 @@ TEST_CASE("the catalog lists sources with their columns and keys") {
                        "'public'::regnamespace ORDER BY relname DESC") == "t1_pkey|ann;t1|ann;t0|ann;");
   CHECK(catalog_answer("SELECT attname, format_type(atttypid, atttypmod) FROM pg_attribute WHERE attrelid = "
                        "'public.t0'::regclass") == "k|integer;v|numeric(9,2);");
-  CHECK(catalog_answer("SELECT conname, pg_get_constraintdef(oid), conkey FROM pg_constraint") == "t1_pkey|PRIMARY KEY (k)|{1};");
+  CHECK(catalog_answer("SELECT conname, pg_get_constraintdef(oid), conkey FROM pg_constraint") ==
+        "t1_pkey|PRIMARY KEY (k)|{1};");
   CHECK(catalog_answer("SELECT indkey, indkey[0], sum(indnatts) OVER () FROM pg_index") == "1|1|1;");
 }
 
@@ -42,7 +45,8 @@ TEST_CASE("the steps of a listing grow with the number of sources and no faster"
   for (const char* listing : {"pg_class c, pg_attribute a WHERE a.attrelid = c.oid AND relkind = 'r' AND attnum = 1",
                               "pg_class c WHERE relkind = 'r' AND (SELECT attname FROM pg_attribute WHERE attrelid = "
                               "c.oid AND attnum <= c.relnatts ORDER BY attnum LIMIT 1) = 'k'"})
-    CHECK(catalog_answer(std::string("SELECT count(*) FROM ") + listing + " AND relname LIKE 't%'", 2000, 100'000) == "2000;");
+    CHECK(catalog_answer(std::string("SELECT count(*) FROM ") + listing + " AND relname LIKE 't%'", 2000, 100'000) ==
+          "2000;");
 }
 
 TEST_CASE("a query of the catalog has the errors and limits of other pull queries") {
@@ -51,7 +55,8 @@ TEST_CASE("a query of the catalog has the errors and limits of other pull querie
   CHECK(catalog_answer("SELECT 'absent'::regclass") == "42P01");
   CHECK(catalog_answer("SELECT " + std::string(5000, '(')).size() == 5);
   CHECK(catalog_answer("SELECT count(*) FROM generate_series(1, 2000000000)").size() == 5);
-  CHECK(catalog_answer("WITH RECURSIVE r(n) AS (SELECT 1 UNION ALL SELECT n FROM r) SELECT count(*) FROM r").size() == 5);
+  CHECK(catalog_answer("WITH RECURSIVE r(n) AS (SELECT 1 UNION ALL SELECT n FROM r) SELECT count(*) FROM r").size() ==
+        5);
 }
 
 TEST_CASE("every table of the catalog can be read") {

@@ -30,7 +30,8 @@ struct Filler {
     } else if constexpr (std::is_same_v<T, bool>) {
       return Value::boolean(value);
     } else if constexpr (std::is_integral_v<T>) {
-      return Value::integer(kind == TypeKind::integer ? serde::Type::int32 : serde::Type::int64, static_cast<std::int64_t>(value));
+      return Value::integer(kind == TypeKind::integer ? serde::Type::int32 : serde::Type::int64,
+                            static_cast<std::int64_t>(value));
     } else {
       return Value::string(value);
     }
@@ -43,7 +44,9 @@ struct Filler {
   }
 
   // The sources that information_schema has.
-  bool is_listed(const Entry& entry) const { return !entry.source->is_view || snapshot.has_views_in_information_schema; }
+  bool is_listed(const Entry& entry) const {
+    return !entry.source->is_view || snapshot.has_views_in_information_schema;
+  }
   const std::string& owner_of(const Entry& entry) const { return snapshot.roles().at(entry.owner); }
 };
 
@@ -69,7 +72,9 @@ std::string name_of_type(Oid type) {
 std::string_view storage_of(Oid type) { return length_of(type) > 0 ? "p" : type == oids::numeric ? "m" : "x"; }
 
 // The key of a view may be NULL, because that is a group.
-bool is_required(const Entry& entry, std::size_t number) { return number <= entry.key_width() && !entry.source->is_view; }
+bool is_required(const Entry& entry, std::size_t number) {
+  return number <= entry.key_width() && !entry.source->is_view;
+}
 
 Value numbers(std::size_t count, serde::Type type, std::int64_t first, std::int64_t step) {
   std::vector<Value> items;
@@ -104,18 +109,22 @@ void fill_index(Filler& out, const Entry& entry) {
 }
 
 void fill_constraint(Filler& out, const Entry& entry) {
-  out.add(entry.constraint(), entry.key_name(), entry.oid, entry.index(), numbers(entry.key_width(), serde::Type::int32, 1, 1));
+  out.add(entry.constraint(), entry.key_name(), entry.oid, entry.index(),
+          numbers(entry.key_width(), serde::Type::int32, 1, 1));
 }
 
 // Drivers tell arrays and some other types by the names of their four functions.
 constexpr std::string_view type_function_roles[] = {"in", "out", "recv", "send"};
 constexpr Oid array_functions_oid = 8000;
-Oid first_function_of(const PgType& type) { return array_functions_oid + 4 * static_cast<Oid>(&type - scalar_types().data() + 1); }
+Oid first_function_of(const PgType& type) {
+  return array_functions_oid + 4 * static_cast<Oid>(&type - scalar_types().data() + 1);
+}
 
 void fill_types(Filler& out) {
-  const auto add = [&](Oid oid, std::string_view name, std::int64_t size, char category, Oid element, Oid array, Oid first) {
-    out.add(oid, name, size, size > 0 && size <= 8, category == 'P' ? "p" : "b", std::string(1, category), element, array,
-            first, first + 1, first + 2, first + 3, storage_of(oid));
+  const auto add = [&](Oid oid, std::string_view name, std::int64_t size, char category, Oid element, Oid array,
+                       Oid first) {
+    out.add(oid, name, size, size > 0 && size <= 8, category == 'P' ? "p" : "b", std::string(1, category), element,
+            array, first, first + 1, first + 2, first + 3, storage_of(oid));
   };
   for (const PgType& type : scalar_types()) {
     add(type.oid, type.name, type.size, type.category, 0, type.array, first_function_of(type));
@@ -139,7 +148,8 @@ void fill_functions(Filler& out) {
 
 void fill_settings(Filler& out) {
   for (const auto& [name, value] : out.snapshot.settings())
-    if (is_setting(name)) out.add(setting_spelling(name), value, is_duration_setting(name) ? Value::string("ms") : Value());
+    if (is_setting(name))
+      out.add(setting_spelling(name), value, is_duration_setting(name) ? Value::string("ms") : Value());
 }
 
 void fill_columns(Filler& out, const Entry& entry) {
@@ -216,7 +226,8 @@ constexpr SystemTable system_tables[] = {
     {"pg_constraint", 2606,
      "oid oid ?, conname name ?, connamespace oid 2200, contype char p, condeferrable bool, condeferred bool, "
      "convalidated bool t, conrelid oid ?, contypid oid, conindid oid ?, conparentid oid, confrelid oid, confupdtype "
-     "char ' ', confdeltype char ' ', confmatchtype char ' ', conislocal bool t, coninhcount int4, connoinherit bool t, "
+     "char ' ', confdeltype char ' ', confmatchtype char ' ', conislocal bool t, coninhcount int4, connoinherit bool "
+     "t, "
      "conkey int2[] ?, confkey int2[], conbin text",
      for_each_key<fill_constraint>},
     {"pg_type", 1247,
@@ -261,7 +272,8 @@ constexpr SystemTable system_tables[] = {
      [](Filler& out) {
        for (const auto& [oid, name] : out.snapshot.roles()) out.add(name, oid);
      }},
-    {"pg_settings", 0, "name text ?, setting text ?, unit text ?, context text user, source text session, boot_val text", fill_settings},
+    {"pg_settings", 0,
+     "name text ?, setting text ?, unit text ?, context text user, source text session, boot_val text", fill_settings},
     {"pg_get_keywords", 0, "word text ?, catcode char ?",
      [](Filler& out) {
        for (const auto& [word, category] : postgres_keywords()) out.add(word, std::string(1, category));
@@ -280,7 +292,9 @@ constexpr SystemTable system_tables[] = {
          out.add(entry.name, out.owner_of(entry), entry.key_width() > 0, out.snapshot.view_definition(entry));
      }>},
     {"pg_indexes", 0, "schemaname name public, tablename name ?, indexname name ?, tablespace name, indexdef text ?",
-     for_each_key<[](Filler& out, const Entry& entry) { out.add(entry.name, entry.key_name(), entry.index_definition()); }>},
+     for_each_key<[](Filler& out, const Entry& entry) {
+       out.add(entry.name, entry.key_name(), entry.index_definition());
+     }>},
     {"pg_stat_all_tables", 0, table_statistics, for_each_source<fill_statistics>},
     {"pg_stat_user_tables", 0, table_statistics, for_each_source<fill_statistics>},
     {"pg_statio_all_tables", 0, table_statistics, for_each_source<fill_statistics>},
@@ -290,7 +304,8 @@ constexpr SystemTable system_tables[] = {
      [](Filler& out) {
        for (const auto& [oid, name] : all_schemas) out.add(out.database, name);
      }},
-    {"information_schema.tables", 0, "table_catalog name ?, table_schema name public, table_name name ?, table_type varchar ?",
+    {"information_schema.tables", 0,
+     "table_catalog name ?, table_schema name public, table_name name ?, table_type varchar ?",
      for_each_source<[](Filler& out, const Entry& entry) {
        if (out.is_listed(entry)) out.add(out.database, entry.name, entry.source->is_view ? "VIEW" : "BASE TABLE");
      }>},
@@ -298,12 +313,14 @@ constexpr SystemTable system_tables[] = {
      "table_catalog name ?, table_schema name public, table_name name ?, view_definition varchar ?, check_option "
      "varchar 'NONE', is_updatable varchar 'NO'",
      for_each_source<[](Filler& out, const Entry& entry) {
-       if (entry.source->is_view && out.is_listed(entry)) out.add(out.database, entry.name, out.snapshot.view_definition(entry));
+       if (entry.source->is_view && out.is_listed(entry))
+         out.add(out.database, entry.name, out.snapshot.view_definition(entry));
      }>},
     {"information_schema.columns", 0,
      "table_catalog name ?, table_schema name public, table_name name ?, column_name name ?, ordinal_position int4 ?, "
      "column_default varchar, is_nullable varchar ?, data_type varchar ?, character_maximum_length int4 null, "
-     "character_octet_length int4 null, numeric_precision int4 ?, numeric_precision_radix int4 ?, numeric_scale int4 ?, "
+     "character_octet_length int4 null, numeric_precision int4 ?, numeric_precision_radix int4 ?, numeric_scale int4 "
+     "?, "
      "datetime_precision int4 ?, interval_type varchar, character_set_name name, collation_name name, domain_schema "
      "name, domain_name name, udt_catalog name ?, udt_schema name pg_catalog, udt_name name ?, is_identity varchar "
      "'NO', identity_generation varchar, is_generated varchar 'NEVER', generation_expression varchar",
@@ -321,7 +338,8 @@ constexpr SystemTable system_tables[] = {
      "position_in_unique_constraint int4 null",
      for_each_key<fill_key_columns<true>>},
     {"information_schema.constraint_column_usage", 0,
-     "table_catalog name ?, table_schema name public, table_name name ?, column_name name ?, constraint_catalog name ?, "
+     "table_catalog name ?, table_schema name public, table_name name ?, column_name name ?, constraint_catalog name "
+     "?, "
      "constraint_schema name public, constraint_name name ?",
      for_each_key<fill_key_columns<false>>},
 
@@ -339,7 +357,8 @@ constexpr SystemTable system_tables[] = {
     {"pg_collation", 3456, "oid oid, collname name, collnamespace oid"},
     {"pg_conversion", 2607, "oid oid, conname name, conforencoding int4, contoencoding int4"},
     {"pg_default_acl", 826, "oid oid, defaclrole oid, defaclnamespace oid, defaclobjtype char, defaclacl text[]"},
-    {"pg_depend", 2608, "classid oid, objid oid, objsubid int4, refclassid oid, refobjid oid, refobjsubid int4, deptype char"},
+    {"pg_depend", 2608,
+     "classid oid, objid oid, objsubid int4, refclassid oid, refobjid oid, refobjsubid int4, deptype char"},
     {"pg_enum", 3501, "oid oid, enumtypid oid, enumsortorder float4, enumlabel name"},
     {"pg_event_trigger", 3466, "oid oid, evtname name, evtevent name, evtfoid oid, evtenabled char"},
     {"pg_extension", 3079, "oid oid, extname name, extowner oid, extnamespace oid, extversion text, extconfig oid[]"},
@@ -351,7 +370,8 @@ constexpr SystemTable system_tables[] = {
     {"pg_opclass", 2616, "oid oid, opcname name, opcdefault bool"},
     {"pg_partitioned_table", 3350, "partrelid oid, partstrat char, partnatts int2, partattrs int2vector"},
     {"pg_policies", 0,
-     "schemaname name, tablename name, policyname name, permissive text, roles name[], cmd text, qual text, with_check text"},
+     "schemaname name, tablename name, policyname name, permissive text, roles name[], cmd text, qual text, with_check "
+     "text"},
     {"pg_policy", 3256,
      "oid oid, polname name, polrelid oid, polcmd char, polpermissive bool, polroles oid[], polqual text, polwithcheck "
      "text"},
@@ -361,10 +381,13 @@ constexpr SystemTable system_tables[] = {
     {"pg_range", 3541, "rngtypid oid, rngsubtype oid, rngmultitypid oid, rngcollation oid"},
     {"pg_rewrite", 2618, "oid oid, rulename name, ev_class oid, ev_type char, ev_enabled char"},
     {"pg_sequence", 2224,
-     "seqrelid oid, seqtypid oid, seqstart int8, seqincrement int8, seqmax int8, seqmin int8, seqcache int8, seqcycle bool"},
+     "seqrelid oid, seqtypid oid, seqstart int8, seqincrement int8, seqmax int8, seqmin int8, seqcache int8, seqcycle "
+     "bool"},
     {"pg_shdescription", 2396, "objoid oid, classoid oid, description text"},
-    {"pg_statistic_ext", 3381, "oid oid, stxrelid oid, stxname name, stxnamespace oid, stxstattarget int4, stxkind char[]"},
-    {"pg_trigger", 2620, "oid oid, tgrelid oid, tgname name, tgfoid oid, tgtype int2, tgenabled char, tgisinternal bool, tgconstraint oid"},
+    {"pg_statistic_ext", 3381,
+     "oid oid, stxrelid oid, stxname name, stxnamespace oid, stxstattarget int4, stxkind char[]"},
+    {"pg_trigger", 2620,
+     "oid oid, tgrelid oid, tgname name, tgfoid oid, tgtype int2, tgenabled char, tgisinternal bool, tgconstraint oid"},
     {"pg_views", 0, "schemaname name, viewname name, viewowner name, definition text"}};
 
 Type column_type(Oid oid) {
@@ -436,12 +459,14 @@ const std::map<Oid, std::string>& type_function_names() {
   static const auto names = [] {
     std::map<Oid, std::string> all;
     const auto add = [&](Oid oid, std::string_view name, bool is_separated) {
-      for (const std::string_view role : type_function_roles) all[oid++] = fmt::format("{}{}{}", name, is_separated ? "_" : "", role);
+      for (const std::string_view role : type_function_roles)
+        all[oid++] = fmt::format("{}{}{}", name, is_separated ? "_" : "", role);
     };
     add(array_functions_oid, "array", true);
     for (const PgType& type : scalar_types())
       add(first_function_of(type), type.name,
-          std::string_view("DTP").contains(type.category) || type.oid == oids::numeric || (type.category == 'U' && type.oid != oids::bytea));
+          std::string_view("DTP").contains(type.category) || type.oid == oids::numeric ||
+              (type.category == 'U' && type.oid != oids::bytea));
     return all;
   }();
   return names;

@@ -14,7 +14,8 @@ namespace highwater::sql::pg {
 
 struct SystemTable;
 
-// `name` is as in a syntax tree: "PG_CLASS", "PG_CATALOG.PG_CLASS" or "INFORMATION_SCHEMA.TABLES". Null if there is none.
+// `name` is as in a syntax tree: "PG_CLASS", "PG_CATALOG.PG_CLASS" or "INFORMATION_SCHEMA.TABLES". Null if there is
+// none.
 const SystemTable* find_system_table(std::string_view name);
 SourcePtr source_of(const SystemTable& table, const std::string& name);
 // Visits rows of Source::readable_columns(), until the visitor returns false.

@@ -44,7 +44,8 @@ class TestCatalog final : public PullHost {
  private:
   SqlResult<void> run_translated(const std::string& text) {
     HW_ASSIGN(const Statement statement, parse_statement({text}));
-    if (statement.kind != StatementKind::select || statement.query->emit != Emit::none) return invalid("No pull query.");
+    if (statement.kind != StatementKind::select || statement.query->emit != Emit::none)
+      return invalid("No pull query.");
     Query query = *statement.query;
     query.session_zone = "UTC";
     system_ = std::make_unique<SystemCatalog>(query, snapshot);
