@@ -44,6 +44,8 @@ class Tour(PageTest):
         expected = collections.Counter(json.loads(line)["section"] for line in posted) + collections.Counter(food=1)
         self.assertRegex(output, rf"libs\W+{expected['libs']}\b")
         until(PATIENCE, "every section's count", lambda: self.written_counts() == expected)
+        if shutil.which("psql"):
+            until(PATIENCE, "the panel's points", lambda: sum(self.values_of_the_panel()) == len(posted) + 1)
         self.assertEqual(self.rows_of_the_last_step(), [{"columns": ["food", "food", count]} for count in (1, 2)])
         with self.subTest("the archive"):
             if not duckdb:
@@ -56,6 +58,15 @@ class Tour(PageTest):
             sizes[package["section"]].append(package["installed_kib"])
         rows = sorted(((section, len(kib), sum(kib) // 1024) for section, kib in sizes.items()), key=lambda row: (-row[2], row[0]))
         self.assertEqual(re.findall(r"(?m)^│ (\S+) +│ +(\d+) │ +(\d+) │$", output), [tuple(map(str, row)) for row in rows[:5]])
+
+    def values_of_the_panel(self):
+        """With the macros as Grafana expands them, at the address of its data source."""
+        (query,) = re.findall(r"(?m)^SELECT \$__.*", (DOCS / "guide/tour.md").read_text(encoding="utf-8"))
+        query = re.sub(r"\$__timeGroupAlias\((\w+), '5m'\)", r'floor(extract(epoch from \1)/300)*300 AS "time"', query)
+        query = re.sub(r"\$__timeFilter\((\w+)\)", r"\1 BETWEEN '2020-01-01T00:00:00.5Z' AND '2200-01-01T00:00:00Z'", query)
+        (address,) = re.findall(r"url: (.*)", Path(self.folder, "highwater-datasource.yaml").read_text(encoding="utf-8"))
+        lines = subprocess.check_output(["psql", "-XAt", f"postgresql://grafana@{address}/highwater", "-c", query], text=True).splitlines()
+        return [int(line.split("|")[1]) for line in lines]
 
     def rows_of_the_last_step(self):
         """It reads the table from the beginning. A second package is newer than all other changes, so its row ends the result."""
