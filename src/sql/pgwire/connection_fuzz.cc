@@ -76,6 +76,15 @@ static std::vector<Input> seeds() {
                      "discard all")
               .bytes,
           Sent()
+              .query("set client_encoding = win1252")
+              .query("copy (select '\x80') to stdout (format csv, header, null 'x')")
+              .bytes,
+          Sent()
+              .parse("copy t (a) to stdout with binary", "a")
+              .sync()
+              .query("set time zone interval '+02:00'; close all")
+              .bytes,
+          Sent()
               .parse("select")
               .describe("S")
               .bind("a")
