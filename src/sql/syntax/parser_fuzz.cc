@@ -34,6 +34,9 @@ static std::vector<Input> seeds() {
            "s;",
            "SELECT MAP('a':=ARRAY[STRUCT(f:=NULL)]) FROM s WHERE a LIKE 'b' ESCAPE '!' OR b || c BETWEEN 1 AND -d;",
            "CREATE FUNCTION f(a INT, b ARRAY<INT>) RETURNS INT RETURN a + b[1]; DELETE FROM t WHERE k IN (f(1), 2);",
+           "WITH RECURSIVE r(n) AS (SELECT 1 UNION SELECT n & 1 FROM r) SELECT ARRAY(SELECT n::int[] FROM r) FROM r;",
+           "SELECT 1 FROM f(1) WITH ORDINALITY a(b, c) JOIN (pg_catalog.d LEFT JOIN e ON x) ON b = ANY(y), UNNEST(z) "
+           "u;",
            "INSERT INTO s (a) VALUES (1); PRINT a-b FROM BEGINNING; EXPLAIN SELECT 1 FROM s; ASSERT SCHEMA ID 1;",
        }) {
     all.emplace_back(text.begin(), text.end());
