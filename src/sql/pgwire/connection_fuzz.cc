@@ -13,14 +13,14 @@ static void try_as_parameter(std::string_view bytes) {
   using namespace sql::pg;
   const PgTokens tokens = PgTokens::read("SELECT 1-$1 AS a", 9).value();
   for (const PgType& type : scalar_types()) {
-    for (const Oid oid : {type.oid, type.array}) {
+    for (const sql::Oid oid : {type.oid, type.array}) {
       for (const Format format : {Format::text, Format::binary}) {
         const auto translated = translate(tokens, {&oid, 1}, std::vector{Parameter{std::string(bytes), format}});
         if (!translated) continue;
         const auto parsed = sql::parse_statement({translated->text});
-        if (!parsed && oid == oids::interval) continue;  // the parser checks an interval's text
+        if (!parsed && oid == sql::oids::interval) continue;  // the parser checks an interval's text
         HW_CHECK(parsed && parsed->query->select.size() == 1 && parsed->query->select[0].alias == "A");
-        if (oid == oids::text) HW_CHECK(parsed->query->select[0].expr->args[1]->text == bytes);
+        if (oid == sql::oids::text) HW_CHECK(parsed->query->select[0].expr->args[1]->text == bytes);
       }
     }
   }
@@ -29,7 +29,7 @@ static void try_as_parameter(std::string_view bytes) {
 static void try_as_statement(std::string_view text) {
   using namespace sql::pg;
   PgResult<PgTokens> tokens = PgTokens::read(text, 1000);
-  Oid types[3] = {};
+  sql::Oid types[3] = {};
   const auto translated = tokens ? translate_with_placeholders(*tokens, types) : std::unexpected(tokens.error());
   if (!translated) return;
   if (const auto parsed = sql::parse_statement({translated->text}))
