@@ -83,7 +83,7 @@ TEST_CASE("the rows of a COPY are sent as its messages") {
   CHECK(talk.send(Sent().parse("copy (select) to stdout (format binary)").bind().describe("P").execute("", 1).sync()) ==
         "12nHddddcC/I");
   CHECK(talk.query("copy (select) to 'file'") == "(0A000)/I");
-  CHECK(talk.query("copy (insert) to stdout") == "(0A000)/I");
+  CHECK(talk.query("copy (insert) to stdout") == "(42601)/I");
 }
 
 TEST_CASE("a portal is read in parts until its block ends or it is forgotten") {
