@@ -139,8 +139,8 @@ class TwoTeams(unittest.TestCase):
         if not subprocess.getoutput("apt-cache dumpavail | head -1"):  # container images often have no index
             print("NOT RUN: the whole package index, which this machine lacks; the installed packages replace it")
             script = script.replace("apt-cache dumpavail", "cat /var/lib/dpkg/status")
-        script = re.sub(r"(register |create |events/|consume |TOPIC='|topics=|name=)(packages|sections)", rf"\1{team}.\2", script)
-        script = re.sub(r"(STREAM|TABLE|FROM|\\d) (packages|sections)", rf"\1 {team}_\2", script)
+        script = re.sub(r"(register |create |events/|consume |TOPIC='|topics=|name=)(packages|sections|arrivals)", rf"\1{team}.\2", script)
+        script = re.sub(r"(STREAM|TABLE|VIEW|FROM|\\d) (packages|sections|arrivals)", rf"\1 {team}_\2", script)
         script = script.replace("http://localhost:8082", self.services["rest"].url)
         address = until(PATIENCE, "psql's port", lambda: re.search(r"clients can connect to (\S+)", self.services["sql-server"].output))[1]
         script = script.replace("localhost:5488", f"{user}:secret@{address}")
