@@ -3,6 +3,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 
@@ -24,7 +25,8 @@ func main() {
 		must(0, connection.Ping(ctx))
 		for range 2 {
 			_, err := connection.Exec(ctx, "SELECT absent FROM typed WHERE id = $1", 1)
-			fmt.Println(err.(*pgconn.PgError).Code)
+			var refusal *pgconn.PgError
+			fmt.Println(errors.As(err, &refusal), refusal.Code)
 		}
 		batch := &pgx.Batch{}
 		rows := must(connection.Query(ctx, "SELECT * FROM typed WHERE id = ANY($1) ORDER BY id LIMIT $2", []int{0, 1, 2, 3, 4}, 9))
