@@ -118,7 +118,6 @@ class SourceBuilder {
     // A custom type may have had the name first.
     Catalog types{.types = context_.catalog.types};
     types.types.emplace("TIMESTAMPTZ", instant_type());
-    types.types.emplace("TEXT", TypeKind::string);
     HW_ASSIGN(source_.columns, types.resolve(statement_.columns));
     HW_ASSIGN(source_.window, read_source_window(with_));
     for (const RecordPart part : {RecordPart::key, RecordPart::value}) HW_TRY(choose_format(part, nullptr));

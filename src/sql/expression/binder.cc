@@ -257,7 +257,7 @@ class Binder {
     HW_ASSIGN(Nodes operands, bind_all(call.args));
     const Type type = operands[0]->type();
     if (call.args[1]->kind == ExprKind::string_literal && !type.is_nested() && !type.is(TypeKind::null))
-      operands[1] = postgres_conversion(operands[1], Type::array(type), rules_.zone);
+      operands[1] = postgres_conversion(operands[1], quoted_array_type(type), rules_.zone);
     if (!operands[1]->type().is(TypeKind::array)) return invalid("ANY and ALL need an array or a subquery.");
     const ExprPtr written = make_operator(ExprKind::comparison, {call.args[0], make_column("", "")}, std::string(op));
     Nodes pair{is_constant_node(operands[0]) ? operands[0] : make_column_node(type, 0),
@@ -461,7 +461,8 @@ class Binder {
 
   SqlResult<NodePtr> bind_scalar_call(const Expr& call) {
     // These come first, so that a new built-in function changes no stored query.
-    if (scope_.functions != nullptr && scope_.functions->contains(call.text))
+    if (scope_.functions != nullptr && scope_.functions->contains(call.text) &&
+        std::ranges::count(call.names, "&") == 0)
       return bind_defined_call(*without_time_unit(call), *scope_.functions->at(call.text));
     if (const std::string_view op = any_operator(call); !op.empty()) return bind_any(call, op);
     if (is_system_call(call, scope_.system) || (rules_.postgres_functions && has_postgres_override(call.text)))

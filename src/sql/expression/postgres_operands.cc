@@ -1,6 +1,7 @@
 #include "sql/expression/postgres_operands.h"
 
 #include <algorithm>
+#include <charconv>
 #include <numeric>
 
 #include "sql/expression/operators.h"
@@ -49,6 +50,19 @@ NodePtr checked_like_pattern(const NodePtr& pattern, const std::string& escape) 
 int infinity_in(const Expr& expr, const Type& type) {
   const Expr& literal = expr.kind == ExprKind::cast && type.is_temporal() ? *expr.args[0] : expr;
   return literal.kind == ExprKind::string_literal ? sign_of_infinity(literal.text) : 0;
+}
+
+// The form in which drivers quote a bytea.
+std::optional<Value> hex_literal(std::string_view text) {
+  if (!text.starts_with("\\x") || text.size() % 2 != 0) return std::nullopt;
+  std::string bytes;
+  for (text.remove_prefix(2); !text.empty(); text.remove_prefix(2)) {
+    std::uint8_t byte = 0;
+    const std::string_view digits = text.substr(0, 2);
+    if (std::from_chars(digits.begin(), digits.end(), byte, 16).ptr != digits.end()) return std::nullopt;
+    bytes += static_cast<char>(byte);
+  }
+  return Value::bytes(bytes);
 }
 
 class OperandAdapter {
@@ -119,7 +133,10 @@ class OperandAdapter {
 
   SqlResult<void> read_literal(std::size_t index, const Type& type) {
     const Expr& literal = *expr_.args[index];
-    if (type.is(TypeKind::array) && !type.element().is_nested()) convert_to(index, type);
+    if (type.is(TypeKind::array) && !type.element().is_nested())
+      convert_to(index, type.element().is(TypeKind::decimal) ? quoted_array_type(type.element()) : type);
+    if (const std::optional<Value> bytes = type.is(TypeKind::bytes) ? hex_literal(literal.text) : std::nullopt)
+      operands_[index] = make_constant(TypeKind::bytes, *bytes);
     if (type.is_temporal() || is_duration(type) || type.is(TypeKind::boolean) || type.is(TypeKind::float64)) {
       convert_to(index, type);
       if (operands_[index]->constant() != nullptr) return {};
@@ -197,7 +214,7 @@ class OperandAdapter {
     const std::string& name = expr_.text;
     if (name == "COALESCE" || name == "IFNULL" || name == "GREATEST" || name == "LEAST")
       return unify(all_, Reals::prevail);
-    if (name != "NULLIF") drop_system_types();
+    if (name != "NULLIF" && name != "JSON_BUILD_OBJECT") drop_system_types();
     if (name == "SERIES_ARRAY" && all_.size() == 3 && (type_at(0).is_temporal() || type_at(1).is_temporal())) {
       if (is_quoted(2)) HW_TRY(read_literal(2, duration_type()));
       return unify({0, 1}, Reals::widen);
@@ -238,6 +255,10 @@ NodePtr exponent_literal(std::string_view text) {
   constexpr int max_digits = 76;
   const NodePtr number = number_literal(text);
   return number && number->type().precision() <= max_digits ? number : nullptr;
+}
+
+Type quoted_array_type(const Type& element) {
+  return Type::array(element.is(TypeKind::decimal) ? varying_decimal() : element);
 }
 
 SqlResult<DatabaseType> adapt_postgres_operands(const Expr& expr, Nodes& operands, const TimeZone& zone) {

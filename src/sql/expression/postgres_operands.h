@@ -11,6 +11,9 @@ NodePtr in_one_interval_unit(const NodePtr& column);
 // As a numeric. Null if it has too many digits for one.
 NodePtr exponent_literal(std::string_view text);
 
+// For a quoted array beside such values. Its numbers keep their own digits.
+Type quoted_array_type(const Type& element);
+
 // Gives quoted literals the type of the operands beside them, and converts the operands that must agree. Returns the
 // database type that the result takes from them.
 SqlResult<DatabaseType> adapt_postgres_operands(const Expr& expr, Nodes& operands, const TimeZone& zone);

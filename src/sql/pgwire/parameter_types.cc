@@ -173,7 +173,7 @@ class TypeFinder {
       const Type array = type_of(*relation.unnest, visible);
       columns.push_back({relation.column, array.is(TypeKind::array) ? array.element() : Type()});
       if (!relation.ordinality.empty()) columns.push_back({relation.ordinality, TypeKind::bigint});
-    } else if (const SourcePtr source = catalog_.find_source(relation.name)) {
+    } else if (const SourcePtr source = relation.is_source() ? catalog_.find_source(relation.name) : nullptr) {
       columns = source->readable_columns();
     }
     for (std::size_t i = 0; i < std::min(columns.size(), relation.column_names.size()); ++i)

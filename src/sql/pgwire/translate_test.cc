@@ -73,6 +73,9 @@ TEST_CASE("an unspecified parameter gets the type of its context") {
         "text;bigint;integer[];date;boolean;bigint;");
   CHECK(inferred_types("SELECT k FROM (SELECT d AS k, v FROM t) x WHERE x.k > $1 GROUP BY k HAVING COUNT(*) > $2 OR "
                        "SUM(v) * $3 < $4") == "date;bigint;double precision;double precision;");
+  // The rights to the source T are not checked for this query.
+  CHECK(inferred_types(
+            "WITH RECURSIVE t(d) AS (SELECT 'x' UNION ALL SELECT 'x' FROM t WHERE d = $1) SELECT * FROM t") != "date;");
   CHECK(inferred_types("SELECT ROUND(v, $1), ABS($2), LCASE($3) FROM t") == "integer;double precision;text;");
   CHECK(inferred_types("INSERT INTO t VALUES ($1, $2, CAST($3 AS DECIMAL(4, 2)))") == "integer;date;numeric;");
   CHECK(inferred_types("DELETE FROM public.t WHERE \"k\" IN ($1, $2)") == "integer;integer;");

@@ -125,7 +125,7 @@ SqlResult<void> FromClause::merge_columns(std::size_t index) {
     } else if (join.kind == JoinKind::outer || !has_one_type) {
       merged.value = make_call("COALESCE", {merged.value, right}, at);
     }
-    merged_.insert(merged_.begin() + std::ssize(terms) - 1, std::move(merged));
+    merged_.insert(merged_.begin() + (std::ssize(terms) - 1), std::move(merged));
   }
   join.condition = conjunction(terms);
   return {};

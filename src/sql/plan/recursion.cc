@@ -34,7 +34,8 @@ SqlResult<Exprs> converted_columns(const BoundQuery& next, const Columns& wanted
 
 SqlResult<BoundQuery> resolve_recursion(const Relation& relation, const RelationContext& context) {
   const Query& written = *relation.query;
-  Query start = written.is_union ? *written.from.query : written;
+  const bool is_distinct = written.is_union && written.union_all.empty();  // by its last UNION
+  Query start = is_distinct ? *written.from.query : written;
   if (start.union_all.empty() || !written.order_by.empty() || written.limit || written.offset)
     return not_recursive(relation);
   const std::shared_ptr<const Query> last = start.union_all.back();
@@ -58,7 +59,7 @@ SqlResult<BoundQuery> resolve_recursion(const Relation& relation, const Relation
   HW_ASSIGN(const BoundQuery next, resolve_subquery(*last, inner, {.is_branch = true}));
   HW_ASSIGN(columns, converted_columns(next, name.columns, relation, context));
   HW_ASSIGN(node.inputs.emplace_back(), project_relation(next.input, columns, names, context));
-  node.operation = RelationNode::Recursion{name.last, written.is_union};
+  node.operation = RelationNode::Recursion{name.last, is_distinct};
   result.input = share(std::move(node));
   return result;
 }

@@ -67,8 +67,12 @@ class SelectList {
   }
 
   SqlResult<void> add_column(const std::string& name, const ExprPtr& expr, Position at) {
-    if (taken_.contains(name) && is_postgres_pull(context_))
+    if (taken_.contains(name) && is_postgres_pull(context_)) {
+      // An ambiguous name must not lead to the first of its columns.
+      const auto first = std::ranges::find(columns_, name, &ResultColumn::name);
+      if (first != columns_.end() && !same_expr(*first->expr, *expr)) first->name += repeated_name_mark;
       return add_column(fmt::format("{}{}{}", name, repeated_name_mark, columns_.size()), expr, at);
+    }
     if (!taken_.insert(name).second)
       return invalid(fmt::format("The result has two columns named {}. Rename one with AS.", quote_identifier(name)),
                      at);

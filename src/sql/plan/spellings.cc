@@ -34,7 +34,10 @@ bool has_pattern_after_text(const Expr& expr, const RelationContext& context) {
 
 ExprPtr respelled_column(const ExprPtr& column, const NameScope& names, const RelationContext& context) {
   if (names.count(column->text) > 0) return column;
-  if (context.catalog.system != nullptr && is_session_keyword(*column))
+  // The catalog of such a query has only its sources, also those of enclosing queries.
+  const auto has_column = [&](const auto& source) { return source.second->find(column->text) != nullptr; };
+  if (context.catalog.system != nullptr && is_session_keyword(*column) &&
+      std::ranges::none_of(context.catalog.sources, has_column))
     return make_call(column->text, {}, column->position);
   if (column->qualifier.empty() && column->text == "CURRENT_TIMESTAMP") return make_call("NOW", {}, column->position);
   if (column->qualifier.empty() && column->text == "CURRENT_DATE" && names.count("current_date") == 0)

@@ -58,6 +58,8 @@ int sign_of_infinity(std::string_view text) {
 std::optional<Value> parse_postgres_time(std::string_view text, const Type& type, const TimeZone& zone) {
   constexpr std::size_t date_size = 10;
   text = trimmed(text);
+  // Sequel binds a time with its quotes, which PostgreSQL ignores.
+  if (text.size() > 2 && text.starts_with('\'') && text.ends_with('\'')) text = text.substr(1, text.size() - 2);
   if (text == "epoch" && !type.is(TypeKind::time)) text = "1970-01-01 00:00Z";
   std::optional<std::int64_t> days;
   if (text.size() >= date_size) days = datetime::parse_iso_date(text.substr(0, date_size));

@@ -239,6 +239,13 @@ class Rules(AnswersTest):
                 (f"SELECT x + '1 day' AS x FROM ({midnight}) a", ["2024-04-01 00:00:00+02"])):
             self.assertEqual(self.read(f"SELECT x FROM ({query}) q ORDER BY x", "Europe/Berlin")[0], [[it] for it in rows], query)
 
+    def test_a_column_or_function_of_a_user_does_not_mix_with_the_catalogs(self) -> None:
+        self.start()
+        self.ksql(table("logins") + """INSERT INTO logins VALUES ('ann', 1, 1); CREATE MATERIALIZED VIEW named AS SELECT k AS `USER` FROM logins;
+            CREATE FUNCTION quote_ident(x STRING) RETURNS STRING RETURN 'mine'; CREATE FUNCTION bitwise_and(x INT, y INT) RETURNS INT RETURN 42;""")
+        self.await_answer("""SELECT "user" FROM named WHERE EXISTS (SELECT 1 FROM pg_namespace WHERE "user" = 'ann')""", ["ann"])
+        self.await_answer("SELECT quote_ident(relname), 6 & 3 FROM pg_class WHERE relname = 'named'", ["named", "2"])
+
     def test_what_would_differ_is_refused_or_warns(self) -> None:
         self.start()
         self.ksql(table("commas"))
@@ -249,7 +256,7 @@ class Rules(AnswersTest):
 
     def test_only_a_view_that_depends_on_a_zone_warns_of_utc(self) -> None:
         self.start()
-        self.ksql("CREATE STREAM zoned (note TEXT, seen TIMESTAMPTZ) WITH (kafka_topic='zoned', value_format='JSON', partitions=1);")
+        self.ksql("CREATE STREAM zoned (note STRING, seen TIMESTAMPTZ) WITH (kafka_topic='zoned', value_format='JSON', partitions=1);")
         for number, (term, warns) in enumerate((("note", False), ("date_trunc('day', seen AT TIME ZONE 'Asia/Tokyo')", False), ("date_trunc('day', seen)", True))):
             warnings = self.read(f"CREATE MATERIALIZED VIEW zoned{number} AS SELECT {term} AS x FROM zoned", "Europe/Berlin")[1]
             self.assertEqual("in UTC" in warnings, warns, (term, warnings))

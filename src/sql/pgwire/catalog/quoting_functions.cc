@@ -59,7 +59,11 @@ Value build_json_object(const sql::Call& call) {
     out += " : ";
     const Type& type = call.match.types[i + 1];
     if (!call[i + 1].is_null() && type.is(TypeKind::string)) {
-      append_json_string(out, call.text(i + 1));
+      if (oid_of(type) == oids::json || oid_of(type) == oids::jsonb) {
+        out += call.text(i + 1);
+      } else {
+        append_json_string(out, call.text(i + 1));
+      }
     } else if (call[i + 1].is_null() || (type.kind() <= TypeKind::bigint && !is_duration(type))) {
       out += value_text(call[i + 1], type);
     } else {

@@ -116,6 +116,9 @@ Catalog SystemCatalog::catalog_for(const Query& query, const Catalog& defined) c
                                  ? source_of(*find_system_table(relation.name), relation.name)
                                  : defined.find_source(relation.name);
     if (source) catalog.sources[relation.name] = source;
+    // One user's function must not change what a tool lists for the others.
+    if (names_system_table(relation, defined))
+      std::erase_if(catalog.functions, [this](const auto& function) { return !find(function.first).empty(); });
   }
   return catalog;
 }

@@ -59,6 +59,18 @@ TEST_CASE("a query of the catalog has the errors and limits of other pull querie
         5);
 }
 
+TEST_CASE("the constructs of catalog queries have PostgreSQL's answers") {
+  CHECK(catalog_answer("SELECT 1.50 < ANY('{1.504}'), ARRAY[1.5] = '{1.54}'") == "t|f;");
+  CHECK(catalog_answer("WITH RECURSIVE r(n) AS (SELECT 1 UNION SELECT 2 UNION ALL SELECT n + 2 FROM r WHERE n < 4) "
+                       "SELECT count(*) FROM r") == "5;");
+  CHECK(catalog_answer("SELECT json_build_object('a', json_build_object('b', 1))") == R"({"a" : {"b" : 1}};)");
+  CHECK(catalog_answer("SELECT x FROM (SELECT 1 AS x, 2 AS x) q") == "42703");
+  CHECK(catalog_answer("SELECT * FROM (SELECT 1 AS x, 2 AS x) q") == "1|2;");
+  CHECK(catalog_answer("SELECT DISTINCT tableoid FROM pg_class") == "1259;");
+  CHECK(catalog_answer(R"(SELECT '\x5c'::bytea = '\x5c')") == "t;");
+  CHECK(catalog_answer("SELECT '''2024-11-03 01:30:00.000000-0330'''::timestamptz = '2024-11-03 05:00Z'") == "t;");
+}
+
 TEST_CASE("every table of the catalog can be read") {
   for (const auto& [oid, name] : system_table_names()) {
     CAPTURE(name);

@@ -209,7 +209,7 @@ constexpr SystemTable system_tables[] = {
      "relhasindex bool ?, relisshared bool, relpersistence char p, relkind char ?, relnatts int2 ?, relchecks int2, "
      "relhasrules bool, relhastriggers bool, relhassubclass bool, relrowsecurity bool, relforcerowsecurity bool, "
      "relispopulated bool t, relreplident char ?, relispartition bool, relacl text[], reloptions text[], "
-     "relpartbound text",
+     "relpartbound text, tableoid oid 1259",
      for_each_source<fill_class>},
     {"pg_attribute", 1249,
      "attrelid oid ?, attname name ?, atttypid oid ?, attstattarget int4 '-1', attlen int2 ?, attnum int2 ?, "
