@@ -100,7 +100,8 @@ bool FileEngine::read_on_worker(std::unique_ptr<ReadOperation> operation) {
 }
 
 void FileEngine::carry_out(std::unique_ptr<FileOperation> operation) {
-  if (operation->kind() == FileOperation::Kind::durable_write) {
+  const FileOperation::Kind kind = operation->kind();
+  if (kind == FileOperation::Kind::durable_write || (kind == FileOperation::Kind::short_durable_write && !ring_)) {
     durable_pool_.submit(std::move(operation));
   } else if (ring_ != nullptr) {
     ring_->start(std::move(operation));

@@ -92,7 +92,8 @@ class FileEngine {
   Background thread_;
   JobPool pool_;
   SmallWrites small_writes_;
-  // A ring would leave the end of a durable write to a kernel worker, which waits for a CPU under load.
+  // A ring leaves the end of a durable write to a kernel worker, which waits for a CPU under load. Only short writes
+  // go there: they come from clients that wait, for which waking a thread costs more.
   JobPool durable_pool_;
   ReadThreads read_threads_;
   Background write_back_thread_;

@@ -43,8 +43,8 @@ class OpenFile {
 
 class FileOperation : public Job {
  public:
-  // A `probe` follows a sync on a volume that needs one.
-  enum class Kind : std::uint8_t { read, write, durable_write, sync_data, sync_all, probe };
+  // A `probe` follows a sync on a volume that needs one. A `short_durable_write` is direct, and needs none.
+  enum class Kind : std::uint8_t { read, write, durable_write, short_durable_write, sync_data, sync_all, probe };
 
   // What the next system call has to do.
   Kind kind() const { return kind_; }
@@ -96,7 +96,7 @@ class WriteOperation final : public FileOperation {
  public:
   WriteOperation(std::shared_ptr<OpenFile> file, std::uint64_t offset, std::vector<Slice> slices);
 
-  void make_durable();
+  void make_durable(bool is_direct);
   std::size_t length() const { return length_; }
   IoStatus outcome() const { return outcome_; }
   void set_promise(Promise<IoStatus> promise) { promise_ = std::move(promise); }

@@ -61,6 +61,7 @@ Ring::~Ring() {
 
 void Ring::start(std::unique_ptr<FileOperation> operation) {
   ++started_;
+  if (operation->kind() == FileOperation::Kind::short_durable_write) return waiting_.push_front(std::move(operation));
   waiting_.push_back(std::move(operation));
 }
 
@@ -74,6 +75,10 @@ void Ring::prepare(FileOperation& operation) {
     case FileOperation::Kind::durable_write:  // never comes here
     case FileOperation::Kind::write:
       io_uring_prep_writev(entry, operation.fd(), operation.vectors(), operation.vector_count(), operation.offset());
+      break;
+    case FileOperation::Kind::short_durable_write:
+      io_uring_prep_writev(entry, operation.fd(), operation.vectors(), operation.vector_count(), operation.offset());
+      entry->rw_flags = RWF_DSYNC;
       break;
     case FileOperation::Kind::sync_data:
       io_uring_prep_fsync(entry, operation.fd(), IORING_FSYNC_DATASYNC);
