@@ -11,6 +11,7 @@
 #include "broker/node/listener_tls.h"
 #include "broker/node/monitoring/collector.h"
 #include "broker/node/monitoring/node_metrics.h"
+#include "common/foundation/base/allocator.h"
 #include "common/foundation/metrics/process.h"
 #include "common/http/server/server.h"
 #include "common/io/address_text.h"
@@ -164,7 +165,9 @@ class HttpEndpoint final : public Endpoint {
     const auto release = [](std::atomic<int>* count) { --*count; };
     const std::unique_ptr<std::atomic<int>, decltype(release)> slot(&scrapes_, release);
     if (++scrapes_ > scrapes_max) return plain_line(429, "Too many scrapes are in progress.");
-    return scrape(dialect == "confluent" ? Dialect::confluent : Dialect::strimzi);
+    http::Response response = scrape(dialect == "confluent" ? Dialect::confluent : Dialect::strimzi);
+    release_thread_memory();  // a scrape frees megabytes, which no other thread would reuse
+    return response;
   }
 
   http::Response scrape(Dialect dialect) {

@@ -7,7 +7,6 @@ namespace highwater::node::monitoring {
 namespace {
 
 void write_allocator(Report& out) {
-  release_idle_memory();    // this thread's cache would keep 100 blocks of each size that a response has had
   std::uint64_t epoch = 1;  // writing it refreshes the statistics
   if (mallctl == nullptr || mallctl("epoch", nullptr, nullptr, &epoch, sizeof epoch) != 0) return;
   const auto write = [&](const char* statistic, const char* name, const char* help) {
