@@ -156,10 +156,11 @@ WriteOperation::WriteOperation(std::shared_ptr<OpenFile> file, std::uint64_t off
 }
 
 // An overwrite depends on no commit of the file system.
-void WriteOperation::make_durable(bool is_direct) {
+void WriteOperation::make_durable(Path path) {
   constexpr std::size_t short_bytes_max = std::size_t{32} << 10;
   needs_probe_ = volume() != nullptr && volume()->traits().needs_probe && file_->is_shorter_than(offset_ + length_);
-  kind_ = is_direct && length_ <= short_bytes_max && !needs_probe_ ? Kind::short_durable_write : Kind::durable_write;
+  const bool is_short = path == Path::direct && length_ <= short_bytes_max && !needs_probe_;
+  kind_ = is_short ? Kind::short_durable_write : Kind::durable_write;
 }
 
 SyncOperation::SyncOperation(std::shared_ptr<OpenFile> file, SyncKind kind, Promise<IoStatus> promise)

@@ -96,7 +96,8 @@ class WriteOperation final : public FileOperation {
  public:
   WriteOperation(std::shared_ptr<OpenFile> file, std::uint64_t offset, std::vector<Slice> slices);
 
-  void make_durable(bool is_direct);
+  enum class Path : std::uint8_t { page_cache, direct };
+  void make_durable(Path path);
   std::size_t length() const { return length_; }
   IoStatus outcome() const { return outcome_; }
   void set_promise(Promise<IoStatus> promise) { promise_ = std::move(promise); }

@@ -176,7 +176,7 @@ Future<IoStatus> LinuxFile::write(std::uint64_t offset, std::vector<Slice> slice
 
 Future<IoStatus> LinuxFile::write_durably(std::uint64_t offset, std::vector<Slice> slices) {
   auto operation = std::make_unique<WriteOperation>(file_, offset, std::move(slices));
-  operation->make_durable(is_direct_);
+  operation->make_durable(is_direct_ ? WriteOperation::Path::direct : WriteOperation::Path::page_cache);
   auto [promise, future] = make_future<IoStatus>(engine_->ready());
   operation->set_promise(std::move(promise));
   if (!engine_->start(std::move(operation))) return Future<IoStatus>::ready(std::unexpected(IoError::other));

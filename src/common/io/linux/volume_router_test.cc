@@ -105,7 +105,7 @@ TEST_CASE("a durable write ends with a probe exactly if it extends its file") {
   const auto file = std::make_shared<OpenFile>(paths::open(folder / "f", OpenMode::create).value(), volume, closer);
   for (const bool extends : {true, false}) {
     WriteOperation on_thread(file, 0, {Slice::copy_of(as_bytes("block"))});
-    on_thread.make_durable(false);
+    on_thread.make_durable(WriteOperation::Path::page_cache);
     on_thread.run();
     CHECK(on_thread.outcome());
     CHECK((on_thread.kind() == FileOperation::Kind::probe) == extends);
