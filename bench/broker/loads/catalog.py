@@ -71,8 +71,10 @@ def e2e_latency(name: str) -> Load:
 
 
 def compressed(codec: str) -> Load:
-    return Load(codec, f"4 connections send {codec} batches of 70 KiB to 6 partitions, beside a neighbour with 100 records/s. Sizes are before compression",
-                partial(produce, records=70, in_flight=5, partitions=6, connections=4, codec=codec, has_neighbour=True), RAW_FIRST, COMPRESSED)
+    return Load(codec, f"4 connections send {codec} batches of 70 KiB to 6 partitions, beside a neighbour with 100 records/s. "
+                "Sizes are before compression, and the bare loop writes the uncompressed bytes",
+                partial(produce, records=70, in_flight=5, partitions=6, connections=4, codec=codec, has_neighbour=True), RAW_FIRST, COMPRESSED,
+                durable_loop=loop_for(6, 4 * 5 * 70))
 
 
 REPLICAS = (
