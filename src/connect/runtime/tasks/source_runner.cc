@@ -456,7 +456,7 @@ class SourceRunner final : public TaskRunner, public KafkaSourceContext {
     return true;
   }
 
-  // Nothing depends on it, so a failure waits for the table's first row.
+  // A failure is only logged, because the table's first row registers its schemas and creates the topic anyway.
   void describe_empty_table(Record& record) {
     --counters_.read;
     record.headers.clear();
