@@ -6,7 +6,7 @@
 #include <atomic>
 #include <utility>
 
-#include "client/consumer/event_texts.h"
+#include "client/internal/event_texts.h"
 #include "common/io/linux/clock.h"
 #include "common/io/linux/wait.h"
 #include "sql/plan/event_time.h"
