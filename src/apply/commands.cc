@@ -36,14 +36,16 @@ constexpr std::string_view prunable[] = {"topics", "settings", "groups",     "us
 
 std::vector<ArgumentRule> with_target_rules(std::vector<ArgumentRule> rules) {
   rules.push_back({"--bootstrap-server", "-b", Takes::text, Need::none,
-                   "A server of the cluster (the profile's, or localhost:9092)."});
-  rules.push_back({"--registry", "", Takes::text, Need::none, "The registry's URL (HIGHWATER_REGISTRY_URL)."});
+                   "The broker to connect to (default: from the profile, or localhost:9092)."});
+  rules.push_back(
+      {"--registry", "", Takes::text, Need::none, "The Schema Registry URL (default: HIGHWATER_REGISTRY_URL)."});
   rules.push_back({"--connect", "", Takes::text, Need::none,
-                   "The URL of each Connect cluster, with commas (HIGHWATER_CONNECT_URL)."});
+                   "The URL of each Connect cluster, comma-separated (default: HIGHWATER_CONNECT_URL)."});
   rules.push_back({"--sql", "", Takes::text, Need::none,
-                   "A SQL server's URL (HIGHWATER_SQL_URL). After commas: other services that use topics."});
+                   "A SQL server's URL (default: HIGHWATER_SQL_URL). Further comma-separated URLs name other services "
+                   "that use topics."});
   rules.push_back({"--scope", "", Takes::text, Need::none,
-                   "Only these names, prefixes and principals, with commas, as in 'pay.*,Group:payments'."});
+                   "Only these comma-separated names, prefixes and principals, as in 'pay.*,Group:payments'."});
   for (const ArgumentRule& rule : with_endpoint_rules({}))
     if (rule.name != "--url") rules.push_back(rule);
   return rules;
@@ -133,7 +135,7 @@ Result<void> await_effect(const declared::Planner& first) {
     const Result<void> planned = plan(planner);
     const std::size_t later = std::erase_if(planner.changes, is_new_removal);
     if (planned && planner.changes.empty() && planner.findings.errors.empty()) {
-      if (later > 0) fmt::print(stderr, "Note: applying the files again would now delete {} more\n", later);
+      if (later > 0) fmt::print(stderr, "Note: applying the files again would now delete {} more objects\n", later);
       return {};
     }
     if (!planned || planner.changes.empty()) {
@@ -240,13 +242,14 @@ int apply_command(std::span<const std::string> words) {
         "YAML or JSON files, directories of them, or - for standard input."},
        {"--dry-run", "", Takes::nothing, Need::none, "Check the file and show the changes, without making them."},
        {"--prune", "", Takes::text, Need::none,
-        "Delete what the files lack within their scope, of these kinds: topics, settings, groups, users, acls, quotas, "
-        "schemas, connectors, sql."},
+        "Delete objects in the scope that the files do not declare, of these kinds: topics, settings, groups, users, "
+        "acls, quotas, schemas, connectors, sql."},
        {"--yes", "-y", Takes::nothing, Need::none,
-        "Delete, revoke, and lower retention or durability without a question."},
+        "Delete, revoke, and lower retention or durability without asking for confirmation."},
        {"--secrets", "", Takes::text, Need::none, "A directory with a file for each ${secret:NAME}."},
        {"--reset-secrets", "", Takes::nothing, Need::none, "Also set the passwords that cannot be compared."},
-       {"--throttle", "", Takes::long_integer, Need::none, "Bytes per second and broker for new replicas (50 MiB)."},
+       {"--throttle", "", Takes::long_integer, Need::none,
+        "Bytes per second and broker for copying new replicas (default: 50 MiB)."},
        output_format_rule});
   return run({"highwater apply",
               "Makes a cluster's topics, settings, users, ACLs, quotas, schemas, connectors and SQL match "

@@ -48,7 +48,8 @@ Result<std::optional<bool>> is_password(kafka::Config client, const std::string&
 Result<void> plan_user(Planner& planner, const std::string& name, const User& user,
                        const std::vector<kafka::ScramFacts>& current) {
   if (!has_secret_reference(user.password.text))
-    planner.findings.note(user.password.place, "the password is in the file; ${secret:NAME} keeps it out");
+    planner.findings.note(user.password.place,
+                          "the password is written in the file; use ${secret:NAME} to keep it out of the file");
   for (const auto& [mechanism, iterations] : user.mechanisms) {
     const auto old = std::ranges::find(current, mechanism, &kafka::ScramFacts::mechanism);
     const bool is_new = old == current.end();

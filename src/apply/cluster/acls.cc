@@ -156,8 +156,8 @@ Result<void> plan_acls(Planner& planner) {
       if (acl.name.empty() || acl.host.empty())
         planner.findings.error(place, "an ACL cannot have an empty name or host; '*' stands for all");
       if (!is_shared_resource(acl) && !planner.wanted.scope.covers_resource(acl))
-        planner.findings.note(place, fmt::format("{} {} is outside the scope, so its own files remove this ACL at "
-                                                 "their next --prune acls, unless they declare it too",
+        planner.findings.note(place, fmt::format("{} {} is outside the scope, so the files that manage it remove this "
+                                                 "ACL at their next --prune acls, unless they declare it too",
                                                  word_of(acl.resource), acl.name));
       check_range(planner.findings, place, acl.host, has_ranges);
       planner.changes.push_back({Change::Kind::create, "ACL " + text_of(acl), {}, place, {}, acl});

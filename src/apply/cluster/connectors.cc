@@ -195,7 +195,7 @@ void warn_of_old_records(Planner& planner, const std::string& name, const Json& 
 std::string owner_at(Planner& planner, const Site& site, const Connector& connector) {
   std::string owner = planner.owner_for(connector.owner, planner.targets.login());
   if (owner.empty() || !site.cluster.is_apache) return owner;
-  planner.findings.note(connector.place, "its owner has no effect on Apache's workers");
+  planner.findings.note(connector.place, "its owner has no effect on Apache Kafka Connect workers");
   return "";
 }
 

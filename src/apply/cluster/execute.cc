@@ -102,7 +102,7 @@ Result<void> execute(kafka::Admin& admin, std::span<const Change> changes) {
     }
   }
   if (progress.failed == nullptr) return {};
-  return failure(fmt::format("{}: {}\n{} of {} changes are known to be made. Apply the file again to continue.",
+  return failure(fmt::format("{}: {}\n{} of {} changes are confirmed. Apply the file again to continue.",
                              Findings::placed(progress.failed->place, progress.failed->object), progress.error,
                              progress.made, changes.size()));
 }

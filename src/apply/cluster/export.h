@@ -39,6 +39,7 @@ Result<void> export_connectors(Exporter& exporter);
 Result<void> export_sql(Exporter& exporter);
 
 // A user who created something on one cluster need not exist on another, so only groups are exported as owners.
-inline constexpr std::string_view user_owners_reason = "they are users; whoever creates one from the file owns it";
+inline constexpr std::string_view user_owners_reason =
+    "they are individual users; whoever applies the file becomes the owner";
 
 }  // namespace highwater::declared

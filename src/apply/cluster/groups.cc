@@ -84,7 +84,8 @@ Result<void> prune_groups(Planner& planner) {
   kafka::Admin& admin = planner.targets.admin;
   bool is_complete = true;
   HW_ASSIGN(const auto current, read_group_settings(admin, planner.wanted.scope, is_complete));
-  if (!is_complete) planner.findings.note("", "the settings of groups that you may not list or describe stay");
+  if (!is_complete)
+    planner.findings.note("", "the settings of groups that you may not list or describe are not changed");
   for (const auto& [name, settings] : current) {
     if (planner.wanted.groups.contains(name)) continue;
     kafka::SettingChanges removed;

@@ -159,13 +159,13 @@ Result<void> review_revocations(Planner& planner) {
     std::set<std::string> lines;
     for (const Work& work : all)
       if (may_need(planner, work, removal))
-        lines.insert(
-            fmt::format("{}{} is held if it needs this", work.label, work.owner.empty() ? "" : " of " + work.owner));
+        lines.insert(fmt::format("{}{} is held (paused) if it depends on this", work.label,
+                                 work.owner.empty() ? "" : " of " + work.owner));
     removal.details.insert(removal.details.end(), lines.begin(), lines.end());
   }
   for (const usage::Gap& gap : map->gaps())
     if (gap.source == "connect" || gap.source == "sql")
-      planner.findings.note("", "more work may need what is revoked: " + gap.text);
+      planner.findings.note("", "other connectors or queries may need the revoked rights: " + gap.text);
   return {};
 }
 

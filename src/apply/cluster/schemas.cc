@@ -254,9 +254,9 @@ class SchemaPlanner {
     if (found) {
       known->number = (*found)["version"].as_int();
       if (!history.declared.empty() && history.declared.back()->schema != nullptr && !history.declared.back()->number)
-        planner_.findings.error(
-            version.place,
-            "the registry has this version but not the one before it, which would become the latest: remove that one");
+        planner_.findings.error(version.place,
+                                "the registry has this version but not the one before it, which would become the "
+                                "latest: remove the earlier version from the file");
       return known;
     }
     HW_ASSIGN(const std::string conflict, find_conflict(subject, *known, history, version.place));

@@ -120,7 +120,8 @@ class SqlPlanner {
                                                              definition["queryId"].text().empty())
       planner_.findings.note(
           place,
-          fmt::format("{} stays with {}: only queries can be handed over, and nothing runs in its name", object, old));
+          fmt::format("{} stays with {}: only queries can change their owner, and this object has no running query",
+                      object, old));
     if (action != "none") return plan_statement(definition, object, place, owner);
     for (const Json& warning : definition["warnings"].items()) planner_.findings.note(place, warning.text());
     const auto query = queries_.find(definition["queryId"].text());

@@ -65,7 +65,7 @@ class SubjectPruner {
   Result<std::string> use_of_topic(const std::string& subject) {
     const std::string topic = topic_of(subject);
     if (topic.empty()) return "";
-    if (api::holds_platform_state(topic)) return fmt::format("topic {} holds the platform's state", topic);
+    if (api::holds_platform_state(topic)) return fmt::format("topic {} is an internal topic", topic);
     HW_ASSIGN(const std::string use, remaining_use(planner_, topic));
     return use.empty() ? use : fmt::format("it describes topic {}, and {}", topic, use);
   }

@@ -26,7 +26,7 @@ bool is_state(const usage::Use& use) {
 
 // Empty if the topic is not known to hold state.
 Result<std::string> state_reason(Planner& planner, const std::string& name) {
-  if (api::holds_platform_state(name)) return "it holds the platform's state";
+  if (api::holds_platform_state(name)) return "it is an internal topic";
   HW_ASSIGN(const usage::UseMap* map, planner.uses());
   for (const usage::Use& use : map->uses_of(name))
     if (is_state(use)) return text_of(use);

@@ -56,14 +56,15 @@ void plan_partitions(Planner& planner, const kafka::TopicFacts& current, const T
   const std::int32_t wanted = topic.partitions.value_or(count);
   if (wanted == count) return;
   if (wanted < count)
-    return planner.findings.error(topic.place,
-                                  fmt::format("topic {} has {} partitions, and cannot get fewer", current.name, count));
+    return planner.findings.error(
+        topic.place, fmt::format("topic {} has {} partitions, and the number cannot be reduced", current.name, count));
   if (wanted - count > max_added_partitions)
     return planner.findings.error(topic.place, fmt::format("topic {} can get at most {} more partitions at once",
                                                            current.name, max_added_partitions));
   if (api::holds_platform_state(current.name))
-    return planner.findings.error(topic.place,
-                                  fmt::format("topic {} holds state by partition, and cannot get more", current.name));
+    return planner.findings.error(
+        topic.place,
+        fmt::format("topic {} is an internal topic, whose number of partitions must not change", current.name));
   planner.effects.new_partitions[current.name] = wanted;
   planner.changes.push_back({Change::Kind::update,
                              "topic " + current.name,
@@ -191,12 +192,12 @@ Result<void> export_defaults(Exporter& exporter) {
   std::vector<std::string> own;
   for (const kafka::Broker& broker : cluster.brokers) {
     const auto settings = admin.describe_settings(Owner::broker, std::to_string(broker.id));
-    if (!settings) own.push_back(fmt::format("any of broker {}, which does not answer", broker.id));
+    if (!settings) own.push_back(fmt::format("all settings of broker {}, which does not respond", broker.id));
     for (const auto& [key, setting] : settings.value_or(kafka::Settings()))
       if (setting.source == kafka::SettingSource::this_broker)
         own.push_back(fmt::format("{} of broker {}", key, broker.id));
   }
-  exporter.leave_out("the settings of single brokers", "files have only the defaults of all", own);
+  exporter.leave_out("the settings of individual brokers", "files declare only cluster-wide defaults", own);
   exporter.leave_out("subscriptions to client metrics", "files have no section for them",
                      admin.list_setting_owners(Owner::client_metrics).value_or(std::vector<std::string>()));
   return {};
@@ -238,7 +239,7 @@ Result<void> export_topics(Exporter& exporter) {
     if (!result && !is_gone(result)) denied.push_back(name);
     if (is_mirrored(own) || is_gone(result)) state.topics.erase(name);
   }
-  exporter.leave_out("these topics", "they hold the platform's state", with_state);
+  exporter.leave_out("these topics", "they are internal topics", with_state);
   exporter.leave_out("these topics", "a mirror writes them", copies);
   exporter.leave_out("the settings of these topics", "you may not describe them", denied);
   if (!may_describe_scope(admin, state.scope))

@@ -49,7 +49,8 @@ void read_acl(NodeReader& reader, const Node& node, Acls& acls) {
   if (!acl.principal.empty() && !acl.principal.contains(':'))
     reader.error(node["principal"], fmt::format("a principal needs its type, as in User:{}", acl.principal));
   if (acl.principal.starts_with("user:") || acl.principal.starts_with("USER:") || acl.principal.starts_with("User: "))
-    reader.note(node["principal"], "this principal matches nobody: write User:NAME, in that case and without a space");
+    reader.note(node["principal"],
+                "this principal matches nobody: write User:NAME, with this capitalization and without a space");
   if (node.has("host")) acl.host = reader.text(node["host"]);
   if (reader.choice(node["pattern"], {"literal", "prefixed"}) == "prefixed") acl.pattern = Acl::Pattern::prefixed;
   const auto is_given = [&](const auto& entry) { return node.has(entry.first); };

@@ -28,7 +28,7 @@ Result<void> Scope::add(std::string_view entry) {
   if (entry.empty() || entry.front() == ' ' || entry.back() == ' ')
     return failure("an entry of a scope cannot be empty, or begin or end with a space");
   if (entry.find('*') < entry.size() - 1)
-    return failure(fmt::format("'{}' is no entry of a scope: * can only stand at the end", entry));
+    return failure(fmt::format("'{}' is not a valid scope entry: * is allowed only at the end", entry));
   if (entries_.size() == max_scope_entries) return failure("a scope may have at most 10,000 entries");
   entries_.emplace(entry);
   return {};

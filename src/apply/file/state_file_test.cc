@@ -68,7 +68,7 @@ TEST_CASE("errors name the line") {
   CHECK(first_error("acls:\n- principal: User:a\n  allow: Read\n  topic: \u201C*\u201D\n")
             .starts_with("f, line 4: this has a typographic"));
   CHECK(first_error("acls:\n- principal: User:a\n  allow: Reed\n  topic: t\n")
-            .starts_with("f, line 3: 'Reed' is none of"));
+            .starts_with("f, line 3: 'Reed' is not one of"));
   CHECK(first_error("topics: &a {b: *a}").contains("nesting"));
 }
 
@@ -274,7 +274,7 @@ TEST_CASE("files declare nothing outside their scope") {
     CHECK(first_error(scope + outside).contains("is outside the scope"));
   CHECK(first_error("scope: <cluster>\nsettings: {}") == "");
   CHECK(first_error("scope: []").contains("at least one entry"));
-  CHECK(first_error("scope: 'a*b'").contains("only stand at the end"));
+  CHECK(first_error("scope: 'a*b'").contains("allowed only at the end"));
   CHECK(read(scope).state.scope.covers_sql("PAY_TOTALS"));
   CHECK_FALSE(read(scope).state.scope.covers_sql("PAYROLL"));
 }

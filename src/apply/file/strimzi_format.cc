@@ -84,7 +84,7 @@ void read_kafka_user(NodeReader& reader, const Node& resource, const std::string
   // Skipping it would let --prune delete its password and rights.
   if (is_left_alone(resource["metadata"]))
     return reader.error(resource["metadata"]["annotations"],
-                        "Strimzi is told to leave this resource alone: remove the annotation or the resource");
+                        "Strimzi is configured to ignore this resource: remove the annotation or the resource");
   const Node& spec = resource["spec"];
   reader.expect_keys(spec, {"authentication", "authorization", "quotas", "template"});
   state.sections.insert({"users", "acls", "quotas"});

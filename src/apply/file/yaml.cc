@@ -145,7 +145,7 @@ class SyntaxCheck final : private YAML::EventHandler {
       tolerant.parse(text + "\n");  // so that it reports where the value begins
       return Fault{tolerant.last_scalar_, "a quote is not closed"};
     }
-    if (check.is_stuck_) return Fault{check.document_start_, "a comma or another sign is outside any value"};
+    if (check.is_stuck_) return Fault{check.document_start_, "a comma or another character is outside any value"};
     return std::nullopt;
   }
 
@@ -312,7 +312,8 @@ std::string NodeReader::choice(const Node& node, Words choices) {
   const std::string word = text(node);
   for (const std::string_view choice : choices)
     if (is_same_word(word, choice)) return std::string(choice);
-  if (node.kind == Node::Kind::scalar) error(node, fmt::format("'{}' is none of {}", word, fmt::join(choices, ", ")));
+  if (node.kind == Node::Kind::scalar)
+    error(node, fmt::format("'{}' is not one of {}", word, fmt::join(choices, ", ")));
   return {};
 }
 
