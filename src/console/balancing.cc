@@ -171,7 +171,8 @@ Reply Balancing::post_plan(Call& call) {
   kafka::Admin admin = call.admin();
   const std::lock_guard work(work_mutex_);
   HW_ASSIGN(const auto running, checked(admin.list_reassignments()));
-  if (rebalance_ || !running.empty()) return refuse(409, "Replicas are being moved. Wait until that has ended.");
+  if (rebalance_ || !running.empty())
+    return refuse(409, "Replicas are being moved. Wait until the reassignments have finished.");
   Json warnings = Json::array();
   for (const auto& [id, cordoned] : kafka::cordon_drained_brokers(admin, plan))
     if (!cordoned) warnings.push(fmt::format("Broker {} could not be cordoned and may get new replicas.", id));

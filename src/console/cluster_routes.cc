@@ -131,7 +131,7 @@ Reply change_config(kafka::Owner owner, Call& call) {
   if (owner == kafka::Owner::topic && api::holds_platform_state(name))
     for (const char* key : {"cleanup.policy", "retention.ms", "retention.bytes"})
       if (changes.contains(key))
-        return refuse(409, fmt::format("Topic '{}' is internal, and another {} may delete its records. {}", name, key,
+        return refuse(409, fmt::format("Topic '{}' is internal, and changing {} may delete its records. {}", name, key,
                                        api::loss_if_deleted(name).value_or("")));
   return changed(call.admin("Changing the configuration").change_settings(owner, name, changes));
 }

@@ -38,7 +38,7 @@ class OidcLogin::Permit {
 
   OidcResult<void> held() const {
     if (is_held_) return {};
-    return oidc_error(OidcError::Kind::unavailable, "too many logins wait for the provider");
+    return oidc_error(OidcError::Kind::unavailable, "too many logins are waiting for the provider");
   }
 
  private:

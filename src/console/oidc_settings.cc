@@ -55,7 +55,8 @@ void read_access(services::Context& context, OidcSettings& oidc) {
                     "the value token needs a cluster with OAUTHBEARER. To let the users act with the console's "
                     "credentials instead, set it to console");
   if (!oidc.acts_as_console && settings.find(oidc_key("user.claim")))
-    settings.reject(oidc_key("user.claim"), "the brokers name the user, by their sasl.oauthbearer.sub.claim.name");
+    settings.reject(oidc_key("user.claim"),
+                    "the user name is determined by the brokers' sasl.oauthbearer.sub.claim.name");
 }
 
 }  // namespace

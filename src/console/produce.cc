@@ -86,7 +86,8 @@ Outcome<HeaderBytes> encode_headers(Registries& registries, Call& call, const He
     if (const auto original = input.optional_integer(entry, "original")) {
       const auto index = static_cast<std::size_t>(*original);
       if (index >= originals.size() || is_used[index])
-        return refuse(400, fmt::format("The original has no header {}, or it is named twice.", index));
+        return refuse(400,
+                      fmt::format("The original record has no header {}, or that header is referenced twice.", index));
       is_used[index] = true;
       headers.push_back(originals[index]);
       continue;

@@ -75,7 +75,7 @@ void QueryRelay::fail(std::string cause) {
   has_ended_ = true;
   if (is_inside_line_) return exchange_.abort();  // a line feed would make a row of its beginning
   renewal_.stop();
-  if (!renewal_refusal_.empty()) cause += " The SQL server did not take the new token: " + renewal_refusal_;
+  if (!renewal_refusal_.empty()) cause += " The SQL server did not accept the new token: " + renewal_refusal_;
   const Json error = Json::object({{"errorMessage", Json::object({{"message", cause}})}});
   exchange_.write(fmt::format("{}\n", is_text_ ? "Error: " + printable(cause) : error.dump()));
   exchange_.finish();

@@ -121,7 +121,7 @@ Reply RecordWriter::finish(const Outcome<void>& other_failure) {
         failed->error.text);
     if (!cause.ends_with('.')) cause += '.';
     if (written > failed->sequence)
-      cause += fmt::format(" All before it were written, and {} after it.", written - failed->sequence);
+      cause += fmt::format(" All records before it were written, and {} after it.", written - failed->sequence);
   }
   if (outcome) return Json::object({{"written", written}});
   const std::string doubt = uncertain == 0 ? "" : fmt::format(", and perhaps up to {} more", uncertain);

@@ -20,7 +20,7 @@ http::ClientOptions upstream_options(services::Context& context, const std::stri
   options.timeout = {};  // a push query runs until the browser leaves
   if (context.requires_login() && options.has_credentials() && !oidc_users_act_as_console(context.settings()))
     context.settings().reject(prefix + (options.authorize ? "bearer.auth.credentials.source" : "basic.auth.user.info"),
-                              "with login, the console sends each user's own credentials; remove the console's");
+                              "with login enabled, the console sends each user's own credentials; remove this setting");
   return options;
 }
 

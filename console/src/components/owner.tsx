@@ -36,9 +36,9 @@ function HandOver({ path, kind, onClose }: { path: string; kind: string; onClose
       onSubmit={() => api("PUT", path, owner ? { owner } : {})}
       onClose={onClose}
     >
-      <p>The {kind} continues where it is. Its new owner needs the rights to create it.</p>
+      <p>The {kind} continues from its current position. Its new owner needs the rights to create it.</p>
       <Select
-        label="Hand to"
+        label="Owner type"
         value={type}
         onChange={setType}
         options={[
@@ -50,7 +50,7 @@ function HandOver({ path, kind, onClose }: { path: string; kind: string; onClose
         label="New owner"
         hint={
           isGroup
-            ? `The ${kind} then outlasts the group's members. You must be one of them, or have ALTER on the cluster.`
+            ? `The ${kind} then keeps running when members leave the group. You must be a member, or have ALTER on the cluster.`
             : "Leave it empty to become the owner. Naming another user needs ALTER on the cluster."
         }
         required={isGroup}

@@ -46,7 +46,7 @@ export function moveBetweenRows(event: KeyboardEvent) {
 export function Table<Row>({ rows, columns, rowKey, empty, pageSize = 50 }: TableProps<Row>) {
   const [order, setOrder] = useState<{ title: string; direction: number }>();
   const [wantedPage, setPage] = useState(0);
-  if (!rows.length) return <>{empty ?? <Empty title="Nothing here" />}</>;
+  if (!rows.length) return <>{empty ?? <Empty title="No entries" />}</>;
 
   const page = wantedPage * pageSize < rows.length ? wantedPage : 0;
   const value = columns.find((column) => column.title === order?.title)?.value;

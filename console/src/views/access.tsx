@@ -82,7 +82,7 @@ function Verdicts({ verdicts, notes }: Explanation) {
         <Table
           rows={verdicts}
           rowKey={(verdict) => JSON.stringify(verdict)}
-          empty={<Empty title="No rule allows it to anybody" icon="shield" />}
+          empty={<Empty title="No rule allows access to any user" icon="shield" />}
           columns={[
             { title: "Principal", value: (verdict) => verdict.principal },
             { title: "Host", value: (verdict) => verdict.host },

@@ -184,7 +184,7 @@ function Preview({ drain }: { drain: number[] }) {
                   className="primary"
                   dialog={(close) => <Start plan={plan} drain={drain} onClose={close} />}
                 >
-                  Carry out
+                  Execute plan
                 </DialogButton>
               )
             }

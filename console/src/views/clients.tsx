@@ -194,8 +194,7 @@ export function Clients() {
     <Page
       title="Clients"
       badge={
-        data &&
-        (found ? <Badge tone="warn">{plural(found, "finding")}</Badge> : <Badge tone="good">nothing stands out</Badge>)
+        data && (found ? <Badge tone="warn">{plural(found, "finding")}</Badge> : <Badge tone="good">no findings</Badge>)
       }
       subtitle={
         data &&

@@ -125,7 +125,7 @@ function Elect({ onClose }: { onClose: () => void }) {
   };
   return (
     <FormDialog title="Elect preferred leaders?" action="Elect" onSubmit={elect} onClose={onClose}>
-      <p>The first replica of every partition becomes its leader, if it is in sync. Clients follow by themselves.</p>
+      <p>The first replica of every partition becomes its leader, if it is in sync. Clients switch automatically.</p>
     </FormDialog>
   );
 }

@@ -305,8 +305,8 @@ export function Import({ topic, onClose }: { topic: TopicSummary; onClose: () =>
           label="Format"
           value={format}
           onChange={setFormat}
-          options={[...FILE_FORMATS, ["lines", "Lines: each is a value"]]}
-          hint={format !== "lines" && "An export, or key, value, headers, timestamp and partition."}
+          options={[...FILE_FORMATS, ["lines", "One value per line"]]}
+          hint={format !== "lines" && "An exported file, or the fields key, value, headers, timestamp and partition."}
         />
       </div>
       <PlacementFields value={placement} onChange={setPlacement} />

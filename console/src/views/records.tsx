@@ -95,7 +95,7 @@ export function Records({ topic }: { topic: TopicSummary }) {
       {source.error && <Notice>{source.error.message}</Notice>}
       {source.unavailable.length > 0 && <Notice tone="warn">{leftOut(source.unavailable)}</Notice>}
       {source.endsAtOpenTransaction && !isLive && (
-        <Notice tone="plain">An open transaction hides newer records. “Uncommitted too” shows them.</Notice>
+        <Notice tone="plain">An open transaction hides newer records. “Include uncommitted” shows them.</Notice>
       )}
       <FilterNotices report={source.report} />
       <Card>
@@ -232,7 +232,7 @@ function Position({ topic }: { topic: TopicSummary }) {
       <Select label="Key as" value={keyFormat} onChange={setKeyFormat} options={FORMATS} />
       <Select label="Value as" value={valueFormat} onChange={setValueFormat} options={FORMATS} />
       <Checkbox
-        label="Uncommitted too"
+        label="Include uncommitted"
         value={committed === "false"}
         onChange={(isSet) => setCommitted(isSet ? "false" : "")}
       />

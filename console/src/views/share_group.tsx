@@ -23,7 +23,7 @@ export function ShareGroup({ params: { id } }: { params: Params }) {
           {group.dead_letters && (
             <Notice tone={group.dead_letters.problem ? "warn" : "info"}>
               Dead-letter topic: <TopicLink name={group.dead_letters.topic} />.{" "}
-              {group.dead_letters.problem && `No dead letter can be written: ${group.dead_letters.problem}.`}
+              {group.dead_letters.problem && `Cannot write to the dead-letter topic: ${group.dead_letters.problem}.`}
             </Notice>
           )}
           <Stats

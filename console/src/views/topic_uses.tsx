@@ -60,7 +60,7 @@ export function Unknowns({ map }: { map: UseMap }) {
     <>
       {map.unknown.map(({ text }) => (
         <Notice key={text} tone="warn">
-          <strong>Further uses are unknown.</strong> {text}.
+          <strong>This list may be incomplete.</strong> {text}.
         </Notice>
       ))}
     </>
@@ -77,7 +77,9 @@ function UseList({ map }: { map: UseMap }) {
   const more = map.uses.length - LISTED_USES;
   return (
     <Notice tone={map.verdict === "in use" ? "bad" : "plain"}>
-      <strong>{map.verdict === "in use" ? "This topic is in use." : "These refer to the topic, and stay."}</strong>
+      <strong>
+        {map.verdict === "in use" ? "This topic is in use." : "These objects refer to the topic and are not deleted."}
+      </strong>
       <ul className="uses">
         {uses.slice(0, LISTED_USES).map((use, i) => (
           <li key={keyOfUse(use, i)}>
@@ -86,7 +88,7 @@ function UseList({ map }: { map: UseMap }) {
             {use.owner && `, and is owned by ${ownerName(use.owner)}`}.
           </li>
         ))}
-        {more > 0 && <li>The tab Activity has {count(more)} more.</li>}
+        {more > 0 && <li>The Activity tab lists {count(more)} more.</li>}
       </ul>
     </Notice>
   );
@@ -127,7 +129,7 @@ export function ConfirmDeletion({ topic, path, action, onDeleted, ...rest }: Del
           </Notice>
         ) : (
           <p className="muted" role="status">
-            Looking for what uses it…
+            Checking what uses this topic…
           </p>
         )
       }

@@ -56,7 +56,7 @@ class MessagePackPrinter {
 
   Result<std::string> print_all() {
     HW_TRY(print(0));
-    if (!rest_.empty()) return failure("bytes follow the value");
+    if (!rest_.empty()) return failure("unexpected bytes follow the value");
     return std::move(out_);
   }
 

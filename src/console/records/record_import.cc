@@ -207,7 +207,7 @@ class CsvColumns {
     for (std::size_t i = 0; i < header.fields.size(); ++i) {
       const std::string name = column_name(header.fields[i]);
       if (!name.empty() && std::ranges::find(csv_columns, name) == csv_columns.end())
-        return failure(fmt::format("the column {} is none of {}. The first row must name the columns",
+        return failure(fmt::format("the column {} is not one of {}. The first row must name the columns",
                                    quoted_excerpt(header.fields[i]), fmt::join(csv_columns, ", ")));
       if (!name.empty() && !columns.indexes_.emplace(name, i).second)
         return failure(fmt::format("there are two columns '{}'", name));

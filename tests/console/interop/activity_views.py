@@ -76,7 +76,7 @@ class ActivityViews(BrowserTest):
         with self.page.expect_download() as download:
             self.click("Download anyway")
         self.assertEqual(json.loads(Path(download.value.path()).read_bytes())["value"]["text"], "kept")
-        self.fill({"Uncommitted too": True}, self.main)
+        self.fill({"Include uncommitted": True}, self.main)
         expect(self.rows).to_have_count(3)
 
     def test_a_topic_shows_what_feeds_and_reads_it(self):
@@ -120,7 +120,7 @@ class ActivityViews(BrowserTest):
         expect(self.main.get_by_role("region", name="Read by")).to_contain_text("Unknown")
         self.shot("topic-activity-unknown")
         self.click("Delete")
-        expect(self.dialog).to_contain_text("Further uses are unknown")
+        expect(self.dialog).to_contain_text("This list may be incomplete")
         self.shot("topic-delete-unknown")
         self.submit("Delete topic anyway", {"Type spare to confirm": "spare"})
         expect(self.page).to_have_url(re.compile("/topics$"))

@@ -78,7 +78,7 @@ class LdapViews(BrowserTest):
             self.sees("owned by bob")
             expect(self.main.get_by_role("button", name="Pause", exact=True)).to_be_visible()
             self.click("Hand over")
-            self.fill({"Hand to": "A group", "New owner": "team"})
+            self.fill({"Owner type": "A group", "New owner": "team"})
             self.shot(f"hand-over-{name}")
             self.submit("Hand over")
             self.sees("owned by group team")

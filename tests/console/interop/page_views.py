@@ -47,7 +47,7 @@ PAGES = {
     "/users": [("/users", "reporting")],
     "/quotas": [("/quotas", "1 MiB/s")],
 }
-CHANGES = re.compile(r"^\s*(Add|Cancel|Carry out|Change|Copy to|Create|Delete|Drop|Edit|Elect|Import|Move|New|Pause|Plan|Produce|Purge|Register|Reset|"
+CHANGES = re.compile(r"^\s*(Add|Cancel|Change|Copy to|Create|Delete|Drop|Edit|Elect|Execute plan|Import|Move|New|Pause|Plan|Produce|Purge|Register|Reset|"
                      r"Restart|Save|Stop|Terminate)\b")
 
 

@@ -294,7 +294,7 @@ class Balancing(BrowserTest):
         self.page.goto("/balance")
         expect(self.rows.first.locator("td[data-title=Leaders]")).to_have_text("4 → 2")
         self.shot("balance-plan")
-        self.click("Carry out")
+        self.click("Execute plan")
         self.shot("balance-start")
         self.submit("Start")
         self.sees("2 of 2")

@@ -204,7 +204,7 @@ function Gaps({ tasks }: { tasks: Job[] }) {
         rowKey={(gap) => gap.place}
         columns={[
           { title: "Table", value: (gap) => gap.table },
-          { title: "What a copy lacks", kind: "wrap", cell: (gap) => gap.reason },
+          { title: "Missing from the copy", kind: "wrap", cell: (gap) => gap.reason },
         ]}
       />
     </Card>

@@ -118,7 +118,7 @@ export function Editor({ name, initial }: { name?: string; initial: Settings }) 
           {clusters.length > 1 && (
             <select aria-label="Connect cluster" value={cluster} onChange={(event) => setCluster(event.target.value)}>
               <option value="">
-                Cluster by its plugins{!cluster && validation.data?.cluster && `: ${validation.data.cluster}`}
+                Choose by plugin{!cluster && validation.data?.cluster && `: ${validation.data.cluster}`}
               </option>
               {clusters.map((each) => (
                 <option key={each}>{each}</option>

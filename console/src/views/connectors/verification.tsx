@@ -155,7 +155,7 @@ function Start({ path, onClose }: { path: string; onClose: () => void }) {
       />
       <Input label="MiB per second to read" type="number" min={1} required value={rate} onChange={setRate} />
       <Checkbox
-        label="Repair: resend rows, and delete this pipeline's extra ones"
+        label="Repair: resend rows, and delete extra rows that this pipeline wrote"
         value={repair}
         onChange={setRepair}
       />

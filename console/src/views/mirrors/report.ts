@@ -86,7 +86,10 @@ export function notesOf(report: Report): [subject: string, text: string][] {
   for (const { topic, partitions } of report.topics)
     for (const { partition, lost } of partitions)
       for (const [from, to] of lost)
-        notes.push([`Offsets ${from} to ${to - 1} of ${topic}-${partition}`, "The source removed them first."]);
+        notes.push([
+          `Offsets ${from} to ${to - 1} of ${topic}-${partition}`,
+          "The source deleted them before they were copied.",
+        ]);
   const { groups, connectors, schemas, acls, settings } = report;
   const kinds = { Groups: groups, Connectors: connectors, Schemas: schemas, ACLs: acls, Settings: settings };
   for (const [title, synced] of Object.entries(kinds)) if (synced?.error) notes.push([title, synced.error]);

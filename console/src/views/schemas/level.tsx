@@ -13,7 +13,7 @@ const LEVELS: Record<string, string> = {
   FORWARD_TRANSITIVE: "All versions must read data of a new schema. Upgrade producers first.",
   FULL: "A new schema and the latest version must read each other's data.",
   FULL_TRANSITIVE: "A new schema and all versions must read each other's data.",
-  NONE: "Any valid schema is accepted, also one that breaks consumers.",
+  NONE: "Any valid schema is accepted, even one that breaks consumers.",
 };
 
 const configPath = (subject?: string) => registry(subject === undefined ? "/config" : `/config/${segment(subject)}`);
@@ -65,7 +65,7 @@ function ChangeLevel({ subject, current, onClose }: { subject?: string; current:
         value={level}
         onChange={setLevel}
         options={hasOwn ? [...options, ["", "The default"]] : options}
-        hint={LEVELS[level] ?? "This removes the subject's whole config, also an alias or default rules."}
+        hint={LEVELS[level] ?? "This removes the subject's whole config, including an alias or default rules."}
       />
     </FormDialog>
   );

@@ -145,7 +145,7 @@ function Delete(props: { subject: string; version?: number; isPermanent: boolean
         >
           {version ? `Version ${version}` : "Every version"} of <b>{subject}</b>{" "}
           {isPermanent
-            ? "is removed for good. Records that were written with it may become unreadable."
+            ? "is deleted permanently. Records that were written with it may become unreadable."
             : "is marked as deleted. Records that were written with it stay readable."}
         </Confirm>
       )}

@@ -168,7 +168,7 @@ function Problems({ query }: { query: QueryDescription }) {
           Last record error, {timestamp(query.lastRecordError.timestamp)}: {query.lastRecordError.message}
         </Notice>
       )}
-      {silent.length > 0 && <Notice tone="warn">The state on {silent.join(", ")} is unknown: no answer.</Notice>}
+      {silent.length > 0 && <Notice tone="warn">The state on {silent.join(", ")} is unknown: no response.</Notice>}
       {!!lateRecords && (
         <Notice tone="warn">
           Late records: {count(lateRecords)}. They came after their window had closed, or after a stream-table join had
@@ -177,12 +177,13 @@ function Problems({ query }: { query: QueryDescription }) {
       )}
       {!!query.missedLookups && (
         <Notice tone="warn">
-          Lookups without a partner: {count(query.missedLookups)}. The table had no such row at the record's time.
+          Lookups without a match: {count(query.missedLookups)}. The table had no such row at the record's time.
         </Notice>
       )}
       {!!query.outlierRecords && (
         <Notice tone="warn">
-          Records with a timestamp far ahead: {count(query.outlierRecords)}. They were processed, but closed no window.
+          Records with a timestamp far in the future: {count(query.outlierRecords)}. They were processed, but closed no
+          window.
         </Notice>
       )}
       {!!query.outOfOrderRecords && (
@@ -243,7 +244,7 @@ function Actions({ query: { id, state, queryType, creator } }: { query: QueryDes
             onSubmit={() => execute(`TERMINATE ${quoted(id)};`).then(() => navigate("/sql/queries"))}
             onClose={close}
           >
-            <b>{id}</b> stops for good and loses its state. The rows that it has written stay.
+            <b>{id}</b> stops permanently and loses its state. The rows that it has written stay.
           </Confirm>
         )}
       >
