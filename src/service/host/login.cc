@@ -60,7 +60,8 @@ LoginSettings LoginSettings::read(Settings& settings, const kafka::Config& own) 
     login.password_file = std::make_unique<PasswordFile>(std::move(*file));
     if (const auto loaded = login.password_file->load(); !loaded) settings.reject("password file", loaded.error().text);
     if (method == "BEARER" || login.cluster != own)
-      settings.reject(method_key, "a password file excludes tokens and a login listener of the cluster");
+      settings.reject(method_key,
+                      "a password file cannot be combined with tokens or a separate login listener of the cluster");
   } else if (security_protocol(login.cluster).contains("sasl")) {
     if (const std::string roles = settings.text("authentication.roles", "**"); roles != "**" && method != "BASIC")
       settings.reject("authentication.roles", "roles need a password file; use the cluster's ACLs");

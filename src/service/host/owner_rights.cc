@@ -24,7 +24,7 @@ using api::AclResource;
 
 constexpr std::size_t topic_trials_max = 8;
 constexpr std::size_t principal_bytes_max = 1024;
-constexpr const char* take_over_first = " Hand the work over first.";
+constexpr const char* take_over_first = " Change the owner first.";
 
 class AbsentUser final : public User {
  public:
@@ -127,11 +127,10 @@ std::unexpected<OwnerRefusal> unknown_owner(std::string_view principal) {
     return refused(
         OwnerRefusal::Kind::invalid,
         fmt::format("The cluster has no group '{}' from a directory or from tokens. Names are case-sensitive.", shown));
-  return refused(
-      OwnerRefusal::Kind::invalid,
-      fmt::format("Neither the directory nor SCRAM knows '{}'. Name the owner as User:NAME or Group:NAME. Other "
-                  "users must log in and take over themselves.",
-                  shown));
+  return refused(OwnerRefusal::Kind::invalid,
+                 fmt::format("'{}' is neither in the LDAP directory nor a SCRAM user. Name the owner as User:NAME or "
+                             "Group:NAME. Other users must log in and take ownership themselves.",
+                             shown));
 }
 
 Result<void, OwnerRefusal> check_may_name(const User& caller, const std::string& principal, bool is_owner) {
@@ -143,7 +142,7 @@ Result<void, OwnerRefusal> check_may_name(const User& caller, const std::string&
   std::string text = denial_message(caller, needed);
   if (is_group(principal))
     text = fmt::format("{} is not in {}, {}.{}", caller.principal(), printable(principal),
-                       is_owner ? "which owns the work" : "and has no ALTER on the cluster",
+                       is_owner ? "which is the owner" : "and has no ALTER on the cluster",
                        is_owner ? take_over_first : "");
   return refused(OwnerRefusal::Kind::denied, std::move(text));
 }
@@ -164,7 +163,8 @@ struct OwnerRights::State {
     // Otherwise each caller would wait for its own timeout while the cluster is down.
     if (!rules) listed_at = io::read_monotonic();
     if (!rules && hides_acls(rules.error()) && !std::exchange(has_warned, true))
-      context.log().warn("Objects keep running when their owner loses a permission: {}", rules.error().text);
+      context.log().warn("Connectors and queries keep running when their owner loses a permission: {}",
+                         rules.error().text);
     return rules;
   }
 
@@ -224,7 +224,7 @@ Result<OwnerGrants> OwnerRights::record(const User& user, std::span<const Permis
     if (!is_group(owner.principal) && std::ranges::count(rules->policy->super_users, owner.principal) > 0) return owner;
     owner.allows_if_no_acl = rules->policy->allow_if_no_acl;
   } else if (is_group(owner.principal)) {
-    return failure("A broker that knows no groups has answered. Try again.");
+    return failure("The broker that responded does not support user groups. Try again.");
   } else {
     HW_ASSIGN(const AuthorizerFacts facts, probe_authorizer(user, *rules));
     owner.may_be_super_user = facts.may_be_super_user;
@@ -279,11 +279,12 @@ Json OwnerRights::service_warning() {
   const auto rules = state_->rules_since(io::read_monotonic(), state_->context.login_cache_time());
   if (rules) return {};
   if (lacks_describe(rules.error()))
-    return work_problem("unchecked", "It may not list the ACLs",
+    return work_problem("unchecked", "The service is not authorized to list the ACLs",
                         "Grant the service's own user DESCRIBE on the cluster. It needs no restart.");
   if (rules.error().kind != kafka::Error::Kind::unsupported) return {};
-  return work_problem("unchecked", "The cluster does not list its ACLs",
-                      "When you withdraw a user's rights, also hand over or delete the user's work.");
+  return work_problem(
+      "unchecked", "The cluster does not list its ACLs",
+      "When you revoke a user's rights, also hand over or delete the user's connectors, mirrors and queries.");
 }
 
 Json OwnerRights::work_warning(const OwnerGrants& owner, Needs needs, std::string_view command, std::string_view name) {
@@ -295,7 +296,7 @@ Json OwnerRights::work_warning(const OwnerGrants& owner, Needs needs, std::strin
   return work_problem(
       "unchecked",
       fmt::format("No ACL gives {} {}, but the right may come from {}", owner.principal, grant_text(*late.unexplained),
-                  rules->policy ? "a group of a token" : "super.users or another authorizer"),
+                  rules->policy ? "a group in a token" : "super.users or another authorizer"),
       fmt::format("To record the rights again, the new or present owner runs: highwater {} hand-over {}", command,
                   name_in_command(name)));
 }

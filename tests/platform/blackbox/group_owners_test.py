@@ -136,8 +136,8 @@ class GroupOwners(unittest.TestCase):
             self.assert_refused(service.as_user(("dan", "secret")).put(path, {"owner": "Group:pay"}), 403, "User:dan needs")
             ok(service.as_user(("bob", "secret")).put(path, {"owner": "Group:pay"}))
         self.assertNotIn(query, self.ksql("dan", "SHOW QUERIES;").text)
-        self.assert_refused(self.copy("eve", "shared.b", "pay.b", verb="CREATE OR REPLACE"), 403, "Hand the work over first")
-        for user, topic, words in (("eve", "shared.b", "Hand the work over first"), ("bob", "private", "Group:pay needs"), ("admin", "private", "Group:pay needs")):
+        self.assert_refused(self.copy("eve", "shared.b", "pay.b", verb="CREATE OR REPLACE"), 403, "Change the owner first")
+        for user, topic, words in (("eve", "shared.b", "Change the owner first"), ("bob", "private", "Group:pay needs"), ("admin", "private", "Group:pay needs")):
             self.assert_refused(self.connect.as_user((user, "secret")).put("/connectors/pay.b/config", self.sink("pay.b", topic)), 403, words)
         for service, path in routes:
             self.assertEqual(ok(service.as_user(("eve", "secret")).put(path, {}))["owner"], "User:eve")
@@ -155,7 +155,7 @@ class GroupOwners(unittest.TestCase):
         company.remove_group("short")
         self.wait_for_hold(query, "short.sink", "Group:short was removed from the directory")
         eventually("the lists", lambda: self.query(query)["orphaned"] and status(self.connect, "short.sink").get("orphaned"))
-        self.assert_refused(self.connect.put("/connectors/short.sink/config", self.sink("short.sink", "short.in")), 400, "Hand the work over first")
+        self.assert_refused(self.connect.put("/connectors/short.sink/config", self.sink("short.sink", "short.in")), 400, "Change the owner first")
         self.write("short.in", 3)
         company.directory.change(group("short"))
         eventually("all records", lambda: len(set(lines_in(f"{company.files}/short.sink/out"))) == 3)

@@ -148,7 +148,7 @@ class Departure(unittest.TestCase):
             self.assertEqual([sql.post("/ksql", {"ksql": f"RESUME {QUERY};"}).status, connect.put("/connectors/a.sink/resume").status], [403, 403])
         eventually("the directory", lambda: self.statuses("bob") == {200})
         for name, arguments, words in (("eve", (), "User:eve needs"), ("admin", ("--to", "User:eve"), "User:eve needs"),
-                                       ("admin", ("--to", "User:ann"), "Neither the directory"), ("bob", ("--to", "User:cat"), "ALTER on the cluster")):
+                                       ("admin", ("--to", "User:ann"), "neither in the LDAP directory"), ("bob", ("--to", "User:cat"), "ALTER on the cluster")):
             for code, text in self.hand_over(name, *arguments):
                 self.assertEqual((code, words in text), (1, True), text)
         self.assertEqual(lines_in(f"{company.files}/a.sink/out"), before)
