@@ -29,15 +29,15 @@ std::set<std::string> topics_of(const std::vector<Move>& moves) {
 }
 
 std::unexpected<admin::Error> changed_by_others(const PartitionName& partition) {
-  return final_error(
-      fmt::format("Somebody else has changed or cancelled the assignment of {}; make a new plan", partition.text()));
+  return final_error(fmt::format("The assignment of {} was changed or cancelled by another client; make a new plan",
+                                 partition.text()));
 }
 
 std::unexpected<admin::Error> no_room(const Move& move, const std::map<NodeId, std::int64_t>& rooms) {
   const NodeId broker = std::ranges::min(move.added(), {}, [&](NodeId id) { return rooms.at(id); });
-  return final_error(
-      fmt::format("A disk of broker {} could pass the limit with {} ({}), so no more is moved; make a new plan", broker,
-                  move.partition.text(), bytes_text(move.bytes)));
+  return final_error(fmt::format(
+      "A disk of broker {} could exceed the usage limit with {} ({}), so no more partitions are moved; make a new plan",
+      broker, move.partition.text(), bytes_text(move.bytes)));
 }
 
 }  // namespace
@@ -136,7 +136,9 @@ io::Task<admin::Status> Execution::watch_destinations(const RunningMoves& runnin
     const auto planned = std::ranges::find(batch_, each.move.partition, &Move::partition);
     if (planned != batch_.end() && planned->to == each.move.to) own.push_back(each);
   }
-  if (own.empty()) co_return dead_destination(*dead, "Reassignments of others wait for it. Start or drain the broker");
+  if (own.empty())
+    co_return dead_destination(*dead,
+                               "Reassignments started by other clients are waiting for it. Start or drain the broker");
   for (const RunningMove& each : own) cancelled_.insert(each.move.partition);
   remaining_.clear();
   ending_ = dead_destination(*dead, "The moves onto it are cancelled. Start or drain the broker, then make a new plan");
@@ -224,7 +226,7 @@ io::Task<std::map<NodeId, std::int64_t>> Execution::measure_rooms() {
 io::Task<admin::Status> Execution::start_batch() {
   const std::map<NodeId, std::int64_t> rooms = co_await measure_rooms();
   if (const auto dead = absences_.update(progress_.unavailable, client_.cluster->reactor().now()))
-    co_return dead_destination(*dead, "No more is moved. Start or drain the broker, then make a new plan");
+    co_return dead_destination(*dead, "No more partitions are moved. Start or drain the broker, then make a new plan");
   if (!progress_.unavailable.empty()) co_return admin::Status();
   batch_ = take_batch(remaining_, throttle_, rooms);
   if (batch_.empty()) co_return no_room(remaining_[0], rooms);

@@ -73,9 +73,10 @@ io::Task<admin::Status> cancel_moves(admin::Client client, RunningMoves moves) {
     if (each.can_be_cancelled) {
       targets[{name.topic, name.index}] = std::nullopt;
     } else if (status) {
-      status = final_error(fmt::format(
-          "The reassignment of {} goes on: none of its former replicas is in sync, so going back could lose records.",
-          name.text()));
+      status =
+          final_error(fmt::format("The reassignment of {} continues: none of its former replicas is in sync, so "
+                                  "cancelling it could lose records.",
+                                  name.text()));
     }
   }
   if (targets.empty()) co_return status;

@@ -37,7 +37,7 @@ constexpr SettingKey setting_keys[] = {
      {"0"}},
     {"bootstrap.servers"},
     {"buffer.memory"},
-    {"buffer.memory.allocation.strategy", "this client has only one strategy"},
+    {"buffer.memory.allocation.strategy", "this client supports only one strategy"},
     {"check.crcs"},
     {"client.dns.lookup", "all addresses of a name are tried", {"use_all_dns_ips"}},
     {"client.id"},
@@ -73,7 +73,7 @@ constexpr SettingKey setting_keys[] = {
     {"max.poll.interval.ms"},
     {"max.poll.records"},
     {"max.request.size"},
-    {"metadata.cluster.check.enable", "this client does not name the cluster and node that it expects", {"false"}},
+    {"metadata.cluster.check.enable", "this client does not send the expected cluster ID and node ID", {"false"}},
     {"metadata.max.age.ms"},
     {"metadata.max.idle.ms"},
     {"metadata.recovery.rebootstrap.trigger.ms"},
@@ -153,9 +153,9 @@ std::string similar_setting(std::string_view key) {
 std::optional<std::string> unknown_setting(std::string_view key) {
   if (is_security_key(key) || find_setting_key(key) != nullptr) return std::nullopt;
   if (is_share_group_key(key))
-    return fmt::format("{} is no client setting. Set it for the group with kafka-configs --alter --group", key);
+    return fmt::format("{} is not a client setting. Set it for the group with kafka-configs --alter --group", key);
   const std::string similar = similar_setting(key);
-  return similar.empty() ? fmt::format("No client of Kafka has a setting {}", key)
+  return similar.empty() ? fmt::format("{} is not a known Kafka client setting", key)
                          : fmt::format("There is no setting {}. Did you mean {}?", key, similar);
 }
 

@@ -129,8 +129,7 @@ void Consumer::start_at(const GroupPartition& partition, const CommittedOffset& 
     buffer_.push_error(
         partition,
         {.kind = ConsumerError::Kind::no_offset,
-         .text = to_text(partition) +
-                 " has no committed offset, and auto.offset.reset=none: seek to where reading should begin"});
+         .text = to_text(partition) + " has no committed offset, and auto.offset.reset=none: seek to a start offset"});
   }
 }
 

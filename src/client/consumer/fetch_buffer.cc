@@ -20,9 +20,9 @@ OffsetToCommit to_commit(const FetchPosition& position) {
 
 ConsumerError corrupt_batch_error(const GroupPartition& partition, Offset offset) {
   return {.kind = ConsumerError::Kind::corrupt,
-          .text = fmt::format(
-              "The record batch of partition {} at offset {} is corrupt: let another replica lead, or seek past it",
-              to_text(partition), offset),
+          .text = fmt::format("The record batch of partition {} at offset {} is corrupt: elect another replica as "
+                              "leader, or seek past the batch",
+                              to_text(partition), offset),
           .cause = ClientError::of(api::ErrorCode::corrupt_message)};
 }
 

@@ -17,8 +17,8 @@ constexpr std::int64_t transaction_problem_ms = 900'000;
 constexpr std::int64_t sync_advice_us = 100'000;
 constexpr std::int64_t sync_problem_us = 500'000;
 
-constexpr Rule cpu_throttled{advice_only, "cpu_throttled", "Brokers that their CPU quota throttles",
-                             "Their requests and syncs wait meanwhile. Raise the CPU limit of the container or "
+constexpr Rule cpu_throttled{advice_only, "cpu_throttled", "Brokers that are throttled by their CPU quota",
+                             "Throttling delays their requests and disk syncs. Raise the CPU limit of the container or "
                              "service, or reduce the load."};
 
 struct StateTopic {
@@ -78,22 +78,23 @@ void check_transaction(const Observation& seen, const OpenTransaction& open, Hea
   if (open.is_ending) {
     report(health,
            {severity, "open_transaction", blocked_readers_text,
-            "Its coordinator is ending it. If this lasts, check that its partitions have enough in-sync replicas."},
+            "The coordinator is completing the transaction. If this persists, check that its partitions have enough "
+            "in-sync replicas."},
            describe(open));
     return;
   }
   if (!open.id.empty()) {
     const Rule rule{severity, "open_transaction", blocked_readers_text,
-                    "Let its application commit or restart, or wait for its transaction.timeout.ms. If the application "
-                    "is gone for good, abort it, which discards its records:"};
+                    "Let the application commit or restart, or wait for its transaction.timeout.ms. If the application "
+                    "will not run again, abort the transaction, which discards its records:"};
     add_command(report(health, rule, describe(open)), seen, "transactions",
                 "forceTerminateTransaction --transactionalId=" + shell_word(open.id));
     return;
   }
   // Never a problem: the user may just not see the id, and a record's timestamp may be old.
   const Rule rule{advice_only, "unknown_transaction", blocked_readers_text,
-                  "No coordinator lists it for you. If you may describe all transactional ids, it is hanging and will "
-                  "never end. Only then abort it, which discards its records:"};
+                  "No coordinator lists this transaction. If you are authorized to describe all transactional ids, it "
+                  "is hanging and will never end. Only then abort it, which discards its records:"};
   const BlockedPartition& blocked = open.partitions.front();
   add_command(report(health, rule, describe(open)), seen, "transactions",
               fmt::format("abort --topic={} --partition {} --start-offset {}", shell_word(blocked.partition.topic),
@@ -104,8 +105,8 @@ void check_sync_time(NodeId broker, const admin::DescribedDirectory& directory, 
   if (directory.code != api::ErrorCode::none || directory.recent_sync_us < sync_advice_us) return;
   const Rule rule{directory.recent_sync_us >= sync_problem_us ? Status::degraded : advice_only, "slow_disks",
                   "Log directories with slow syncs",
-                  "Writes to their partitions wait that long. Check the disk, its limits of IOPS and throughput, and "
-                  "other programs that use it. highwater top shows whether one client causes the load."};
+                  "Each sync delays the writes to their partitions. Check the disk, its IOPS and throughput limits, "
+                  "and other programs that use it. highwater top shows whether one client causes the load."};
   report(health, rule, fmt::format("{} on broker {} ({} ms)", directory.path, broker, directory.recent_sync_us / 1000));
 }
 

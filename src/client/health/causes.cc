@@ -27,25 +27,25 @@ CauseText text_of(Cause cause) {
               "If another replica has the records, it recovers from that one. Otherwise stop the broker and run, "
               "with --backup DIR if you have one: highwater accept-loss -c CONFIG TOPIC-N (or --all)"};
     case Cause::disk_stalled:
-      return {"disk_stalled", "The disk completes no writes", "Check the disk. Writes resume when it responds."};
+      return {"disk_stalled", "Writes to the disk are stalled", "Check the disk. Writes resume when it responds."};
     case Cause::disk_full:
       return {"disk_full", "The disk is full, or has only its reserve left",
-              "To lose nothing, remove other files such as backups from the disk, add space, move partitions, or make "
-              "the uploads of tiered topics work. Otherwise "
-              "delete a topic, or lower a retention or delete records, which frees whole segments only."};
+              "To keep all records, remove other files such as backups from the disk, add space, move partitions, or "
+              "fix the uploads of tiered topics. Otherwise delete a topic, or lower a retention or delete records, "
+              "which frees whole segments only."};
     case Cause::log_offline:
       return {"log_offline", "The broker cannot use the log", "Search the broker's log for the partition's name."};
     case Cause::no_good_copy:
-      return {"no_good_copy", "A segment is damaged, and no replica that runs has a good copy",
+      return {"no_good_copy", "A segment is damaged, and no running replica has an intact copy",
               "Start the other replicas, or stop the broker and run, with --backup DIR if you have one: highwater "
               "accept-loss -c CONFIG TOPIC-N"};
     case Cause::under_repair:
       return {"under_repair", "A segment is damaged and is being repaired",
-              "If this lasts, the broker's log says why the repair is postponed."};
+              "If this persists, the broker's log says why the repair is postponed."};
     case Cause::leader_not_ready:
-      return {
-          "leader_not_ready", "The leader refuses requests",
-          "It may still be opening the log. If this lasts, check that it reaches the controller and its followers."};
+      return {"leader_not_ready", "The leader refuses requests",
+              "The leader may still be opening the log. If this persists, check that it can reach the controller and "
+              "its followers."};
     case Cause::replica_behind:
       return {"replica_behind", "A replica is out of sync",
               "Wait until it has caught up. If it does not, read its broker's log and check replication throttles."};
@@ -55,34 +55,37 @@ CauseText text_of(Cause cause) {
               "kafka-leader-election --election-type unclean"};
     case Cause::remote_records_missing:
       return {"remote_records_missing", "Records are missing from the remote store, or from the leader's view of it",
-              "The leader's log names them. Check its store settings and mounts, and put lost objects back. If the "
-              "topic was deleted after the backup that you have restored, its objects went with it: put them back from "
-              "the bucket's older versions, or delete it again. For lost metadata or a lost disk, run: highwater "
-              "tiered restore --take-over, and after a restore add --all"};
+              "The leader's log names the missing records. Check its remote storage settings and mounts, and restore "
+              "lost objects. If the topic was deleted after the backup that you have restored, its objects were "
+              "deleted too: restore them from the bucket's older versions, or delete the topic again. For lost "
+              "metadata or a lost disk, run: highwater tiered restore --take-over, and after a restore add --all"};
     case Cause::remote_read_fails:
       return {"remote_read_fails", "The leader cannot read records in the remote store",
-              "Its log names the object and the cause. Copy archived objects back to a readable storage class, give "
-              "all brokers the key pairs of all, restore damaged objects, or check the store and the credentials."};
+              "The leader's log names the object and the cause. Copy archived objects back to a readable storage "
+              "class, give every broker all encryption key pairs, restore damaged objects, or check the store and the "
+              "credentials."};
     case Cause::objects_inaccessible:
       return {"objects_inaccessible", "A replica cannot read remote objects, so it keeps its local segments",
-              "The broker's log names the object and the cause. Give all brokers the key pairs of all, or copy "
+              "The broker's log names the object and the cause. Give every broker all encryption key pairs, or copy "
               "archived objects back to a readable storage class."};
     case Cause::other_store:
-      return {"other_store", "The broker's remote store is not the cluster's, so its disks fill",
-              "Give all brokers the same store and prefix, and check that shares are mounted. The broker's log names "
-              "an object that it misses."};
+      return {"other_store", "The broker uses a different remote store than the cluster, so its disks fill up",
+              "Give all brokers the same store and prefix, and check that network shares are mounted. The broker's log "
+              "names a missing object."};
     case Cause::objects_missing:
-      return {"objects_missing", "Remote objects are missing or damaged, so the broker may have the last copy",
-              "The broker's log names them. Restore them, or make that broker the leader, which uploads them again. "
-              "If it is no replica any more, save the folder that its log names before you retire it."};
+      return {
+          "objects_missing", "Remote objects are missing or damaged, so the broker may have the last copy",
+          "The broker's log names the objects. Restore them, or make that broker the leader, which uploads them again. "
+          "If it is no longer a replica, save the directory that its log names before you remove the broker."};
     case Cause::second_writer:
-      return {"second_writer", "The remote store has objects that were never recorded, so deletions have stopped",
+      return {"second_writer",
+              "The remote store has objects that are not in the cluster's metadata, so deletions have stopped",
               "Stop the copy of this cluster that uses the store, and remove the claims and segments that the broker's "
               "log names. After a loss of metadata or a restore, run instead: highwater tiered restore --take-over, "
               "and after a restore add --all"};
     case Cause::store_failing:
       return {"store_failing",
-              "Requests to the remote store keep failing: disks fill, or what a restore needs is not saved",
+              "Requests to the remote store keep failing: disks fill up, or data that a restore needs is not saved",
               "The broker's log has the cause. Check the store, its credentials and __remote_log_metadata."};
   }
   std::unreachable();

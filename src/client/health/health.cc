@@ -24,53 +24,54 @@ constexpr Rule under_replicated{
     Status::degraded, "under_replicated", "Partitions with a replica out of sync",
     "Start any broker that is down, repair any faulty disk, and wait until the replicas have caught up."};
 constexpr Rule replicas_damaged{Status::degraded, "replicas_damaged", "Followers whose log is damaged or incomplete",
-                                "They recover from the other replicas. If this lasts, read their brokers' logs."};
+                                "They recover from the other replicas. If this persists, read their brokers' logs."};
 constexpr Rule logs_unchecked{Status::degraded, "logs_unchecked",
                               "Logs that their broker has not checked since its start",
                               "Wait: it opens them in the background, and at once when a client needs one."};
-constexpr Rule tiering_faults{Status::degraded, "tiered_storage", "Replicas with a fault of tiered storage"};
+constexpr Rule tiering_faults{Status::degraded, "tiered_storage", "Replicas with a tiered storage error"};
 constexpr Rule dead_letters_stuck{
     Status::degraded, "dead_letters_stuck",
     "Partitions whose dead letters cannot be written, which stalls share groups",
-    "The broker's log names the group and the obstacle. To check the group's settings, run: highwater group show"};
+    "The broker's log names the group and the cause. To check the group's settings, run: highwater group show"};
 constexpr Rule brokers_down{Status::degraded, "brokers_down", "Brokers that are down",
-                            "Start them. If one was removed for good, run: kafka-cluster unregister"};
+                            "Start them. If one was removed permanently, run: kafka-cluster unregister"};
 constexpr Rule brokers_unreachable{Status::degraded, "brokers_unreachable", "Brokers that do not respond",
                                    "Check their processes, their disks and the network to their advertised addresses."};
 constexpr Rule voters_behind{Status::degraded, "controllers_behind", "Controllers that are down or behind",
                              "Start them, or check their metadata disks and their network."};
 constexpr Rule voters_missing{
     Status::degraded, "controllers_not_voting",
-    "Controllers that do not vote, so the failure of one voter stops the cluster",
+    "Controllers that are not voters, so the failure of one voter stops the cluster",
     "On each of them, run: highwater metadata-quorum --bootstrap-server HOST:9092 --command-config NODE.properties "
     "add-controller. If one was removed on purpose, stop it or take controller out of its process.roles."};
 constexpr Rule voters_not_added{voters_missing.severity, voters_missing.code, voters_missing.summary,
                                 "If one was removed on purpose, stop it or take controller out of its process.roles. "
                                 "Otherwise run add-controller on each, or:"};
 constexpr Rule voters_replaced{
-    Status::degraded, voters_behind.code, "Controllers that run on a new disk, and so have no vote",
+    Status::degraded, voters_behind.code, "Controllers that run on a new disk, and so are not voters",
     "If the former voter still has its disk, stop the duplicate and start that one. Otherwise replace it. "
     "Run add-controller on the controller's host, with its file as NODE.properties:"};
 constexpr Rule combined_voters_replaced{
     voters_replaced.severity, voters_replaced.code, voters_replaced.summary,
     "If the former voter still has its disk, stop the duplicate and start that one. Otherwise replace it:"};
-constexpr Rule duplicate_node_id{advice_only, "duplicate_node_id", "Controllers whose node.id a second node uses",
+constexpr Rule duplicate_node_id{advice_only, "duplicate_node_id",
+                                 "Controllers whose node.id is also used by another node",
                                  "Stop the newer node, and give it an id of its own. The voter itself is running."};
 constexpr Rule log_dirs_offline{Status::degraded, "log_dirs_offline", "Log directories that have failed",
                                 "Repair or replace the disks, and restart their brokers."};
-constexpr Rule log_dirs_stalled{Status::degraded, "log_dirs_stalled", "Log directories that complete no writes",
+constexpr Rule log_dirs_stalled{Status::degraded, "log_dirs_stalled", "Log directories with stalled writes",
                                 "Check the disks."};
 constexpr Rule disks_full{Status::degraded, "disks_almost_full", "Log directories that are at least 90 % full",
-                          "To lose nothing, add space, move partitions, or make the uploads of tiered topics work. "
+                          "To keep all records, add space, move partitions, or fix the uploads of tiered topics. "
                           "Otherwise delete a topic or records, or lower a retention."};
 constexpr Rule restore_unfinished{
     Status::degraded, "restore_unfinished", "Topics whose restore has not finished",
     "Unless it is still running, repeat highwater tiered restore or highwater topic restore with the same options."};
 constexpr Rule tls_stores_refused{
-    Status::degraded, "tls_stores_refused", "Listeners that refused new TLS stores, so their node may not start again",
+    Status::degraded, "tls_stores_refused", "Listeners that rejected new TLS stores, so their node may fail to restart",
     "The node's log says why. Correct the key store or trust store, or put the previous one back."};
 constexpr Rule state_unknown{Status::degraded, "state_unknown", "Checks that failed, so the state is unknown",
-                             "Run the command again. If this lasts, read the brokers' logs."};
+                             "Run the command again. If this persists, read the brokers' logs."};
 
 bool has(const admin::Replicas& nodes, NodeId node) { return std::ranges::find(nodes, node) != nodes.end(); }
 
@@ -358,7 +359,7 @@ void check_stores(const admin::Results<NodeId, std::vector<std::string>>& refuse
 void check_missing_voters(const Observation& seen, std::int64_t leader_time, Health& health) {
   const std::size_t voters = seen.quorum->voters.size();
   if (tolerates_failure(voters)) return;
-  if (seen.are_roles_unknown) health.skipped.insert("controllers that do not vote");
+  if (seen.are_roles_unknown) health.skipped.insert("controllers that are not voters");
   std::set<NodeId> missing;
   for (const admin::QuorumReplica& observer : seen.quorum->observers) {
     // A leader lists an observer for five minutes after its last fetch.
@@ -550,7 +551,7 @@ void add_controllers(const ControllerObservation& seen, Health& health) {
   } else if (!seen.cluster) {
     report(health, state_unknown, "TLS stores of the controllers");
   } else if (seen.cluster->id != health.cluster_id) {
-    report(health, state_unknown, fmt::format("the named controllers are of the cluster {}", seen.cluster->id));
+    report(health, state_unknown, fmt::format("the named controllers belong to cluster {}", seen.cluster->id));
   } else {
     check_stores(seen.refused_stores, "controller", health);
   }

@@ -15,7 +15,7 @@ constexpr std::int64_t production_sync_max_us = 50'000;
 constexpr std::int64_t clock_difference_max_ms = 5000;
 
 constexpr Rule few_open_files{
-    advice_only, "open_file_limit", "Brokers that may open fewer than 100000 files",
+    advice_only, "open_file_limit", "Brokers with a limit of fewer than 100000 open files",
     "Raise the hard limit (LimitNOFILE in systemd, --ulimit nofile in Docker), and restart them."};
 constexpr Rule little_memory{advice_only, "memory_limit", "Brokers with less than 1 GiB of memory",
                              "Give them more, and restart them. The page cache counts against a container's limit."};
@@ -24,7 +24,7 @@ constexpr Rule volatile_storage{advice_only, "file_system",
                                 "Put log.dirs on a persistent volume with XFS or ext4."};
 constexpr Rule unusual_storage{
     advice_only, "file_system", "Log directories that are not on XFS or ext4",
-    "Use one of these. On others, syncs, locks or the disk reserve may not work as expected."};
+    "Use XFS or ext4. On other file systems, syncs, locks or the disk reserve may not work as expected."};
 constexpr Rule long_syncs{advice_only, "sync_time", "Log directories whose syncs take 50 ms or more",
                           "Each acknowledgement waits for a sync. Use faster disks, or raise their IOPS."};
 constexpr Rule clocks_differ{advice_only, "clocks_differ", "The brokers' clocks differ",

@@ -24,15 +24,16 @@ void check_hidden(const Observation& seen, NodeId broker, const admin::ConfigEnt
                   file->name == entry.name ? *file->value : file->name + '=' + *file->value, broker);
   // The cluster stores this key by itself at its first start. Any other value was stored by an operator.
   if (entry.name == min_isr_key && whole_number<int>(*file->value) > whole_number<int>(*stored)) {
-    constexpr Rule rule{advice_only, "setting_hidden", "A stored setting overrides the file",
-                        "Store the file's value:"};
+    constexpr Rule rule{advice_only, "setting_hidden", "A dynamic broker setting overrides the properties file",
+                        "Set the dynamic value to that of the file:"};
     add_command(report(health, rule, subject), seen, "configs",
                 fmt::format("--alter --entity-type brokers {} --add-config {}={}",
                             is_own ? fmt::format("--entity-name {}", broker) : "--entity-default", min_isr_key,
                             shell_word(*file->value)));
   } else if (seen.options.depth == Depth::production) {
-    constexpr Rule rule{advice_only, "setting_hidden", "A stored setting overrides the file",
-                        "Correct the file before the next restart, or change the stored value with highwater configs."};
+    constexpr Rule rule{
+        advice_only, "setting_hidden", "A dynamic broker setting overrides the properties file",
+        "Correct the file before the next restart, or change the dynamic value with highwater configs."};
     report(health, rule, subject);
   }
 }
@@ -109,12 +110,13 @@ void check_topic(const Observation& seen, const admin::TopicDescription& topic, 
   };
   if (number_of(entries, min_isr_key) == 1U && !topic.partitions.empty() &&
       topic.partitions.front().replicas.size() >= 3)
-    advise({advice_only, "min_isr_one", "Topics on which one replica may acknowledge acks=all", "Require two:"},
+    advise({advice_only, "min_isr_one", "Topics on which one replica may acknowledge acks=all",
+            "Require two in-sync replicas:"},
            *find_setting(entries, min_isr_key), "2");
   if (const auto* unclean = find_setting(entries, "unclean.leader.election.enable");
       unclean != nullptr && unclean->value == "true")
     advise({advice_only, "unclean_election", "Topics that may elect a leader which lacks acknowledged records",
-            "Unless availability matters more, turn that off:"},
+            "Unless availability matters more, disable unclean leader election:"},
            *unclean, "false");
 }
 

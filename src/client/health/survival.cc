@@ -106,14 +106,14 @@ void check_survival(const Observation& seen, Health& health) {
   const Domains nodes{
       .quorum = {advice_only, "node_loss_stops_quorum", "The loss of one node would stop the controllers",
                  "Run three controllers, and make each a voter."},
-      .partitions = {advice_only, "node_loss_stops_topics", "Topics that the loss of one node would stop",
+      .partitions = {advice_only, "node_loss_stops_topics", "Topics that the loss of one node would make unavailable",
                      "Run at least three brokers, and keep more replicas in sync than min.insync.replicas."}};
   result.survives_node_loss = SurvivalCheck(seen, nodes, health).run();
 
   Domains racks{
       .quorum = {advice_only, "rack_loss_stops_quorum", "The loss of one rack would stop the controllers",
                  "Spread the voters over three racks."},
-      .partitions = {advice_only, "rack_loss_stops_topics", "Topics that the loss of one rack would stop",
+      .partitions = {advice_only, "rack_loss_stops_topics", "Topics that the loss of one rack would make unavailable",
                      "Run brokers in three racks, and spread the replicas over them with highwater balance."}};
   for (const admin::Node& node : seen.cluster.nodes)
     if (node.rack && !node.rack->empty()) racks.names[node.id] = "rack " + *node.rack;

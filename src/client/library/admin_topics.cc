@@ -133,7 +133,7 @@ Result<void> Admin::delete_topic(const std::string& name) {
 }
 
 Result<void> Admin::add_partitions(const std::string& topic, std::int32_t total) {
-  return body_->run(fmt::format("Giving topic '{}' {} partitions", topic, total),
+  return body_->run(fmt::format("Increasing topic '{}' to {} partitions", topic, total),
                     admin::create_partitions(body_->handle(), topic, total));
 }
 

@@ -109,7 +109,7 @@ Result<void> Admin::set_scram_password(const std::string& user, const std::strin
                                        const std::string& password, std::int32_t iterations) {
   const auto known = crypto::scram_mechanism(std::string_view(mechanism));
   if (!known) return unknown_mechanism(mechanism);
-  if (iterations < 1) return error_of(Error::Kind::config, "SCRAM needs at least one iteration; Kafka wants 4096");
+  if (iterations < 1) return error_of(Error::Kind::config, "SCRAM needs at least one iteration; Kafka requires 4096");
   return body_->run(fmt::format("Setting the password of user '{}'", user),
                     admin::alter_scram(body_->handle(), user, {admin::scram_password(*known, password, iterations)}));
 }

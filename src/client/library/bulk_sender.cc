@@ -38,7 +38,8 @@ BulkSend::BulkSend(std::span<const Record> records, BadRecord policy, std::funct
 
 BulkSend::~BulkSend() {
   for (std::size_t i = 0; done_ && i < is_settled_.size(); ++i)
-    if (!is_settled_[i]) settle(i, error_of(Error::Kind::closed, "The producer was closed before it took the record"));
+    if (!is_settled_[i])
+      settle(i, error_of(Error::Kind::closed, "The producer was closed before it accepted the record"));
 }
 
 void BulkSend::settle(std::size_t index, Result<Delivered> result) {

@@ -58,8 +58,8 @@ Error failed(link::LinkError error, std::string_view what) {
   switch (error) {
     case unreachable:
       return {.kind = Error::Kind::unreachable,
-              .text = fmt::format("{}: no broker can be reached. Is the server running, and bootstrap.servers right?",
-                                  what)};
+              .text = fmt::format(
+                  "{}: no broker can be reached. Check bootstrap.servers, and that the brokers are running", what)};
     case disconnected:
       return {.kind = Error::Kind::unreachable,
               .text = fmt::format("{}: the broker closed the connection before it answered", what),
@@ -70,8 +70,8 @@ Error failed(link::LinkError error, std::string_view what) {
               .maybe_done = true};
     case malformed:
       return {.kind = Error::Kind::damaged,
-              .text = fmt::format("{}: the server does not answer as Kafka does. Is it a port for TLS, or another "
-                                  "program's?",
+              .text = fmt::format("{}: the server does not respond with the Kafka protocol. The port may require TLS "
+                                  "or belong to another program",
                                   what),
               .maybe_done = true};
     case unsupported:
@@ -82,7 +82,7 @@ Error failed(link::LinkError error, std::string_view what) {
     case busy:
       break;
   }
-  return {.kind = Error::Kind::unreachable, .text = fmt::format("{}: too many requests wait already", what)};
+  return {.kind = Error::Kind::unreachable, .text = fmt::format("{}: too many requests are already waiting", what)};
 }
 
 Error failed(const client::ClientError& error, std::string_view what) {

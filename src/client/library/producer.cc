@@ -31,7 +31,7 @@ namespace {
 constexpr Milliseconds forever = Milliseconds::max();
 constexpr std::size_t headers_on_the_stack = 8;
 constexpr const char* transaction_ending =
-    "The transaction is ending: finish its commit or abort, then begin_transaction()";
+    "The transaction is ending: finish its commit or abort, then call begin_transaction()";
 
 records::Nullable nullable(const std::optional<std::string_view>& text) {
   return text ? records::Nullable::of(as_bytes(*text)) : records::Nullable::none();
@@ -43,7 +43,7 @@ Error delivery_error(const client::DeliveryReport& report) {
     error = {.kind = Error::Kind::closed, .text = "The producer was closed before the record was delivered"};
   } else if (report.code == api::ErrorCode::none) {
     error = {.kind = Error::Kind::timed_out,
-             .text = "The record was not delivered within delivery.timeout.ms: no broker took it"};
+             .text = "The record was not delivered within delivery.timeout.ms: no broker acknowledged it"};
   } else if (report.code == api::ErrorCode::operation_not_attempted) {
     error.text = "The record was not sent: its transaction had failed, or was aborted";
   } else if (report.code == api::ErrorCode::network_exception) {
@@ -137,7 +137,8 @@ class ProducerBody {
 
 Result<void> ProducerBody::send(const Record& record, OnDelivery done) {
   if (!options_.transactions.id.empty() && !in_transaction_)
-    return error_of(Error::Kind::config, "With a transactional.id, records need a transaction: begin_transaction()");
+    return error_of(Error::Kind::config,
+                    "With a transactional.id, records need a transaction: call begin_transaction()");
   // Other threads could delay the end forever. Delivery callbacks may add records until all are delivered.
   if (ending_ && !is_loop()) return error_of(Error::Kind::config, transaction_ending);
   std::array<records::Header, headers_on_the_stack> few;
@@ -207,8 +208,10 @@ Result<void> ProducerBody::append(const Record& record, const records::NewRecord
 
 Result<void> ProducerBody::wait_for_topic(std::string_view topic) {
   if (is_loop())
-    return error_of(Error::Kind::config,
-                    fmt::format("OnDelivery may only send to topics that the producer knows: not yet to '{}'", topic));
+    return error_of(
+        Error::Kind::config,
+        fmt::format("OnDelivery may only send to topics whose metadata the producer has; it has none for '{}' yet",
+                    topic));
   return ask(fmt::format("Looking for topic '{}'", topic),
              [topic](client::Producer& producer) { return producer.wait_for_topic(std::string(topic)); });
 }
@@ -226,7 +229,7 @@ Result<void> ProducerBody::wait_for_memory(std::size_t bytes) {
 }
 
 Result<void> ProducerBody::flush(Milliseconds limit) {
-  if (is_loop()) return error_of(Error::Kind::config, "OnDelivery must not wait: flush elsewhere");
+  if (is_loop()) return error_of(Error::Kind::config, "OnDelivery must not block: call flush() outside the callback");
   const std::uint64_t generation = accumulator_.begin_flush();
   wake_producer();
   if (wait_for_progress(limit, [&] { return accumulator_.is_flushed(generation); })) return {};
@@ -236,8 +239,9 @@ Result<void> ProducerBody::flush(Milliseconds limit) {
 
 Result<void> ProducerBody::check_transactions() {
   if (options_.transactions.id.empty())
-    return error_of(Error::Kind::config, "Transactions need a name for the producer: set transactional.id");
-  if (is_loop()) return error_of(Error::Kind::config, "OnDelivery must not wait: end transactions elsewhere");
+    return error_of(Error::Kind::config, "Transactions need a transactional ID: set transactional.id");
+  if (is_loop())
+    return error_of(Error::Kind::config, "OnDelivery must not block: end transactions outside the callback");
   return {};
 }
 
@@ -289,7 +293,7 @@ Result<void> ProducerBody::send_offsets(const CommittedOffsets& offsets, const M
 Result<void> ProducerBody::end_transaction(client::Transactions::End end) {
   if (const Result<void> checked = check_transactions(); !checked) return checked;
   const bool commits = end == client::Transactions::End::commit;
-  if (!in_transaction_) return error_of(Error::Kind::config, "No transaction is open: begin_transaction()");
+  if (!in_transaction_) return error_of(Error::Kind::config, "No transaction is open: call begin_transaction()");
   ending_ = true;
   const Result<void> ended = ask(commits ? "Committing the transaction" : "Aborting the transaction",
                                  [end](client::Producer& producer) { return producer.end_transaction(end); });
@@ -298,7 +302,8 @@ Result<void> ProducerBody::end_transaction(client::Transactions::End end) {
       !commits && !ended && ended.error().code == api::wire_code(api::ErrorCode::invalid_txn_state);
   if (ended || was_committed) in_transaction_ = false;
   if (was_committed)
-    return error_of(Error::Kind::refused, "The transaction is committed: only the answer to that had been lost");
+    return error_of(Error::Kind::refused,
+                    "The transaction is already committed: only the response to the commit was lost");
   return ended;
 }
 
@@ -355,7 +360,7 @@ void Producer::send_all(std::span<const Record> records, BadRecord policy, std::
 }
 
 Result<Delivered> Producer::deliver(const Record& record) {
-  if (body_->is_loop()) return error_of(Error::Kind::config, "OnDelivery must not wait: use send()");
+  if (body_->is_loop()) return error_of(Error::Kind::config, "OnDelivery must not block: use send()");
   Result<Delivered> result;
   std::binary_semaphore done(0);
   const Result<void> taken = send(record, [&](const Result<Delivered>& delivered) {

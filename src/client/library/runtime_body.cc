@@ -21,7 +21,8 @@ constexpr std::size_t default_event_loops_max = 8;
 constexpr std::size_t pool_threads_max = 65'536;
 
 std::unexpected<Error> no_thread_left() {
-  return error_of(Error::Kind::config, "There is no thread for the client: raise the limit of processes (ulimit -u)");
+  return error_of(Error::Kind::config,
+                  "Cannot create a thread for the client: raise the limit of processes (ulimit -u)");
 }
 
 Result<void> check_options(const RuntimeOptions& options) {

@@ -29,7 +29,7 @@ std::string sentence_about(const WrongSetting& wrong) {
     case Why::too_low:
     case Why::too_high:
       return wrong.highest >= INT32_MAX
-                 ? fmt::format("{} is not a whole number from {} on", told, wrong.lowest)
+                 ? fmt::format("{} is not a whole number of at least {}", told, wrong.lowest)
                  : fmt::format("{} is not a whole number from {} to {}", told, wrong.lowest, wrong.highest);
     case Why::no_flag:
       return told + " is not true or false";
@@ -132,11 +132,11 @@ Result<ProducerSettings> read_producer_settings(const Config& config) {
   const std::string partitioner = reader.word("partitioner.class", "");
   if (!partitioner.empty() && settings.producer.partitioning != client::Partitioning::round_robin)
     reader.refuse(
-        fmt::format("partitioner.class={}: this client has Kafka's own, which needs no name, and "
-                    "RoundRobinPartitioner. A record may also name its partition",
+        fmt::format("partitioner.class={}: this client supports only the default partitioner (leave the setting unset) "
+                    "and RoundRobinPartitioner. A record may also specify its partition",
                     partitioner));
   if (reader.flag("transaction.two.phase.commit.enable", "false"))
-    reader.refuse("transaction.two.phase.commit.enable: two-phase commit is not built yet");
+    reader.refuse("transaction.two.phase.commit.enable: two-phase commit is not supported");
   if (reader.wrong()) return std::unexpected(*reader.wrong());
   return settings;
 }

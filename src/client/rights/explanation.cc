@@ -339,7 +339,8 @@ UserRights list_rights(Question question, const Facts& facts) {
       return all;
     }
     if (facts.access->policy.allow_if_no_acl)
-      all.notes.emplace_back("allow.everyone.if.no.acl.found also allows everything on what no ACL covers.");
+      all.notes.emplace_back(
+          "allow.everyone.if.no.acl.found also allows every operation on resources that have no ACL.");
   }
   const Names principals = explainer.principals_of(user);
   for (const auto& [target, rules] : facts.acls) {

@@ -65,7 +65,7 @@ class DuplicateId(NodeTest):
         def status():
             command = [BINARY, "status", "--bootstrap-server", cluster.nodes[standby].bootstrap]
             output = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE).stdout
-            return f"whose node.id a second node uses: {standby}" in output and output
+            return f"whose node.id is also used by another node: {standby}" in output and output
 
         self.assertNotIn("remove-controller", until(PATIENCE, "the note", status))
 

@@ -52,7 +52,7 @@ class Operations(DocTest):
         added = self.serve(broker).wait_ready()
         self.assertIn("Completed updating", self.shell(reconfigure))
         self.shell(remove_voter)
-        until(PATIENCE, "a report of the removed voter", lambda: "Controllers that do not vote" in self.shell(f"{status} || true"))
+        until(PATIENCE, "a report of the removed voter", lambda: "Controllers that are not voters" in self.shell(f"{status} || true"))
         self.assertEqual(roles_in(self.shell(quorum)), ["Follower", "Leader", "Observer", "Observer"])
 
         self.assertIn("Added controller 3", self.shell(re.search(r"`(highwater metadata-quorum .* add-controller)`", page)[1]))
