@@ -151,7 +151,9 @@ struct ClientTally {
     if (count > largest) client = &key;
     largest = std::max(largest, count);
   }
-  std::string text() const { return client_text(*client) + (total > largest ? ", with other ids of that host," : ""); }
+  std::string text() const {
+    return client_text(*client) + (total > largest ? ", with other client ids on that host," : "");
+  }
 };
 
 void find_short_producers(const Report& report, Findings& findings) {
@@ -166,9 +168,10 @@ void find_short_producers(const Report& report, Findings& findings) {
   }
   for (const auto& [host, tally] : hosts)
     if (tally.largest >= producers_per_client || tally.total >= producers_per_host)
-      findings.push_back({"producer per request",
-                          fmt::format("{} created {} producers that wrote little each.", tally.text(), tally.total),
-                          "Create one producer and reuse it. Each new one costs connections and broker memory."});
+      findings.push_back(
+          {"producer per request",
+           fmt::format("{} created {} producers that each wrote little data.", tally.text(), tally.total),
+           "Create one producer and reuse it. Each new one costs connections and broker memory."});
 }
 
 void find_leaving_members(const Report& report, Findings& findings) {
@@ -240,9 +243,9 @@ void find_slow_phases(const Report& report, Findings& findings) {
   std::erase_if(links, is_rare);
   for (const auto& [node, percent] : report.throttled_brokers) {
     for (auto* const delays : {&disks, &followers, &brokers}) delays->erase(node);  // they include the throttled time
-    findings.push_back({"cpu limit",
-                        fmt::format("the CPU quota of broker {} stops it for up to {} % of the time.", node, percent),
-                        "Raise the CPU limit of its container or service, or reduce its load."});
+    findings.push_back(
+        {"cpu limit", fmt::format("broker {} is throttled by its CPU quota for up to {} % of the time.", node, percent),
+         "Raise the CPU limit of its container or service, or reduce its load."});
   }
   for (const auto& [node, delays] : disks) {
     followers.erase(node);  // for the same cause

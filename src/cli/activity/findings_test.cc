@@ -131,7 +131,7 @@ TEST_CASE_FIXTURE(Workload, "a broker that its CPU quota throttles is named inst
   slow.insert(slow.end(), 3, {.node = 3, .network = second});
   slow.insert(slow.end(), 3, {.node = 1, .replication = second, .follower = 3});
   report.throttled_brokers.push_back({3, 90});
-  expect("cpu limit", "broker 3 stops it for up to 90 %");
+  expect("cpu limit", "broker 3 is throttled by its CPU quota for up to 90 %");
 }
 
 TEST_CASE_FIXTURE(Workload, "a hot partition is named with its writer, unless the others were only cut from the list") {

@@ -161,7 +161,8 @@ io::Task<admin::Result<Json>> ask_summary(admin::Client client, Duration window)
     co_return std::unexpected(first.error());
   for (const admin::Node& node : cluster->nodes)
     if (node.is_fenced) notes.push(fmt::format("Broker {} is down. See highwater status.", node.id));
-  if (activity->total.has_hidden_names) notes.push("Topics and groups that you may not describe are left out.");
+  if (activity->total.has_hidden_names)
+    notes.push("Topics and groups that you are not authorized to describe are omitted.");
   co_await add_unannounced_leaves(client, activity->total);
   const PartitionCounts counts = co_await count_partitions(client, *activity);
   Json summary = report_summary(activity->total, counts);

@@ -26,17 +26,19 @@ constexpr std::array balance_rules = {
     server_rule,
     config_rule,
     output_rule,
-    ArgumentRule{"--execute", "", Takes::nothing, Need::none, "Carry the plan out. Without this, nothing changes."},
-    ArgumentRule{"--drain", "", Takes::text, Need::none, "Empty the brokers with these ids, separated by commas."},
+    ArgumentRule{"--execute", "", Takes::nothing, Need::none,
+                 "Execute the plan. Without this option, nothing is changed."},
+    ArgumentRule{"--drain", "", Takes::text, Need::none, "Move all replicas off these brokers (comma-separated ids)."},
     ArgumentRule{"--cancel", "", Takes::nothing, Need::none,
                  "Cancel the moves that balancing has started, and remove their throttle."},
     ArgumentRule{"--throttle", "", Takes::long_integer, Need::none,
-                 "Bytes per second that a broker copies, in addition to new writes (52428800)."},
-    ArgumentRule{"--max-disk-percent", "", Takes::integer, Need::none, "How full a disk may get (90)."},
+                 "Bytes per second that a broker copies, in addition to new writes (default: 52428800)."},
+    ArgumentRule{"--max-disk-percent", "", Takes::integer, Need::none,
+                 "Maximum disk usage of a broker, in percent (default: 90)."},
     ArgumentRule{"--dead-broker-seconds", "", Takes::integer, Need::none,
-                 "How long to wait for a destination that is down (600)."},
+                 "Seconds to wait for a destination broker that is down (default: 600)."},
     ArgumentRule{"--sample-seconds", "", Takes::integer, Need::none,
-                 "How long to measure the traffic (2); 0 ignores traffic."}};
+                 "Seconds to measure the traffic (default: 2); 0 ignores traffic."}};
 constexpr ProgramRule balance_program{"highwater balance",
                                       "Spreads replicas and leaders evenly over racks and brokers.\n"
                                       "highwater balance --execute",
@@ -70,15 +72,16 @@ Outcome<BalanceOptions> read_options(const Arguments& arguments) {
                          arguments.has("--cancel"),
                          arguments.has("--throttle")};
   if (const auto seconds = arguments.integer("--dead-broker-seconds")) {
-    if (*seconds < 1) return terse("--dead-broker-seconds takes at least 1.");
+    if (*seconds < 1) return terse("--dead-broker-seconds must be at least 1.");
     options.dead_after = Duration::from_seconds(*seconds);
   }
   if (options.cancels && (options.executes || arguments.has("--drain")))
-    return terse("--cancel acts at once, and goes with neither --execute nor --drain.");
-  if (options.throttle < 1024) return terse("--throttle takes at least 1024 bytes per second.");
+    return terse("--cancel takes effect immediately and cannot be combined with --execute or --drain.");
+  if (options.throttle < 1024) return terse("--throttle must be at least 1024 bytes per second.");
   if (options.disk_percent_max < 0 || options.disk_percent_max > 100)
-    return terse("--max-disk-percent takes 0 to 100.");
-  if (options.sample_seconds < 0 || options.sample_seconds > 3600) return terse("--sample-seconds takes 0 to 3600.");
+    return terse("--max-disk-percent must be from 0 to 100.");
+  if (options.sample_seconds < 0 || options.sample_seconds > 3600)
+    return terse("--sample-seconds must be from 0 to 3600.");
   for (const std::string& list : arguments.values("--drain")) {
     for (std::size_t start = 0; start <= list.size();) {
       const std::size_t end = std::min(list.find(',', start), list.size());
@@ -156,7 +159,8 @@ Outcome<void> change_throttle(Session& session, const balance::ThrottleConfigs& 
   if (moves.empty() || edits.cluster.empty()) return {};
   const auto changed =
       session.call("incrementalAlterConfigs", balance::edit_configs(session.admin(), std::move(edits)));
-  if (changed) complain("Their throttle is now {}/s, including new writes.\n", bytes_text(rate));
+  if (changed)
+    complain("The throttle of the running reassignments is now {}/s, including new writes.\n", bytes_text(rate));
   return changed;
 }
 
@@ -324,7 +328,7 @@ Outcome<void> balance_cluster(const Target& target, const BalanceOptions& option
     if (options.drained.empty()) HW_TRY(check_brokers_are_up(session, *plan));
   }
   if (target.output == Output::table && !plan->is_empty())
-    write_out(options.executes ? "Done.\n" : "Nothing has changed. Add --execute to carry this out.\n");
+    write_out(options.executes ? "Done.\n" : "Nothing has changed. Add --execute to apply this plan.\n");
   return {};
 }
 

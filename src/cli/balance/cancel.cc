@@ -27,7 +27,7 @@ Outcome<void> cancel_balancing(const Target& target) {
     write_out(Json::object({{"cancelled", moves->size()}, {"other_reassignments", others}}).dump() + '\n');
   } else {
     say("Reassignments cancelled: {}.{}\n", moves->size(), marked.empty() ? "" : " Their throttle is removed.");
-    if (others > 0) say("Reassignments of other tools, which go on: {}.\n", others);
+    if (others > 0) say("Reassignments started by other tools, which continue: {}.\n", others);
   }
   if (const auto mode = configs->cluster.find("highwater.auto.balance");
       mode != configs->cluster.end() && mode->second == "full")

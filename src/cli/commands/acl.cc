@@ -27,11 +27,13 @@ constexpr std::array explain_rules = {
     ArgumentRule{"--group", "", Takes::text, Need::at_most_one_of, "A consumer, share or streams group."},
     ArgumentRule{"--transactional-id", "", Takes::text, Need::at_most_one_of, "A transactional ID."},
     ArgumentRule{"--cluster", "", Takes::nothing, Need::at_most_one_of, "The cluster."},
-    ArgumentRule{"--user", "", Takes::text, Need::none, "A user name. Default: everybody whom a rule names."},
-    ArgumentRule{"--operation", "", Takes::text, Need::none, "Such as Read or DescribeConfigs. Default: each."},
-    ArgumentRule{"--member-of", "", Takes::text, Need::none,
-                 "The user's groups, with commas; '\\,' is a comma in a name. Default: the directory's."},
-    ArgumentRule{"--host", "", Takes::text, Need::none, "The client's IP address. Default: any."},
+    ArgumentRule{"--user", "", Takes::text, Need::none, "A user name (default: every principal that a rule names)."},
+    ArgumentRule{"--operation", "", Takes::text, Need::none,
+                 "An operation, such as Read or DescribeConfigs (default: all operations)."},
+    ArgumentRule{
+        "--member-of", "", Takes::text, Need::none,
+        "The user's groups, comma-separated; '\\,' is a comma in a name (default: the groups in the LDAP directory)."},
+    ArgumentRule{"--host", "", Takes::text, Need::none, "The client's IP address (default: any)."},
     usage::connect_rule,
     usage::sql_rule,
     server_rule,
@@ -66,7 +68,9 @@ Outcome<bool> explain(const Arguments& arguments) {
   if (!has_resource && (!question.principal || question.operation))
     return terse("Name a resource with --topic, --group, --transactional-id or --cluster, or only a user with --user.");
   if (has_resource && (arguments.has("--connect") || arguments.has("--sql")))
-    return terse("--connect and --sql are for the work that a user owns, so leave them or the resource out.");
+    return terse(
+        "--connect and --sql list the connectors and queries that a user owns, and cannot be combined with a "
+        "resource.");
   HW_ASSIGN(const Target target, open_target(arguments));
   if (!has_resource) {
     HW_TRY(show_user(target, arguments, question));
@@ -84,7 +88,7 @@ Outcome<bool> explain(const Arguments& arguments) {
   if (target.output == Output::json) {
     write_out(json_line(Json{{"verdicts", rows}, {"notes", explanation.notes}}) + '\n');
   } else {
-    write_out(rows.empty() ? "No rule allows it to anybody.\n" : rows_text(rows, target.output));
+    write_out(rows.empty() ? "No rule allows access to any user.\n" : rows_text(rows, target.output));
     for (const std::string& note : explanation.notes) say("{}\n", shown(note));
   }
   const auto is_allowed = [](const rights::Verdict& verdict) { return verdict.answer == rights::Answer::allowed; };
@@ -125,12 +129,12 @@ int run_acl(std::span<const std::string> words) {
                   "highwater acl list --topic orders",
                   acl_list_rules()},
       CommandRule{"allow",
-                  "Add ACLs that allow. Users and resources may be repeated.\n"
-                  "highwater acl allow --user alice --consumer --topic orders --group readers",
+                  "Add Allow ACLs. Users and resources may be repeated.\nhighwater acl allow --user alice --consumer "
+                  "--topic orders --group readers",
                   acl_add_rules()},
       CommandRule{"deny",
-                  "Add ACLs that deny, whatever others allow.\n"
-                  "highwater acl deny --user bob --operation Write --topic pay. --prefixed",
+                  "Add Deny ACLs, which override Allow ACLs.\nhighwater acl deny --user bob --operation Write --topic "
+                  "pay. --prefixed",
                   acl_add_rules()},
       CommandRule{"delete",
                   "Delete the ACLs that match all options.\n"

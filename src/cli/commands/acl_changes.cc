@@ -28,8 +28,9 @@ constexpr auto acl_rules_with(Further... further) {
       ArgumentRule{"--group", "", Takes::text, Need::none, "A consumer, share or streams group."},
       ArgumentRule{"--transactional-id", "", Takes::text, Need::none, "A transactional ID."},
       ArgumentRule{"--cluster", "", Takes::nothing, Need::none, "The cluster."},
-      ArgumentRule{"--prefixed", "", Takes::nothing, Need::none, "The names are prefixes."},
-      ArgumentRule{"--operation", "", Takes::text, Need::none, "Such as Read, Write or All, with commas."},
+      ArgumentRule{"--prefixed", "", Takes::nothing, Need::none, "Treat the resource names as prefixes."},
+      ArgumentRule{"--operation", "", Takes::text, Need::none,
+                   "Comma-separated operations, such as Read, Write or All."},
       ArgumentRule{"--host", "", Takes::text, Need::none, "The client's IP address."},
       further...,
       server_rule,
@@ -41,9 +42,10 @@ constexpr auto acl_creation_rules = acl_rules_with(
     ArgumentRule{"--producer", "", Takes::nothing, Need::none, "The operations that a producer to --topic needs."},
     ArgumentRule{"--consumer", "", Takes::nothing, Need::none,
                  "The operations that a consumer of --topic in --group needs."});
-constexpr auto acl_deletion_rules = acl_rules_with(
-    ArgumentRule{"--deny", "", Takes::nothing, Need::none, "Delete the ACLs that deny, instead of those that allow."},
-    ArgumentRule{"--dry-run", "", Takes::nothing, Need::none, "Only show the ACLs."}, no_question_rule);
+constexpr auto acl_deletion_rules =
+    acl_rules_with(ArgumentRule{"--deny", "", Takes::nothing, Need::none, "Delete Deny ACLs instead of Allow ACLs."},
+                   ArgumentRule{"--dry-run", "", Takes::nothing, Need::none, "Show the ACLs without changing them."},
+                   no_question_rule);
 
 bool names_resource(const Arguments& arguments) {
   return arguments.has("--topic") || arguments.has("--group") || arguments.has("--transactional-id") ||
@@ -55,7 +57,8 @@ Outcome<Options> as_kafka_options(const Arguments& arguments, std::string_view p
   for (const ArgumentRule& rule : acl_filter_rules)
     for (const std::string& value : arguments.values(rule.name))
       if (list_items(value).empty()) return terse(fmt::format("{} is empty.", rule.name));
-  if (arguments.has("--cluster") && arguments.has("--prefixed")) return terse("--cluster has no prefix.");
+  if (arguments.has("--cluster") && arguments.has("--prefixed"))
+    return terse("--prefixed does not apply to --cluster.");
   const std::string_view side = arguments.command() == "deny" ? "deny" : "allow";
   std::vector<std::string> words{
       fmt::format("--resource-pattern-type={}", arguments.has("--prefixed") ? "prefixed" : pattern)};

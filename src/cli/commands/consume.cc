@@ -53,7 +53,8 @@ constexpr std::array option_rules = {
     registry_rule,
     server_rule,
     config_rule,
-    ArgumentRule{"--output", "-o", Takes::text, Need::none, "table (the bare values, default) or json."},
+    ArgumentRule{"--output", "-o", Takes::text, Need::none,
+                 "Output format: table, which prints only the values, or json (default: table)."},
 };
 constexpr ProgramRule program_rule{"highwater consume",
                                    "Prints the records of a topic, from its beginning until ^C.\n"
@@ -182,7 +183,7 @@ class Reader final : private client::RecordSink {
       return;
     }
     if (plan_.stops_at_end && !plan_.consumer.group) has_missed_records_ = true;
-    complain("{}{}.\n", describe(event), event.kind == partitions_added ? "; the new ones are not read" : "");
+    complain("{}{}.\n", describe(event), event.kind == partitions_added ? "; the new partitions are not read" : "");
   }
 
   // A partition is read as soon as its end is known, so one without a leader does not hold up the others.
@@ -368,8 +369,8 @@ Outcome<Plan> read_plan(const Arguments& arguments, Target& target) {
   const bool chooses_records = arguments.has("--partition") || has_start_option(arguments);
   if (chooses_records && plan.consumer.group)
     return terse(
-        "A group reads from its committed offsets, so --partition, --offset, --since and --last do not apply. To move "
-        "it, use highwater group reset.");
+        "A group reads from its committed offsets, so --partition, --offset, --since and --last do not apply. To "
+        "change its offsets, use highwater group reset.");
   plan.subscribes = plan.consumer.group || (!chooses_records && !plan.stops_at_end);
   if (plan.subscribes && !plan.stops_at_end) return plan;
   HW_ASSIGN(plan.partitions, choose_partitions(arguments, topic, found->second.leaders.size()));

@@ -175,7 +175,7 @@ Outcome<void> show(const Target& target, const ListedGroup& group) {
   HW_ASSIGN(const GroupView view, describe(*target.session, group.id));
   const std::string& dead_letter_topic = view.dead_letters.topic;
   if (const std::string problem = view.dead_letters.problem(); !problem.empty())
-    complain("No dead letter can be written: {}\n", shown(problem));
+    complain("Cannot write to the dead-letter topic: {}\n", shown(problem));
   PartitionNames partitions;
   for (const Json& row : view.rows)
     if (!row["end"].is_null())

@@ -32,14 +32,16 @@ constexpr ArgumentRule profile_name_rule{"profile", "", Takes::text, Need::requi
 constexpr std::array profile_list_rules = {output_rule};
 constexpr std::array profile_name_rules = {profile_name_rule, output_rule};
 constexpr std::array profile_show_rules = {
-    ArgumentRule{"profile", "", Takes::text, Need::none, "The name of the profile (the current one)."}, output_rule};
+    ArgumentRule{"profile", "", Takes::text, Need::none, "The name of the profile (default: the current profile)."},
+    output_rule};
 constexpr std::array profile_create_rules = {
     profile_name_rule,
-    ArgumentRule{"--bootstrap-server", "-b", Takes::text, Need::none, "HOST:PORT of its brokers, with commas."},
+    ArgumentRule{"--bootstrap-server", "-b", Takes::text, Need::none, "The brokers, as comma-separated HOST:PORT."},
     ArgumentRule{"--registry", "", Takes::text, Need::none, "The registry's URL."},
-    ArgumentRule{"--connect", "", Takes::text, Need::none, "The URL of each Connect cluster, with commas."},
-    ArgumentRule{"--sql", "", Takes::text, Need::none, "The URL of each SQL service, with commas."},
-    ArgumentRule{"--from", "", Takes::text, Need::none, "A client's properties file to copy, with TLS and the login."},
+    ArgumentRule{"--connect", "", Takes::text, Need::none, "The URL of each Connect cluster, comma-separated."},
+    ArgumentRule{"--sql", "", Takes::text, Need::none, "The URL of each SQL service, comma-separated."},
+    ArgumentRule{"--from", "", Takes::text, Need::none,
+                 "A client properties file to copy, including its TLS and login settings."},
     ArgumentRule{"--set", "", Takes::text, Need::none, "KEY=VALUE of a client setting. May be repeated."},
     ArgumentRule{"--replace", "", Takes::nothing, Need::none, "Replace the profile if it exists."},
     output_rule,
@@ -50,8 +52,7 @@ constexpr std::array profile_commands = {
                 "Save the addresses and the login of a cluster.\n"
                 "highwater profile create staging -b staging:9092 --from client.properties",
                 profile_create_rules},
-    CommandRule{"use", "Make a profile the current one; 'none' turns that off.\nhighwater profile use staging",
-                profile_name_rules},
+    CommandRule{"use", "Set the current profile; 'none' unsets it.\nhighwater profile use staging", profile_name_rules},
     CommandRule{"show", "Show a profile's file and settings, without secrets.\nhighwater profile show staging",
                 profile_show_rules},
     CommandRule{"delete", "Delete a profile.\nhighwater profile delete staging", profile_name_rules},

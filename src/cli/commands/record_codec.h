@@ -14,8 +14,9 @@
 
 namespace highwater::tools {
 
-inline constexpr ArgumentRule registry_rule{"--registry", "", Takes::text, Need::none,
-                                            "The schema registry (HIGHWATER_REGISTRY_URL, or localhost:8081)."};
+inline constexpr ArgumentRule registry_rule{
+    "--registry", "", Takes::text, Need::none,
+    "The Schema Registry URL (default: HIGHWATER_REGISTRY_URL, or localhost:8081)."};
 
 class RecordCodec {
  public:

@@ -16,10 +16,10 @@ namespace highwater::tools {
 
 // Every short verb has these.
 inline constexpr ArgumentRule server_rule{"--bootstrap-server", "-b", Takes::text, Need::none,
-                                          "A server of the cluster (the profile's, or localhost:9092)."};
-inline constexpr ArgumentRule config_rule{"--command-config", "", Takes::text, Need::none,
-                                          "A file of properties of the client."};
-inline constexpr ArgumentRule output_rule{"--output", "-o", Takes::text, Need::none, "table (default) or json."};
+                                          "The broker to connect to (default: from the profile, or localhost:9092)."};
+inline constexpr ArgumentRule config_rule{"--command-config", "", Takes::text, Need::none, "A client properties file."};
+inline constexpr ArgumentRule output_rule{"--output", "-o", Takes::text, Need::none,
+                                          "Output format: table or json (default: table)."};
 
 struct Target {
   std::unique_ptr<Session> session;

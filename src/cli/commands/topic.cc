@@ -43,8 +43,10 @@ constexpr std::array one_rules = {name_rule,   usage::connect_rule, usage::sql_r
                                   server_rule, config_rule,         output_rule};
 constexpr std::array delete_rules = {
     name_rule,
-    ArgumentRule{"--yes", "-y", Takes::nothing, Need::none, "Delete an internal or used topic without a question."},
-    ArgumentRule{"--if-unused", "", Takes::nothing, Need::none, "Fail if the topic is in use, or if that is unknown."},
+    ArgumentRule{"--yes", "-y", Takes::nothing, Need::none,
+                 "Delete an internal topic or a topic in use without asking for confirmation."},
+    ArgumentRule{"--if-unused", "", Takes::nothing, Need::none,
+                 "Fail if the topic is in use or its use cannot be determined."},
     usage::connect_rule,
     usage::sql_rule,
     usage::registry_rule,
@@ -58,7 +60,8 @@ constexpr std::array create_rules = {
                  "Number of partitions (default: the brokers' setting)."},
     ArgumentRule{"--replicas", "-r", Takes::short_integer, Need::none,
                  "Replication factor (default: the brokers' setting)."},
-    ArgumentRule{"--config", "-c", Takes::several, Need::none, "Settings: retention.ms=60000 cleanup.policy=compact."},
+    ArgumentRule{"--config", "-c", Takes::several, Need::none,
+                 "Topic settings, such as retention.ms=60000 cleanup.policy=compact."},
     server_rule,
     config_rule,
     output_rule,
@@ -66,8 +69,9 @@ constexpr std::array create_rules = {
 constexpr std::array alter_rules = {
     name_rule,
     ArgumentRule{"--partitions", "-p", Takes::integer, Need::none, "The new, larger number of partitions."},
-    ArgumentRule{"--config", "-c", Takes::several, Need::none, "Settings: retention.ms=60000 cleanup.policy=compact."},
-    ArgumentRule{"--unset", "", Takes::several, Need::none, "Keys that return to the brokers' default."},
+    ArgumentRule{"--config", "-c", Takes::several, Need::none,
+                 "Topic settings, such as retention.ms=60000 cleanup.policy=compact."},
+    ArgumentRule{"--unset", "", Takes::several, Need::none, "Settings to reset to the brokers' default."},
     no_question_rule,
     server_rule,
     config_rule,
@@ -345,7 +349,7 @@ Outcome<void> alter(const Target& target, const Arguments& arguments, const std:
   if (wanted < present)
     return terse(fmt::format("Topic '{}' has {} partitions, and none can be removed.", name, present));
   if (api::holds_platform_state(name) && wanted > present)
-    return terse(fmt::format("'{}' is an internal topic, whose owner relies on its number of partitions.", name));
+    return terse(fmt::format("'{}' is an internal topic, whose number of partitions must not change.", name));
   const ConfigResource topic{ConfigKind::topic, name};
   HW_ASSIGN(std::vector<std::string> risks, risks_of(session, topic, changes));
   if (wanted > present)

@@ -79,7 +79,7 @@ Outcome<void> show_user(const Target& target, const Arguments& arguments, const 
   const Rows owned = owned_rows(map, topics, principals);
   for (const usage::Gap& gap : map.gaps())
     if ((gap.source == "connect" || gap.source == "sql") && gap.topics.empty())
-      user.notes.push_back(fmt::format("The user may own more: {}.", gap.text));
+      user.notes.push_back(fmt::format("The list of owned objects may be incomplete: {}.", gap.text));
   if (target.output == Output::json) {
     const nlohmann::ordered_json all{{"principal", *question.principal},
                                      {"groups", user.groups},
@@ -89,8 +89,8 @@ Outcome<void> show_user(const Target& target, const Arguments& arguments, const 
     write_out(json_line(all) + '\n');
     return {};
   }
-  write_out(rights.empty() ? "No ACL decides what the user may do.\n" : rows_text(rights, Output::table));
-  write_out(owned.empty() ? "\nNothing is known that the user owns.\n" : "\n" + rows_text(owned, Output::table));
+  write_out(rights.empty() ? "No ACL applies to the user.\n" : rows_text(rights, Output::table));
+  write_out(owned.empty() ? "\nNo objects owned by the user were found.\n" : "\n" + rows_text(owned, Output::table));
   if (!user.notes.empty()) write_out("\n");
   for (const std::string& note : user.notes) say("{}\n", shown(note));
   return {};

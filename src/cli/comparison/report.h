@@ -18,7 +18,7 @@ inline constexpr ArgumentRule topic_rule{"--topic", "-t", Takes::text, Need::non
 inline constexpr ArgumentRule content_rule{"--content", "", Takes::nothing, Need::none,
                                            "Also read the copy and check its content."};
 inline constexpr ArgumentRule rate_rule{"--rate", "", Takes::long_integer, Need::none,
-                                        "Bytes per second that --content reads (33554432)."};
+                                        "Bytes per second that --content reads (default: 33554432)."};
 
 // Spaces out reads. Time in which nothing was read is not made up for.
 class RateLimit {

@@ -156,7 +156,7 @@ void Bundle::add_nodes(Session& session, const std::vector<admin::Node>& nodes) 
     if (!report) {
       const bool is_denied = report.error().is(api::ErrorCode::cluster_authorization_failed);
       add_missing(fmt::format("the version, log and metrics of broker {}", node),
-                  is_denied ? "they need ALTER on the cluster" : activity::node_failure_text(report.error()));
+                  is_denied ? "reading them needs ALTER on the cluster" : activity::node_failure_text(report.error()));
       continue;
     }
     versions_.add(std::to_string(node), report->version);

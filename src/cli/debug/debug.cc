@@ -20,7 +20,8 @@ namespace highwater::tools {
 namespace {
 
 constexpr std::array bundle_rules = {
-    ArgumentRule{"--file", "-f", Takes::text, Need::none, "The archive to create (highwater-bundle-TIME.tar.gz)."},
+    ArgumentRule{"--file", "-f", Takes::text, Need::none,
+                 "The archive to create (default: highwater-bundle-TIME.tar.gz)."},
     ArgumentRule{"--log", "", Takes::text, Need::none, "Add the end of a node's log, from a file or pipe. Repeatable."},
     ArgumentRule{"--config", "", Takes::text, Need::none, "Add a node's properties file, without secrets. Repeatable."},
     server_rule,

@@ -17,8 +17,9 @@ using Rules = std::span<const ArgumentRule>;
 
 bool is_positional(const ArgumentRule& rule) { return !rule.name.starts_with('-'); }
 
-constexpr ArgumentRule implied_profile_rule{"--profile", "", Takes::text, Need::none,
-                                            "A saved cluster, or none (HIGHWATER_PROFILE, or the current profile)."};
+constexpr ArgumentRule implied_profile_rule{
+    "--profile", "", Takes::text, Need::none,
+    "The profile to use, or none (default: HIGHWATER_PROFILE, or the current profile)."};
 constexpr ArgumentRule implied_json_rule{"--json", "", Takes::nothing, Need::none, "The same as --output json."};
 
 // The options that Highwater's own commands have without declaring them. They cannot be abbreviated, so they never make
@@ -251,7 +252,7 @@ class ArgumentReader {
     bool one_given = false;
     for (const ArgumentRule& rule : rules) {
       if (rule.need == Need::required && !arguments_.has(rule.name))
-        return is_positional(rule) ? misread("too few arguments", fmt::format("which {}?", rule.name))
+        return is_positional(rule) ? misread("too few arguments", fmt::format("missing argument: {}", rule.name))
                                    : misread(fmt::format("argument {} is required", names(rule)));
       if (rule.need == Need::one_of) one_of.push_back(names(rule));
       one_given = one_given || (rule.need == Need::one_of && arguments_.has(rule.name));

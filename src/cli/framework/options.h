@@ -39,7 +39,7 @@ using OptionRules = std::span<const OptionRule>;
 
 // Every tool has these two.
 inline constexpr OptionRule help_option{.name = "help", .meaning = "Print this help."};
-inline constexpr OptionRule version_option{.name = "version", .meaning = "Print the version of Kafka that is spoken."};
+inline constexpr OptionRule version_option{.name = "version", .meaning = "Print the supported Kafka version."};
 
 class Options {
  public:

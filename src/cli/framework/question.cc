@@ -13,7 +13,7 @@ namespace highwater::tools {
 
 Outcome<void> ask_to_go_ahead(std::string_view consequence) {
   flush_out();
-  complain("{}\nGo ahead? [y/N] ", printable(consequence));
+  complain("{}\nContinue? [y/N] ", printable(consequence));
   std::string answer;
   std::getline(std::cin, answer);
   answer = lower_case(trimmed(answer));

@@ -9,7 +9,7 @@
 namespace highwater::tools {
 
 inline constexpr ArgumentRule no_question_rule{"--yes", "-y", Takes::nothing, Need::none,
-                                               "Go ahead without a question."};
+                                               "Do not ask for confirmation."};
 
 // Asks on stderr and reads the answer from stdin. Fails unless it is yes.
 Outcome<void> ask_to_go_ahead(std::string_view consequence);

@@ -209,7 +209,9 @@ std::string Session::trouble(NodeId node, link::LinkError error) const {
   const std::string hint =
       fmt::format(" If it requires TLS or SASL, set security.protocol in the file of {}.", config_option_);
   if (error == link::LinkError::malformed)
-    return fmt::format("{} does not answer as Kafka does: is it a port for TLS, or another program's?{}", place, hint);
+    return fmt::format(
+        "{} does not respond with the Kafka protocol: the port may require TLS or belong to another program.{}", place,
+        hint);
   const link::Security& security = cluster_->options().channel.security;
   if (error == link::LinkError::disconnected && !is_told && security.tls != nullptr)
     return fmt::format("{} closed the connection: check security.protocol. The listener may {}be a PLAINTEXT listener",

@@ -24,14 +24,16 @@ constexpr std::array grow_rules = {
     server_rule,
     config_rule,
     output_rule,
-    ArgumentRule{"--execute", "", Takes::nothing, Need::none, "Carry the plan out. Without this, nothing changes."},
+    ArgumentRule{"--execute", "", Takes::nothing, Need::none,
+                 "Execute the plan. Without this option, nothing is changed."},
     ArgumentRule{"--internal-only", "", Takes::nothing, Need::none,
-                 "Only the voters, and the topics in which brokers and services keep their state."},
-    ArgumentRule{"--replicas", "", Takes::integer, Need::none, "The fewest replicas of a partition (3)."},
+                 "Add only the voters and the replicas of the internal topics of brokers and services."},
+    ArgumentRule{"--replicas", "", Takes::integer, Need::none,
+                 "Minimum number of replicas of each partition (default: 3)."},
     ArgumentRule{"--min-in-sync", "", Takes::integer, Need::none,
-                 "Raise min.insync.replicas to this (2; 1 with fewer than three replicas)."},
+                 "Raise min.insync.replicas to this value (default: 2, or 1 with fewer than three replicas)."},
     ArgumentRule{"--throttle", "", Takes::long_integer, Need::none,
-                 "Bytes per second that a broker copies, in addition to new writes (52428800)."}};
+                 "Bytes per second that a broker copies, in addition to new writes (default: 52428800)."}};
 constexpr ProgramRule grow_program{"highwater grow",
                                    "Adds the voters and replicas that a single node lacks after two others have joined "
                                    "it.\nhighwater grow -b kafka1:9092 --execute",
@@ -43,10 +45,10 @@ constexpr Duration traffic_sample = Duration::from_seconds(1);
 Outcome<GrowthGoal> read_goal(const Arguments& arguments) {
   const std::int32_t replicas = arguments.integer("--replicas").value_or(3);
   const std::int32_t in_sync = arguments.integer("--min-in-sync").value_or(replicas < 3 ? 1 : 2);
-  if (replicas < 1) return terse("--replicas takes at least 1.");
-  if (in_sync < 1 || in_sync > replicas) return terse(fmt::format("--min-in-sync takes 1 to {}.", replicas));
+  if (replicas < 1) return terse("--replicas must be at least 1.");
+  if (in_sync < 1 || in_sync > replicas) return terse(fmt::format("--min-in-sync must be from 1 to {}.", replicas));
   if (const auto throttle = arguments.long_integer("--throttle"); throttle && *throttle < 1024)
-    return terse("--throttle takes at least 1024 bytes per second.");
+    return terse("--throttle must be at least 1024 bytes per second.");
   return GrowthGoal{static_cast<std::size_t>(replicas), static_cast<std::size_t>(in_sync),
                     arguments.has("--internal-only")};
 }
@@ -146,7 +148,7 @@ Outcome<void> execute_growth(Session& session, const GrowthPlan& plan, const Gro
     HW_ASSIGN(const GrowthPlan rest, survey_and_plan(session, goal, Duration()));
     if (rest.obstacle.empty() && rest.is_empty()) return {};
   }
-  return terse("The plan was carried out, but the cluster has changed meanwhile. Run the command again.");
+  return terse("The plan was executed, but the cluster has changed in the meantime. Run the command again.");
 }
 
 Outcome<void> grow_cluster(const Arguments& arguments) {
@@ -175,8 +177,8 @@ Outcome<void> grow_cluster(const Arguments& arguments) {
   if (plan.is_empty()) {
     write_out("Nothing to add.\n");
   } else {
-    write_out(executes ? "Done. highwater balance spreads the leaders.\n"
-                       : "Nothing has changed. Add --execute to carry this out.\n");
+    write_out(executes ? "Done. To spread the leaders, run highwater balance.\n"
+                       : "Nothing has changed. Add --execute to apply this plan.\n");
   }
   return {};
 }

@@ -57,8 +57,7 @@ void plan_voters(const GrowthEvidence& evidence, GrowthPlan& plan) {
     plan.voters.clear();  // two voters would both be needed, which is worse than one
     plan.warnings.push_back(fmt::format(
         "The quorum keeps {} of {} voters, so the loss of one stops the cluster. Run three nodes with "
-        "process.roles=broker,controller, or add controllers that are no brokers with highwater metadata-quorum "
-        "add-controller.",
+        "process.roles=broker,controller, or add dedicated controllers with highwater metadata-quorum add-controller.",
         voters.size(), wanted_voters));
   }
   const bool is_static = !voters.empty() && voters.front().directory.is_zero();
@@ -76,8 +75,8 @@ std::string plan_copies(const balance::Cluster& cluster, const GrowthGoal& goal,
   }
   if (candidates.size() < goal.replicas)
     return fmt::format(
-        "{} replicas need as many brokers that run and are not cordoned, and the cluster has {}. Start the "
-        "other nodes first.",
+        "{} replicas need as many running brokers that are not cordoned, but the cluster has {}. Start the other nodes "
+        "first.",
         goal.replicas, candidates.size());
   for (const balance::Partition& partition : cluster.partitions) additions.count_existing(partition.replicas);
   for (const balance::Partition& partition : cluster.partitions) {
@@ -133,9 +132,9 @@ void warn_of_files(const GrowthEvidence& evidence, const GrowthGoal& goal, Growt
     for (const auto& [key, value] : wanted)
       if (count_setting(broker, key) < value) lines.push_back(fmt::format("{}={}", key, value));
     if (!lines.empty())
-      plan.warnings.push_back(
-          fmt::format("For topics that are created later, set in the file of node {} and restart it: {}", id,
-                      fmt::join(lines, ", ")));
+      plan.warnings.push_back(fmt::format(
+          "For topics that are created later, add these settings to the properties file of node {} and restart it: {}",
+          id, fmt::join(lines, ", ")));
   }
 }
 

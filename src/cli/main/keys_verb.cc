@@ -111,7 +111,7 @@ ExitStatus run_keys() {
   print_table(configs::Scope::broker, "Nodes", "In `server.properties`, or as `--override key=value`.");
   print_table(configs::Scope::topic, "Topics", "Per topic. A key that is not set takes the broker's value.");
   print_table(configs::Scope::group, "Groups", "Per group.");
-  print_table(configs::Scope::client_metrics, "Client metrics", "Of one subscription to metrics of clients.");
+  print_table(configs::Scope::client_metrics, "Client metrics", "Per client metrics subscription.");
   return ExitStatus::clean;
 }
 

@@ -75,7 +75,7 @@ void add_dev(CLI::App& app, DevOptions& options, Verb& verb) {
       ->check(CLI::Range(1, 9))
       ->option_text("N");
   dev->add_option("--addresses-file", options.addresses_file,
-                  "Write all addresses to this file as JSON, once everything serves")
+                  "Write all addresses to this file as JSON once all services are ready")
       ->option_text("FILE");
   dev->add_option("--listen", options.listen,
                   "Address to listen on (default: localhost); 0.0.0.0 listens on all interfaces and advertises "
@@ -83,7 +83,7 @@ void add_dev(CLI::App& app, DevOptions& options, Verb& verb) {
       ->option_text("ADDRESS");
   dev->add_flag("--secure", options.secure,
                 "Require TLS and a login; creates a CA, an admin user and client files in DIR-security");
-  dev->add_flag("--tiered", options.tiered, "Offer tiered storage, with the objects in DIR-remote");
+  dev->add_flag("--tiered", options.tiered, "Enable tiered storage, with the objects in DIR-remote");
   dev->add_option("--override", options.overrides, "Set a configuration key; can be repeated")
       ->option_text("KEY=VALUE")
       ->allow_extra_args(false);
@@ -205,14 +205,15 @@ void add_accept_loss(CLI::App& app, AcceptLossArguments& arguments, Verb& verb) 
       ->option_text("FILE")
       ->required();
   accept->add_flag("--all", arguments.all, "All partitions that are marked as suspect");
-  accept->add_flag("--dry-run", arguments.is_dry_run,
-                   "Only print what comes from where and what is lost, or how far the metadata log is sound");
+  accept->add_flag(
+      "--dry-run", arguments.is_dry_run,
+      "Only print the source of each range of records and what is lost, or how much of the metadata log is intact");
   accept
       ->add_option("--backup", arguments.backups,
-                   "First put back what this backup has of the lost records; can be repeated")
+                   "First recover the lost records that this backup contains; can be repeated")
       ->option_text("DIR")
       ->allow_extra_args(false);
-  accept->add_option("--from", arguments.other_copy, "Another copy of the metadata log, used if it has more")
+  accept->add_option("--from", arguments.other_copy, "Another copy of the metadata log, used if it has more records")
       ->option_text("DIR");
   accept->callback([&] { verb = [&arguments] { return run_accept_loss_with_backups(arguments, open_remote_store); }; });
 }
@@ -243,11 +244,13 @@ void add_restore(CLI::App& app, RestoreArguments& arguments, Verb& verb) {
   CLI::App* restore = app.add_subcommand("restore", "Fill the empty log directories of a node from its backup");
   restore->add_option("DIR", arguments.directory, "The backup")->required();
   restore->add_option("-c,--config", arguments.config, "The node's server.properties")->option_text("FILE")->required();
-  restore->add_flag("--whole-cluster", arguments.is_whole_cluster,
-                    "All nodes are restored from their backups, so this one may lead with what it has");
+  restore->add_flag(
+      "--whole-cluster", arguments.is_whole_cluster,
+      "All nodes are being restored from backups, so this node may lead partitions with its restored logs");
   restore->add_flag("--own-remote-storage", arguments.owns_remote_storage,
                     "The node may delete objects of tiered topics: no other cluster uses its remote storage");
-  restore->add_flag("--dry-run", arguments.is_dry_run, "Only print what comes from where, and what is lost");
+  restore->add_flag("--dry-run", arguments.is_dry_run,
+                    "Only print the source of each range of records, and what is lost");
   restore->callback([&] { verb = [&arguments] { return run_restore(arguments, open_remote_store); }; });
 }
 

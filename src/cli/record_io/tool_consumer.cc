@@ -61,8 +61,9 @@ Refusal consumer_refusal(const client::ConsumerError& error) {
   } else if (!cause.detail.empty()) {
     refusal = refused_by_broker(api::ErrorCode::network_exception, cause.detail);
   } else if (cause.link == link::LinkError::malformed) {
-    refusal = {"org.apache.kafka.common.KafkaException",
-               "The server does not answer as Kafka does: is it a port for TLS, or another program's?"};
+    refusal = {
+        "org.apache.kafka.common.KafkaException",
+        "The server does not respond with the Kafka protocol: the port may require TLS or belong to another program."};
   } else {
     refusal = refused_by_broker(cause.link == link::LinkError::unsupported ? api::ErrorCode::unsupported_version
                                                                            : api::ErrorCode::network_exception);

@@ -173,7 +173,9 @@ Result<FoundGroups> find_group_offsets(const Sources& sources, const OriginalTop
   HW_ASSIGN(FoundOffsets found, replay_topic<OffsetsReplay>(original, api::group_offsets_topic, findings));
   HW_ASSIGN(FoundOffsets starts, replay_topic<ShareStartsReplay>(original, api::share_group_state_topic, findings));
   if (original.backups.empty())
-    findings.notes.emplace_back("only backups have share groups, so these start as their share.auto.offset.reset says");
+    findings.notes.emplace_back(
+        "share group offsets are stored only in backups, so share groups start according to their "
+        "share.auto.offset.reset");
   if (original.in_bucket.has_value()) {
     HW_ASSIGN(tiered::SavedGroupOffsets saved, tiered::find_saved_offsets(*sources.bucket, sources.prefix));
     for (const auto& [object, damage] : saved.objects)
@@ -182,7 +184,7 @@ Result<FoundGroups> find_group_offsets(const Sources& sources, const OriginalTop
       for (const auto& [index, entry] : entries) keep_later(found[group][index], entry);
   }
   if (found.empty() && starts.empty())
-    findings.notes.emplace_back("no copy has offsets of groups, so consumers start as their auto.offset.reset says");
+    findings.notes.emplace_back("no copy has group offsets, so consumers start according to their auto.offset.reset");
   return FoundGroups{std::move(found), std::move(starts)};
 }
 

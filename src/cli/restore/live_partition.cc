@@ -126,7 +126,7 @@ Result<void> LogAppender::wait_to_retry(const admin::Result<admin::MirrorAppende
     return {};
   }
   if (answer)
-    return failure(fmt::format("broker {}, which leads {}, has other settings of the topic than the command has set",
+    return failure(fmt::format("broker {}, which leads {}, does not have the topic settings that this command has set",
                                answer->leader, name));
   return failure(std::move(cause));
 }

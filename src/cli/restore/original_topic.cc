@@ -60,8 +60,8 @@ Result<backup::FolderCopy> describe_partition(const Backup& one, std::size_t dir
   std::string note = found.segment_paths.back() + " is missing, cut short or damaged";
   if (copy.known_end > found.noted_end)
     note += fmt::format(
-        ". The backup does not show where it ended, so offsets from {} on may be lost too; unless another copy has "
-        "its end, --skip-offsets keeps them from being given out again",
+        ". The backup does not show where the log ended, so offsets from {} on may be lost too; unless another copy "
+        "has the end of the log, use --skip-offsets to prevent their reuse",
         copy.known_end);
   findings.notes.push_back(std::move(note));
   return found;
@@ -121,14 +121,14 @@ Result<void> describe_from_bucket(const tiered::SavedTopic& topic, OriginalTopic
     if (newest != nullptr) return {};
     original.settings = {{"remote.storage.enable", "true"}, {"retention.ms", "-1"}, {"retention.bytes", "-1"}};
     original.findings.losses.emplace_back(
-        "the bucket has no settings of the topic, which may have been deleted. It gets no retention limit, and no "
-        "partitions above the highest that has segments");
+        "the bucket has no settings for the topic, which may have been deleted. The restored topic gets no retention "
+        "limit, and no partitions above the highest that has segments");
     return {};
   }
   const engine::SavedPartition& saved = *topic.description;
   if (newest != nullptr && newest->cluster_id != saved.cluster_id)
-    return failure(fmt::format("{} is of the cluster {}, but the bucket has the topic from the cluster {}",
-                               newest->path, newest->cluster_id, saved.cluster_id));
+    return failure(fmt::format("{} belongs to cluster {}, but the bucket has the topic from cluster {}", newest->path,
+                               newest->cluster_id, saved.cluster_id));
   if (newest != nullptr && newest->stored->manifest().time.ms >= saved.saved_ms) return {};
   original.replication_factor = saved.replication_factor;
   original.settings = saved.settings;
@@ -233,8 +233,9 @@ Result<std::vector<Backup>> open_backups(Session& session, std::span<const std::
   for (const std::string& path : paths) {
     HW_ASSIGN(Backup opened, open_backup(session, host, path));
     if (!backups.empty() && opened.cluster_id != backups.front().cluster_id)
-      return failure(fmt::format("{} is of the cluster {}, but {} of the cluster {}. Give the backups of one cluster",
-                                 backups.front().path, backups.front().cluster_id, path, opened.cluster_id));
+      return failure(
+          fmt::format("{} belongs to cluster {}, but {} to cluster {}. Specify the backups of only one cluster",
+                      backups.front().path, backups.front().cluster_id, path, opened.cluster_id));
     backups.push_back(std::move(opened));
   }
   std::ranges::sort(backups, std::greater(), [](const Backup& one) {
@@ -280,8 +281,8 @@ Result<OriginalTopic> find_original(const Sources& sources, const std::string& n
       configs::parse_boolean(tiered->second) == true)
     original.findings.notes.push_back(
         sources.bucket == nullptr
-            ? "it was tiered; add -c with a broker's file to restore its uploaded records too"
-            : fmt::format("it was tiered, but {} has none of its objects", place_in_bucket(sources)));
+            ? "the topic was tiered; add -c with a broker's properties file to restore its uploaded records too"
+            : fmt::format("the topic was tiered, but {} has none of its objects", place_in_bucket(sources)));
   remove_unfit_settings(original);
   return original;
 }

@@ -61,8 +61,8 @@ class TopicCopy {
     HW_TRY(read_copies());
     if (mode_ == Mode::resume && existing_->mirror != lock_)
       return failure(
-          "its restore was interrupted, and the options or the backups are not the same as then. Give the same ones; "
-          "or delete the topic, and run the command again");
+          "its restore was interrupted, and the options or the backups have changed since. Use the same ones, or "
+          "delete the topic and run the command again");
     if (existing_.has_value()) HW_TRY(compare_with_existing());
     if (mode_ == Mode::create || mode_ == Mode::resume) HW_TRY(plan_groups());
     if (mode_ == Mode::create || mode_ == Mode::resume) plan_lineage();
@@ -217,10 +217,10 @@ class TopicCopy {
   std::unexpected<Failure> unreadable(std::string_view cause) const {
     if (mode_ != Mode::extend) return failure(std::string(cause));
     if (cause.ends_with('.')) cause.remove_suffix(1);
-    return failure(fmt::format(
-        "{}. If no replica is sound, stop a broker that has one, and run `highwater accept-loss` with --backup. Or "
-        "restore under another name with --to",
-        cause));
+    return failure(
+        fmt::format("{}. If no replica is intact, stop a broker that has one, and run `highwater accept-loss` with "
+                    "--backup. Or restore under another name with --to",
+                    cause));
   }
 
   Result<void> compare_with_existing() {
@@ -243,7 +243,8 @@ class TopicCopy {
     }
     if (mode_ == Mode::compare && !has_equal_records && !is_empty) return failure(name_is_taken());
     if (mode_ == Mode::extend && lacks_beginning_ && !writes_any() && !refusal_.has_value())
-      refusal_ = fmt::format("the topic exists, and records cannot be put before its log start. {}", new_name_advice);
+      refusal_ = fmt::format("the topic exists, and records cannot be inserted before its log start offset. {}",
+                             new_name_advice);
     return {};
   }
 
@@ -264,18 +265,18 @@ class TopicCopy {
     if (mode_ != Mode::extend || refusal_.has_value()) return {};
     if (comparison.absent_records() > 0)
       partition.findings.notes.push_back(
-          fmt::format("the log lacks {} of these records, which were compacted away or lost, and are not put back; "
-                      "--to copies them",
+          fmt::format("the log lacks {} of these records, which were compacted away or lost, and are not restored; "
+                      "--to copies them to another topic",
                       comparison.absent_records()));
     if (comparison.lacks_beginning()) {
       lacks_beginning_ = true;
       partition.findings.notes.push_back(
-          fmt::format("the log starts at offset {}, so earlier records are not put back", partition.live_start));
+          fmt::format("the log starts at offset {}, so earlier records are not restored", partition.live_start));
     }
     if (!partition.is_written) return {};
     HW_ASSIGN(const bool is_open, comparison.has_open_transaction());
     if (is_open)
-      refusal_ = fmt::format("{} ends in an open transaction, which would hide the records behind it. {}", name,
+      refusal_ = fmt::format("{} ends in an open transaction, which would hide the records after it. {}", name,
                              new_name_advice);
     return {};
   }
@@ -327,8 +328,9 @@ class TopicCopy {
     std::erase_if(active, [this](const std::string& group) { return may_skip(group); });
     if (!active.empty())
       refusal_ = fmt::format(
-          "these groups have members, which would start as their auto.offset.reset says: {}. Stop them, or add "
-          "--skip-active-groups. Highwater's sinks may run, since they continue at their own positions",
+          "these groups have members, which would start according to their auto.offset.reset: {}. Stop them, or add "
+          "--skip-active-groups. Highwater's sink connectors may keep running, since they continue at their own "
+          "positions",
           fmt::join(active, ", "));
     return {};
   }
@@ -354,7 +356,8 @@ class TopicCopy {
             gap.begin < partition.selection.end())
           losses.push_back(fmt::format("{}: no copy has offsets {} to {}", name, gap.begin, gap.end - 1));
       if (const Offset torn = partition.selection.last_torn(); torn >= partition.live_end)
-        losses.push_back(fmt::format("{}: the marker of the transaction at offset {} may be in no copy", name, torn));
+        losses.push_back(
+            fmt::format("{}: the marker of the transaction at offset {} may be missing from all copies", name, torn));
     }
     if (!losses.empty())
       refusal_ = fmt::format("{}. Add other copies, or restore the rest with --accept-loss", losses.front());
@@ -503,7 +506,8 @@ class TopicCopy {
           "the transaction of producer {} from offset {} on, with {} records, is left out: no copy has its outcome",
           transaction.id.first, transaction.first, transaction.records));
     if (undecided.size() > undecided_notes_max)
-      notes.push_back(fmt::format("so are {} further transactions", undecided.size() - undecided_notes_max));
+      notes.push_back(
+          fmt::format("{} more transactions are left out for the same reason", undecided.size() - undecided_notes_max));
     return report;
   }
 

@@ -60,7 +60,7 @@ Result<std::optional<ExistingTopic>> find_existing(Session& session, const std::
       return std::unexpected(tiered::failure_of(valid.error()));
     HW_ASSIGN(auto existing, describe_existing(session, name));
     if (existing.has_value()) return existing;
-    if (!attempts.again()) return failure(fmt::format("Topic '{}' exists, but the brokers do not know it", name));
+    if (!attempts.again()) return failure(fmt::format("Topic '{}' exists, but is not in the brokers' metadata", name));
   }
 }
 

@@ -26,26 +26,32 @@ namespace {
 constexpr int bad_store_configuration = 78;
 
 constexpr std::array restore_rules = {
-    ArgumentRule{"topic", "", Takes::text, Need::required, "The name that the topic had."},
-    ArgumentRule{"--backup", "", Takes::text, Need::none, "A backup of one of its brokers; can be repeated."},
+    ArgumentRule{"topic", "", Takes::text, Need::required, "The original name of the topic."},
+    ArgumentRule{"--backup", "", Takes::text, Need::none,
+                 "A backup of a broker that hosted the topic; can be repeated."},
     ArgumentRule{"--config", "-c", Takes::text, Need::none,
                  "A broker's server.properties: also read the remote store that it names."},
-    ArgumentRule{"--override", "", Takes::text, Need::none, "KEY=VALUE on top of that file; can be repeated."},
+    ArgumentRule{"--override", "", Takes::text, Need::none,
+                 "KEY=VALUE that overrides a setting of the --config file; can be repeated."},
     ArgumentRule{"--from-prefix", "", Takes::text, Need::none,
-                 "The original's key prefix in that store, if it is another one."},
-    ArgumentRule{"--topic-id", "", Takes::text, Need::none, "The id that it had, if several topics had its name."},
-    ArgumentRule{"--to", "", Takes::text, Need::none, "Restore it under this name."},
+                 "The key prefix of the original cluster in the remote store, if it differs."},
+    ArgumentRule{"--topic-id", "", Takes::text, Need::none, "The original topic ID, if several topics had this name."},
+    ArgumentRule{"--to", "", Takes::text, Need::none, "Restore the topic under this name."},
     ArgumentRule{"--partition", "", Takes::integer, Need::none, "Only this partition; can be repeated."},
-    ArgumentRule{"--until", "", Takes::text, Need::none,
-                 "Only what came before a time, such as 2026-01-31T09:00:00+01:00, or before an age, such as 2h."},
-    ArgumentRule{"--replication-factor", "", Takes::short_integer, Need::none, "Instead of the original's."},
+    ArgumentRule{
+        "--until", "", Takes::text, Need::none,
+        "Restore only records before a time, such as 2026-01-31T09:00:00+01:00, or older than an age, such as 2h."},
+    ArgumentRule{"--replication-factor", "", Takes::short_integer, Need::none,
+                 "The replication factor (default: that of the original topic)."},
     ArgumentRule{"--set", "", Takes::text, Need::none, "KEY=VALUE, a setting of the created topic; can be repeated."},
     ArgumentRule{"--skip-offsets", "", Takes::long_integer, Need::none,
-                 "Offsets left unused behind the restored records (0)."},
+                 "The number of offsets to leave unused after the restored records (default: 0)."},
     ArgumentRule{"--skip-active-groups", "", Takes::nothing, Need::none,
-                 "Go on without the offsets of groups that have members."},
-    ArgumentRule{"--accept-loss", "", Takes::nothing, Need::none, "Also if some offsets are in no copy."},
-    ArgumentRule{"--dry-run", "", Takes::nothing, Need::none, "Only say what would come from where, and what is lost."},
+                 "Skip the offsets of groups that have members."},
+    ArgumentRule{"--accept-loss", "", Takes::nothing, Need::none,
+                 "Restore even if some offsets are missing from all copies."},
+    ArgumentRule{"--dry-run", "", Takes::nothing, Need::none,
+                 "Only print the source of each range of records, and what is lost."},
     server_rule,
     config_rule,
     output_rule,
@@ -98,7 +104,8 @@ Result<std::optional<StoreAccess>> open_store(const Arguments& arguments) {
     return StoreAccess{std::move(deps), settings.format};
   }
   if (!arguments.has("--backup") || arguments.has("--from-prefix"))
-    return failure("No remote store is configured. Give a broker's file with -c, or a backup with --backup");
+    return failure(
+        "No remote store is configured. Specify a broker's properties file with -c, or a backup with --backup");
   if (arguments.has("--config") || arguments.has("--override"))
     complain("No remote store is configured, so only the backups are read.\n");
   return std::nullopt;
@@ -112,7 +119,7 @@ void print_report(const TopicReport& report, const TopicOptions& options, const 
   using Row = nlohmann::ordered_json;
   std::vector<Row> rows;
   std::string lines;
-  if (report.refusal.has_value()) complain("Nothing is restored. This is only the plan; the reason follows it.\n");
+  if (report.refusal.has_value()) complain("Nothing is restored. The plan is shown below, followed by the reason.\n");
   for (const PartitionReport& partition : report.partitions) {
     const bool is_empty = partition.start >= partition.end;
     Row& row = rows.emplace_back(Row{{"topic", options.target},
@@ -130,7 +137,8 @@ void print_report(const TopicReport& report, const TopicOptions& options, const 
   flush_out();
   for (const std::string& note : report.notes)
     print_failure(fmt::format("Topic '{}': {}", options.topic, with_cluster_named(note, arguments)));
-  if (report.is_written) complain("Restart the consumers of your applications, since they may know later offsets.\n");
+  if (report.is_written)
+    complain("Restart the consumers of your applications, since their positions may be beyond the restored offsets.\n");
   if (options.is_dry_run) complain("This was a dry run; nothing was changed.\n");
 }
 

@@ -186,7 +186,7 @@ Result<std::vector<const ConnectCluster*>> ConnectClusters::named(std::string_vi
     names.push_back(each.name);
   }
   if (!chosen.empty()) return chosen;
-  return failure(fmt::format("No Connect cluster{} is named '{}'; the URLs lead to: {}.",
+  return failure(fmt::format("No Connect cluster{} is named '{}'; the clusters at the given URLs are: {}.",
                              unanswered.empty() ? "" : " that has answered", cluster, fmt::join(names, ", ")));
 }
 
@@ -267,7 +267,7 @@ std::string ignored_keys_warning(const ConnectCluster& cluster, const Json& conf
   std::vector<std::string_view> keys;
   for (const auto& [key, value] : config.members())
     if (cluster.is_apache && key.starts_with("highwater.")) keys.push_back(key);
-  return keys.empty() ? "" : fmt::format("Apache's worker ignores {}", fmt::join(keys, ", "));
+  return keys.empty() ? "" : fmt::format("Apache Kafka Connect ignores {}", fmt::join(keys, ", "));
 }
 
 std::string with_connect_cluster(std::string text, std::string_view cluster) {

@@ -12,7 +12,8 @@ namespace highwater::services {
 
 inline constexpr tools::ArgumentRule connect_cluster_rule{
     "--cluster", "", tools::Takes::text, tools::Need::none,
-    "One of several Connect clusters: highwater, apache, the group.id of Highwater's, or a worker's HOST:PORT."};
+    "The Connect cluster to use, if there are several: highwater, apache, the group.id of a Highwater cluster, or a "
+    "worker's HOST:PORT."};
 
 class ConnectEndpoints {
  public:

@@ -26,8 +26,8 @@ using tools::Takes;
 
 constexpr tools::ArgumentRule endpoint_rules[] = {
     {"--user", "", Takes::text, Need::none, "NAME or NAME:PASSWORD of a user of the cluster."},
-    {"--password", "", Takes::text, Need::none, "The password (HIGHWATER_PASSWORD, or a prompt)."},
-    {"--token", "", Takes::text, Need::none, "An OAuth access token (HIGHWATER_TOKEN)."},
+    {"--password", "", Takes::text, Need::none, "The password (default: HIGHWATER_PASSWORD, or a prompt)."},
+    {"--token", "", Takes::text, Need::none, "An OAuth access token (default: HIGHWATER_TOKEN)."},
     {"--cacert", "", Takes::text, Need::none, "A file with the certificate authorities to trust."},
     {"--command-config", "", Takes::text, Need::none,
      "A Kafka client's properties file, for its addresses, ssl.* keys and login."},
@@ -130,7 +130,7 @@ Result<void> check_local_service(const Endpoint& local, const tools::ServiceKind
   if (!served && served.error().code == 403) return unconfirmed(served.error().text);
   if (!served) return unknown(served.error().text);
   if (served->empty()) {
-    const Failure doubt = unknown("it does not state its cluster.").error();
+    const Failure doubt = unknown("it does not report its Kafka cluster ID.").error();
     if (!choice.profile.empty()) return std::unexpected(doubt);
     report({"Warning: " + doubt.text});
     return {};

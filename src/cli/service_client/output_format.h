@@ -9,7 +9,7 @@
 namespace highwater::services {
 
 inline constexpr tools::ArgumentRule output_format_rule{"--output", "-o", tools::Takes::text, tools::Need::none,
-                                                        "table (default) or json."};
+                                                        "Output format: table or json (default: table)."};
 
 inline Result<void> check_output_format(const tools::Arguments& arguments) {
   const std::string format = arguments.text("--output").value_or("table");

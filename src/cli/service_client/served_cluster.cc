@@ -21,7 +21,7 @@ Result<std::string> served_cluster_id(const Endpoint& endpoint, const tools::Ser
   const Json& id = is_connect ? body["kafka_cluster_id"]
                    : is_sql   ? body["KsqlServerInfo"]["kafkaClusterId"]
                               : body["scope"]["clusters"]["kafka-cluster"];
-  if (id.is_null() || id.text().empty()) return failure("it does not know its cluster now");
+  if (id.is_null() || id.text().empty()) return failure("it does not currently report a Kafka cluster ID");
   return id.text();
 }
 

@@ -34,7 +34,7 @@ constexpr std::array status_rules = {
     ArgumentRule{"--controllers", "", Takes::text, Need::none,
                  "HOST:PORT of a controller: also check the TLS stores of the nodes that are only controllers."},
     ArgumentRule{"--controller-config", "", Takes::text, Need::none,
-                 "A file of properties for the controllers' listener (that of --command-config)."},
+                 "A client properties file for the controllers' listener (default: that of --command-config)."},
     server_rule,
     config_rule,
     output_rule,
@@ -97,7 +97,7 @@ void print_production(const health::Production& production) {
                       {"directory", directory.path}});
     }
   if (!rows.empty()) write_out('\n' + rows_text(rows, Output::table));
-  if (lacks_syncs) write_out("A sync time is known after a few seconds of writes to the directory.\n");
+  if (lacks_syncs) write_out("Disk sync times are available after a few seconds of writes to the directory.\n");
   const auto answer = [](std::optional<bool> survives) {
     if (!survives) return "unknown";
     return *survives ? "yes" : "no";
@@ -124,7 +124,8 @@ void print_health(const health::Health& cluster, const Arguments& arguments) {
   for (const usage::Service service : {usage::Service::connect, usage::Service::sql})
     skipped.erase(std::string(usage::name_of(service)));  // a note tells why
   if (!skipped.empty())
-    write_out(fmt::format("\nNot checked, for lack of rights, support or a response: {}.\n", fmt::join(skipped, ", ")));
+    write_out(
+        fmt::format("\nNot checked (not authorized, not supported or no response): {}.\n", fmt::join(skipped, ", ")));
 }
 
 // Only the worker that runs a mirror knows its stopped partitions, so the map does not have them.

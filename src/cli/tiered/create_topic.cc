@@ -81,8 +81,8 @@ class TopicRestore {
     HW_TRY(plan_offsets(groups));
     if (producers_.has_transactions && !options_.accepts_partial_transactions)
       return failure(
-          "it has transactions. Partitions are uploaded separately, so the last ones may be restored in only some of "
-          "their partitions, or without the records for which they committed offsets. To accept that, add "
+          "it has transactions. Partitions are uploaded separately, so the last transactions may be restored in only "
+          "some of their partitions, or without the records for which they committed offsets. To accept that, add "
           "--accept-partial-transactions");
     note_expiry();
     plan_lineage();
@@ -118,10 +118,10 @@ class TopicRestore {
                                  restored_partitions_max));
     HW_TRY(bucket_.sizes_at({options_.prefix, engine::partition_folder(original_.name, {original_.id, 0})}));
     if (!original_.description.has_value() && !options_.accepts_loss)
-      return failure(fmt::format(
-          "{}. It may have been deleted, or be from Apache Kafka or an earlier release. With --accept-loss, it is "
-          "restored from the segments that are there",
-          original_.damage.empty() ? "the store has no settings of it" : original_.damage));
+      return failure(
+          fmt::format("{}. The topic may have been deleted, or be from Apache Kafka or an earlier release. With "
+                      "--accept-loss, it is restored from the available segments",
+                      original_.damage.empty() ? "the store has no settings for this topic" : original_.damage));
     for (std::int32_t index = 0; index < original_.partitions; ++index) {
       PartitionPlan& partition =
           partitions_.emplace_back(tiering::NamedPartition{original_.name, {original_.id, index}});
@@ -130,8 +130,8 @@ class TopicRestore {
     }
     if (!original_.description.has_value())
       partitions_.front().report.notes.emplace_back(
-          "the store has no settings of this topic, so it has no retention limit, the defaults otherwise, and no "
-          "partitions above the highest that has segments");
+          "the store has no settings for this topic, so it gets no retention limit, default values for other settings, "
+          "and no partitions above the highest that has segments");
     if (last_epoch_ >= configs::restored_epoch_max - skipped_epochs ||
         producers_.next_id >= configs::restored_number_max - skipped_producer_ids)
       return failure("its leader epochs or producer ids are too high to be continued");
@@ -186,7 +186,7 @@ class TopicRestore {
     if (!saved && !engine::is_lost(saved.error())) return failure(saved.error().text);
     const std::string name =
         bucket_.store().name_of(options_.prefix + engine::saved_partition_key(partition.original.id));
-    HW_TRY(note_loss(partition.report, fmt::format("it is unknown which offsets it had, because {}",
+    HW_TRY(note_loss(partition.report, fmt::format("the partition's offset range is unknown, because {}",
                                                    saved ? name + " is missing" : saved.error().text)));
     return engine::SavedPartition{.next_producer_id = original_.description->next_producer_id};
   }
@@ -208,7 +208,8 @@ class TopicRestore {
     HW_ASSIGN(const bool is_running,
               bucket_.has_new_segment(options_.prefix + engine::partition_folder(name.topic, name.id)));
     if (!is_running) return note_loss(partition.report, lacking(lost_end->begin, lost_end->end));
-    partition.report.notes.emplace_back("the original is running, and has uploaded further records meanwhile");
+    partition.report.notes.emplace_back(
+        "the original cluster is running, and has uploaded more records in the meantime");
     return {};
   }
 
@@ -255,8 +256,9 @@ class TopicRestore {
     Offset& next_offset = partition.history.next_offset;
     next_offset = last.end = std::max({last.end, next_offset, log.end + options_.skipped_offsets});
     if (last.end - last.begin > INT32_MAX)
-      return failure(fmt::format("{}: the gap from offset {} on cannot be filled. Move the segments before it away",
-                                 partition.report.name.text(), last.begin));
+      return failure(fmt::format(
+          "{}: the gap from offset {} on cannot be filled. Move the segments that precede it out of the store",
+          partition.report.name.text(), last.begin));
     if (last.begin < last.end) add_filler(partition, std::move(last));
     return {};
   }
@@ -288,7 +290,7 @@ class TopicRestore {
     const auto saved = groups.by_topic.find(original_.id);
     if (saved == groups.by_topic.end()) {
       partitions_.front().report.notes.emplace_back(
-          "the store has no offsets of groups for this topic, so consumers start as their auto.offset.reset says");
+          "the store has no group offsets for this topic, so consumers start according to their auto.offset.reset");
       return {};
     }
     for (const auto& [group, entries] : saved->second)
@@ -417,7 +419,7 @@ class TopicRestore {
                 as_result(session_.call("describeTopics",
                                         admin::fetch_metadata(session_.admin(), admin::TopicNames{original_.name}))));
       const auto& topic = metadata.topics.at(original_.name);
-      std::string missing = "The brokers do not know the topic";
+      std::string missing = "The topic is not in the brokers' metadata";
       if (topic && topic->id == id_ && topic->partitions.size() == partitions_.size())
         missing = find_missing_log(*topic);
       if (missing.empty()) return {};
@@ -438,8 +440,8 @@ class TopicRestore {
       partition->report.notes.push_back(loss);
       if (options_.accepts_loss) continue;
       return failure(
-          fmt::format("{}: {}. They need the original's key pairs, and must be allowed to read its objects. If an "
-                      "object is damaged, put it back or add --accept-loss",
+          fmt::format("{}: {}. The brokers need the original cluster's key pairs and permission to read its objects. "
+                      "If an object is damaged, restore it or add --accept-loss",
                       partition->report.name.text(), loss));
     }
     return {};
@@ -454,7 +456,7 @@ class TopicRestore {
       for (const PartitionName& name : names) {
         const Offset wanted = partitions_[static_cast<std::size_t>(name.index)].local_start();
         if (const auto end = ends[broker].find(name); end == ends[broker].end() || end->second < wanted)
-          return fmt::format("Broker {} has no log of {} that reaches offset {}; it must run, and have this release",
+          return fmt::format("Broker {} has no log of {} that reaches offset {}; it must be running this release",
                              broker, name.text(), wanted);
       }
     return {};

@@ -40,7 +40,9 @@ Result<void> remove_claim(const Command& command, const std::string& key, std::s
 // A cluster renews its claim when it finds it removed, so one that runs may not have answered.
 Result<void> adopt_claims(Session& session, const std::set<std::string>& keys) {
   if (keys.empty()) return {};
-  complain("The bucket keeps the claims, so this cluster adopts them. A running copy may not have been noticed.\n");
+  complain(
+      "The claim objects cannot be deleted from the bucket, so this cluster adopts them. A running copy of the cluster "
+      "may not have been detected.\n");
   std::vector<Uuid> ids;
   for (const std::string& key : keys) ids.push_back(*claim_in(key));
   RecordedSegments recorded(session);
@@ -83,8 +85,8 @@ Result<FoundClaims> find_claims(Session& session, Bucket& bucket) {
 Result<void> check_marker(Bucket& bucket, const FoundClaims& claims) {
   if (!claims.missing_marker.has_value()) return {};
   return failure(fmt::format(
-      "The marker {} is missing, so the brokers have another store or prefix, or theirs was emptied. Give their "
-      "settings with -c, and another prefix of the original with --from-prefix",
+      "The marker object {} is missing, so the brokers use another store or prefix, or their store was emptied. "
+      "Specify their settings with -c, and the original cluster's prefix, if it differs, with --from-prefix",
       bucket.store().name_of(*claims.missing_marker)));
 }
 
@@ -93,7 +95,9 @@ Result<void> wait_for_marker(Session& session, Bucket& bucket) {
   for (Attempts attempts = session.attempts();;) {
     HW_ASSIGN(const FoundClaims claims, find_claims(session, bucket));
     if (claims.is_marker_recorded) return check_marker(bucket, claims);
-    if (!attempts.again()) return failure("The brokers have written no marker into their store; their logs say why");
+    if (!attempts.again())
+      return failure(
+          "The brokers have not written the marker object to the remote store; see their logs for the cause");
   }
 }
 

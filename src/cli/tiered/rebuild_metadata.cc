@@ -43,7 +43,7 @@ class PartitionRebuild {
     std::erase_if(listed, [&](const ListedSegment& one) { return recorded.ever_recorded.contains(one.key.id); });
     HW_ASSIGN(FoundSegments found, describe_segments(bucket_, bucket_.prefix(), listed));
     for (const FoundSegments::Unusable& unusable : found.unusable)
-      report.notes.push_back("a segment is not recorded: " + unusable.cause);
+      report.notes.push_back("a segment is not recorded in the remote log metadata: " + unusable.cause);
     if (found.usable.empty()) return found.usable;
 
     std::vector<tiering::RemoteSegment> all;
@@ -64,7 +64,7 @@ class PartitionRebuild {
       has_rival = report.is_incomplete = true;
       report.notes.push_back(fmt::format(
           "{} is not recorded, because {} has other records at its offsets. Another cluster has written there, or an "
-          "unclean election has removed them; move the objects that are not this cluster's away",
+          "unclean election has removed them; move the objects that do not belong to this cluster out of the store",
           bucket_.storage().object_name(key_of(name_, all[i]), SegmentObject::log),
           doubtful.contains(i) ? "another segment" : "the leader"));
     }
@@ -72,9 +72,9 @@ class PartitionRebuild {
     if ((has_rival || !takes_over_) && std::erase_if(lost, is_ahead) > 0) {
       report.is_incomplete = true;
       report.notes.push_back(
-          has_rival ? "the segments behind the end of the log are not recorded either"
-                    : fmt::format("the bucket has records behind offset {}, where the log ends. If they are this "
-                                  "cluster's, and no copy of it is running, --take-over brings them back",
+          has_rival ? "the segments after the end of the log are not recorded either"
+                    : fmt::format("the bucket has records after offset {}, where the log ends. If they belong to this "
+                                  "cluster, and no copy of it is running, --take-over restores them",
                                   log_.end));
     }
     // Apache Kafka's lookup misses offsets of a segment if one that it contains is recorded after it.
@@ -135,9 +135,9 @@ Result<void> drop_absent(const Command& command, const tiering::NamedPartition& 
       has_loss = !checked;
       if (has_loss)
         report.notes.push_back(
-            fmt::format("{}. If the topic was deleted after a backup that you have restored, its objects went with it. "
-                        "Unless the bucket has "
-                        "older versions of them, delete it again; a later topic of that name can then be restored",
+            fmt::format("{}. If the topic was deleted after a backup that you have restored, its objects were deleted "
+                        "too. Unless the bucket has older versions of them, delete the topic again; a later topic of "
+                        "that name can then be restored",
                         checked.error().text));
     }
     if (!is_doubtful || !has_loss) present.push_back(std::move(segment));
@@ -163,8 +163,8 @@ Result<void> report_plan(std::span<const tiering::RemoteSegment> segments, const
     if (gap.begin >= log.local_start) break;  // the leader decides these when it continues
     report.is_incomplete = true;
     report.notes.push_back(fmt::format(
-        "offsets {} to {} are neither local nor in a usable segment. Put their objects back and run the command again, "
-        "add --accept-loss so that consumers pass them, or give up all offsets below {} with kafka-delete-records",
+        "offsets {} to {} are neither local nor in a usable segment. Restore their objects and run the command again, "
+        "add --accept-loss so that consumers skip them, or delete all offsets below {} with kafka-delete-records",
         gap.begin, gap.end - 1, gap.end));
   }
   return {};
@@ -199,7 +199,7 @@ Result<std::vector<tiering::RemoteSegment>> fill_gaps(const Command& command, co
     if (!uploaded->custom_metadata.empty()) made.segment.custom_metadata = uploaded->custom_metadata;
     fillers.push_back(std::move(made.segment));
     report.notes.push_back(
-        fmt::format("offsets {} to {} are lost, and consumers now pass them", gap.begin, gap.end - 1));
+        fmt::format("offsets {} to {} are lost, and consumers now skip them", gap.begin, gap.end - 1));
   }
   return fillers;
 }
@@ -220,7 +220,8 @@ void wait_for_leaders(const Command& command, std::vector<RestoredPartitions>& a
       if (is_done) continue;
       report.is_incomplete = true;
       report.notes.push_back(
-          fmt::format("the leader has not continued behind offset {} yet; its log says why", report.end - 1));
+          fmt::format("the leader has not advanced its log past offset {} yet; see the broker's log for the cause",
+                      report.end - 1));
     }
 }
 

@@ -113,10 +113,11 @@ class Restore {
       if (newer.text().empty()) {
         HW_ASSIGN(const std::string replaced, describe_replaced_settings(command_, saved->second, live));
         if (!replaced.empty())
-          complain("{}\n",
-                   printable(fmt::format(
-                       "Topic '{}' once had other settings: {}. If they are from after the backup, set them again.",
-                       name, replaced)));
+          complain(
+              "{}\n",
+              printable(fmt::format(
+                  "Topic '{}' previously had other settings: {}. If they were set after the backup, set them again.",
+                  name, replaced)));
         continue;
       }
       if (!options_.takes_over) {
@@ -142,7 +143,7 @@ class Restore {
                                              newer.text())));
       const Result<void> applied = options_.is_dry_run ? Result<void>() : apply_newer_settings(command_, newer);
       if (applied) continue;
-      complain("{}\n", printable(fmt::format("Not all of them are applied: {}", applied.error().text)));
+      complain("{}\n", printable(fmt::format("Not all settings were applied: {}", applied.error().text)));
       has_failed_ = true;
     }
   }
@@ -153,8 +154,8 @@ class Restore {
     if (options_.takes_over) return options_.is_dry_run ? Result<void>() : remove_foreign_claims(command_, claims);
     complain("{}\n",
              printable(fmt::format(
-                 "The brokers delete nothing, because {} is a claim that the metadata lacks. If no copy of this "
-                 "cluster needs the store, run the command again with --take-over.",
+                 "The brokers delete no remote objects, because the claim object {} is not in this cluster's metadata. "
+                 "If no copy of this cluster needs the store, run the command again with --take-over.",
                  command_.bucket.store().name_of(claims.foreign.front()))));
     has_failed_ = true;
     return {};
@@ -297,7 +298,7 @@ class Restore {
         refuse(
             topic->name,
             fmt::format("the store has another topic of that name, which the cluster has never known: {}. Delete the "
-                        "cluster's and add --all, or use `highwater topic restore` with --topic-id and --to",
+                        "cluster's topic and add --all, or use `highwater topic restore` with --topic-id and --to",
                         describe_candidate(*topic)));
     return {};
   }
@@ -368,11 +369,13 @@ class Restore {
     write_out(rows_text(rows, command_.output));
     if (command_.output == Output::table && !lines.empty()) write_out('\n' + lines);
     if (has_created_)
-      complain("The store has no later records, no topics that were not tiered, and no ACLs, users or quotas.\n");
+      complain(
+          "Not restored, because the store does not have them: later records, topics that were not tiered, ACLs, users "
+          "and quotas.\n");
     if (has_created_ && options_.skipped_offsets > 0)
       complain(
-          "New records begin {} offsets after the restored ones. A group shows these as lag until it commits an offset "
-          "behind them.\n",
+          "New records begin {} offsets after the restored ones. A group shows this gap as lag until it commits an "
+          "offset after it.\n",
           options_.skipped_offsets);
     for (const std::string_view option : {"--replication-factor", "--set", "--skip-offsets"})
       if (created_.empty() && command_.arguments.has(option))

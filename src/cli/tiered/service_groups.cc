@@ -10,9 +10,9 @@ namespace highwater::tools::tiered {
 namespace {
 
 constexpr std::string_view restored_sink_note =
-    "Highwater's sinks continue at their own positions, even if those are later than the groups' offsets. S3, HDFS "
-    "and Elasticsearch sinks and Iceberg's upserts fail, and name the steps. Run `highwater connector verify --repair` "
-    "for the copies of databases";
+    "Highwater's sinks continue at their own positions, even if those are later than the groups' offsets. S3, HDFS and "
+    "Elasticsearch sinks and Iceberg sinks with upserts fail with an error that gives the recovery steps. For database "
+    "copies, run `highwater connector verify --repair`";
 constexpr std::string_view restored_query_note =
     "Highwater's queries and streams applications continue at their own positions. Their results still include "
     "records that are not restored";
@@ -27,8 +27,8 @@ std::optional<std::string> lineage_after(api::Lineage::Original original, const 
   std::optional<std::string> value = lineage.text();
   if (!value.has_value())
     notes.emplace_back(
-        "it has too many partitions to store where their restored records end, so sinks and queries take it for a "
-        "recreated topic, and may process those records again");
+        "the topic has too many partitions to store where their restored records end, so sinks and queries treat it as "
+        "a recreated topic, and may process those records again");
   return value;
 }
 

@@ -19,9 +19,9 @@ namespace {
 constexpr int bad_configuration = 78;
 
 constexpr ArgumentRule store_rule{"--config", "-c", Takes::text, Need::none,
-                                  "A broker's server.properties, or a file with its keys of the remote store."};
+                                  "A broker's server.properties, or a file with its remote storage settings."};
 constexpr ArgumentRule override_rule{"--override", "", Takes::text, Need::none,
-                                     "KEY=VALUE on top of that file; can be repeated."};
+                                     "KEY=VALUE that overrides a setting of the --config file; can be repeated."};
 constexpr std::array verify_rules = {
     store_rule,
     override_rule,
@@ -41,32 +41,35 @@ constexpr std::array restore_rules = {
     ArgumentRule{"--topic-id", "", Takes::text, Need::none, "Only the topic that had this id; can be repeated."},
     ArgumentRule{"--all", "", Takes::nothing, Need::none,
                  "Create the missing topics although the cluster already has tiered ones."},
-    ArgumentRule{"--from-cluster", "", Takes::text, Need::none, "Create only topics that this cluster id has saved."},
+    ArgumentRule{"--from-cluster", "", Takes::text, Need::none,
+                 "Create only topics that were saved by the cluster with this ID."},
     ArgumentRule{"--from-prefix", "", Takes::text, Need::none,
-                 "The original's key prefix in the same store, if it is another one."},
-    ArgumentRule{"--replication-factor", "", Takes::short_integer, Need::none, "Instead of the original's."},
+                 "The key prefix of the original cluster in the remote store, if it differs."},
+    ArgumentRule{"--replication-factor", "", Takes::short_integer, Need::none,
+                 "The replication factor (default: that of the original topic)."},
     ArgumentRule{"--set", "", Takes::text, Need::none, "KEY=VALUE, a setting of the created topics; can be repeated."},
     ArgumentRule{"--skip-offsets", "", Takes::long_integer, Need::none,
-                 "Offsets left unused behind the restored records (1000000000)."},
+                 "The number of offsets to leave unused after the restored records (default: 1000000000)."},
     ArgumentRule{"--accept-partial-transactions", "", Takes::nothing, Need::none,
                  "Create a topic although its last transactions may be restored only in part."},
     ArgumentRule{"--accept-loss", "", Takes::nothing, Need::none,
-                 "Also if some of its objects are missing or damaged."},
+                 "Restore a topic even if some of its objects are missing or damaged."},
     ArgumentRule{"--take-over", "", Takes::nothing, Need::none,
-                 "Let this cluster delete shared objects. The original, or a copy, must be gone for good."},
-    ArgumentRule{"--dry-run", "", Takes::nothing, Need::none, "Only say what would be restored."},
+                 "Let this cluster delete shared objects. The original cluster and all copies of it must be "
+                 "permanently shut down."},
+    ArgumentRule{"--dry-run", "", Takes::nothing, Need::none, "Only print what would be restored."},
     server_rule,
     config_rule,
     output_rule,
 };
 constexpr std::array tiered_commands = {
     CommandRule{"verify",
-                "Compares the recorded segments with the store. Exits with 1 unless they are equal.\n"
-                "highwater tiered verify -c server.properties",
+                "Compares the remote log metadata with the remote store. Exits with 1 if they differ or cannot be "
+                "compared.\nhighwater tiered verify -c server.properties",
                 verify_rules},
     CommandRule{"restore",
-                "Records lost segments again, or creates the store's topics in a new cluster.\n"
-                "highwater tiered restore -c server.properties --dry-run",
+                "Rebuilds lost remote log metadata, or creates the store's topics in a new cluster.\nhighwater tiered "
+                "restore -c server.properties --dry-run",
                 restore_rules},
 };
 constexpr ProgramRule tiered_program{
@@ -86,7 +89,7 @@ int run_tiered(std::span<const std::string> words) {
   if (!keys) return refuse_configuration(keys.error());
   if (!configs::has_tiered_storage(*keys))
     return refuse_configuration(
-        {fmt::format("No remote store is configured. Give a broker's file with -c, or --override {}=URL.",
+        {fmt::format("No remote store is configured. Specify a broker's properties file with -c, or --override {}=URL.",
                      configs::remote_url_key)});
   auto settings = configs::resolve_tiering_settings(*keys);
   if (!settings) return refuse_configuration(settings.error());

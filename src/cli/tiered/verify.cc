@@ -316,7 +316,7 @@ class Verification {
     if (is_expected && !rate_.has_value()) return std::nullopt;
     if (!rate_.has_value() && explained_ >= explained_sizes_max)
       return SegmentFinding{segment.id, Access::unknown,
-                            fmt::format("the size of {} does not fit the present settings; --content checks it",
+                            fmt::format("the size of {} does not match the current settings; use --content to check it",
                                         bucket_.storage().object_name(key, SegmentObject::log))};
     ++explained_;
     auto checked = session_.wait(check_segment(key, segment, manifest_at, sizes));

@@ -99,7 +99,7 @@ std::string summary_head(const Summary& summary) {
                                  summary["clients"].size());
   for (const Summary& note : summary["notes"].items()) text += note.text() + '\n';
   const auto findings = summary["findings"].items();
-  text += findings.empty() ? "Nothing stands out.\n" : "\n";
+  text += findings.empty() ? "No problems were found.\n" : "\n";
   for (const Summary& finding : findings.first(std::min(findings_max, findings.size())))
     text += fmt::format("{}: {}\n  {}\n", finding["kind"].text(), finding["text"].text(), finding["remedy"].text());
   if (findings.size() > findings_max) text += fmt::format("--json lists {} more.\n", findings.size() - findings_max);

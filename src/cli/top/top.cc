@@ -21,18 +21,20 @@ namespace highwater::tools {
 namespace {
 
 constexpr std::array top_rules = {
-    ArgumentRule{"--sort", "", Takes::text, Need::none, "requests (default), in, out, errors, ids or throttled."},
+    ArgumentRule{"--sort", "", Takes::text, Need::none,
+                 "Sort clients by requests, in, out, errors, ids or throttled (default: requests)."},
     ArgumentRule{"--match", "", Takes::text, Need::none,
                  "List only clients with this text in their id, user, address or topics."},
-    ArgumentRule{"--limit", "-n", Takes::integer, Need::none, "How many clients to list (20; all in JSON)."},
-    ArgumentRule{"--window", "", Takes::integer, Need::none, "How many seconds to look back, up to 60 (30)."},
-    ArgumentRule{"--once", "", Takes::nothing, Need::none, "Print one report, also on a terminal."},
+    ArgumentRule{"--limit", "-n", Takes::integer, Need::none,
+                 "How many clients to list (default: 20, or all in JSON)."},
+    ArgumentRule{"--window", "", Takes::integer, Need::none, "How many seconds to look back, up to 60 (default: 30)."},
+    ArgumentRule{"--once", "", Takes::nothing, Need::none, "Print one report and exit, even on a terminal."},
     server_rule,
     config_rule,
     output_rule,
 };
 constexpr ProgramRule top_program{"highwater top",
-                                  "Shows the busiest clients, slow requests, and what stands out. On a terminal it "
+                                  "Shows the busiest clients, slow requests, and likely problems. On a terminal it "
                                   "refreshes until ^C.\nhighwater top --sort in --match orders",
                                   top_rules,
                                   {}};

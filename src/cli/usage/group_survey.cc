@@ -150,7 +150,7 @@ io::Task<GroupSurvey> ask_groups(admin::Client client, Depth depth, Visible visi
   if (depth == Depth::topics) co_await describe_each(client, survey);
   if (visible != Visible::all)
     survey.failure =
-        "these brokers do not tell of groups that you may not describe. That needs DESCRIBE on the cluster";
+        "these brokers do not list groups that you may not describe. Listing all groups needs DESCRIBE on the cluster";
   co_return survey;
 }
 

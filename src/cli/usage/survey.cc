@@ -47,7 +47,7 @@ Result<Report> ask_service(const ServiceAddress& address, const std::string& onl
   if (!response) return failure(without_period(response.error().text));
   if (response->status == 404)
     return failure(Failure::Cause::not_found,
-                   "it does not report on topics, so it is an older release or another program");
+                   "it does not report topic usage, so it is an older release or another program");
   if (response->status == 401) return std::unexpected(Failure{.text = "it did not accept the login", .code = 401});
   if (!response->ok())
     return std::unexpected(

@@ -34,11 +34,12 @@ struct Services {
 
 inline constexpr tools::ArgumentRule connect_rule{
     "--connect", "", tools::Takes::text, tools::Need::none,
-    "The URL of each Connect cluster, with commas (HIGHWATER_CONNECT_URL)."};
-inline constexpr tools::ArgumentRule sql_rule{"--sql", "", tools::Takes::text, tools::Need::none,
-                                              "The URL of each SQL service, with commas (HIGHWATER_SQL_URL)."};
+    "The URL of each Connect cluster, comma-separated (default: HIGHWATER_CONNECT_URL)."};
+inline constexpr tools::ArgumentRule sql_rule{
+    "--sql", "", tools::Takes::text, tools::Need::none,
+    "The URL of each SQL service, comma-separated (default: HIGHWATER_SQL_URL)."};
 inline constexpr tools::ArgumentRule registry_rule{"--registry", "", tools::Takes::text, tools::Need::none,
-                                                   "The registry's URL (HIGHWATER_REGISTRY_URL)."};
+                                                   "The Schema Registry URL (default: HIGHWATER_REGISTRY_URL)."};
 
 // From those options or their variables, with the login of services::Endpoint::open(). If the cluster is at
 // localhost:9092, a service that is not named is tried at its default port there, without credentials.

@@ -25,7 +25,7 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 constexpr std::array option_rules = {
-    ArgumentRule{"topic", "", Takes::text, Need::required, "Its name."},
+    ArgumentRule{"topic", "", Takes::text, Need::required, "The topic name."},
     ArgumentRule{"--partition", "-p", Takes::integer, Need::none, "Only this partition."},
     server_rule,
     config_rule,

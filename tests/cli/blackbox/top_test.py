@@ -168,7 +168,7 @@ class Manual(DocTest):
     def test_the_commands_run(self):
         wrapper = f'highwater() {{ command highwater "$@" -b {self.dev().bootstrap}; }}\n'
         output = self.shell(wrapper + "".join(map(commands_of, ("guide/troubleshooting.md", "cluster/top.md", "cluster/debug-bundle.md"))))
-        for expected in "Nothing stands out", "orders-0", "brokers/1/metrics.txt":
+        for expected in "No problems were found", "orders-0", "brokers/1/metrics.txt":
             self.assertIn(expected, output)
 
 

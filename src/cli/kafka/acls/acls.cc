@@ -19,10 +19,10 @@ namespace {
 constexpr std::array option_rules = {
     help_option,
     version_option,
-    OptionRule{"bootstrap-server", Takes::text, "host:port", "A server of the cluster."},
-    OptionRule{"bootstrap-controller", Takes::text, "host:port", "A controller of the cluster."},
-    OptionRule{"command-config", Takes::text_or_nothing, "file", "Properties of the connection."},
-    OptionRule{"list", Takes::nothing, "", "Print ACLs: all, or those of the resources that are named."},
+    OptionRule{"bootstrap-server", Takes::text, "host:port", "The broker to connect to."},
+    OptionRule{"bootstrap-controller", Takes::text, "host:port", "The controller to connect to."},
+    OptionRule{"command-config", Takes::text_or_nothing, "file", "A properties file for the admin client."},
+    OptionRule{"list", Takes::nothing, "", "List all ACLs, or those of the given resources."},
     OptionRule{"add", Takes::nothing, "", "Add ACLs."},
     OptionRule{"remove", Takes::nothing, "", "Remove ACLs."},
     OptionRule{"topic", Takes::text, "name", "A topic; '*' is every topic."},
@@ -30,22 +30,25 @@ constexpr std::array option_rules = {
     OptionRule{"cluster", Takes::nothing, "", "The cluster itself."},
     OptionRule{"transactional-id", Takes::text, "id", "A transactional id; '*' is every one."},
     OptionRule{"delegation-token", Takes::text, "id", "A delegation token; '*' is every one."},
-    OptionRule{"user-principal", Takes::text, "user", "A user whose tokens the ACL is about."},
-    OptionRule{
-        "resource-pattern-type", Takes::text, "type",
-        "literal (default): the name as it is. prefixed: all that begin with it. To list and remove also any: the "
-        "name, whatever the type, and match: all that concerns a resource of this name."},
+    OptionRule{"user-principal", Takes::text, "user",
+               "A user principal as the resource, for operations on that user's delegation tokens."},
+    OptionRule{"resource-pattern-type", Takes::text, "type",
+               "The pattern type: literal or prefixed (default: literal). --list and --remove also accept any (this "
+               "name with any pattern type) and match (all patterns that apply to this name)."},
     OptionRule{"operation", Takes::text, "name",
-               "All (default), Read, Write, Create, Delete, Alter, Describe, ClusterAction, DescribeConfigs, "
-               "AlterConfigs, IdempotentWrite, CreateTokens, DescribeTokens or TwoPhaseCommit."},
-    OptionRule{"allow-principal", Takes::text, "User:name", "Who may; User:* is everybody."},
-    OptionRule{"deny-principal", Takes::text, "User:name", "Who may not, whatever else is allowed."},
-    OptionRule{"principal", Takes::text_or_nothing, "User:name", "With --list: only what is said of this one."},
-    OptionRule{"allow-host", Takes::text, "address", "Whence they may; else from everywhere."},
-    OptionRule{"deny-host", Takes::text, "address", "Whence they may not; else from nowhere."},
-    OptionRule{"producer", Takes::nothing, "", "What a producer to --topic needs."},
-    OptionRule{"idempotent", Takes::nothing, "", "With --producer: for idempotent producers of old clusters."},
-    OptionRule{"consumer", Takes::nothing, "", "What a consumer of --topic in --group needs."},
+               "Read, Write, Create, Delete, Alter, Describe, ClusterAction, DescribeConfigs, AlterConfigs, "
+               "IdempotentWrite, CreateTokens, DescribeTokens, TwoPhaseCommit or All (default: All)."},
+    OptionRule{"allow-principal", Takes::text, "User:name", "The principal to allow; User:* is every user."},
+    OptionRule{"deny-principal", Takes::text, "User:name", "The principal to deny. Deny ACLs override Allow ACLs."},
+    OptionRule{"principal", Takes::text_or_nothing, "User:name", "With --list: only the ACLs of this principal."},
+    OptionRule{"allow-host", Takes::text, "address",
+               "The host from which --allow-principal is allowed (default: all hosts)."},
+    OptionRule{"deny-host", Takes::text, "address",
+               "The host from which --deny-principal is denied (default: all hosts)."},
+    OptionRule{"producer", Takes::nothing, "", "The ACLs that a producer to --topic needs."},
+    OptionRule{"idempotent", Takes::nothing, "",
+               "With --producer: also IdempotentWrite, which idempotent producers need on old clusters."},
+    OptionRule{"consumer", Takes::nothing, "", "The ACLs that a consumer of --topic in --group needs."},
     OptionRule{"force", Takes::nothing, "", "Do not ask before removing."},
 };
 
@@ -114,7 +117,7 @@ Outcome<bool> confirm(const Options& options, const std::string& question) {
   say("{}\n", question);
   flush_out();
   if (isatty(STDIN_FILENO) != 1)
-    return thrown("java.lang.NullPointerException", "Nobody can be asked here: --force removes without a question");
+    return thrown("java.lang.NullPointerException", "Cannot ask for confirmation without a terminal: use --force");
   std::string answer;
   std::getline(std::cin, answer);
   return lower_case(answer) == "y";

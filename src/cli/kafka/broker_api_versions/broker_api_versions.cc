@@ -18,8 +18,8 @@ namespace {
 constexpr std::array option_rules = {
     help_option,
     version_option,
-    OptionRule{"bootstrap-server", Takes::text, "host:port", "REQUIRED: a server of the cluster, or several of them."},
-    OptionRule{"command-config", Takes::text, "file", "Properties of the connection, as admin clients have them."},
+    OptionRule{"bootstrap-server", Takes::text, "host:port", "REQUIRED: the brokers to connect to."},
+    OptionRule{"command-config", Takes::text, "file", "A properties file for the admin client."},
 };
 
 constexpr std::string_view purpose_text = "This tool helps to retrieve broker version information.";

@@ -18,21 +18,20 @@ namespace {
 constexpr std::array option_rules = {
     help_option,
     version_option,
-    OptionRule{"bootstrap-server", Takes::text, "host:port", "REQUIRED: a server of the cluster, or several of them."},
-    OptionRule{"command-config", Takes::text, "file", "Properties of the connection, as admin clients have them."},
+    OptionRule{"bootstrap-server", Takes::text, "host:port", "REQUIRED: the brokers to connect to."},
+    OptionRule{"command-config", Takes::text, "file", "A properties file for the admin client."},
     OptionRule{"alter", Takes::nothing, "",
-               "Set --interval, --match and --metrics; an empty value goes back to the "
-               "default."},
+               "Set --interval, --match and --metrics; an empty value restores the default."},
     OptionRule{"delete", Takes::nothing, "", "Delete a subscription."},
     OptionRule{"describe", Takes::nothing, "", "Print the settings of one subscription, or of all."},
     OptionRule{"list", Takes::nothing, "", "Print the names of all subscriptions."},
-    OptionRule{"name", Takes::text, "name", "The subscription."},
-    OptionRule{"generate-name", Takes::nothing, "", "Make a name for a new subscription."},
-    OptionRule{"interval", Takes::text, "ms", "How often clients send."},
+    OptionRule{"name", Takes::text, "name", "The name of the subscription."},
+    OptionRule{"generate-name", Takes::nothing, "", "Generate a name for a new subscription."},
+    OptionRule{"interval", Takes::text, "ms", "The interval at which clients push metrics, in ms."},
     OptionRule{"match", Takes::text, "k1=v1,k2=v2",
-               "Which clients: client_id, client_instance_id, client_software_name, client_software_version, "
-               "client_source_address, client_source_port."},
-    OptionRule{"metrics", Takes::text, "m1,m2", "What the names of the metrics begin with."},
+               "Selectors of the clients: client_id, client_instance_id, client_software_name, "
+               "client_software_version, client_source_address, client_source_port."},
+    OptionRule{"metrics", Takes::text, "m1,m2", "Name prefixes of the metrics to collect."},
 };
 
 constexpr std::string_view purpose_text = "This tool helps to manipulate and describe client metrics configurations.";

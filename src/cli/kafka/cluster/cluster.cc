@@ -15,29 +15,30 @@
 namespace highwater::tools {
 namespace {
 
-constexpr ArgumentRule server{"--bootstrap-server", "-b", Takes::text, Need::one_of, "A server of the cluster."};
+constexpr ArgumentRule server{"--bootstrap-server", "-b", Takes::text, Need::one_of, "The broker to connect to."};
 constexpr ArgumentRule controller{"--bootstrap-controller", "-C", Takes::text, Need::one_of,
-                                  "A controller of the cluster."};
+                                  "The controller to connect to."};
 constexpr ArgumentRule old_config{"--config", "", Takes::text, Need::none, "The former name of --command-config."};
-constexpr ArgumentRule config{"--command-config", "-c", Takes::text, Need::none, "Properties of the connection."};
+constexpr ArgumentRule config{"--command-config", "-c", Takes::text, Need::none,
+                              "A properties file for the admin client."};
 
 constexpr std::array id_arguments = {server, controller, old_config, config};
 constexpr std::array unregister_arguments = {
     server, controller, old_config, config,
-    ArgumentRule{"--id", "-i", Takes::integer, Need::required, "The number of the broker."}};
+    ArgumentRule{"--id", "-i", Takes::integer, Need::required, "The broker ID."}};
 constexpr std::array unregister_controller_arguments = {
     server, controller, old_config, config,
-    ArgumentRule{"--id", "-i", Takes::integer, Need::required, "The number of the controller."}};
+    ArgumentRule{"--id", "-i", Takes::integer, Need::required, "The controller ID."}};
 constexpr std::array endpoint_arguments = {
     server, controller, old_config, config,
-    ArgumentRule{"--include-fenced-brokers", "", Takes::nothing, Need::none, "Brokers that are fenced too."}};
+    ArgumentRule{"--include-fenced-brokers", "", Takes::nothing, Need::none, "Also list fenced brokers."}};
 
 constexpr std::array subcommands = {
     CommandRule{"cluster-id", "Print the id of the cluster.", id_arguments},
-    CommandRule{"unregister", "Let the cluster forget a broker that will not come back.", unregister_arguments},
-    CommandRule{"unregister-controller", "Let the cluster forget a controller that has left the quorum.",
+    CommandRule{"unregister", "Unregister a broker that has been removed permanently.", unregister_arguments},
+    CommandRule{"unregister-controller", "Unregister a controller that has left the quorum.",
                 unregister_controller_arguments},
-    CommandRule{"list-endpoints", "List the nodes and where they listen.", endpoint_arguments},
+    CommandRule{"list-endpoints", "List the nodes and their endpoints.", endpoint_arguments},
     CommandRule{"api-versions", "List the API versions of each broker, or of each controller.", id_arguments},
 };
 
@@ -65,7 +66,9 @@ Outcome<void> remove_controller_registration(Session& session, std::int32_t id) 
   const Outcome<void> done = session.call("unregisterController", admin::unregister_controller(session.admin(), id));
   if (!done && done.error().code == api::ErrorCode::unsupported_version) {
     say("The target cluster does not support the controller unregistration API.\n");
-    write_log(Weight::warning, "Nothing was changed. It needs Kafka 4.4 and metadata.version 4.4-IV2", "highwater");
+    write_log(Weight::warning,
+              "Nothing was changed. Unregistering a controller needs Kafka 4.4 and metadata.version 4.4-IV2",
+              "highwater");
     return {};
   }
   if (!done) return std::unexpected(in_execution(done.error()));

@@ -21,40 +21,42 @@ constexpr std::array option_rules = {
     version_option,
     OptionRule{"topic", Takes::text, "topic", "The topic to read."},
     OptionRule{"include", Takes::text, "expression", "A regular expression for the topics to read."},
-    OptionRule{"partition", Takes::integer, "number", "Only this partition of --topic, from --offset on."},
-    OptionRule{"offset", Takes::text, "offset", "With --partition: an offset, earliest or latest (default)."},
+    OptionRule{"partition", Takes::integer, "number", "Read only this partition of --topic, starting at --offset."},
+    OptionRule{"offset", Takes::text, "offset", "With --partition: an offset, earliest or latest (default: latest)."},
     OptionRule{"consumer-property", Takes::text, "a=b", "The former name of --command-property."},
-    OptionRule{"command-property", Takes::text, "a=b", "A property of the consumer, as often as needed."},
+    OptionRule{"command-property", Takes::text, "a=b", "A consumer property. May be repeated."},
     OptionRule{"consumer.config", Takes::text, "file", "The former name of --command-config."},
-    OptionRule{"command-config", Takes::text, "file", "A file of such properties."},
+    OptionRule{"command-config", Takes::text, "file", "A consumer properties file."},
     OptionRule{"formatter", Takes::text, "class",
-               "How records are shown: org.apache.kafka.tools.consumer.DefaultMessageFormatter, or in that package "
+               "The record formatter: org.apache.kafka.tools.consumer.DefaultMessageFormatter, or in that package "
                "NoOpMessageFormatter, OffsetsMessageFormatter, GroupMetadataMessageFormatter, "
                "TransactionLogMessageFormatter."},
     OptionRule{"property", Takes::text, "a=b", "The former name of --formatter-property."},
     OptionRule{"formatter-property", Takes::text, "a=b",
-               "print.timestamp, print.key, print.offset, print.partition, print.headers, print.value (true), "
-               "key.separator, line.separator, headers.separator, null.literal, key.deserializer, value.deserializer, "
-               "headers.deserializer. As often as needed."},
-    OptionRule{"formatter-config", Takes::text, "file", "A file of such properties."},
-    OptionRule{"from-beginning", Takes::nothing, "", "Begin with the oldest record where no offset is known."},
-    OptionRule{"max-messages", Takes::integer, "number", "End after this many records."},
-    OptionRule{"timeout-ms", Takes::long_integer, "ms", "End when no record came for this long."},
-    OptionRule{"skip-message-on-error", Takes::nothing, "", "Pass by records that cannot be shown."},
-    OptionRule{"bootstrap-server", Takes::text, "host:port", "REQUIRED: a server of the cluster, or several of them."},
-    OptionRule{"key-deserializer", Takes::text, "class", "The type of keys, as for key.deserializer."},
-    OptionRule{"value-deserializer", Takes::text, "class", "The type of values, as for value.deserializer."},
-    OptionRule{"enable-systest-events", Takes::nothing, "", "Say when the consumer has ended."},
-    OptionRule{"isolation-level", Takes::text, "level", "read_uncommitted (default) or read_committed."},
-    OptionRule{"group", Takes::text, "group", "Share the work with this group, and keep its offsets."},
+               "A formatter property: print.timestamp, print.key, print.offset, print.partition, print.headers, "
+               "print.value (default: true), key.separator, line.separator, headers.separator, null.literal, "
+               "key.deserializer, value.deserializer, headers.deserializer. May be repeated."},
+    OptionRule{"formatter-config", Takes::text, "file", "A consumer properties file."},
+    OptionRule{"from-beginning", Takes::nothing, "", "Start at the earliest offset if there is no committed offset."},
+    OptionRule{"max-messages", Takes::integer, "number", "Exit after this many records."},
+    OptionRule{"timeout-ms", Takes::long_integer, "ms", "Exit if no record arrives for this many ms."},
+    OptionRule{"skip-message-on-error", Takes::nothing, "", "Skip records that cannot be formatted."},
+    OptionRule{"bootstrap-server", Takes::text, "host:port", "REQUIRED: the brokers to connect to."},
+    OptionRule{"key-deserializer", Takes::text, "class", "The deserializer of keys, as for key.deserializer."},
+    OptionRule{"value-deserializer", Takes::text, "class", "The deserializer of values, as for value.deserializer."},
+    OptionRule{"enable-systest-events", Takes::nothing, "",
+               "Print an event when the consumer has shut down, for system tests."},
+    OptionRule{"isolation-level", Takes::text, "level",
+               "read_uncommitted or read_committed (default: read_uncommitted)."},
+    OptionRule{"group", Takes::text, "group", "The consumer group to join and to commit offsets for."},
 };
 
 constexpr std::string_view purpose_text =
     "This tool helps to read data from Kafka topics and outputs it to standard output.";
 constexpr std::string_view schema_properties_text =
-    "schema.registry.url, basic.auth.user.info, print.timestamp, print.key, print.offset, print.partition, "
-    "print.headers, print.schema.ids, key.separator, line.separator, headers.separator, schema.id.separator, "
-    "null.literal, key.deserializer, headers.deserializer. As often as needed.";
+    "A formatter property: schema.registry.url, basic.auth.user.info, print.timestamp, print.key, print.offset, "
+    "print.partition, print.headers, print.schema.ids, key.separator, line.separator, headers.separator, "
+    "schema.id.separator, null.literal, key.deserializer, headers.deserializer. May be repeated.";
 constexpr std::string_view logger = "org.apache.kafka.tools.consumer.ConsoleConsumer";
 
 struct Plan {
@@ -258,7 +260,7 @@ int run_schema_consumer(std::span<const std::string> arguments, const SchemaCons
   auto rules = option_rules;
   for (OptionRule& rule : rules) {
     if (rule.name == "formatter") rule.meaning = schemas.formatter_class;
-    if (rule.name == "formatter-property") rule.meaning = "Another name of --property.";
+    if (rule.name == "formatter-property") rule.meaning = "An alias of --property.";
     if (rule.name == "value-deserializer") rule.meaning = "Has no effect: a value's schema gives its type.";
     if (rule.name == "property") rule.meaning = schema_properties_text;
   }

@@ -24,39 +24,48 @@ constexpr std::array option_rules = {
     help_option,
     version_option,
     OptionRule{"topic", Takes::text, "topic", "REQUIRED: the topic to write to."},
-    OptionRule{"bootstrap-server", Takes::text, "host:port", "REQUIRED: a server of the cluster, or several of them."},
-    OptionRule{"sync", Takes::nothing, "", "Wait for the answer to each message before the next is sent."},
+    OptionRule{"bootstrap-server", Takes::text, "host:port", "REQUIRED: the brokers to connect to."},
+    OptionRule{"sync", Takes::nothing, "", "Wait for the acknowledgement of each message before sending the next."},
     OptionRule{"compression-codec", Takes::text_or_nothing, "codec",
-               "none, gzip (without a value), snappy, lz4 or zstd."},
-    OptionRule{"batch-size", Takes::integer, "bytes", "Bytes of a batch (16384)."},
-    OptionRule{"message-send-max-retries", Takes::integer, "number", "Retries of a batch (until delivery.timeout.ms)."},
-    OptionRule{"retry-backoff-ms", Takes::long_integer, "ms", "The pause before a retry (100)."},
-    OptionRule{"timeout", Takes::long_integer, "ms", "How long a batch may wait for more messages (1000)."},
-    OptionRule{"request-required-acks", Takes::text, "acks", "0, 1 or -1: who must have a message (-1: all in sync)."},
-    OptionRule{"request-timeout-ms", Takes::integer, "ms", "How long a broker may take to answer (1500)."},
-    OptionRule{"metadata-expiry-ms", Takes::long_integer, "ms", "The interval between metadata refreshes (300000)."},
-    OptionRule{"max-block-ms", Takes::long_integer, "ms", "How long to wait for the topic (60000)."},
-    OptionRule{"max-memory-bytes", Takes::long_integer, "bytes", "Memory for undelivered messages (33554432)."},
+               "The compression codec: none, gzip, snappy, lz4 or zstd. Without a value, gzip is used."},
+    OptionRule{"batch-size", Takes::integer, "bytes", "The batch size in bytes (default: 16384)."},
+    OptionRule{"message-send-max-retries", Takes::integer, "number",
+               "Maximum retries of a batch (default: until delivery.timeout.ms)."},
+    OptionRule{"retry-backoff-ms", Takes::long_integer, "ms", "The delay before a retry, in ms (default: 100)."},
+    OptionRule{"timeout", Takes::long_integer, "ms",
+               "How long a batch may wait for more messages, in ms (default: 1000)."},
+    OptionRule{"request-required-acks", Takes::text, "acks",
+               "The producer's acks: 0, 1, or -1 for all in-sync replicas (default: -1)."},
+    OptionRule{"request-timeout-ms", Takes::integer, "ms", "The request timeout in ms (default: 1500)."},
+    OptionRule{"metadata-expiry-ms", Takes::long_integer, "ms",
+               "The interval between metadata refreshes, in ms (default: 300000)."},
+    OptionRule{"max-block-ms", Takes::long_integer, "ms",
+               "How long to wait for the topic's metadata, in ms (default: 60000)."},
+    OptionRule{"max-memory-bytes", Takes::long_integer, "bytes",
+               "Bytes of memory for undelivered messages (default: 33554432)."},
     OptionRule{"max-partition-memory-bytes", Takes::integer, "bytes", "The former name of --batch-size."},
-    OptionRule{"line-reader", Takes::text, "class", "org.apache.kafka.tools.LineMessageReader, the only one here."},
-    OptionRule{"socket-buffer-size", Takes::integer, "bytes", "Accepted: the system chooses."},
+    OptionRule{"line-reader", Takes::text, "class",
+               "The line reader. Only org.apache.kafka.tools.LineMessageReader is supported."},
+    OptionRule{"socket-buffer-size", Takes::integer, "bytes",
+               "Has no effect: the operating system sizes socket buffers."},
     OptionRule{"property", Takes::text, "a=b", "The former name of --reader-property."},
     OptionRule{"reader-property", Takes::text, "a=b",
-               "How lines are read: parse.key, key.separator, parse.headers, headers.delimiter, headers.separator, "
-               "headers.key.separator, null.marker, ignore.error. As often as needed."},
-    OptionRule{"reader-config", Takes::text, "file", "A file of such properties."},
+               "A line reader property: parse.key, key.separator, parse.headers, headers.delimiter, headers.separator, "
+               "headers.key.separator, null.marker, ignore.error. May be repeated."},
+    OptionRule{"reader-config", Takes::text, "file", "A file of line reader properties."},
     OptionRule{"producer-property", Takes::text, "a=b", "The former name of --command-property."},
-    OptionRule{"command-property", Takes::text, "a=b", "A property of the producer, as often as needed."},
+    OptionRule{"command-property", Takes::text, "a=b", "A producer property. May be repeated."},
     OptionRule{"producer.config", Takes::text, "file", "The former name of --command-config."},
-    OptionRule{"command-config", Takes::text, "file", "A file of such properties."},
+    OptionRule{"command-config", Takes::text, "file", "A file of line reader properties."},
 };
 
 constexpr std::string_view purpose_text = "This tool helps to read data from standard input and publish it to Kafka.";
 constexpr std::string_view line_reader_class = "org.apache.kafka.tools.LineMessageReader";
 constexpr std::string_view schema_properties_text =
-    "schema.registry.url, basic.auth.user.info; value.schema, value.schema.file or value.schema.id, value.refs, "
-    "value.subject.name.strategy, and the same for the key; key.serializer, auto.register, use.latest.version, "
-    "use.schema.id, normalize.schemas, parse.key, key.separator, parse.headers, null.marker. As often as needed.";
+    "A reader property: schema.registry.url, basic.auth.user.info; value.schema, value.schema.file or value.schema.id, "
+    "value.refs, value.subject.name.strategy, and the same for the key; key.serializer, auto.register, "
+    "use.latest.version, use.schema.id, normalize.schemas, parse.key, key.separator, parse.headers, null.marker. May "
+    "be repeated.";
 constexpr std::size_t line_bytes_max = std::size_t{256} << 20;
 
 // An option, the property that it sets, and what holds where neither says anything.
@@ -301,7 +310,7 @@ int run_schema_producer(std::span<const std::string> arguments, const SchemaProd
   auto rules = option_rules;
   for (OptionRule& rule : rules) {
     if (rule.name == "line-reader") rule.meaning = schemas.reader_class;
-    if (rule.name == "reader-property") rule.meaning = "Another name of --property.";
+    if (rule.name == "reader-property") rule.meaning = "An alias of --property.";
     if (rule.name == "property") rule.meaning = schema_properties_text;
   }
   // Confluent's releases before 8.0 have this name, and so do most guides.

@@ -19,7 +19,7 @@ namespace {
 constexpr std::array option_rules = {
     help_option,
     version_option,
-    OptionRule{"bootstrap-server", Takes::text, "host:port", "REQUIRED: a server of the cluster, or several of them."},
+    OptionRule{"bootstrap-server", Takes::text, "host:port", "REQUIRED: the brokers to connect to."},
     OptionRule{"command-config", Takes::text, "file",
                "REQUIRED: client properties with a SASL login or a certificate."},
     OptionRule{"create", Takes::nothing, "", "Create a token. Needs --max-life-time-period."},
@@ -27,12 +27,14 @@ constexpr std::array option_rules = {
     OptionRule{"expire", Takes::nothing, "", "Expire a token. Needs --hmac and --expiry-time-period."},
     OptionRule{"describe", Takes::nothing, "", "Show the tokens that you may see."},
     OptionRule{"owner-principal", Takes::text, "User:name", "The owner of a new token, or whose tokens to show."},
-    OptionRule{"renewer-principal", Takes::text, "User:name", "Who else may renew a new token. May be repeated."},
+    OptionRule{"renewer-principal", Takes::text, "User:name",
+               "A principal that may also renew the new token. May be repeated."},
     OptionRule{"max-life-time-period", Takes::long_integer, "ms",
-               "How long it can be renewed; -1 for the broker's limit."},
+               "The token's maximum lifetime in ms; -1 for the broker's limit."},
     OptionRule{"renew-time-period", Takes::long_integer, "ms",
-               "How long it is valid from now; -1 for the broker's limit."},
-    OptionRule{"expiry-time-period", Takes::long_integer, "ms", "When it expires; -1 for now."},
+               "How long the token stays valid from now, in ms; -1 for the broker's limit."},
+    OptionRule{"expiry-time-period", Takes::long_integer, "ms",
+               "The time until the token expires, in ms; -1 expires it immediately."},
     OptionRule{"hmac", Takes::text, "base64", "The HMAC of the token."},
 };
 

@@ -17,10 +17,11 @@ namespace {
 constexpr std::array option_rules = {
     help_option,
     version_option,
-    OptionRule{"bootstrap-server", Takes::text, "host:port", "REQUIRED: a server of the cluster, or several of them."},
+    OptionRule{"bootstrap-server", Takes::text, "host:port", "REQUIRED: the brokers to connect to."},
     OptionRule{"offset-json-file", Takes::text, "file",
-               "REQUIRED: {\"version\": 1, \"partitions\": [{\"topic\": \"a\", \"partition\": 0, \"offset\": 5}]}"},
-    OptionRule{"command-config", Takes::text, "file", "Properties of the connection, as admin clients have them."},
+               "REQUIRED: a JSON file with the offsets: {\"version\": 1, \"partitions\": [{\"topic\": \"a\", "
+               "\"partition\": 0, \"offset\": 5}]}"},
+    OptionRule{"command-config", Takes::text, "file", "A properties file for the admin client."},
 };
 
 constexpr std::string_view purpose_text =

@@ -95,7 +95,7 @@ Outcome<Mismatches> print_offset_index(ByteView index, ByteView segment, const I
     const auto batch = batch_at(segment, entry.position);
     if (!batch)
       return thrown("java.util.NoSuchElementException",
-                    fmt::format("no batch begins at {}, where the index says so", entry.position));
+                    fmt::format("no batch begins at position {}, to which the index points", entry.position));
     if (batch->last_offset() != entry.offset) mismatches.push_back({entry.offset, batch->last_offset()});
     if (!options.quiet) say("offset: {} position: {}\n", entry.offset, entry.position);
   }

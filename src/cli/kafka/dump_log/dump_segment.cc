@@ -120,7 +120,7 @@ class RecordPrinter {
       const auto record = reader.next();
       if (!record)
         return thrown("org.apache.kafka.common.InvalidRecordException",
-                      fmt::format("The record behind offset {} cannot be read", last_));
+                      fmt::format("The record after offset {} cannot be read", last_));
       if (!*record) return {};
       if (const Outcome<void> printed = print(**record, batch); !printed) return printed;
     }

@@ -18,26 +18,28 @@ namespace highwater::tools {
 namespace {
 
 constexpr std::array program_arguments = {
-    ArgumentRule{"--bootstrap-server", "", Takes::text, Need::at_most_one_of, "A server of the cluster."},
-    ArgumentRule{"--bootstrap-controller", "", Takes::text, Need::at_most_one_of, "A controller of the cluster."},
-    ArgumentRule{"--command-config", "", Takes::text, Need::none, "Properties of the connection."},
+    ArgumentRule{"--bootstrap-server", "", Takes::text, Need::at_most_one_of, "The broker to connect to."},
+    ArgumentRule{"--bootstrap-controller", "", Takes::text, Need::at_most_one_of, "The controller to connect to."},
+    ArgumentRule{"--command-config", "", Takes::text, Need::none, "A properties file for the admin client."},
 };
 constexpr ArgumentRule old_level{"--metadata", "", Takes::text, Need::none,
                                  "Deprecated: the level of metadata.version."};
-constexpr ArgumentRule release{"--release-version", "", Takes::text, Need::none, "All features as a release has them."};
-constexpr ArgumentRule feature{"--feature", "", Takes::text, Need::none, "name=level, as often as needed."};
-constexpr ArgumentRule unsafe{"--unsafe", "", Takes::nothing, Need::none, "Even where metadata may be lost."};
-constexpr ArgumentRule dry_run{"--dry-run", "", Takes::nothing, Need::none, "Only ask whether it would be allowed."};
+constexpr ArgumentRule release{"--release-version", "", Takes::text, Need::none,
+                               "Use the feature levels of this release."};
+constexpr ArgumentRule feature{"--feature", "", Takes::text, Need::none,
+                               "A feature and its level, as name=level. May be repeated."};
+constexpr ArgumentRule unsafe{"--unsafe", "", Takes::nothing, Need::none, "Allow a downgrade that may lose metadata."};
+constexpr ArgumentRule dry_run{"--dry-run", "", Takes::nothing, Need::none, "Validate the change without making it."};
 
 constexpr std::array describe_arguments = {
-    ArgumentRule{"--node-id", "", Takes::integer, Need::none, "The node to ask (any)."}};
+    ArgumentRule{"--node-id", "", Takes::integer, Need::none, "The node to query (default: any node)."}};
 constexpr std::array upgrade_arguments = {old_level, release, feature, dry_run};
 constexpr std::array downgrade_arguments = {old_level, release, feature, unsafe, dry_run};
 constexpr std::array disable_arguments = {
-    ArgumentRule{"--feature", "", Takes::text, Need::none, "The name, as often as needed."}, unsafe, dry_run};
+    ArgumentRule{"--feature", "", Takes::text, Need::none, "The name of a feature. May be repeated."}, unsafe, dry_run};
 constexpr std::array mapping_arguments = {release};
-constexpr std::array dependency_arguments = {
-    ArgumentRule{"--feature", "", Takes::text, Need::required, "name=level, as often as needed."}};
+constexpr std::array dependency_arguments = {ArgumentRule{"--feature", "", Takes::text, Need::required,
+                                                          "A feature and its level, as name=level. May be repeated."}};
 
 constexpr std::array subcommands = {
     CommandRule{"describe", "Show the features and their levels.", describe_arguments},
@@ -45,7 +47,7 @@ constexpr std::array subcommands = {
     CommandRule{"downgrade", "Lower levels of features.", downgrade_arguments},
     CommandRule{"disable", "Lower levels of features to 0.", disable_arguments},
     CommandRule{"version-mapping", "Show the features of a release.", mapping_arguments},
-    CommandRule{"feature-dependencies", "Show what a level of a feature needs.", dependency_arguments},
+    CommandRule{"feature-dependencies", "Show the dependencies of a feature level.", dependency_arguments},
 };
 constexpr ProgramRule program_rule{"kafka-features", "This tool manages feature flags in Kafka.", program_arguments,
                                    subcommands};

@@ -18,17 +18,17 @@ namespace {
 constexpr std::array option_rules = {
     help_option,
     version_option,
-    OptionRule{"bootstrap-server", Takes::text, "host:port", "REQUIRED: a server of the cluster, or several of them."},
+    OptionRule{"bootstrap-server", Takes::text, "host:port", "REQUIRED: the brokers to connect to."},
     OptionRule{"topic-partitions", Takes::text, "a:1,b:0-3,c",
-               "Partitions: a regular expression for the topic, and behind a colon a number or a range."},
-    OptionRule{"topic", Takes::text, "name", "The topic, or a regular expression (all topics)."},
-    OptionRule{"partitions", Takes::text, "0,1", "Numbers of partitions (all)."},
+               "Topic and partition patterns: a regular expression for the topic, then a colon and a partition number "
+               "or range."},
+    OptionRule{"topic", Takes::text, "name", "The topic, or a regular expression (default: all topics)."},
+    OptionRule{"partitions", Takes::text, "0,1", "Comma-separated partition numbers (default: all partitions)."},
     OptionRule{"time", Takes::text, "time",
-               "latest (default), earliest, max-timestamp, earliest-local, latest-tiered, earliest-pending-upload, or "
-               "milliseconds since 1970: the first offset that is not older."},
-    OptionRule{"command-config", Takes::text, "file", "Properties of the connection, as admin clients have them."},
-    OptionRule{"exclude-internal-topics", Takes::nothing, "",
-               "Leave out the topics that the cluster keeps for itself."},
+               "latest, earliest, max-timestamp, earliest-local, latest-tiered, earliest-pending-upload, or "
+               "milliseconds since 1970 for the first offset at or after that time (default: latest)."},
+    OptionRule{"command-config", Takes::text, "file", "A properties file for the admin client."},
+    OptionRule{"exclude-internal-topics", Takes::nothing, "", "Exclude internal topics."},
 };
 
 constexpr std::string_view purpose_text = "An interactive shell for getting topic-partition offsets.";

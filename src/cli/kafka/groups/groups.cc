@@ -17,12 +17,13 @@ namespace {
 constexpr std::array option_rules = {
     help_option,
     version_option,
-    OptionRule{"bootstrap-server", Takes::text, "host:port", "REQUIRED: a server of the cluster, or several of them."},
-    OptionRule{"command-config", Takes::text, "file", "Properties of the connection, as admin clients have them."},
+    OptionRule{"bootstrap-server", Takes::text, "host:port", "REQUIRED: the brokers to connect to."},
+    OptionRule{"command-config", Takes::text, "file", "A properties file for the admin client."},
     OptionRule{"list", Takes::nothing, "", "List the groups."},
     OptionRule{"group-type", Takes::text, "type", "Only groups of this type: classic, consumer, share or streams."},
-    OptionRule{"protocol", Takes::text, "protocol", "Only groups that speak this protocol, as consumer or connect."},
-    OptionRule{"consumer", Takes::nothing, "", "Only groups of consumers, of whichever type."},
+    OptionRule{"protocol", Takes::text, "protocol",
+               "Only groups with this protocol type, such as consumer or connect."},
+    OptionRule{"consumer", Takes::nothing, "", "Only consumer groups, both of the classic and of the consumer type."},
     OptionRule{"share", Takes::nothing, "", "Only share groups."},
     OptionRule{"streams", Takes::nothing, "", "Only groups of Kafka Streams."},
 };

@@ -20,17 +20,17 @@ namespace {
 constexpr std::array option_rules = {
     help_option,
     version_option,
-    OptionRule{"bootstrap-server", Takes::text, "host:port", "REQUIRED: a server of the cluster, or several of them."},
+    OptionRule{"bootstrap-server", Takes::text, "host:port", "REQUIRED: the brokers to connect to."},
     OptionRule{"admin.config", Takes::text, "file", "The former name of --command-config."},
-    OptionRule{"command-config", Takes::text, "file", "Properties of the connection, as admin clients have them."},
+    OptionRule{"command-config", Takes::text, "file", "A properties file for the admin client."},
     OptionRule{"path-to-json-file", Takes::text, "file",
-               "Partitions: {\"partitions\": [{\"topic\": \"a\", \"partition\": 0}]}"},
-    OptionRule{"topic", Takes::text, "name", "The topic of one partition."},
-    OptionRule{"partition", Takes::integer, "number", "The number of that partition."},
-    OptionRule{"all-topic-partitions", Takes::nothing, "", "All partitions that need it."},
+               "A JSON file with the partitions: {\"partitions\": [{\"topic\": \"a\", \"partition\": 0}]}"},
+    OptionRule{"topic", Takes::text, "name", "The topic of the partition given by --partition."},
+    OptionRule{"partition", Takes::integer, "number", "The partition of --topic."},
+    OptionRule{"all-topic-partitions", Takes::nothing, "", "All partitions that are eligible for the election."},
     OptionRule{"election-type", Takes::text, "type",
-               "REQUIRED: preferred, to let the first replica lead; or unclean, to let any replica lead where nobody "
-               "does, which may lose records."},
+               "REQUIRED: preferred, to elect the preferred replica; or unclean, to elect any replica of a partition "
+               "without a leader, which may lose records."},
 };
 
 constexpr std::string_view purpose_text =

@@ -21,11 +21,11 @@ using Json = nlohmann::ordered_json;  // the order of Apache's tool
 constexpr std::array option_rules = {
     help_option,
     version_option,
-    OptionRule{"bootstrap-server", Takes::text, "host:port", "REQUIRED: a server of the cluster, or several of them."},
-    OptionRule{"command-config", Takes::text, "file", "Properties of the connection, as admin clients have them."},
+    OptionRule{"bootstrap-server", Takes::text, "host:port", "REQUIRED: the brokers to connect to."},
+    OptionRule{"command-config", Takes::text, "file", "A properties file for the admin client."},
     OptionRule{"describe", Takes::nothing, "", "REQUIRED: show the log directories."},
-    OptionRule{"topic-list", Takes::text, "a,b", "Only these topics (all)."},
-    OptionRule{"broker-list", Takes::text, "0,1", "Only these brokers (all)."},
+    OptionRule{"topic-list", Takes::text, "a,b", "Only these topics (default: all)."},
+    OptionRule{"broker-list", Takes::text, "0,1", "Only these brokers (default: all)."},
 };
 
 constexpr std::string_view purpose_text = "This tool helps to query log directory usage on the specified brokers.";

@@ -20,23 +20,26 @@ namespace highwater::tools {
 namespace {
 
 constexpr std::array program_arguments = {
-    ArgumentRule{"--bootstrap-server", "", Takes::text, Need::one_of, "A server of the cluster."},
-    ArgumentRule{"--bootstrap-controller", "", Takes::text, Need::one_of, "A controller of the cluster."},
-    ArgumentRule{"--command-config", "", Takes::text, Need::none,
-                 "Properties of the connection; with add-controller the configuration of the new controller."},
+    ArgumentRule{"--bootstrap-server", "", Takes::text, Need::one_of, "The broker to connect to."},
+    ArgumentRule{"--bootstrap-controller", "", Takes::text, Need::one_of, "The controller to connect to."},
+    ArgumentRule{
+        "--command-config", "", Takes::text, Need::none,
+        "A properties file for the admin client; with add-controller, the configuration of the new controller."},
 };
-constexpr ArgumentRule dry_run{"--dry-run", "", Takes::nothing, Need::none, "Only say what would be done."};
+constexpr ArgumentRule dry_run{"--dry-run", "", Takes::nothing, Need::none,
+                               "Show what would be done, and change nothing."};
 constexpr std::array describe_arguments = {
-    ArgumentRule{"--status", "", Takes::nothing, Need::none, "The quorum in a few lines."},
-    ArgumentRule{"--replication", "", Takes::nothing, Need::none, "A line for each node."},
-    ArgumentRule{"--human-readable", "", Takes::nothing, Need::none, "Times as ages."},
+    ArgumentRule{"--status", "", Takes::nothing, Need::none, "Show a summary of the quorum."},
+    ArgumentRule{"--replication", "", Takes::nothing, Need::none, "Show the replication state of each node."},
+    ArgumentRule{"--human-readable", "", Takes::nothing, Need::none, "Show timestamps as the time elapsed since then."},
 };
 constexpr std::array add_arguments = {dry_run};
 constexpr std::array remove_arguments = {
-    ArgumentRule{"--controller-directory-id", "-d", Takes::text, Need::required, "The id of its metadata directory."},
-    ArgumentRule{"--controller-id", "-i", Takes::integer, Need::required, "The number of the controller."},
+    ArgumentRule{"--controller-directory-id", "-d", Takes::text, Need::required,
+                 "The ID of the controller's metadata directory."},
+    ArgumentRule{"--controller-id", "-i", Takes::integer, Need::required, "The controller ID."},
     dry_run,
-    ArgumentRule{"--unregister", "", Takes::nothing, Need::none, "Then remove its registration too."},
+    ArgumentRule{"--unregister", "", Takes::nothing, Need::none, "Also unregister the controller after removing it."},
 };
 constexpr std::array subcommands = {
     CommandRule{"describe", "Describe the metadata quorum info", describe_arguments},

@@ -17,29 +17,29 @@ namespace {
 constexpr std::array cat_arguments = {
     ArgumentRule{"targets", "", Takes::several, Need::required, "The files to print."}};
 constexpr std::array tree_arguments = {
-    ArgumentRule{"targets", "", Takes::several, Need::required, "Where the trees begin."}};
+    ArgumentRule{"targets", "", Takes::several, Need::required, "The directories to print."}};
 constexpr std::array list_arguments = {
-    ArgumentRule{"targets", "", Takes::several, Need::none, "What to list; else the current folder."}};
+    ArgumentRule{"targets", "", Takes::several, Need::none, "The paths to list (default: the current directory)."}};
 constexpr std::array find_arguments = {
-    ArgumentRule{"paths", "", Takes::several, Need::none, "Where to begin; else in the current folder."}};
+    ArgumentRule{"paths", "", Takes::several, Need::none, "The paths to start from (default: the current directory)."}};
 constexpr std::array cd_arguments = {
-    ArgumentRule{"target", "", Takes::text, Need::none, "The folder to go to; else the root."}};
+    ArgumentRule{"target", "", Takes::text, Need::none, "The directory to change to (default: the root)."}};
 constexpr std::array history_arguments = {
-    ArgumentRule{"numEntriesToShow", "", Takes::integer, Need::none, "How many of the last lines to print."}};
+    ArgumentRule{"numEntriesToShow", "", Takes::integer, Need::none, "The number of history entries to print."}};
 constexpr std::array man_arguments = {ArgumentRule{"cmd", "", Takes::text, Need::required, "The command to explain."}};
 
 // Those that need no shell come first.
 constexpr std::array subcommands = {
-    CommandRule{"cat", "Print files of the metadata.", cat_arguments},
-    CommandRule{"find", "Print every path below a folder.", find_arguments},
-    CommandRule{"ls", "List what is in a folder.", list_arguments},
-    CommandRule{"tree", "Print a folder with everything in it.", tree_arguments},
-    CommandRule{"cd", "Go to another folder.", cd_arguments},
+    CommandRule{"cat", "Print the contents of metadata files.", cat_arguments},
+    CommandRule{"find", "Print every path below a directory.", find_arguments},
+    CommandRule{"ls", "List the contents of a directory.", list_arguments},
+    CommandRule{"tree", "Print a directory tree with the contents of its files.", tree_arguments},
+    CommandRule{"cd", "Change the current directory.", cd_arguments},
     CommandRule{"exit", "Leave the shell.", {}},
     CommandRule{"help", "List the commands.", {}},
-    CommandRule{"history", "Print the lines that were typed.", history_arguments},
+    CommandRule{"history", "Print the command history.", history_arguments},
     CommandRule{"man", "Explain a command.", man_arguments},
-    CommandRule{"pwd", "Print the path of the current folder.", {}},
+    CommandRule{"pwd", "Print the current directory.", {}},
 };
 constexpr std::size_t commands_without_shell = 4;
 
@@ -52,11 +52,11 @@ constexpr std::size_t column_gap = 2;
 constexpr std::size_t narrowest_column = 4;
 
 void tell_help() {
-  say("These commands walk through the metadata:\n\n");
+  say("Commands for browsing the metadata:\n\n");
   std::vector<CommandRule> sorted(subcommands.begin(), subcommands.end());
   std::ranges::sort(sorted, {}, &CommandRule::name);
   for (const CommandRule& each : sorted) say("  {:<9}{}\n", each.name, each.meaning);
-  say("\nPaths may hold *, ? and {{a,b}}.\n");
+  say("\nPaths may contain *, ? and {{a,b}}.\n");
 }
 
 void tell_manual(const std::string& name) {

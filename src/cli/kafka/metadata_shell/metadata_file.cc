@@ -83,8 +83,8 @@ Outcome<metadata::ImageHandle> read_metadata(const std::string& path) {
   }
   if (loader.settled().metadata_version() == 0)
     return thrown("java.lang.IllegalStateException",
-                  fmt::format("{} does not begin with a metadata.version: it is no snapshot, and no beginning of the "
-                              "metadata log",
+                  fmt::format("{} does not begin with a metadata.version: it is neither a snapshot nor the first "
+                              "segment of the metadata log",
                               path));
   const auto publication = loader.publish();
   return publication ? publication->image : std::make_shared<const metadata::MetadataImage>(loader.settled());

@@ -14,12 +14,12 @@ namespace {
 
 constexpr std::array program_arguments = {
     ArgumentRule{"--snapshot", "-s", Takes::text, Need::required,
-                 "A .checkpoint file of a metadata log, or the .log file with which it begins."},
+                 "A .checkpoint file of a metadata log, or its first .log segment."},
     ArgumentRule{"command", "", Takes::several, Need::none,
-                 "What to do: ls, cat, find or tree, and paths. Without it the shell waits for commands."},
+                 "The command to run: ls, cat, find or tree, followed by paths. Without it, the shell is interactive."},
 };
 constexpr ProgramRule program_rule{
-    "kafka-metadata-shell", "Look into the metadata that a file of a stopped node holds.", program_arguments, {}};
+    "kafka-metadata-shell", "Browse the metadata in a snapshot or log of a stopped node.", program_arguments, {}};
 
 void run_shell(const metadata::ImageHandle& image) {
   say("Starting...\n[ Kafka Metadata Shell ]\n");

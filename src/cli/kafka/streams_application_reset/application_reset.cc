@@ -22,20 +22,21 @@ constexpr std::array option_rules = {
     help_option,
     version_option,
     OptionRule{"application-id", Takes::text, "id", "REQUIRED: the application.id of the application."},
-    OptionRule{"bootstrap-server", Takes::text, "host:port",
-               "A server of the cluster, or several of them (localhost:9092)."},
-    OptionRule{"command-config", Takes::text, "file", "Properties of the connection, as admin clients have them."},
+    OptionRule{"bootstrap-server", Takes::text, "host:port", "The brokers to connect to (default: localhost:9092)."},
+    OptionRule{"command-config", Takes::text, "file", "A properties file for the admin client."},
     OptionRule{"config-file", Takes::text, "file", "The former name of --command-config."},
     OptionRule{"input-topics", Takes::text, "a,b", "The topics whose offsets are reset."},
     OptionRule{"intermediate-topics", Takes::text, "a,b", "Deprecated: topics whose offsets are set to the end."},
     OptionRule{"internal-topics", Takes::text, "a,b", "Delete only these of the internal topics that --dry-run lists."},
     OptionRule{"to-offset", Takes::long_integer, "offset", "Reset to this offset."},
-    OptionRule{"to-datetime", Takes::text, "2026-01-31T12:00:00.000", "Reset to the first record that is not older."},
-    OptionRule{"by-duration", Takes::text, "PnDTnHnMnS", "Reset back by this time from now."},
+    OptionRule{"to-datetime", Takes::text, "2026-01-31T12:00:00.000",
+               "Reset to the first record at or after this time."},
+    OptionRule{"by-duration", Takes::text, "PnDTnHnMnS", "Reset to the first record within this duration before now."},
     OptionRule{"to-earliest", Takes::nothing, "", "Reset to the beginning (the default)."},
     OptionRule{"to-latest", Takes::nothing, "", "Reset to the end."},
     OptionRule{"from-file", Takes::text, "file", "Reset to the offsets of a CSV file: topic,partition,offset."},
-    OptionRule{"shift-by", Takes::long_integer, "number", "Reset by this many records, back if negative."},
+    OptionRule{"shift-by", Takes::long_integer, "number",
+               "Shift the offsets by this many records, backwards if negative."},
     OptionRule{"force", Takes::nothing, "",
                "Remove members whose sessions have not ended. Stop the application first."},
     OptionRule{"dry-run", Takes::nothing, "", "Show what would be done, and change nothing."},
@@ -43,8 +44,8 @@ constexpr std::array option_rules = {
 
 constexpr std::string_view purpose_text =
     "This tool lets a stopped Kafka Streams application process its input again: it resets the offsets of the input "
-    "topics and deletes the internal topics for good. Try --dry-run first. Output topics stay, and you must delete the "
-    "local state of every instance yourself.";
+    "topics and permanently deletes the internal topics. Try --dry-run first. Output topics are kept, and you must "
+    "delete the local state of every instance yourself.";
 
 using Names = std::vector<std::string>;
 

@@ -68,7 +68,7 @@ Outcome<Offsets> offsets_of_file(Session& session, const Options& options, const
   Offsets offsets;
   for (const auto& [partition, entry] : entries) {
     if (!partitions.contains(partition))
-      return thrown("java.text.ParseException", fmt::format("{}, line {}: {} is no partition of --input-topics",
+      return thrown("java.text.ParseException", fmt::format("{}, line {}: {} is not a partition of --input-topics",
                                                             file->path, entry.line, partition.text()));
     offsets[partition] = entry.offset;
   }

@@ -18,49 +18,53 @@ namespace highwater::tools {
 namespace {
 
 constexpr std::array program_arguments = {
-    ArgumentRule{"--version", "-v", Takes::nothing, Need::none, "Print the version of Kafka that is spoken."},
-    ArgumentRule{"--command-config", "", Takes::text, Need::none, "Properties of the connection."},
-    ArgumentRule{"--bootstrap-server", "", Takes::text, Need::required, "A server of the cluster."},
+    ArgumentRule{"--version", "-v", Takes::nothing, Need::none, "Print the supported Kafka version."},
+    ArgumentRule{"--command-config", "", Takes::text, Need::none, "A properties file for the admin client."},
+    ArgumentRule{"--bootstrap-server", "", Takes::text, Need::required, "The broker to connect to."},
 };
 constexpr std::array list_arguments = {
-    ArgumentRule{"--duration-filter", "", Takes::long_integer, Need::none, "Only those open for more milliseconds."},
+    ArgumentRule{"--duration-filter", "", Takes::long_integer, Need::none,
+                 "Only transactions that have been open for longer than this many ms."},
     ArgumentRule{"--transactional-id-pattern", "", Takes::text, Need::none,
-                 "Only ids that this regular expression takes."},
+                 "Only transactional IDs that match this regular expression."},
 };
 constexpr std::array describe_arguments = {
-    ArgumentRule{"--transactional-id", "", Takes::text, Need::required, "Whose transaction."}};
+    ArgumentRule{"--transactional-id", "", Takes::text, Need::required, "The transactional ID."}};
 constexpr std::array producers_arguments = {
-    ArgumentRule{"--broker-id", "", Takes::integer, Need::none, "A broker that has a replica; else the leader."},
+    ArgumentRule{"--broker-id", "", Takes::integer, Need::none,
+                 "The broker with the replica to query (default: the leader)."},
     ArgumentRule{"--topic", "", Takes::text, Need::required, "The topic."},
     ArgumentRule{"--partition", "", Takes::integer, Need::required, "The partition."},
 };
 constexpr std::array abort_arguments = {
     ArgumentRule{"--topic", "", Takes::text, Need::required, "The topic."},
     ArgumentRule{"--partition", "", Takes::integer, Need::required, "The partition."},
-    ArgumentRule{"--start-offset", "", Takes::long_integer, Need::none, "Where the transaction begins."},
-    ArgumentRule{"--producer-id", "", Takes::long_integer, Need::none, "Of brokers before Kafka 3.0: its producer."},
-    ArgumentRule{"--producer-epoch", "", Takes::short_integer, Need::none, "The epoch of that producer."},
-    ArgumentRule{"--coordinator-epoch", "", Takes::integer, Need::none, "The epoch of its coordinator."},
+    ArgumentRule{"--start-offset", "", Takes::long_integer, Need::none, "The first offset of the transaction."},
+    ArgumentRule{"--producer-id", "", Takes::long_integer, Need::none,
+                 "The producer ID of the transaction, for brokers before Kafka 3.0."},
+    ArgumentRule{"--producer-epoch", "", Takes::short_integer, Need::none, "The producer epoch, with --producer-id."},
+    ArgumentRule{"--coordinator-epoch", "", Takes::integer, Need::none, "The coordinator epoch, with --producer-id."},
 };
 constexpr std::array hanging_arguments = {
     ArgumentRule{"--broker-id", "", Takes::integer, Need::none, "The broker to search."},
     ArgumentRule{"--max-transaction-timeout", "", Takes::integer, Need::none,
-                 "Minutes that a transaction may take (15)."},
+                 "The maximum transaction timeout in minutes (default: 15)."},
     ArgumentRule{"--topic", "", Takes::text, Need::none, "The topic to search."},
-    ArgumentRule{"--partition", "", Takes::integer, Need::none, "Its partition."},
+    ArgumentRule{"--partition", "", Takes::integer, Need::none, "The partition of --topic to search."},
 };
 constexpr std::array terminate_arguments = {
-    ArgumentRule{"--transactionalId", "", Takes::text, Need::required, "Whose transaction."}};
+    ArgumentRule{"--transactionalId", "", Takes::text, Need::required, "The transactional ID."}};
 constexpr std::array subcommands = {
     CommandRule{"list", "List transactions.", list_arguments},
     CommandRule{"describe", "Describe the transaction of a transactional id.", describe_arguments},
-    CommandRule{"describe-producers", "Describe who writes to a partition.", producers_arguments},
-    CommandRule{"abort", "End a hanging transaction in a partition.", abort_arguments},
-    CommandRule{"find-hanging", "Find transactions that nobody will end.", hanging_arguments},
-    CommandRule{"forceTerminateTransaction", "End what a transactional id does now.", terminate_arguments},
+    CommandRule{"describe-producers", "Describe the active producers of a partition.", producers_arguments},
+    CommandRule{"abort", "Abort a hanging transaction in a partition.", abort_arguments},
+    CommandRule{"find-hanging", "Find hanging transactions.", hanging_arguments},
+    CommandRule{"forceTerminateTransaction", "Terminate the current transaction of a transactional ID.",
+                terminate_arguments},
 };
 constexpr ProgramRule program_rule{"kafka-transactions.sh",
-                                   "Shows what producers do in transactions, and ends transactions that hang.",
+                                   "Lists and describes transactions and producers, and aborts hanging transactions.",
                                    program_arguments, subcommands};
 
 constexpr std::int64_t ms_a_minute = 60'000;

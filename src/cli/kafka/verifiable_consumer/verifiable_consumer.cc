@@ -18,27 +18,30 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 constexpr std::array option_rules = {
-    ArgumentRule{"--bootstrap-server", "", Takes::text, Need::required, "A server of the cluster."},
+    ArgumentRule{"--bootstrap-server", "", Takes::text, Need::required, "The broker to connect to."},
     ArgumentRule{"--topic", "", Takes::text, Need::required, "The topic to read."},
-    ArgumentRule{"--group-protocol", "", Takes::text, Need::none, "classic (default) or consumer."},
+    ArgumentRule{"--group-protocol", "", Takes::text, Need::none,
+                 "The group protocol: classic or consumer (default: classic)."},
     ArgumentRule{"--group-remote-assignor", "", Takes::text, Need::none, "The broker's assignor: uniform or range."},
     ArgumentRule{"--group-id", "", Takes::text, Need::required, "The group."},
-    ArgumentRule{"--group-instance-id", "", Takes::text, Need::none, "The name of a static member."},
-    ArgumentRule{"--max-messages", "", Takes::integer, Need::none, "How many records to read (-1: until it is ended)."},
-    ArgumentRule{"--session-timeout", "", Takes::integer, Need::none, "ms until a silent member is given up."},
-    ArgumentRule{"--verbose", "", Takes::nothing, Need::none, "A line for each record."},
+    ArgumentRule{"--group-instance-id", "", Takes::text, Need::none, "The instance ID of a static member."},
+    ArgumentRule{"--max-messages", "", Takes::integer, Need::none, "How many records to read (default: -1, no limit)."},
+    ArgumentRule{"--session-timeout", "", Takes::integer, Need::none, "The session timeout in ms."},
+    ArgumentRule{"--verbose", "", Takes::nothing, Need::none, "Print a line for each record."},
     ArgumentRule{"--enable-autocommit", "", Takes::nothing, Need::none,
-                 "Commit now and then instead of after each poll."},
+                 "Commit offsets periodically instead of after each poll."},
     ArgumentRule{"--close-timeout", "", Takes::integer, Need::none,
-                 "ms to commit and leave the group at the end (30000)."},
-    ArgumentRule{"--reset-policy", "", Takes::text, Need::none, "earliest (default), latest or none."},
-    ArgumentRule{"--assignment-strategy", "", Takes::text, Need::none,
-                 "A class of Kafka's: RangeAssignor, RoundRobinAssignor, StickyAssignor or CooperativeStickyAssignor."},
+                 "The time to commit and leave the group on shutdown, in ms (default: 30000)."},
+    ArgumentRule{"--reset-policy", "", Takes::text, Need::none,
+                 "The offset reset policy: earliest, latest or none (default: earliest)."},
+    ArgumentRule{
+        "--assignment-strategy", "", Takes::text, Need::none,
+        "The assignor class: Kafka's RangeAssignor, RoundRobinAssignor, StickyAssignor or CooperativeStickyAssignor."},
     ArgumentRule{"--consumer.config", "", Takes::text, Need::none, "The former name of --command-config."},
-    ArgumentRule{"--command-config", "", Takes::text, Need::none, "A file of properties of the consumer."},
+    ArgumentRule{"--command-config", "", Takes::text, Need::none, "A consumer properties file."},
 };
 constexpr ProgramRule program_rule{"verifiable-consumer",
-                                   "Reads a topic as a member of a group and tells what happens as lines of JSON.",
+                                   "Reads a topic as a member of a group and reports events as lines of JSON.",
                                    option_rules,
                                    {}};
 

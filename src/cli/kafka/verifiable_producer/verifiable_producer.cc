@@ -18,24 +18,25 @@ namespace {
 
 constexpr std::array option_rules = {
     ArgumentRule{"--topic", "", Takes::text, Need::required, "The topic to write to."},
-    ArgumentRule{"--bootstrap-server", "", Takes::text, Need::one_of, "A server of the cluster."},
+    ArgumentRule{"--bootstrap-server", "", Takes::text, Need::one_of, "The broker to connect to."},
     ArgumentRule{"--max-messages", "", Takes::integer, Need::none,
-                 "How many messages to write (-1: until it is ended)."},
-    ArgumentRule{"--throughput", "", Takes::integer, Need::none, "Messages a second at most (-1: no limit)."},
+                 "How many messages to write (default: -1, no limit)."},
+    ArgumentRule{"--throughput", "", Takes::integer, Need::none,
+                 "Maximum messages per second (default: -1, no limit)."},
     ArgumentRule{"--acks", "", Takes::integer, Need::none, "0, 1 or -1 (default)."},
     ArgumentRule{"--producer.config", "", Takes::text, Need::none, "The former name of --command-config."},
     ArgumentRule{"--message-create-time", "", Takes::long_integer, Need::none,
                  "The time of the first message, in ms since 1970."},
     ArgumentRule{"--value-prefix", "", Takes::integer, Need::none,
-                 "A number that stands before each value, with a dot."},
+                 "An integer that is prefixed to each value, followed by a dot."},
     ArgumentRule{"--repeating-keys", "", Takes::integer, Need::none,
-                 "Keys count from 0 to below this, again and again."},
-    ArgumentRule{"--command-config", "", Takes::text, Need::none, "A file of properties of the producer."},
+                 "Use keys that cycle from 0 to this number minus 1."},
+    ArgumentRule{"--command-config", "", Takes::text, Need::none, "A producer properties file."},
 };
 constexpr Duration transaction_longest = Duration::from_seconds(1);  // with a transactional.id
 
 constexpr ProgramRule program_rule{"verifiable-producer",
-                                   "Writes increasing numbers and tells what became of each as a line of JSON.",
+                                   "Writes increasing numbers and reports the result of each as a line of JSON.",
                                    option_rules,
                                    {}};
 

@@ -23,19 +23,20 @@ using client::AcknowledgeType;
 using Json = nlohmann::ordered_json;
 
 constexpr std::array option_rules = {
-    ArgumentRule{"--bootstrap-server", "", Takes::text, Need::required, "A server of the cluster."},
+    ArgumentRule{"--bootstrap-server", "", Takes::text, Need::required, "The broker to connect to."},
     ArgumentRule{"--topic", "", Takes::text, Need::required, "The topic to read."},
     ArgumentRule{"--group-id", "", Takes::text, Need::required, "The share group."},
-    ArgumentRule{"--max-messages", "", Takes::integer, Need::none, "End after so many acknowledgements (-1: never)."},
-    ArgumentRule{"--verbose", "", Takes::nothing, Need::none, "A line for each record."},
+    ArgumentRule{"--max-messages", "", Takes::integer, Need::none,
+                 "Exit after this many acknowledgements (default: -1, no limit)."},
+    ArgumentRule{"--verbose", "", Takes::nothing, Need::none, "Print a line for each record."},
     ArgumentRule{"--acknowledgement-mode", "", Takes::text, Need::none,
-                 "auto (default): commit with the next poll; sync or async: commit after each poll."},
+                 "auto commits with the next poll; sync and async commit after each poll (default: auto)."},
     ArgumentRule{"--ack-pattern", "", Takes::text, Need::none,
                  "A list of accept, release, reject and renew, which repeats over the offsets. A renewed record gets "
                  "the next entry when it returns."},
     ArgumentRule{"--offset-reset-strategy", "", Takes::text, Need::none,
                  "earliest or latest: sets the group's share.auto.offset.reset."},
-    ArgumentRule{"--command-config", "", Takes::text, Need::none, "A file of properties of the consumer."},
+    ArgumentRule{"--command-config", "", Takes::text, Need::none, "A consumer properties file."},
 };
 constexpr ProgramRule program_rule{"verifiable-share-consumer",
                                    "Reads a topic as a member of a share group and reports events as lines of JSON.",
@@ -72,7 +73,7 @@ std::expected<std::vector<AcknowledgeType>, Misread> read_pattern(std::string_vi
     pattern.push_back(static_cast<AcknowledgeType>(found - type_names.begin()));
   }
   if (std::ranges::count(pattern, AcknowledgeType::renew) == std::ssize(pattern))
-    return misread("--ack-pattern needs another type than 'renew', or no record is ever finished");
+    return misread("--ack-pattern needs a type other than 'renew', or no record is ever completed");
   return pattern;
 }
 

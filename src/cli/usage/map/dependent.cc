@@ -103,7 +103,7 @@ Json to_json(const Report& report) {
 
 Result<Report> parse_report(const Json& json) {
   const auto service = find_by_name<Service>(service_names, json["service"].text());
-  if (!service || !json["dependents"].is_array()) return failure("its response is no report on topics");
+  if (!service || !json["dependents"].is_array()) return failure("its response is not a topic usage report");
   Report report{*service, json["group"].text(), json["state_topic"].text(), json["cluster_id"].text()};
   for (const Json& dependent : json["dependents"].items()) report.dependents.push_back(parse_dependent(dependent));
   for (const Json& id : json["mirrored_clusters"].items()) report.mirrored_clusters.insert(id.text());

@@ -132,7 +132,7 @@ void UseMap::add_reports(Evidence& evidence) {
     for (Answer& answer : evidence.answers) {
       if (answer.service != service) continue;
       if (answer.report && answer.report->service != service)
-        answer.report = failure("the address is another service's");
+        answer.report = failure("the address belongs to another service");
       if (!answer.report) {
         if (answer.is_configured)
           add_gap(fmt::format("{} did not answer: {}. Check {}", title_of(service), answer.report.error().text,
@@ -155,13 +155,14 @@ void UseMap::add_reports(Evidence& evidence) {
       for (Dependent& dependent : report.dependents) add(std::move(dependent));
     }
     if (gaps_.size() == gaps_before && !traces.empty())
-      add_gap(fmt::format("{} {} works on this cluster{}, but {}. {} it with {}", has_local_report ? "another" : "a",
+      add_gap(fmt::format("{} {} uses this cluster{}, but {}. {} it with {}", has_local_report ? "another" : "a",
                           installation_of(service), traces.example(),
                           names_other_cluster && !has_local_report ? "the one at the given URL serves another cluster"
                                                                    : "its URL is not known",
                           has_local_report ? "Also name" : "Name", evidence.settings[service]));
     if (withheld.empty()) continue;
-    add_gap("a mirror on another cluster may read it. To tell, you need DESCRIBE on a topic of that name there");
+    add_gap(
+        "a mirror on another cluster may read it. To check, you need DESCRIBE on a topic of that name in that cluster");
     gaps_.back().topics = std::move(withheld);
   }
 }
@@ -242,7 +243,7 @@ void UseMap::add_producers(const ClusterEvidence& cluster) {
   for (auto& [name, topics] : producers) add({.kind = Kind::producer, .name = name, .topics = std::move(topics)});
   if (!cluster.writes.unknown.empty())
     gaps_.push_back({.source = "producers",
-                     .text = "a partition's leader did not tell of recent writes. See highwater status",
+                     .text = "a partition's leader did not report recent writes. See highwater status",
                      .prevents_deletion = false,  // nobody can write without a leader
                      .topics = cluster.writes.unknown});
 }
@@ -274,7 +275,7 @@ TopicOwner UseMap::owner_of(std::string_view topic) const {
       owner.reason = fmt::format("owns {}, which {} it", label_of(*use.dependent), name_of(use.role));
     principals.insert(use.dependent->owner);
   }
-  if (principals.size() > 1) owner.reason = "own what writes it";
+  if (principals.size() > 1) owner.reason = "they own connectors or queries that use it";
   if (principals.empty()) {
     std::size_t narrowest = 0;
     for (const DeleteRight& right : delete_rights_) {

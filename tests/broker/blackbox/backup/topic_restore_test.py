@@ -156,7 +156,7 @@ class FromBackups(RestoreTest):
             self.assertIn(self.log().offset(LATEST), range(1, 45))
             self.assertEqual(client.produce_batch(TOPIC, 0, small)[0], POLICY_VIOLATION)
             self.assertIn("restore_unfinished", run("status", "-b", self.node.bootstrap, "-o", "json").stdout)
-            self.not_restored("not the same as then", *options, "--until", "1h")
+            self.not_restored("the backups have changed since", *options, "--until", "1h")
             self.log().configure({"internal.segment.bytes": 1 << 20})
             until(PATIENCE, "the larger segments", lambda: str(1 << 20) in json.dumps(self.shown_topic()))
             self.assertEqual(self.restore(*options), [("restored", 0, 45)])
@@ -188,7 +188,7 @@ class FromBackups(RestoreTest):
         self.not_restored("Choose one with --topic-id", "--backup", older, "--backup", self.back_up("newer"), "--to", "mixed")
         self.assertEqual(self.node.stop(), 0)
         self.node = self.start(str(Path(self.folder, "other")))
-        self.not_restored("backups of one cluster", "--backup", older, "--backup", self.back_up("other"))
+        self.not_restored("backups of only one cluster", "--backup", older, "--backup", self.back_up("other"))
         self.not_restored("no copy has offsets 0 to 5", "--backup", older)
         self.assertEqual(self.restore("--backup", older, "--accept-loss"), [("restored", 6, 9)])
 

@@ -44,7 +44,7 @@ class CommonMistakes(NodeTest):
             connection, _ = secured.accept()
             connection.recv(1000)
             connection.sendall(b"\x15\x03\x01\x00\x02\x02\x46")  # how TLS refuses what is no handshake
-            self.assertRegex(running.communicate(timeout=PATIENCE)[1], "is it a port for TLS.* in the file of --command-config")
+            self.assertRegex(running.communicate(timeout=PATIENCE)[1], "the port may require TLS.* in the file of --command-config")
             self.assertEqual(running.returncode, 1)
             connection.close()
 
@@ -95,7 +95,7 @@ class CommonMistakes(NodeTest):
         for words, sentence in ((["topic", "create", "orders", "-p", "many"], "--partitions/-p takes a number, not 'many'"),
                                 (["topic", "create", "orders", "-r", "65537"], "65537 is too large for --replicas/-r"),
                                 (["topic", "lst"], "unknown command 'lst'; the commands are list, show, describe, create, alter, delete, restore"),
-                                (["topic", "create"], "which topic?"),
+                                (["topic", "create"], "missing argument: topic"),
                                 (["consume", "orders", "--ned"], "there is no option --ned; did you mean --new?"),
                                 (["consume", "orders", "--count"], "--count/-c needs a value"),
                                 (["dev", "--port", "99999"], "--port: Value 99999 not in range 0 to 65535"),

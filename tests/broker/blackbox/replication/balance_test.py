@@ -93,7 +93,7 @@ class Balance(DocTest):
         with lab.slow_run("--sample-seconds", "2"):
             rate = poll("the throttle", lambda: re.search(r"follower.replication.throttled.rate=(\d+)", " ".join(lab.throttles())))
         self.assertGreater(int(rate[1]), 1024)
-        self.assertIn("Their throttle is now 47.7 MiB/s", lab.balance("--execute", "--throttle", "50000000").stderr)
+        self.assertIn("running reassignments is now 47.7 MiB/s", lab.balance("--execute", "--throttle", "50000000").stderr)
         poll("the end of the throttle", lambda: not lab.throttles())
 
     def test_a_list_that_an_operator_sets_during_a_run_outlasts_it(self):
@@ -122,7 +122,7 @@ class Balance(DocTest):
 
         with lab.slow_run():
             pass
-        self.assertIn("neither --execute", lab.balance("--cancel", "--execute", status=1).stderr)
+        self.assertIn("cannot be combined with --execute", lab.balance("--cancel", "--execute", status=1).stderr)
         self.assertRegex(lab.balance("--cancel").stdout, r"cancelled: [1-9]")
         check_restored()
 
@@ -135,7 +135,7 @@ class Balance(DocTest):
 
         lab.reassign({1: [2, 4]})
         poll("the move", lambda: 4 in lab.placements()[1].replicas)
-        self.assertIn("other tools, which go on: 1", lab.balance("--cancel").stdout)
+        self.assertIn("other tools, which continue: 1", lab.balance("--cancel").stdout)
         self.assertIn("that the drain cancels: 1", lab.balance("--drain", "4").stdout)
         self.assertIn("onto broker 4 cancelled: 1", lab.balance("--drain", "4", "--execute").stderr)
         poll("the end of the move", lambda: all(4 not in each.replicas for each in lab.placements()))

@@ -254,7 +254,7 @@ class WithOlderState(OneNodeTest):
         self.node.start().wait_for("were deleted after it")
         done = tiered(self.node, "restore", "--take-over", "--all")
         self.assertEqual(done.returncode, 1)
-        self.assertRegex(done.stdout, "(?s)incomplete.*delete it again")
+        self.assertRegex(done.stdout, "(?s)incomplete.*delete the topic again")
         self.wait_status(3, {"remote_records_missing"})
         with Connection(self.node.port) as client:
             self.assertEqual(client.delete_topic(TOPIC), 0)

@@ -391,7 +391,7 @@ class Restore(StoreTest):
         shutil.rmtree(self.root / "highwater/topics", ignore_errors=True)
         self.strip_manifests("Checksums")
         self.object_at(6, ".indexes").unlink()
-        self.not_restored("the store has no settings of it", "--from-prefix", "")
+        self.not_restored("the store has no settings for this topic", "--from-prefix", "")
         self.assertEqual(self.restore("--accept-loss", "--from-prefix", ""), [("restored", 0, 19)])
         self.assertRegex(" ".join(self.rows[0]["notes"]), "offsets 6 to 12 are in no usable segment.*the store has no settings")
         for max_bytes in (1, 1 << 20):
@@ -474,7 +474,7 @@ class Restore(StoreTest):
         self.assertEqual([row["topic"] for row in self.rows], ["second"] * 2)
         self.not_restored("2 topics that this cluster lacks: history, third")
         self.not_restored("give --replication-factor", "--all")
-        self.not_restored("third-1: it is unknown which offsets it had", "--all", "--replication-factor", "1")
+        self.not_restored("third-1: the partition's offset range is unknown", "--all", "--replication-factor", "1")
         self.assertEqual(list(shown(self.log)), records(range(24)))
         self.restore("--all", "--accept-loss")
         self.assertEqual({row["topic"]: row["result"] for row in self.rows}, {TOPIC: "unchanged", "second": "unchanged", "third": "restored"})
@@ -487,7 +487,7 @@ class Restore(StoreTest):
         self.assertIn("are taken over", self.run_block(TAKE_OVER))
         (owner,) = self.root.glob("highwater/topics/*/owner")
         self.new_cluster()
-        self.not_restored("another restored topic has them", "--topic-id=" + owner.parent.name, "--take-over")
+        self.not_restored("another restored topic owns them", "--topic-id=" + owner.parent.name, "--take-over")
         drill, kept = self.node, self.contents()
         self.data, self.cluster_id = original
         self.start(f"log.dirs={self.data}")
@@ -500,7 +500,7 @@ class Restore(StoreTest):
         self.node.kill()
         self.node = drill
         owner.unlink()
-        self.not_restored("the original has uploaded offsets 24 to 29", "--take-over")
+        self.not_restored("the original cluster has uploaded offsets 24 to 29", "--take-over")
 
     def test_the_segments_of_two_writers_are_not_mixed_and_a_running_copy_is_not_taken_over(self) -> None:
         self.fill()
@@ -536,11 +536,11 @@ class Mistakes(StoreTest):
         originals, old_prefix = self.contents(), "--override=rsm.config.key.prefix="
         # The first run makes the brokers write their marker, and the second finds it recorded.
         for _ in range(2):
-            self.not_restored("the brokers have another store or prefix", old_prefix)
+            self.not_restored("the brokers use another store or prefix", old_prefix)
         self.assertEqual(self.contents(), originals)
         self.assertEqual(self.restore("--from-prefix", ""), [("restored", 0, 23)])
         self.assertEqual(list(shown(self.log)), records(range(24)))
-        self.not_restored("the brokers have another store or prefix", old_prefix, "--take-over")
+        self.not_restored("the brokers use another store or prefix", old_prefix, "--take-over")
         self.assertEqual(list(self.root.rglob("owner")), [])
 
     def test_records_that_the_brokers_cannot_decrypt_are_not_called_restored(self) -> None:

@@ -257,7 +257,7 @@ class OneNode(OneNodeTest):
         with Connection(self.node.port) as client:
             self.assertNotEqual(client.produce(TOPIC, 0, [b"refused"])[0], 0)
         process.wait_for("takes no records")
-        self.assertIn("--take-over brings them back", tiered(BINARY, "restore", self.node.config, self.node.port).stdout)
+        self.assertIn("--take-over restores them", tiered(BINARY, "restore", self.node.config, self.node.port).stdout)
         take_over(self.node)
         self.assertEqual(append(self.log), 30)
         self.assertEqual(self.log.values(), [*self.written[:30], b"new"])
