@@ -231,7 +231,8 @@ NodePtr postgres_conversion(const NodePtr& node, const Type& to, const TimeZone&
   if (keeps_values(from, to, zone)) return retyped(node, to.database_type());
   if (from.is(TypeKind::string) && is_plain_array(to))
     return convert_elements(split_array(node), postgres_conversion(make_column_node(from, 0), to.element(), zone));
-  if ((from.is_nested() && !is_plain_array(from)) || to.is_nested()) return make_conversion(node, to, Conversion::cast);
+  if ((is_postgres_json(from) && !to.is(TypeKind::string)) || to.is_nested())
+    return make_conversion(node, to, Conversion::cast);
   if (const NodePtr truth = boolean_cast(node, to.kind())) return evaluated_if_constant(truth, node);
   const NodePtr converted = make_node(to, [node, to, zone](EvalFrame& frame) {
     const Value value = node->evaluate(frame);
@@ -252,6 +253,7 @@ SqlResult<NodePtr> bind_postgres_cast(const Expr& cast, const NodePtr& operand, 
   if (const std::optional<Type> system = scope.system != nullptr ? find_system_type(name) : std::nullopt;
       system && !resolve_type(*cast.type, scope.types))
     return bind_system_cast(operand, *system, scope);
+  if (name == "JSON" && is_postgres_json(from) && !resolve_type(*cast.type, scope.types)) return operand;
   HW_ASSIGN(Type to, postgres_target(*cast.type, from, scope.types));
   if (to.is(TypeKind::string) && object_type_of(from))
     return postgres_conversion(with_object_names(operand, scope), to, zone);
@@ -262,12 +264,9 @@ SqlResult<NodePtr> bind_postgres_cast(const Expr& cast, const NodePtr& operand, 
   const bool is_allowed = is_duration(to) ? is_duration(from) || from.is(TypeKind::string) || from.is(TypeKind::null)
                                           : can_cast(from, to) || boolean_cast(operand, to.kind());
   if (!is_allowed) return invalid("Cannot CAST " + from.text() + " to " + (is_duration(to) ? name : to.text()) + ".");
-  if (to.is(TypeKind::string) && !from.is(TypeKind::string)) {
-    if (from.is(TypeKind::boolean) || (name == "STRING" && (cast.text.empty() || from.is_nested())))
-      return make_conversion(operand, to, Conversion::cast);
-    if (from.is_nested() && !is_plain_array(from))
-      return invalid(from.text() + " has no text in PostgreSQL's format here. CAST it to STRING.");
-  }
+  if (to.is(TypeKind::string) && !from.is(TypeKind::string) &&
+      (from.is(TypeKind::boolean) || (name == "STRING" && (cast.text.empty() || from.is_nested()))))
+    return make_conversion(operand, to, Conversion::cast);
   const NodePtr node = postgres_conversion(operand, to, zone);
   return name == "SMALLINT" && to.is(TypeKind::integer) ? checked_smallint(node) : node;
 }

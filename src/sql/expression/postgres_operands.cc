@@ -6,6 +6,7 @@
 
 #include "sql/expression/operators.h"
 #include "sql/types/database_type.h"
+#include "sql/types/postgres_output.h"
 #include "sql/types/system_type.h"
 
 namespace highwater::sql {
@@ -210,15 +211,26 @@ class OperandAdapter {
     }
   }
 
+  // PostgreSQL takes two dates for instants.
+  SqlResult<DatabaseType> unify_times(std::size_t first, std::size_t second) {
+    HW_ASSIGN(const DatabaseType type, unify({first, second}, Reals::widen));
+    if (!type_at(first).is(TypeKind::date) || !type_at(second).is(TypeKind::date)) return type;
+    for (const std::size_t index : {first, second}) convert_to(index, instant_type());
+    return instant_type().database_type();
+  }
+
   SqlResult<DatabaseType> adapt_call() {
     const std::string& name = expr_.text;
     if (name == "COALESCE" || name == "IFNULL" || name == "GREATEST" || name == "LEAST")
       return unify(all_, Reals::prevail);
     if (name != "NULLIF" && name != "JSON_BUILD_OBJECT") drop_system_types();
-    if (name == "SERIES_ARRAY" && all_.size() == 3 && (type_at(0).is_temporal() || type_at(1).is_temporal())) {
+    if (name == "SERIES_ARRAY" && all_.size() >= 3 && (type_at(0).is_temporal() || type_at(1).is_temporal())) {
       if (is_quoted(2)) HW_TRY(read_literal(2, duration_type()));
-      return unify({0, 1}, Reals::widen);
+      return unify_times(0, 1);
     }
+    if (name == "DATE_PART" && all_.size() == 3) HW_TRY(unify_times(1, 2));
+    if (name == "DATE_TRUNC" && all_.size() == 3 && is_quoted(1)) HW_TRY(read_literal(1, instant_type()));
+    if (name.starts_with("JSON_GET") && !all_.empty() && is_postgres_json(type_at(0))) convert_to(0, TypeKind::string);
     if (name == "DATE_BIN" && all_.size() == 3) return unify({1, 2}, Reals::widen);
     if ((name == "TIMESTAMPADD" || name == "TIMESTAMPSUB") && all_.size() == 3) return unify({2}, Reals::widen);
     if (name == "MOD" && std::ranges::any_of(operands_, has_varying_scale, &ExprNode::type))

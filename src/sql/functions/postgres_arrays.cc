@@ -5,6 +5,7 @@
 #include "serde/datetime/calendar.h"
 #include "sql/functions/scalar.h"
 #include "sql/types/database_type.h"
+#include "sql/types/postgres_time.h"
 #include "sql/types/system_type.h"
 
 namespace highwater::sql {
@@ -62,7 +63,7 @@ Value series_of(const Call& call) {
   if (step == 0) return call.fail("The step cannot be zero");
   if (is_instant(call.match.types[0]) && call.match.zone.id() != "UTC" &&
       (step >= datetime::ms_per_day || step <= -datetime::ms_per_day))
-    return call.fail("Outside UTC, a step of days needs TIMESTAMPs without a time zone");
+    return call.fail("Outside UTC, a step of a day or more must be a literal of days or of months");
   const __int128_t distance = __int128_t{call.integer(1)} - call.integer(0);
   if (distance != 0 && (distance < 0) != (step < 0)) return Value::array({});
   if (distance / step >= max_result_elements) return call.too_large();
@@ -73,6 +74,30 @@ Value series_of(const Call& call) {
     next += step;
   }
   return series;
+}
+
+// Each step adds months and days to the local time before it, so January 31 leads to February 29 and then March 29.
+Value calendar_series(const Call& call) {
+  using datetime::ms_per_day;
+  constexpr std::int64_t max_step = 1'000'000, max_time = std::int64_t{1} << 56;
+  const std::int64_t months = call.integer(2), days = call.integer(3), end = call.integer(1);
+  const auto exceeds = [](std::int64_t number, std::int64_t limit) { return number > limit || number < -limit; };
+  if ((months == 0) == (days == 0) || exceeds(months, max_step) || exceeds(days, max_step))
+    return call.fail("The step is zero or out of range");
+  if (exceeds(call.integer(0), max_time) || exceeds(end, max_time)) return call.fail("The time is out of range");
+  const TimeZone zone = is_instant(call.match.types[0]) ? call.match.zone : TimeZone();
+  std::vector<Value> items;
+  for (std::int64_t time = call.integer(0); months + days > 0 ? time <= end : time >= end;) {
+    if (items.size() >= max_result_elements) return call.too_large();
+    items.push_back(Value::timestamp(time));
+    const std::int64_t local = zone.to_local(time);
+    const auto [year, month, day] = datetime::civil_from_days(datetime::floor_div(local, ms_per_day));
+    const std::int64_t date = std::min(datetime::days_from_civil({year, month + months, day}),
+                                       datetime::days_from_civil({year, month + months + 1, 1}) - 1) +
+                              days;
+    time = instant_of((date * ms_per_day) + datetime::floor_mod(local, ms_per_day), zone);
+  }
+  return Value::array(std::move(items));
 }
 
 SqlResult<void> type_of_time_series(SignatureMatch& match, std::span<const Argument> arguments) {
@@ -94,6 +119,8 @@ constexpr auto array_override_table = std::to_array<ScalarFunction>({
     {"SERIES_ARRAY(INTEGER, INTEGER, [INTEGER]) ARRAY<INTEGER>", series_of},
     {"SERIES_ARRAY(BIGINT, BIGINT, [BIGINT]) ARRAY<BIGINT>", series_of},
     {"SERIES_ARRAY(TIMESTAMP, TIMESTAMP, INTERVAL) ARRAY<TIMESTAMP>", series_of, Evaluation::strict,
+     type_of_time_series},
+    {"SERIES_ARRAY(TIMESTAMP, TIMESTAMP, BIGINT, BIGINT) ARRAY<TIMESTAMP>", calendar_series, Evaluation::strict,
      type_of_time_series},
     {"SUBSCRIPT_ARRAY(ARRAY<T>, INTEGER) ARRAY<INTEGER>", all_subscripts, Evaluation::strict, keep_lower_bound},
 });

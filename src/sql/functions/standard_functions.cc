@@ -273,6 +273,33 @@ Value postgres_part(const Call& call) {
   return is_exact ? Value::decimal(*number) : Value::float64(number->to_double());
 }
 
+// Of AGE(end, start): whole months, and the rest. As in PostgreSQL, a borrowed month is that of the earlier time.
+Value part_of_age(const Call& call) {
+  const bool is_negative = call.integer(1) < call.integer(2);
+  const std::int64_t later = local_time_of(call, is_negative ? 2 : 1),
+                     earlier = local_time_of(call, is_negative ? 1 : 2);
+  if (earlier < -max_calendar_time || later > max_calendar_time) return call.fail("The time is out of range");
+  const datetime::CivilDate from = datetime::civil_from_days(floor_div(earlier, ms_per_day));
+  const datetime::CivilDate to = datetime::civil_from_days(floor_div(later, ms_per_day));
+  std::int64_t months = ((to.year - from.year) * 12) + to.month - from.month;
+  std::int64_t rest =
+      ((to.day - from.day) * ms_per_day) + floor_mod(later, ms_per_day) - floor_mod(earlier, ms_per_day);
+  if (rest < 0) {
+    --months;
+    rest += (datetime::days_from_civil({from.year, from.month + 1, 1}) -
+             datetime::days_from_civil({from.year, from.month, 1})) *
+            ms_per_day;
+  }
+  const std::optional<TimePart> part = find_time_part(call.text(0), TimePart::year);
+  if (part != TimePart::year && part != TimePart::month && part != TimePart::day)
+    return call.fail("The part of an AGE must be YEAR, MONTH or DAY. For others, subtract the times");
+  const std::int64_t size = part == TimePart::year    ? months / 12
+                            : part == TimePart::month ? months % 12
+                                                      : rest / ms_per_day;
+  const serde::Decimal number(is_negative ? -size : size);
+  return call.match.result.is(TypeKind::decimal) ? Value::decimal(number) : Value::float64(number.to_double());
+}
+
 SqlResult<void> type_of_part(SignatureMatch& match, std::span<const Argument> arguments) {
   HW_TRY(check_time_part<TimePart::epoch>(match, arguments));
   if (!match.result.is(TypeKind::float64)) {
@@ -332,6 +359,19 @@ SqlResult<void> type_at_zone(SignatureMatch& match, std::span<const Argument> ar
   return {};
 }
 
+Value truncated_in_zone(const Call& call) {
+  const std::optional<TimeZone> zone = find_named_zone(call.text(2));
+  if (!zone) return call.fail(unknown_zone);
+  SignatureMatch match = call.match;
+  match.zone = *zone;
+  return truncated_time({call.args, match, call.compiled, call.error});
+}
+
+SqlResult<void> type_truncated_in_zone(SignatureMatch& match, std::span<const Argument> arguments) {
+  if (!is_instant(arguments[1].type)) return invalid("With a zone, DATE_TRUNC needs a TIMESTAMPTZ.");
+  return type_of_truncated(match, arguments);
+}
+
 Value instant_of_text(const Call& call) {
   const std::optional<Value> time = parse_postgres_time(call.text(0), call.match.result, call.match.zone);
   return time ? *time : call.fail("Write a time such as '2024-02-29 13:25:00+01'");
@@ -342,12 +382,15 @@ constexpr auto time_override_table = std::to_array<ScalarFunction>({
     {"DATE_PART(STRING, DATE) DOUBLE", postgres_part, Evaluation::strict, type_of_part},
     {"DATE_PART(STRING, INTERVAL) DOUBLE", postgres_part, Evaluation::strict, type_of_part},
     {"DATE_PART(STRING, TIME) DOUBLE", postgres_part, Evaluation::strict, type_of_part},
+    {"DATE_PART(STRING, TIMESTAMP, TIMESTAMP) DOUBLE", part_of_age, Evaluation::strict, type_of_part},
+    {"DATE_TRUNC(STRING, TIMESTAMP, STRING) TIMESTAMP", truncated_in_zone, Evaluation::strict, type_truncated_in_zone},
     {"DATE_TRUNC(STRING, TIMESTAMP) TIMESTAMP", truncated_time, Evaluation::strict, type_of_truncated},
     {"DATE_TRUNC(STRING, DATE) TIMESTAMP", truncated_time, Evaluation::strict, type_of_truncated},
     {"EXTRACT(STRING, TIMESTAMP) NUMBER", postgres_part, Evaluation::strict, type_of_part},
     {"EXTRACT(STRING, DATE) NUMBER", postgres_part, Evaluation::strict, type_of_part},
     {"EXTRACT(STRING, INTERVAL) NUMBER", postgres_part, Evaluation::strict, type_of_part},
     {"EXTRACT(STRING, TIME) NUMBER", postgres_part, Evaluation::strict, type_of_part},
+    {"EXTRACT(STRING, TIMESTAMP, TIMESTAMP) NUMBER", part_of_age, Evaluation::strict, type_of_part},
     {"NOW() TIMESTAMP", wall_clock, Evaluation::varying, gives_instant},
     {"PROCTIME() TIMESTAMP", wall_clock, Evaluation::varying, gives_instant},
     {"TIMESTAMPTZ(STRING) TIMESTAMP", instant_of_text, Evaluation::strict, gives_instant},

@@ -76,7 +76,7 @@ struct WrittenOptions {
 PgResult<CopyOptions> read_copy_options(PgTokens& in) {
   if (in.peek().is("from")) return pg_error(sqlstate::not_supported, "COPY FROM is not supported. Use INSERT.");
   if (!in.accept("to")) return malformed_copy();
-  if (!in.accept("stdout"))
+  if (!in.accept("stdout") && !in.accept("stdin"))  // PostgreSQL takes either for the client
     return pg_error(sqlstate::not_supported, "COPY can write only to STDOUT. In psql, use \\copy.");
   in.accept("with");
   WrittenOptions options;

@@ -12,7 +12,6 @@
 #include "sql/types/array_text.h"
 #include "sql/types/conversion.h"
 #include "sql/types/database_type.h"
-#include "sql/types/json_value.h"
 #include "sql/types/postgres_output.h"
 
 namespace highwater::sql::pg {
@@ -134,23 +133,6 @@ PgResult<void> encode_text_array(std::string& out, std::span<const Value> items,
   return {};
 }
 
-// As in the HTTP API, but with field names as PostgreSQL's clients write them.
-void encode_json(std::string& out, const Value& value, const Type& type) {
-  if (value.is_null() || !type.contains(TypeKind::structure)) return append_api_json(out, value, type);
-  out += type.is(TypeKind::array) ? '[' : '{';
-  for (std::size_t i = 0; i < value.size(); ++i) {
-    if (i > 0) out += ',';
-    const bool is_map = type.is(TypeKind::map);
-    if (!type.is(TypeKind::array)) {
-      append_json_string(out, is_map ? value_text(value.key(i), type.key()) : swap_case(type.fields()[i].name));
-      out += ':';
-    }
-    encode_json(out, is_map ? value.value(i) : value[i],
-                type.is(TypeKind::structure) ? type.fields()[i].type : type.element());
-  }
-  out += type.is(TypeKind::array) ? ']' : '}';
-}
-
 PgResult<void> encode_row(std::string& out, std::span<const PgColumn> columns, std::span<const Value> row) {
   MessageWriter message(out, 'D');
   message.int16(std::ssize(columns));
@@ -158,7 +140,7 @@ PgResult<void> encode_row(std::string& out, std::span<const PgColumn> columns, s
     const PgColumn& column = columns[i];
     if (column.type == oids::json && serde::is_container(row[i].type())) {
       std::string json;
-      encode_json(json, row[i], column.source);
+      append_typed_output(json, row[i], column.source, {});
       message.sized(json);
     } else if (changes_when_sent(column.source)) {
       HW_TRY(encode_sized(out, as_sent(row[i], column.source), column.type, column.format, column.zone));

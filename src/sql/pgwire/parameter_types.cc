@@ -150,6 +150,11 @@ class TypeFinder {
     if (kind == arithmetic && (expr.text == "*" || expr.text == "/") && has_placeholder(expr.args))
       for (const std::size_t side : {0U, 1U})
         if (is_duration(type_of(*expr.args[side], visible))) expect(*expr.args[1 - side], TypeKind::float64);
+    if (const Expr* right = kind == comparison ? expr.args[1].get() : nullptr;
+        right != nullptr && right->kind == call &&
+        (right->text == "ANY" || right->text == "SOME" || right->text == "ALL") && has_placeholder(right->args))
+      if (const Type element = type_of(*expr.args[0], visible); !element.is(TypeKind::null) && !element.is_nested())
+        expect(*right->args[0], Type::array(element));
     constexpr std::string_view of_one_type[] = {"COALESCE", "IFNULL", "NULLIF", "GREATEST", "LEAST"};
     if (kind == arithmetic || kind == comparison || kind == is_distinct || kind == between || kind == in_list ||
         kind == make_array || (kind == call && std::ranges::count(of_one_type, expr.text) > 0))

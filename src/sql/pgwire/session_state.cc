@@ -136,7 +136,8 @@ PgResult<std::string> SessionState::run(PgTokens& in) {
 PgResult<void> SessionState::begin(PgTokens& in) {
   if (!in.accept("work")) in.accept("transaction");
   if (is_in_block()) return set_modes(in, Scope::block);
-  savepoints_.push_back({"", {}, settings_, lasting_});
+  // The block includes the earlier statements of its batch.
+  savepoints_.push_back({"", {}, committed_.value_or(settings_), committed_.value_or(lasting_)});
   committed_.reset();
   const PgResult<void> result = set_modes(in, Scope::block);
   if (!result) leave_block();

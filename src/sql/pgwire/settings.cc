@@ -153,7 +153,9 @@ PgResult<std::string> check_setting(std::string_view name, std::string_view valu
       return pg_error(sqlstate::not_supported, "client_encoding must be UTF8, LATIN1 or WIN1252.");
     case SettingRule::zone:
       if (is_listed) return std::string(rule->initial);
-      if (find_session_zone(value)) return std::string(value);
+      // Drivers look a region up by the name that is reported to them.
+      if (const std::optional<TimeZone> zone = find_session_zone(value))
+        return std::string(value.contains('/') ? zone->id() : value);
       return pg_error(sqlstate::invalid_parameter_value, "Name a time zone such as 'UTC' or 'Europe/Berlin'.");
   }
   return pg_error(sqlstate::not_supported, fmt::format("On this server, {} is always {}.", name, rule->initial));

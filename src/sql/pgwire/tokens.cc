@@ -191,11 +191,4 @@ ScriptPart first_statement(std::string_view script) {
   return part;
 }
 
-std::string swap_case(std::string_view name) {
-  const std::string lower = lower_case(name);
-  const std::string upper = upper_case(name);
-  if (name == lower) return upper;
-  return name == upper ? lower : std::string(name);
-}
-
 }  // namespace highwater::sql::pg

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "sql/pgwire/error.h"
+#include "sql/types/postgres_output.h"  // IWYU pragma: export
 
 namespace highwater::sql::pg {
 
@@ -79,9 +80,5 @@ struct ScriptPart {
   std::size_t parameters = 0;  // the highest $n
 };
 ScriptPart first_statement(std::string_view script);
-
-// PostgreSQL folds names to lower case, and the engine to upper case. So a name whose letters all have one case gets
-// the other, in both directions.
-std::string swap_case(std::string_view name);
 
 }  // namespace highwater::sql::pg

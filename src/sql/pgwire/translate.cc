@@ -145,6 +145,8 @@ class Translator {
     }
     if (at_reserved_name()) return quote_identifier(upper_case(in_.take().value));
     if (at_array_comparison()) return array_comparison();
+    if (in_.peek().kind == parameter && previous_.is_any({"escape", "to", "both", "leading", "trailing"}))
+      return bare_string();
     if (in_.peek().kind == parameter)
       return previous_.is_any({"limit", "offset", "first", "next"}) ? row_count() : operand();
     if (in_.peek().kind == string) return string_literal();
@@ -285,6 +287,14 @@ class Translator {
     HW_ASSIGN(const Constant constant, take_parameter());
     if (constant.type == oids::unspecified) return fmt::format(" `${}` ", number);
     return ' ' + constant_text(constant.value, constant.type);
+  }
+
+  // Where the engine's grammar has only a literal, as after ESCAPE and SIMILAR TO.
+  PgResult<std::string> bare_string() {
+    HW_ASSIGN(const Constant text, take_parameter(oids::text));
+    if (kind_of(text.type) != TypeKind::string || (!values_.empty() && text.value.is_null()))
+      return pg_error(sqlstate::not_supported, "This parameter must be a text that is not NULL.");
+    return fmt::format(" {} ", quote_string(values_.empty() ? "x" : text.value.as_string()));
   }
 
   PgResult<std::string> row_count() {

@@ -40,6 +40,11 @@ constexpr PgType known_types[] = {
     {oids::regrole, 4097, "regrole", "regrole", 4, 'N', TypeKind::bigint},
     {oids::int2vector, 0, "int2vector", "int2vector", -1, 'A', TypeKind::array},
     {oids::oidvector, 0, "oidvector", "oidvector", -1, 'A', TypeKind::array},
+    // Only columns of the catalog that are always 0 or NULL have the next four.
+    {28, 1011, "xid", "xid", 4, 'U', TypeKind::bigint},
+    {194, 0, "pg_node_tree", "pg_node_tree", -1, 'Z', TypeKind::string},
+    {1033, 1034, "aclitem", "aclitem", 12, 'U', TypeKind::string},
+    {2277, 0, "anyarray", "anyarray", -1, 'P', TypeKind::string},
     {oids::no_result, 0, "void", "void", 4, 'P', TypeKind::string},
     {oids::trigger, 0, "trigger", "trigger", 4, 'P', TypeKind::string}};
 

@@ -161,6 +161,7 @@ SqlResult<FromClause::Input> FromClause::read_source(const Relation& relation) c
     for (const Column& column : source->columns)
       if ((column.role == ColumnRole::key) == keys) input.star.push_back(column.name);
   }
+  if (source->is_system) std::erase(input.star, "TABLEOID");
   if (!is_pull()) return input;
   node->changes = false;
   node->keys.clear();

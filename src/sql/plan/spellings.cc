@@ -9,9 +9,16 @@
 namespace highwater::sql {
 namespace {
 
-constexpr std::pair<std::string_view, std::string_view> function_synonyms[] = {
-    {"ARRAY_AGG", "COLLECT_LIST"}, {"BOOL_AND", "MIN"},         {"BOOL_OR", "MAX"},   {"EVERY", "MIN"},
-    {"CORR", "CORRELATION"},       {"STDDEV", "STDDEV_SAMPLE"}, {"UNNEST", "EXPLODE"}};
+constexpr std::pair<std::string_view, std::string_view> function_synonyms[] = {{"ARRAY_AGG", "COLLECT_LIST"},
+                                                                               {"BOOL_AND", "MIN"},
+                                                                               {"BOOL_OR", "MAX"},
+                                                                               {"EVERY", "MIN"},
+                                                                               {"CORR", "CORRELATION"},
+                                                                               {"STDDEV", "STDDEV_SAMPLE"},
+                                                                               {"UNNEST", "EXPLODE"},
+                                                                               {"CLOCK_TIMESTAMP", "NOW"},
+                                                                               {"STATEMENT_TIMESTAMP", "NOW"},
+                                                                               {"TRANSACTION_TIMESTAMP", "NOW"}};
 
 std::string_view own_function_name(const Expr& expr, const Catalog& catalog) {
   const bool is_call =
@@ -101,6 +108,32 @@ ExprPtr with_quoted_days(const Expr& expr, const ExpressionRules& rules) {
   return nullptr;
 }
 
+// No value is an interval with months. So a part of AGE(a, b) is computed from the two times, and a series gets its
+// step as months and days. Null for other expressions.
+ExprPtr without_calendar_interval(const Expr& expr, const Catalog& catalog) {
+  if (expr.kind != ExprKind::call || expr.args.empty()) return nullptr;
+  Expr call = expr;
+  const ExprPtr interval = as_interval_literal(*expr.args.back());
+  const ExprPtr last = interval ? interval : expr.args.back();
+  call.args.pop_back();
+  if (expr.text == "DATE_PART" && last->kind == ExprKind::call && last->text == "AGE" && last->args.size() == 2 &&
+      !catalog.functions.contains("AGE")) {
+    call.args.insert(call.args.end(), last->args.begin(), last->args.end());
+    return make_expr(std::move(call));
+  }
+  if (expr.text != "SERIES_ARRAY" || expr.args.size() != 3) return nullptr;
+  const ExprPtr step = last->kind == ExprKind::string_literal
+                           ? parse_expression("INTERVAL " + quote_string(last->text)).value_or(last)
+                           : last;
+  if (step->kind != ExprKind::interval_literal) return nullptr;
+  const std::optional<std::int64_t> length = fixed_interval(*step);
+  constexpr std::int64_t ms_per_day = 86'400'000;
+  if (length && (*length % ms_per_day != 0 || *length / ms_per_day != step->calendar_days)) return nullptr;
+  call.args.push_back(make_literal(ExprKind::integer_literal, length ? "0" : step->text));
+  call.args.push_back(make_literal(ExprKind::integer_literal, std::to_string(length ? step->calendar_days : 0)));
+  return make_expr(std::move(call));
+}
+
 ExprPtr respelled(const ExprPtr& expr, const NameScope& names, const RelationContext& context) {
   return rewrite(expr, [&](const ExprPtr& node) -> ExprPtr {
     if (node->kind == ExprKind::call && !node->args.empty() && node->args[0]->kind == ExprKind::interval_unit &&
@@ -113,6 +146,9 @@ ExprPtr respelled(const ExprPtr& expr, const NameScope& names, const RelationCon
     if (const ExprPtr operation =
             context.rules.expressions.postgres_functions ? as_array_operation(*node, context.catalog) : nullptr)
       return respelled(operation, names, context);
+    if (const ExprPtr call =
+            context.rules.expressions.postgres_functions ? without_calendar_interval(*node, context.catalog) : nullptr)
+      return respelled(call, names, context);
     if (const ExprPtr sum = with_quoted_days(*node, context.rules.expressions)) return respelled(sum, names, context);
     if (std::string distinction = distinction_of(*node, context.rules.expressions); !distinction.empty()) {
       Expr marked = *node;

@@ -170,7 +170,8 @@ class ExpressionParser {
   // After a word that could also be an alias.
   bool is_before_operand() const {
     const Token& next = in_.peek(1);
-    if (next.kind == TokenKind::word) return !is_reserved(upper_case(next.text));
+    if (next.kind == TokenKind::word)
+      return !is_reserved(upper_case(next.text)) || next.is("CAST") || next.is("CASE") || next.is("NULL");
     return next.kind == TokenKind::string || next.kind == TokenKind::quoted_identifier || next.is("(");
   }
 
@@ -299,7 +300,8 @@ class ExpressionParser {
     if (at_interval(in_)) return read_interval(in_);
     if (in_.peek(1).kind == TokenKind::string && at_time_type()) return typed_literal(at);
     if (at_instant_literal()) return instant_literal(at);
-    if (in_.peek(2).kind == TokenKind::word && in_.peek(3).is("FROM") && accept_constructor("EXTRACT", "("))
+    if ((in_.peek(2).kind == TokenKind::word || in_.peek(2).kind == TokenKind::string) && in_.peek(3).is("FROM") &&
+        accept_constructor("EXTRACT", "("))
       return extract(at);
     if (in_.accept("CASE")) return case_expression(at);
     if (in_.accept("CAST", "(")) return cast(at);
@@ -339,7 +341,8 @@ class ExpressionParser {
 
   // In PostgreSQL, its result has another type than that of DATE_PART.
   ExprPtr extract(Position at) {
-    const ExprPtr part = node(ExprKind::string_literal, at, in_.identifier());
+    const ExprPtr part =
+        node(ExprKind::string_literal, at, in_.peek().kind == TokenKind::string ? in_.string() : in_.identifier());
     in_.expect("FROM");
     ExprPtr result = operator_call("EXTRACT", "DATE_PART", {part, expression()}, at);
     in_.expect(")");

@@ -222,9 +222,33 @@ class QueryParser {
 
   // Of UNION ALL.
   Query operand(Windows& windows) {
+    if (in_.peek().is("VALUES")) return values();
     if (!in_.peek().is("(")) return select(windows);
     in_.take();
     return *subquery();
+  }
+
+  // A union of one SELECT for each row.
+  Query values() {
+    const Position at = in_.take().position;
+    pull_only_ = {"VALUES", at};
+    const auto row = [&] {
+      Query query{.from = {.position = in_.position()}};
+      in_.expect("(");
+      do {
+        const Position position = in_.position();
+        query.select.push_back(
+            {.expr = expression(), .alias = "COLUMN" + std::to_string(query.select.size() + 1), .position = position});
+      } while (in_.accept(","));
+      in_.expect(")");
+      return query;
+    };
+    Query first = row();
+    while (in_.accept(",")) {
+      count_subqueries(1, at);
+      first.union_all.push_back(std::make_shared<Query>(row()));
+    }
+    return select_all_from(std::move(first), at);
   }
 
   Query select(Windows& windows) {
@@ -250,7 +274,7 @@ class QueryParser {
     std::size_t first = 0;
     while (first < max_nesting && in_.peek(first).is("(")) ++first;
     const Token& token = in_.peek(first);
-    return first > 0 && !token.is("(") && !token.is("SELECT") && !token.is("WITH");
+    return first > 0 && !token.is("(") && !token.is("SELECT") && !token.is("WITH") && !token.is("VALUES");
   }
 
   // Parentheses around the first joins change nothing.
@@ -463,6 +487,8 @@ class QueryParser {
     }
     if (accept_function("UNNEST")) {
       Relation relation{.position = at, .unnest = expression()};
+      if (in_.peek().is(","))
+        in_.fail("UNNEST takes one array. For a second one, use WITH ORDINALITY and a subscript.", at);
       in_.expect(")");
       return relation;
     }

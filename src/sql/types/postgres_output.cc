@@ -7,10 +7,12 @@
 #include <cmath>
 #include <cstdlib>
 
+#include "common/foundation/base/text.h"
 #include "serde/datetime/calendar.h"
 #include "sql/types/array_text.h"
 #include "sql/types/conversion.h"
 #include "sql/types/database_type.h"
+#include "sql/types/json_value.h"
 #include "sql/types/system_type.h"
 
 namespace highwater::sql {
@@ -75,7 +77,31 @@ void append_array(std::string& out, const Value& array, const Type& type, const 
   if (!is_vector(type)) out += '}';
 }
 
+// As in the HTTP API, but with field names as PostgreSQL's clients write them.
+void append_client_json(std::string& out, const Value& value, const Type& type) {
+  if (value.is_null() || !type.contains(TypeKind::structure)) return append_api_json(out, value, type);
+  out += type.is(TypeKind::array) ? '[' : '{';
+  for (std::size_t i = 0; i < value.size(); ++i) {
+    if (i > 0) out += ',';
+    const bool is_map = type.is(TypeKind::map);
+    if (!type.is(TypeKind::array)) {
+      append_json_string(out, is_map ? value_text(value.key(i), type.key()) : swap_case(type.fields()[i].name));
+      out += ':';
+    }
+    append_client_json(out, is_map ? value.value(i) : value[i],
+                       type.is(TypeKind::structure) ? type.fields()[i].type : type.element());
+  }
+  out += type.is(TypeKind::array) ? ']' : '}';
+}
+
 }  // namespace
+
+std::string swap_case(std::string_view name) {
+  const std::string lower = lower_case(name);
+  const std::string upper = upper_case(name);
+  if (name == lower) return upper;
+  return name == upper ? lower : std::string(name);
+}
 
 void append_postgres_output(std::string& out, const Value& value, const Type& type) {
   if (type.is(TypeKind::boolean)) {
@@ -94,7 +120,9 @@ void append_postgres_output(std::string& out, const Value& value, const Type& ty
 }
 
 void append_typed_output(std::string& out, const Value& value, const Type& type, const TimeZone& zone) {
-  if (type.is(TypeKind::array) && !type.element().is_nested()) {
+  if (is_postgres_json(type)) {
+    append_client_json(out, value, type);
+  } else if (type.is(TypeKind::array)) {
     append_array(out, value, type, zone);
   } else if (is_instant(type)) {
     append_temporal(out, zone.to_local(value.as_int()), type.kind(), offset_text(zone.offset_at(value.as_int())));

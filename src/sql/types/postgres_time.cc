@@ -15,6 +15,16 @@ std::optional<TimeZone> zone_with_id(std::string_view id) {
   return zone ? std::optional(std::move(*zone)) : std::nullopt;
 }
 
+// PostgreSQL ignores the case. This restores the usual one, as in America/New_York and US/Pacific.
+std::optional<TimeZone> region_named(std::string_view name) {
+  if (std::optional<TimeZone> zone = zone_with_id(name)) return zone;
+  const std::string upper = upper_case(name);
+  std::string id = lower_case(name);
+  for (std::size_t i = 0; i < std::min(id.size(), upper.size()); ++i)
+    if (i == 0 || std::string_view("/_-").contains(id[i - 1]) || (i == 1 && upper.starts_with("US/"))) id[i] = upper[i];
+  return zone_with_id(id);
+}
+
 // "+2" or "-05:30"
 bool is_zone_offset(std::string_view text) {
   const std::string_view hours = text.substr(0, text.find(':'));
@@ -29,7 +39,7 @@ std::optional<TimeZone> find_named_zone(std::string_view name) {
   if (upper == "UTC" || upper == "GMT" || upper == "Z" || upper == "ETC/UTC") return TimeZone();
   std::string offset = upper.substr(upper.starts_with("UTC") || upper.starts_with("GMT") ? 3 : 0);
   if (upper.starts_with('<')) offset = upper.substr(upper.find('>') + 1);  // an abbreviation, as in <+02>-02
-  if (!is_zone_offset(offset)) return name.contains('/') ? zone_with_id(name) : std::nullopt;
+  if (!is_zone_offset(offset)) return name.contains('/') ? region_named(name) : std::nullopt;
   offset[0] = offset[0] == '+' ? '-' : '+';
   return zone_with_id(offset);
 }

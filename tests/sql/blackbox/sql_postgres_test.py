@@ -38,7 +38,18 @@ CATALOG_QUERIES = [
     "WITH RECURSIVE t(id, depth) AS (SELECT 1007::oid, 0 UNION ALL SELECT typelem, depth + 1 FROM pg_type JOIN t ON oid = id WHERE typelem <> 0) "
     "SELECT id::regtype, depth FROM t ORDER BY 2",
     "SELECT p[i], i, i FROM generate_series(1, array_length(parse_ident('a.\"B\"'), 1)) i, parse_ident('a.\"B\"') p ORDER BY 2",
+    "SELECT a.* FROM pg_class c JOIN pg_attribute a ON attrelid = c.oid WHERE false",
+    *(f"SELECT * FROM {table} LIMIT 0" for table in ("pg_class", "pg_index", "pg_constraint", "pg_type", "pg_database", "information_schema.tables")),
+    f"SELECT attname, attndims, attbyval, attalign, attcollation, relhasrules {OURS} ORDER BY relname, attnum",
+    "SELECT typname, typispreferred, typalign, typcollation, typsubscript, typinput, typmodin, typanalyze FROM pg_type "
+    "WHERE oid IN (16, 21, 25, 28, 114, 1009, 1043, 1115, 1184, 1186, 1700, 2950) ORDER BY oid",
+    "SELECT indclass, indcollation, pg_index_column_has_property(indexrelid, 2, 'desc') FROM pg_index WHERE indrelid = 'keyed'::regclass",
     "SELECT format('%I.%I %L', 'a', 'B', 'c''d'), to_regclass('absent'), has_table_privilege('keyed', 'select'), 1, 2, NULL"]
+SERIES = ["timestamptz '2024-03-29 02:30+01', timestamptz '2024-04-02', interval '1 day'", "date '2024-10-26', date '2024-11-10', '1 week'",
+          "timestamp '2024-01-31', timestamp '2025-02-28', '1 month'::interval", "timestamptz '2024-04-01', timestamptz '2024-03-29', interval '-1 day'"]
+TIMES = "generate_series(timestamptz '2023-01-28', timestamptz '2024-04-02', interval '32 days')"
+AGES = (f"SELECT extract(year FROM age(a, b)), extract(month FROM age(a::date, b::date)), date_part('day', age(a, b + interval '5 hours')) "
+        f"FROM {TIMES} a, {TIMES} b ORDER BY a, b")
 # Each is one message of a session. They read the table `keyed` through the view `shown`.
 SESSION_SCRIPTS = [
     ["SET LOCAL statement_timeout = '5s'; SHOW statement_timeout", "SHOW statement_timeout"],
@@ -47,6 +58,11 @@ SESSION_SCRIPTS = [
     ["BEGIN", "SELECT set_config('jit', 'off', true)", "SHOW jit", "SET application_name = 'c'", "ROLLBACK", "SHOW application_name"],
     ["SET TIME ZONE INTERVAL '+05:30' HOUR TO MINUTE", "SELECT to_timestamp(0)", "SET TIME ZONE -3", "SELECT to_timestamp(0)"],
     ["SET lock_timeout = 7", "SELECT pg_advisory_unlock_all(); CLOSE ALL; UNLISTEN *; RESET ALL", "SHOW lock_timeout", "DISCARD PLANS"],
+    ["SET application_name = 'd'; BEGIN; ROLLBACK", "SHOW application_name", "COPY (SELECT 1) TO STDIN"],
+    ["SET TIME ZONE 'america/new_york'", "SHOW TIME ZONE"],
+    ["SELECT * FROM (VALUES (1, 'a'), (5000000000, NULL)) v ORDER BY 1", "SELECT extract('dow' FROM date '2024-02-29'), statement_timestamp() > '2024-01-01'"],
+    *([f"SET TIME ZONE '{zone}'", *(f"SELECT * FROM generate_series({bounds}) t" for bounds in SERIES), AGES,
+       "SELECT date_trunc('day', timestamptz '2024-11-03 09:30Z', 'us/pacific')"] for zone in ("UTC", "Europe/Berlin")),
     ["SELECT a FROM shown WHERE at < 'infinity' AND at > '-infinity'::timestamp ORDER BY 1"],
     *([f"SET client_encoding = {encoding}", f"COPY (SELECT * FROM shown ORDER BY a) TO STDOUT {options}"] for encoding, options in (
         ("UTF8", ""), ("UTF8", "WITH CSV HEADER"), ("UTF8", "(FORMAT csv, DELIMITER ';', NULL 'x', FORCE_QUOTE *)"), ("UTF8", "(FORMAT binary)"),
@@ -229,6 +245,8 @@ class Statements(PostgresTest):
         self.assertEqual(wire.run(None, "a", "0 OR TRUE"), ["22P02"])
         self.assertEqual(wire.run("SELECT k FROM sums WHERE k = ANY($1) LIMIT ALL", f"{{a,{json.dumps(keys[1])}}}"), [keys[1]])
         self.assertEqual(wire.run(None, "{}"), [])
+        self.assertEqual(wire.run("SELECT 'A%' ILIKE $1 ESCAPE $2 AND 'ab' SIMILAR TO $3 AND 2 > ALL($4)", "a!%", "!", "a_", "{0,1}"), ["t"])
+        self.assertEqual(wire.run("SELECT TRIM(LEADING $1 FROM 'xa')", "x"), ["a"])
         self.assertEqual(wire.run("SELECT count(*) FROM sums JOIN pg_tables ON tablename = $1 AND n < 0 AND k <> current_user", "bound"), ["4"])
         self.assertEqual(wire.run("SELECT min(current_setting('timezone') || current_user) FROM sums WHERE k <> current_user"), ["UTCann"])
 
@@ -242,6 +260,7 @@ class Statements(PostgresTest):
         for text, expected in (("t::text FROM shown", "2024-02-29 13:25:00"), ("CAST(t::time AS text) FROM shown", "13:25:00"),
                                ("n::text FROM shown", "10000000"), ("array_to_string(ARRAY[n > 0, n < 0], ',') FROM shown", "t,f"),
                                ("(t + '1 day'::interval)::text FROM shown WHERE NOT id = ANY('{}')", "2024-03-01 13:25:00"),
+                               ("STRUCT(a := id)::text || (MAP('k' := 'v')::json->>'k') FROM shown", '{"a":1}v'),
                                ("id FROM shown WHERE n = NULL OR id IN ('1', NULL)", "1"),
                                (f"'{{{uuid.upper()}}}'::uuid", uuid), (f"'{{{uuid.replace('-', '')}}}'::uuid[]", f"{{{uuid}}}"), ("'a0'::uuid", "22P02")):
             with self.subTest(text):

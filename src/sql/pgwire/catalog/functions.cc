@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
 
 #include "common/foundation/base/text.h"
 #include "common/foundation/base/whole_number.h"
@@ -110,6 +111,9 @@ constexpr auto session_table = std::to_array<ScalarFunction>({
      },
      Evaluation::strict, gives<oids::name>},
     {"PG_IS_IN_RECOVERY() BOOLEAN", always_false},
+    {"PG_IS_OTHER_TEMP_SCHEMA(BIGINT) BOOLEAN", always_false},
+    {"PG_MY_TEMP_SCHEMA() BIGINT", [](const sql::Call&) { return Value::int64(0); }, Evaluation::strict,
+     gives<oids::oid>},
     {"SESSION_USER() STRING", user_name, Evaluation::strict, gives<oids::name>},
     {"SET_CONFIG(STRING, STRING, BOOLEAN) STRING",
      [](const sql::Call& call) {
@@ -149,6 +153,18 @@ Value define_index(const sql::Call& call) {
   if (constexpr std::string_view schema = " ON public."; call.has(2) && call[2].as_bool())
     text.replace(text.find(schema, quote_name(entry->key_name()).size()), schema.size(), " ON ");
   return Value::string(text);
+}
+
+// Every index is an ascending B-tree.
+Value index_column_property(const sql::Call& call) {
+  constexpr std::string_view present[] = {"asc",        "nulls_last",   "orderable",
+                                          "returnable", "search_array", "search_nulls"};
+  constexpr std::string_view absent[] = {"desc", "nulls_first", "distance_orderable"};
+  const Entry* entry = entry_at(call, [](const Entry& it) { return it.index(); });
+  if (entry == nullptr || call.integer(1) < 1 || std::cmp_greater(call.integer(1), entry->key_width())) return {};
+  const std::string name = lower_case(call.text(2));
+  if (std::ranges::count(present, name) > 0) return Value::boolean(true);
+  return std::ranges::count(absent, name) > 0 ? Value::boolean(false) : Value();
 }
 
 Value define_constraint(const sql::Call& call) {
@@ -213,6 +229,7 @@ constexpr auto relation_table = std::to_array<ScalarFunction>({
                                                                             : define_view(call);
      }},
     {"PG_INDEXES_SIZE(ANY) BIGINT", no_value_of_relation},
+    {"PG_INDEX_COLUMN_HAS_PROPERTY(ANY, BIGINT, STRING) BOOLEAN", index_column_property},
     {"PG_RELATION_IS_PUBLISHABLE(ANY) BOOLEAN", always_false},
     {"PG_RELATION_SIZE(ANY) BIGINT", no_value_of_relation},
     {"PG_STAT_GET_NUMSCANS(BIGINT) BIGINT", no_value},

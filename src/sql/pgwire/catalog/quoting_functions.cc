@@ -40,7 +40,6 @@ Value format_text(const sql::Call& call) {
       return call.fail("The pattern can have %%, and one of %s, %I and %L for each argument");
     const Type& type = call.match.types[next];
     const Value& value = call[next++];
-    if (oid_of(type) == oids::json && type.is_nested()) return call.fail("CAST a map or a struct to STRING");
     if (rest[1] == 'I' && value.is_null()) return call.fail("A name cannot be NULL");
     std::string text;
     if (!value.is_null()) append_typed_output(text, value, type, call.match.zone);

@@ -71,6 +71,47 @@ std::string name_of_type(Oid type) {
 
 std::string_view storage_of(Oid type) { return length_of(type) > 0 ? "p" : type == oids::numeric ? "m" : "x"; }
 
+bool is_passed_by_value(Oid type) { return length_of(type) > 0 && length_of(type) <= 8; }
+
+Oid scalar_of(Oid type) { return find_element(type) != nullptr ? find_element(type)->oid : type; }
+
+std::string_view alignment_of(Oid type) {
+  if (length_of(scalar_of(type)) == 8 || scalar_of(type) == oids::interval) return "d";
+  if (length_of(type) == 1 || type == oids::name || type == oids::uuid) return "c";
+  return length_of(type) == 2 ? "s" : "i";
+}
+
+constexpr Oid default_collation = 100, c_collation = 950;
+Oid collation_of(Oid type) {
+  if (scalar_of(type) == oids::name) return c_collation;
+  return find_scalar(scalar_of(type))->category == 'S' ? default_collation : 0;
+}
+
+struct OperatorClass {
+  Oid oid;
+  std::string_view name;
+  Oid type;
+};
+// Of B-trees. The last is for any other type.
+constexpr OperatorClass operator_classes[] = {{1978, "int4_ops", oids::int4},
+                                              {3122, "date_ops", oids::date},
+                                              {3123, "float8_ops", oids::float8},
+                                              {3124, "int8_ops", oids::int8},
+                                              {3125, "numeric_ops", oids::numeric},
+                                              {3126, "text_ops", oids::text},
+                                              {3127, "timestamptz_ops", oids::timestamptz},
+                                              {3128, "timestamp_ops", oids::timestamp},
+                                              {10'003, "bool_ops", oids::boolean},
+                                              {10'006, "bytea_ops", oids::bytea},
+                                              {10'012, "float4_ops", oids::float4},
+                                              {10'022, "interval_ops", oids::interval},
+                                              {10'038, "time_ops", oids::time},
+                                              {10'000, "array_ops", oids::unspecified}};
+
+Oid operator_class_of(Oid type) {
+  return std::ranges::find(operator_classes, std::prev(std::end(operator_classes)), type, &OperatorClass::type)->oid;
+}
+
 // The key of a view may be NULL, because that is a group.
 bool is_required(const Entry& entry, std::size_t number) {
   return number <= entry.key_width() && !entry.source->is_view;
@@ -85,8 +126,8 @@ Value numbers(std::size_t count, serde::Type type, std::int64_t first, std::int6
 void fill_class(Filler& out, const Entry& entry) {
   const bool has_key = entry.key_width() > 0;
   out.add(entry.oid, entry.name, entry.owner, 2, has_key, entry.source->is_view ? "m" : "r",
-          entry.source->columns.size() + (entry.source->window ? 2 : 0), "d");
-  if (has_key) out.add(entry.index(), entry.key_name(), entry.owner, 403, false, "i", entry.key_width(), "n");
+          entry.source->columns.size() + (entry.source->window ? 2 : 0), entry.source->is_view, "d");
+  if (has_key) out.add(entry.index(), entry.key_name(), entry.owner, 403, false, "i", entry.key_width(), false, "n");
 }
 
 void fill_attributes(Filler& out, const Entry& entry) {
@@ -96,16 +137,22 @@ void fill_attributes(Filler& out, const Entry& entry) {
     ++number;
     for (const Oid relation : {entry.oid, entry.index()})
       if (relation == entry.oid || number <= entry.key_width())
-        out.add(relation, name, type, length_of(type), number, modifier_of(column.type), storage_of(type),
-                relation == entry.oid && is_required(entry, number));
+        out.add(relation, name, type, length_of(type), number, find_element(type) != nullptr ? 1 : 0,
+                modifier_of(column.type), is_passed_by_value(type), alignment_of(type), storage_of(type),
+                relation == entry.oid && is_required(entry, number), collation_of(type));
   }
 }
 
 void fill_index(Filler& out, const Entry& entry) {
   const std::size_t width = entry.key_width();
-  const Value none = numbers(width, serde::Type::int64, 0, 0);
-  out.add(entry.index(), entry.oid, width, width, numbers(width, serde::Type::int32, 1, 1), none, none,
-          numbers(width, serde::Type::int32, 0, 0));
+  const Columns columns = entry.columns();
+  std::vector<Value> collations, classes;
+  for (const Column& column : std::span(columns).first(width)) {
+    collations.push_back(Value::int64(collation_of(oid_of(column.type))));
+    classes.push_back(Value::int64(operator_class_of(oid_of(column.type))));
+  }
+  out.add(entry.index(), entry.oid, width, width, numbers(width, serde::Type::int32, 1, 1), Value::array(collations),
+          Value::array(classes), numbers(width, serde::Type::int32, 0, 0));
 }
 
 void fill_constraint(Filler& out, const Entry& entry) {
@@ -113,22 +160,33 @@ void fill_constraint(Filler& out, const Entry& entry) {
           numbers(entry.key_width(), serde::Type::int32, 1, 1));
 }
 
-// Drivers tell arrays and some other types by the names of their four functions.
-constexpr std::string_view type_function_roles[] = {"in", "out", "recv", "send"};
-constexpr Oid array_functions_oid = 8000;
+// Drivers tell arrays and some other types by the names of their functions. The last two need a type modifier.
+constexpr std::string_view type_function_roles[] = {"in", "out", "recv", "send", "typmodin", "typmodout"};
+constexpr Oid array_functions_oid = 8000, array_subscripts_oid = 6179, array_statistics_oid = 3816;
 Oid first_function_of(const PgType& type) {
-  return array_functions_oid + 4 * static_cast<Oid>(&type - scalar_types().data() + 1);
+  return array_functions_oid + static_cast<Oid>(std::ssize(type_function_roles) * (&type - scalar_types().data() + 1));
+}
+
+bool has_modifier(const PgType& type) {
+  return type.name.starts_with("time") || type.oid == oids::interval || type.oid == oids::numeric ||
+         type.oid == oids::varchar || type.oid == oids::bpchar;
 }
 
 void fill_types(Filler& out) {
-  const auto add = [&](Oid oid, std::string_view name, std::int64_t size, char category, Oid element, Oid array,
-                       Oid first) {
-    out.add(oid, name, size, size > 0 && size <= 8, category == 'P' ? "p" : "b", std::string(1, category), element,
-            array, first, first + 1, first + 2, first + 3, storage_of(oid));
+  constexpr Oid preferred[] = {oids::boolean, oids::text, oids::oid, oids::float8, oids::timestamptz, oids::interval};
+  const auto add = [&](Oid oid, const PgType& scalar) {
+    const bool is_array = oid != scalar.oid;
+    const Oid first = is_array ? array_functions_oid : first_function_of(scalar);
+    const auto of_modifier = [&](Oid role) { return has_modifier(scalar) ? first_function_of(scalar) + role : 0; };
+    out.add(oid, name_of_type(oid), length_of(oid), is_passed_by_value(oid), scalar.category == 'P' ? "p" : "b",
+            std::string(1, is_array ? 'A' : scalar.category), std::ranges::count(preferred, oid) > 0,
+            is_array ? array_subscripts_oid : 0, is_array ? scalar.oid : 0, is_array ? 0 : scalar.array, first,
+            first + 1, first + 2, first + 3, of_modifier(4), of_modifier(5), is_array ? array_statistics_oid : 0,
+            alignment_of(oid), storage_of(oid), collation_of(oid));
   };
   for (const PgType& type : scalar_types()) {
-    add(type.oid, type.name, type.size, type.category, 0, type.array, first_function_of(type));
-    if (type.array != 0) add(type.array, name_of_type(type.array), -1, 'A', type.oid, 0, array_functions_oid);
+    add(type.oid, type);
+    if (type.array != 0) add(type.array, type);
   }
 }
 
@@ -168,8 +226,9 @@ void fill_columns(Filler& out, const Entry& entry) {
     if (type.is_temporal() || id == oids::interval) fraction = Value::int32(id == oids::date ? 0 : 3);
     ++number;
     out.add(out.database, entry.name, swap_case(column.name), number, is_required(entry, number) ? "NO" : "YES",
-            kind_of(id) == TypeKind::array ? "ARRAY" : type_text(id), precision, radix, scale, fraction, out.database,
-            name_of_type(id));
+            kind_of(id) == TypeKind::array ? "ARRAY" : type_text(id),
+            id == oids::text ? Value::int32(1 << 30) : Value(), precision, radix, scale, fraction, out.database,
+            name_of_type(id), std::to_string(number));
   }
 }
 
@@ -205,54 +264,57 @@ void fill_statistics(Filler& out, const Entry& entry) { out.add(entry.oid, entry
 constexpr SystemTable system_tables[] = {
     {"pg_class", 1259,
      "oid oid ?, relname name ?, relnamespace oid 2200, reltype oid, reloftype oid, relowner oid ?, relam oid ?, "
-     "relfilenode oid, reltablespace oid, relpages int4, reltuples float4 '-1', relallvisible int4, reltoastrelid oid, "
-     "relhasindex bool ?, relisshared bool, relpersistence char p, relkind char ?, relnatts int2 ?, relchecks int2, "
-     "relhasrules bool, relhastriggers bool, relhassubclass bool, relrowsecurity bool, relforcerowsecurity bool, "
-     "relispopulated bool t, relreplident char ?, relispartition bool, relacl text[], reloptions text[], "
-     "relpartbound text, tableoid oid 1259",
+     "relfilenode oid, reltablespace oid, relpages int4, reltuples float4 '-1', relallvisible int4, reltoastrelid "
+     "oid, relhasindex bool ?, relisshared bool, relpersistence char p, relkind char ?, relnatts int2 ?, relchecks "
+     "int2, relhasrules bool ?, relhastriggers bool, relhassubclass bool, relrowsecurity bool, relforcerowsecurity "
+     "bool, relispopulated bool t, relreplident char ?, relispartition bool, relrewrite oid, relfrozenxid xid, "
+     "relminmxid xid, relacl aclitem[], reloptions text[], relpartbound pg_node_tree, tableoid oid 1259",
      for_each_source<fill_class>},
     {"pg_attribute", 1249,
      "attrelid oid ?, attname name ?, atttypid oid ?, attstattarget int4 '-1', attlen int2 ?, attnum int2 ?, "
-     "attndims int4, atttypmod int4 ?, attstorage char ?, attcompression char, attnotnull bool ?, atthasdef bool, "
-     "atthasmissing bool, attidentity char, attgenerated char, attisdropped bool, attislocal bool t, attinhcount int4, "
-     "attcollation oid, attacl text[], attoptions text[], attfdwoptions text[]",
+     "attndims int4 ?, attcacheoff int4 '-1', atttypmod int4 ?, attbyval bool ?, attalign char ?, attstorage char "
+     "?, attcompression char, attnotnull bool ?, atthasdef bool, atthasmissing bool, attidentity char, "
+     "attgenerated char, attisdropped bool, attislocal bool t, attinhcount int4, attcollation oid ?, attacl "
+     "aclitem[], attoptions text[], attfdwoptions text[], attmissingval anyarray",
      for_each_source<fill_attributes>},
     {"pg_index", 2610,
      "indexrelid oid ?, indrelid oid ?, indnatts int2 ?, indnkeyatts int2 ?, indisunique bool t, indnullsnotdistinct "
      "bool, indisprimary bool t, indisexclusion bool, indimmediate bool t, indisclustered bool, indisvalid bool t, "
      "indcheckxmin bool, indisready bool t, indislive bool t, indisreplident bool, indkey int2vector ?, indcollation "
-     "oidvector ?, indclass oidvector ?, indoption int2vector ?, indexprs text, indpred text",
+     "oidvector ?, indclass oidvector ?, indoption int2vector ?, indexprs pg_node_tree, indpred pg_node_tree",
      for_each_key<fill_index>},
     {"pg_constraint", 2606,
      "oid oid ?, conname name ?, connamespace oid 2200, contype char p, condeferrable bool, condeferred bool, "
-     "convalidated bool t, conrelid oid ?, contypid oid, conindid oid ?, conparentid oid, confrelid oid, confupdtype "
-     "char ' ', confdeltype char ' ', confmatchtype char ' ', conislocal bool t, coninhcount int4, connoinherit bool "
-     "t, "
-     "conkey int2[] ?, confkey int2[], conbin text",
+     "convalidated bool t, conrelid oid ?, contypid oid, conindid oid ?, conparentid oid, confrelid oid, "
+     "confupdtype char ' ', confdeltype char ' ', confmatchtype char ' ', conislocal bool t, coninhcount int4, "
+     "connoinherit bool t, conkey int2[] ?, confkey int2[], conpfeqop oid[], conppeqop oid[], conffeqop oid[], "
+     "confdelsetcols int2[], conexclop oid[], conbin pg_node_tree",
      for_each_key<fill_constraint>},
     {"pg_type", 1247,
-     "oid oid ?, typname name ?, typnamespace oid 11, typowner oid 10, typlen int2 ?, typbyval bool ?, typtype char ?, "
-     "typcategory char ?, typispreferred bool, typisdefined bool t, typdelim char ',', typrelid oid, typelem oid ?, "
-     "typarray oid ?, typinput regproc ?, typoutput regproc ?, typreceive regproc ?, typsend regproc ?, typmodin "
-     "regproc, typmodout regproc, typanalyze regproc, typalign char i, typstorage char ?, typnotnull bool, typbasetype "
-     "oid, typtypmod int4 '-1', typndims int4, typcollation oid, typdefaultbin text, typdefault text, typacl text[]",
+     "oid oid ?, typname name ?, typnamespace oid 11, typowner oid 10, typlen int2 ?, typbyval bool ?, typtype "
+     "char ?, typcategory char ?, typispreferred bool ?, typisdefined bool t, typdelim char ',', typrelid oid, "
+     "typsubscript regproc ?, typelem oid ?, typarray oid ?, typinput regproc ?, typoutput regproc ?, typreceive "
+     "regproc ?, typsend regproc ?, typmodin regproc ?, typmodout regproc ?, typanalyze regproc ?, typalign char "
+     "?, typstorage char ?, typnotnull bool, typbasetype oid, typtypmod int4 '-1', typndims int4, typcollation oid "
+     "?, typdefaultbin pg_node_tree, typdefault text, typacl aclitem[]",
      fill_types},
     {"pg_proc", 1255,
      "oid oid ?, proname name ?, pronamespace oid ?, proowner oid 10, prolang oid, provariadic oid, prokind char f, "
      "prosecdef bool, proisstrict bool, proretset bool, provolatile char v, proparallel char u, pronargs int2 ?, "
      "pronargdefaults int2, prorettype oid ?, proargtypes oidvector ?, proallargtypes oid[], proargmodes char[], "
-     "proargnames text[] ?, proargdefaults text, prosrc text ?, probin text, proconfig text[], proacl text[]",
+     "proargnames text[] ?, proargdefaults text, prosrc text ?, probin text, proconfig text[], proacl aclitem[]",
      fill_functions},
-    {"pg_namespace", 2615, "oid oid ?, nspname name ?, nspowner oid 10, nspacl text[]",
+    {"pg_namespace", 2615, "oid oid ?, nspname name ?, nspowner oid 10, nspacl aclitem[]",
      [](Filler& out) {
        for (const auto& [oid, name] : all_schemas) out.add(oid, name);
      }},
     {"pg_database", 1262,
      "oid oid ?, datname name ?, datdba oid 10, encoding int4 6, datlocprovider char c, datistemplate bool, "
-     "datallowconn bool t, datconnlimit int4 '-1', dattablespace oid 1663, datcollate text 'C', datctype text 'C', "
-     "daticulocale text, datacl text[]",
+     "datallowconn bool t, datconnlimit int4 '-1', datfrozenxid xid, datminmxid xid, dattablespace oid 1663, "
+     "datcollate text 'C', datctype text 'C', daticulocale text, datcollversion text, datacl aclitem[]",
      [](Filler& out) { out.add(database_oid, out.database); }},
-    {"pg_tablespace", 1213, "oid oid 1663, spcname name pg_default, spcowner oid 10, spcacl text[], spcoptions text[]",
+    {"pg_tablespace", 1213,
+     "oid oid 1663, spcname name pg_default, spcowner oid 10, spcacl aclitem[], spcoptions text[]",
      [](Filler& out) { out.add(); }},
     {"pg_description", 2609, "objoid oid ?, classoid oid 1259, objsubid int4, description text ?",
      for_each_source<[](Filler& out, const Entry& entry) { out.add(entry.oid, entry.description()); }>},
@@ -260,6 +322,18 @@ constexpr SystemTable system_tables[] = {
      [](Filler& out) {
        out.add(2, "heap", "t");
        out.add(403, "btree", "i");
+     }},
+    {"pg_collation", 3456,
+     "oid oid ?, collname name ?, collnamespace oid 11, collowner oid 10, collprovider char ?, collisdeterministic "
+     "bool t, collencoding int4 '-1', collcollate text ?, collctype text ?, colliculocale text, collversion text",
+     [](Filler& out) {
+       out.add(default_collation, "default", "d", Value(), Value());
+       out.add(c_collation, "C", "c", "C", "C");
+     }},
+    {"pg_opclass", 2616,
+     "oid oid ?, opcmethod oid 403, opcname name ?, opcnamespace oid 11, opcintype oid ?, opcdefault bool t",
+     [](Filler& out) {
+       for (const OperatorClass& it : operator_classes) out.add(it.oid, it.name, it.type);
      }},
     {"pg_roles", 0,
      "rolname name ?, rolsuper bool, rolinherit bool t, rolcreaterole bool, rolcreatedb bool, rolcanlogin bool t, "
@@ -305,9 +379,14 @@ constexpr SystemTable system_tables[] = {
        for (const auto& [oid, name] : all_schemas) out.add(out.database, name);
      }},
     {"information_schema.tables", 0,
-     "table_catalog name ?, table_schema name public, table_name name ?, table_type varchar ?",
+     "table_catalog name ?, table_schema name public, table_name name ?, table_type varchar ?, "
+     "self_referencing_column_name name, reference_generation varchar, user_defined_type_catalog name, "
+     "user_defined_type_schema name, user_defined_type_name name, is_insertable_into varchar ?, is_typed varchar "
+     "'NO', commit_action varchar",
      for_each_source<[](Filler& out, const Entry& entry) {
-       if (out.is_listed(entry)) out.add(out.database, entry.name, entry.source->is_view ? "VIEW" : "BASE TABLE");
+       if (out.is_listed(entry))
+         out.add(out.database, entry.name, entry.source->is_view ? "VIEW" : "BASE TABLE",
+                 entry.source->is_view || entry.source->read_only ? "NO" : "YES");
      }>},
     {"information_schema.views", 0,
      "table_catalog name ?, table_schema name public, table_name name ?, view_definition varchar ?, check_option "
@@ -317,13 +396,17 @@ constexpr SystemTable system_tables[] = {
          out.add(out.database, entry.name, out.snapshot.view_definition(entry));
      }>},
     {"information_schema.columns", 0,
-     "table_catalog name ?, table_schema name public, table_name name ?, column_name name ?, ordinal_position int4 ?, "
-     "column_default varchar, is_nullable varchar ?, data_type varchar ?, character_maximum_length int4 null, "
-     "character_octet_length int4 null, numeric_precision int4 ?, numeric_precision_radix int4 ?, numeric_scale int4 "
-     "?, "
-     "datetime_precision int4 ?, interval_type varchar, character_set_name name, collation_name name, domain_schema "
-     "name, domain_name name, udt_catalog name ?, udt_schema name pg_catalog, udt_name name ?, is_identity varchar "
-     "'NO', identity_generation varchar, is_generated varchar 'NEVER', generation_expression varchar",
+     "table_catalog name ?, table_schema name public, table_name name ?, column_name name ?, ordinal_position int4 "
+     "?, column_default varchar, is_nullable varchar ?, data_type varchar ?, character_maximum_length int4 null, "
+     "character_octet_length int4 ?, numeric_precision int4 ?, numeric_precision_radix int4 ?, numeric_scale int4 "
+     "?, datetime_precision int4 ?, interval_type varchar, interval_precision int4 null, character_set_catalog "
+     "name, character_set_schema name, character_set_name name, collation_catalog name, collation_schema name, "
+     "collation_name name, domain_catalog name, domain_schema name, domain_name name, udt_catalog name ?, "
+     "udt_schema name pg_catalog, udt_name name ?, scope_catalog name, scope_schema name, scope_name name, "
+     "maximum_cardinality int4 null, dtd_identifier name ?, is_self_referencing varchar 'NO', is_identity varchar "
+     "'NO', identity_generation varchar, identity_start varchar, identity_increment varchar, identity_maximum "
+     "varchar, identity_minimum varchar, identity_cycle varchar 'NO', is_generated varchar 'NEVER', "
+     "generation_expression varchar, is_updatable varchar 'NO'",
      for_each_source<fill_columns>},
     {"information_schema.table_constraints", 0,
      "constraint_catalog name ?, constraint_schema name public, constraint_name name ?, table_catalog name ?, "
@@ -354,9 +437,9 @@ constexpr SystemTable system_tables[] = {
     {"pg_attrdef", 2604, "oid oid, adrelid oid, adnum int2, adbin text"},
     {"pg_auth_members", 1261, "roleid oid, member oid, grantor oid, admin_option bool"},
     {"pg_available_extensions", 0, "name name, default_version text, installed_version text, comment text"},
-    {"pg_collation", 3456, "oid oid, collname name, collnamespace oid"},
     {"pg_conversion", 2607, "oid oid, conname name, conforencoding int4, contoencoding int4"},
-    {"pg_default_acl", 826, "oid oid, defaclrole oid, defaclnamespace oid, defaclobjtype char, defaclacl text[]"},
+    {"pg_cursors", 0, "name text, statement text, is_holdable bool"},
+    {"pg_default_acl", 826, "oid oid, defaclrole oid, defaclnamespace oid, defaclobjtype char, defaclacl aclitem[]"},
     {"pg_depend", 2608,
      "classid oid, objid oid, objsubid int4, refclassid oid, refobjid oid, refobjsubid int4, deptype char"},
     {"pg_enum", 3501, "oid oid, enumtypid oid, enumsortorder float4, enumlabel name"},
@@ -367,7 +450,6 @@ constexpr SystemTable system_tables[] = {
     {"pg_foreign_table", 3118, "ftrelid oid, ftserver oid, ftoptions text[]"},
     {"pg_inherits", 2611, "inhrelid oid, inhparent oid, inhseqno int4, inhdetachpending bool"},
     {"pg_language", 2612, "oid oid, lanname name"},
-    {"pg_opclass", 2616, "oid oid, opcname name, opcdefault bool"},
     {"pg_partitioned_table", 3350, "partrelid oid, partstrat char, partnatts int2, partattrs int2vector"},
     {"pg_policies", 0,
      "schemaname name, tablename name, policyname name, permissive text, roles name[], cmd text, qual text, with_check "
@@ -457,16 +539,18 @@ const std::map<Oid, std::string>& system_table_names() {
 
 const std::map<Oid, std::string>& type_function_names() {
   static const auto names = [] {
-    std::map<Oid, std::string> all;
-    const auto add = [&](Oid oid, std::string_view name, bool is_separated) {
-      for (const std::string_view role : type_function_roles)
-        all[oid++] = fmt::format("{}{}{}", name, is_separated ? "_" : "", role);
+    std::map<Oid, std::string> all{{array_subscripts_oid, "array_subscript_handler"},
+                                   {array_statistics_oid, "array_typanalyze"}};
+    const auto add = [&](Oid oid, std::string_view name, bool is_separated, std::size_t count) {
+      for (const std::string_view role : std::span(type_function_roles).first(count))
+        all[oid++] = fmt::format("{}{}{}", name, is_separated && !role.starts_with("typmod") ? "_" : "", role);
     };
-    add(array_functions_oid, "array", true);
+    add(array_functions_oid, "array", true, 4);
     for (const PgType& type : scalar_types())
       add(first_function_of(type), type.name,
-          std::string_view("DTP").contains(type.category) || type.oid == oids::numeric ||
-              (type.category == 'U' && type.oid != oids::bytea));
+          std::string_view("DTP").contains(type.category) || type.oid == oids::numeric || type.oid == oids::uuid ||
+              type.name.starts_with("json") || type.name.contains('_'),
+          has_modifier(type) ? 6 : 4);
     return all;
   }();
   return names;
