@@ -25,12 +25,6 @@ struct CallOptions {
   Duration extra_time;  // on top of the channel's request timeout, for requests that the peer may park
 };
 
-// call() does this; so must whoever decodes a response itself.
-template <class Response>
-void apply_throttle(Channel& channel, const Response& response) {
-  if constexpr (requires { response.throttle_time_ms; }) channel.throttle(Duration::from_ms(response.throttle_time_ms));
-}
-
 // The highest version up to `highest` that both sides support, if it can represent the request.
 std::optional<std::int16_t> choose_version(const Channel& channel, wire::RequestRef request, std::int16_t highest);
 

@@ -145,12 +145,6 @@ bool ConsumerGroup::waits_for_others(std::string_view member) const {
   return false;
 }
 
-bool ConsumerGroup::all_subscribe_alike() const {
-  if (subscriptions_.size() > 1) return false;
-  if (patterns_.empty()) return true;
-  return patterns_.begin()->second == members_.size() && subscriptions_.begin()->first->empty();
-}
-
 std::size_t ConsumerGroup::pattern_subscribers(std::string_view pattern) const {
   const auto found = patterns_.find(pattern);
   return found == patterns_.end() ? 0 : found->second;

@@ -136,7 +136,6 @@ class ConsumerGroup final : public Group {
 
   // Names that members subscribe to and names that their patterns matched, each with the number of such reasons.
   const std::map<std::string, std::size_t, std::less<>>& topics() const { return topics_; }
-  bool all_subscribe_alike() const;
   std::size_t pattern_subscribers(std::string_view pattern) const;
   const std::map<std::string, std::size_t, std::less<>>& patterns() const { return patterns_; }
   const std::map<std::string, ResolvedPattern, std::less<>>& resolved_patterns() const { return resolved_; }

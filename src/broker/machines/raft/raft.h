@@ -353,7 +353,6 @@ class Raft {
   void become_unattached(Instant now);
   void become_prospective(Instant now);
   void become_candidate(Instant now);
-  void become_follower(NodeId leader, Instant now);
   void become_leader(const Nominee& candidate, Instant now);
   void begin_epoch(Leader& leader, Instant now);
   void ask_for_votes(const Nominee& nominee);
