@@ -11,7 +11,7 @@ groups:
           summary: "{{ $labels.instance }} does not respond."
           description: >-
             Run `highwater status` to see whether the cluster has lost the node too. If so, read the end of its log and start it
-            again; its partitions have moved to other replicas. If not, check the network and the token of Prometheus.
+            again; its partitions have moved to other replicas. If not, check the network and the token that Prometheus uses.
       # A controller that no longer responds counts as zero: with all of them down, there would be no series.
       - alert: HighwaterNoActiveController
         expr: >-
@@ -59,7 +59,7 @@ groups:
         annotations:
           summary: "Broker {{ $labels.broker }} was fenced at least three times in an hour without a clean stop."
           description: >-
-            It crashes, pauses or loses the controller, and each time its partitions change their leaders. `highwater status` tells
+            It crashes, pauses or loses the controller, and each time its partitions change their leaders. `highwater status` shows
             when. Read the broker's log from that time, and check its host's memory, CPU limit and network.
       # It counts intervals of five minutes, because one pause shrinks many ISRs. A rolling restart is no cause for it.
       - alert: HighwaterIsrShrinking
@@ -83,7 +83,7 @@ groups:
         annotations:
           summary: "Over 10 % of the partitions of {{ $labels.job }} are not led by their preferred replica."
           description: >-
-            Some brokers do the work of others. See whether `highwater status` names a broker that was fenced or is out of sync.
+            Leadership is unevenly distributed. See whether `highwater status` names a broker that was fenced or is out of sync.
             Then run `kafka-leader-election --election-type preferred --all-topic-partitions`.
       - alert: HighwaterUncleanElection
         expr: sum by (job) (increase(kafka_controller_controllerstats_uncleanleaderelections_total[1h])) > 0
@@ -127,15 +127,15 @@ groups:
         annotations:
           summary: "A disk of {{ $labels.instance }} has only its reserve left."
           description: >-
-            Producers are refused there. To lose nothing, enlarge the volume, move partitions, or repair failing uploads.
-            Otherwise delete a topic, or lower a retention or delete records, which frees
+            Producers are refused there. To keep all data, enlarge the volume, move partitions, or repair failing uploads.
+            Otherwise delete a topic, lower retention or delete records; the last two free
             whole segments only. Writes then resume without a restart. Do not delete segment files by hand.
       - alert: HighwaterSlowFsync
         expr: histogram_quantile(0.99, rate(highwater_log_fsync_duration_seconds_bucket[5m])) > 0.5
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} needs over 500 ms for some syncs."
+          summary: "{{ $labels.instance }} takes over 500 ms for some disk syncs."
           description: >-
             Producers wait for the slowest in-sync disk. Check `iostat -x`, the volume's IOPS limit and other users of the disk.
             Throttle running reassignments, or move partitions away.
@@ -196,7 +196,7 @@ groups:
         annotations:
           summary: "The remote store that {{ $labels.instance }} sees differs from the segments' metadata."
           description: >-
-            Objects are missing, the broker has another store than the others, or a second cluster writes under the same prefix.
+            Objects are missing, the broker uses a different store than the others, or a second cluster writes under the same prefix.
             Local segments may be the last copy. `highwater status` names the partitions and the remedy.
       - alert: HighwaterCoreSaturated
         expr: rate(highwater_core_cpu_seconds_total[5m]) > 0.9
@@ -224,7 +224,7 @@ groups:
           summary: "A certificate of {{ $labels.instance }} expires within 14 days."
           description: >-
             Clients and other nodes will fail to connect. Replace the key store of the listener that the labels name; the node
-            or service reloads it without a restart. If the alert stays, its log says why it refused the new certificate.
+            or service reloads it without a restart. If the alert persists, its log says why it refused the new certificate.
       # A lag of one is usually a transaction marker, which many consumers never commit.
       - alert: HighwaterConsumerBehind
         expr: max by (job, consumergroup, topic) (highwater_consumergroup_lag_seconds > 600 and kafka_consumergroup_lag > 1)
@@ -233,7 +233,7 @@ groups:
         annotations:
           summary: "Group {{ $labels.consumergroup }} is over 10 minutes behind."
           description: >-
-            Run `highwater group show GROUP`. Without members, start the application or delete the group. If one partition is
+            Run `highwater group show GROUP`. If it has no members, start the application or delete the group. If one partition is
             stuck, read its consumer's log. If all are behind, add consumers before retention deletes the unread records.
       # The rest needs the services' /metrics. In a job that also has nodes, HighwaterNodeDown reports a service that is down.
       - alert: HighwaterServiceDown
@@ -246,15 +246,15 @@ groups:
           summary: "The service at {{ $labels.instance }} does not respond."
           description: >-
             No alert covers its connectors, mirrors or queries meanwhile. Read the end of its log and start it again. If it runs,
-            check that the user of Prometheus can log in and has DESCRIBE on the cluster.
+            check that the Prometheus user can log in and has DESCRIBE on the cluster.
       - alert: HighwaterConnectorHeld
         expr: max by (job, connector, owner) (highwater_connect_connector_held) > 0
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.connector }} is paused, because {{ $labels.owner }} has left or lacks a right."
+          summary: "{{ $labels.connector }} is paused, because {{ $labels.owner }} was removed or lacks a permission."
           description: >-
-            `highwater connector show NAME` names the cause, also for a mirror. Restore the right, or run
+            `highwater connector show NAME` names the cause, also for a mirror. Restore the permission, or run
             `highwater connector hand-over NAME --to Group:TEAM`. It then continues where it stopped.
       - alert: HighwaterConnectorFailed
         expr: max by (job, connector) (highwater_connect_connector_state{state="failed"} or highwater_connect_task_state{state="failed"})
@@ -273,13 +273,13 @@ groups:
           summary: "Connector {{ $labels.connector }} keeps waiting for another system."
           description: >-
             `highwater connector show NAME` has the last error. Repair that system, or the connector's address or login for it.
-            The connector then goes on by itself.
+            The connector then resumes automatically.
       - alert: HighwaterConnectorsUnassigned
         expr: max by (job) (highwater_connect_unassigned) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }} has connectors or tasks that run on no worker."
+          summary: "{{ $labels.job }} has connectors or tasks that are not assigned to a worker."
           description: >-
             They wait for a worker that has left. Start it, or lower scheduled.rebalance.max.delay.ms so that the others take over.
       # A mirror that is paused when its worker starts has no state of its own.
@@ -294,7 +294,7 @@ groups:
         annotations:
           summary: "Mirror {{ $labels.mirror }} is paused, so its copy falls behind."
           description: >-
-            `highwater mirror status NAME` tells whether its owner is the cause. If so, run `highwater mirror hand-over NAME --to
+            `highwater mirror status NAME` shows whether its owner is the cause. If so, run `highwater mirror hand-over NAME --to
             Group:TEAM`, and otherwise `highwater mirror resume NAME`. Delete a mirror that is no longer needed.
       - alert: HighwaterMirrorBehind
         expr: >-
@@ -305,7 +305,7 @@ groups:
         annotations:
           summary: "Mirror {{ $labels.mirror }} is over 10 minutes behind, or cannot reach its source."
           description: >-
-            A failover would now lose those records. `highwater mirror status NAME` tells what each partition waits for. Check the
+            A failover would now lose those records. `highwater mirror status NAME` shows what each partition waits for. Check the
             source and the network, or split the topics among several mirrors.
       - alert: HighwaterMirrorIncomplete
         expr: >-
@@ -323,9 +323,9 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "Query {{ $labels.query }} is paused, because it may not run in its owner's name."
+          summary: "Query {{ $labels.query }} is paused, because it is not authorized to run as its owner."
           description: >-
-            `highwater sql owners` names the cause. Restore the right, or run `highwater sql hand-over QUERY --to Group:TEAM`. It
+            `highwater sql owners` names the cause. Restore the permission, or run `highwater sql hand-over QUERY --to Group:TEAM`. It
             then continues with its state.
       # A query that fails again after each restart runs for a moment in between.
       - alert: HighwaterQueryFailed
@@ -343,7 +343,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Query {{ $labels.query }} has had input for {{ $value | humanizeDuration }}, and processes none."
+          summary: "Query {{ $labels.query }} has pending input, but has made no progress for {{ $value | humanizeDuration }}."
           description: >-
-            `highwater sql owners` tells what it waits for. Resume, repair or terminate the query before it, or end the open
+            `highwater sql owners` shows what it waits for. Resume, repair or terminate the upstream query, or end the open
             transaction (`kafka-transactions find-hanging`).

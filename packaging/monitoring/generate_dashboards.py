@@ -98,7 +98,7 @@ def cluster() -> dashboard.Dashboard:
             total("Connections", series("kafka_server_socket_server_metrics_connection_count", NODES), "short", "instance,listener")],
         "Latency": [
             p99("Produce", "highwater_request_duration_seconds", f'{NODES},request="Produce"'),
-            p99("Fetch, with the wait for records", "highwater_request_duration_seconds", f'{NODES},request="FetchConsumer"'),
+            p99("Fetch, including wait time", "highwater_request_duration_seconds", f'{NODES},request="FetchConsumer"'),
             p99("Fsync", "highwater_log_fsync_duration_seconds", NODES)],
         "Replication": [
             total("Leaders", series(REPLICAS + "leadercount", NODES), "short"),
@@ -167,11 +167,11 @@ def pipelines() -> dashboard.Dashboard:
     job = (variable("job", "Services", "highwater_runtime_threads").name("service_job").multi(True).include_all(True).all_value(ANY_NAME)
            .current(model.VariableOption(text="All", value="$__all")))
     return board("Pipelines", [], {
-        "Work that needs a person": [
-            troubled("Held connectors", "connector", of("connect_connector_held") + " > 0"),
+        "Needs attention": [
+            troubled("Connectors paused as unauthorized", "connector", of("connect_connector_held") + " > 0"),
             troubled("Failed connectors", "connector", f"{of('connect_connector_state', failed)} or {of('connect_task_state', failed)}"),
             troubled("Paused mirrors", "mirror", of("mirror_state", 'state="paused"')),
-            troubled("Held queries", "query", of("sql_query_held") + " > 0"),
+            troubled("Queries paused as unauthorized", "query", of("sql_query_held") + " > 0"),
             troubled("Failed queries", "query", of("sql_query_failed") + " > 0"),
             troubled("Stalled queries", "query", of("sql_query_stalled_seconds") + " > 60")],
         "Connectors": [

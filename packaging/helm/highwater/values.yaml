@@ -36,14 +36,14 @@ controllers:
   # true: the controllers have a StatefulSet of their own, and the ids from 1000. A broker's id is always the number of its pod.
   separate: false
   replicas: 3
-  # Controllers that join a running cluster. It can only rise.
+  # Controllers that join a running cluster. The number can only increase.
   added: 0
   storage: {size: 5Gi, className: ""}
   resources:
     requests: {cpu: 100m, memory: 256Mi}
   minReadySeconds: 30
 
-# The account of all components without one of their own.
+# The default service account of all components.
 serviceAccount:
   create: true
   name: ""
@@ -63,13 +63,13 @@ external:
   host: ""
   # With NodePort, the port for bootstrapping. Broker N has this port + 1 + N.
   firstNodePort: 30090
-  # Of the Services. In a value, {id} stands for the broker's id or for "bootstrap".
+  # Annotations of the Services. In a value, {id} stands for the broker's id or for "bootstrap".
   annotations: {}
   loadBalancerSourceRanges: []
   externalTrafficPolicy: ""  # Local keeps the clients' addresses
   # A Secret with tls.crt and tls.key, such as one of a public CA. By default the listener uses tls.secretName.
   tlsSecretName: ""
-  # Without SASL, whoever reaches the listener can do everything.
+  # Without SASL, anyone who can reach the listener has full access.
   allowAnonymous: false
 
 tls:
@@ -110,7 +110,7 @@ apacheConnect:
   image: apache/kafka:4.3.1  # or one that is built on it, with plugins in /opt/kafka/plugins
   config: {}
 
-# What `highwater apply` makes the cluster match after each installation, upgrade and rollback.
+# The desired state, which `highwater apply` applies after each installation, upgrade and rollback.
 apply:
   objects: {}  # the content of its file
   secretName: ""  # a Secret whose keys supply ${secret:KEY}
@@ -141,7 +141,7 @@ monitoring:
   # With SASL, a service is scraped only if its config sets highwater.metrics.allow.anonymous.
   podMonitor: false
   alerts: false
-  labels: {}  # by which Prometheus selects the monitors and the rules
+  labels: {}  # labels by which Prometheus selects the monitors and the rules
   # A Secret with the key `token`. With TLS or SASL, a node's /metrics requires it.
   tokenSecretName: ""
 
