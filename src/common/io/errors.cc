@@ -23,7 +23,7 @@ const char* io_error_text(IoError error) {
     case IoError::permission:
       return "permission denied or read-only file system";
     case IoError::no_space:
-      return "no space left on device, or its file is at the limit of sizes (ulimit -f)";
+      return "no space left on device, or the file size limit is reached (ulimit -f)";
     case IoError::locked:
       return "locked by another process";
     case IoError::not_directory:

@@ -141,7 +141,7 @@ io::Task<LinkResult<void>> Channel::log_in() {
     const std::int64_t lifetime_ms = std::min(response->session_lifetime_ms, session_ms_max);
     renew_at_ = lifetime_ms > 0 ? sent + renewal_delay(lifetime_ms, *login, reactor_->random()) : Instant::never();
   }
-  co_return login_failed("The server does not end the SASL exchange");
+  co_return login_failed("The server did not complete the SASL exchange");
 }
 
 // Only a request triggers it: a server lets an idle connection renew even after the session has expired.

@@ -75,7 +75,7 @@ StoreResult<AzureAccount> parse_connection_string(std::string_view text) {
   Parameters fields = {{"defaultendpointsprotocol", "https"}, {"endpointsuffix", "core.windows.net"}};
   for (const std::string_view field : http::split_list(text, ';')) {
     const std::size_t equals = field.find('=');
-    if (equals == std::string_view::npos) return failed("a connection string is NAME=VALUE;NAME=VALUE");
+    if (equals == std::string_view::npos) return failed("a connection string must have the form NAME=VALUE;NAME=VALUE");
     fields[http::to_lower(field.substr(0, equals))] = field.substr(equals + 1);
   }
   // The emulator's published account.
@@ -98,7 +98,7 @@ StoreResult<AzureAccount> parse_connection_string(std::string_view text) {
 
 StoreResult<AzureAccount> checked_account(AzureAccount account) {
   if (account.name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789") != std::string::npos)
-    return failed("the name of an Azure account has only lower-case letters and digits", bad_account);
+    return failed("the name of an Azure account may contain only lower-case letters and digits", bad_account);
   if (account.name.empty() && (account.url.empty() || !account.key.empty()))
     return failed("the name of the Azure account is missing", bad_account);
   if (!account.key.empty() && !crypto::decode_base64(account.key))
@@ -112,7 +112,7 @@ StoreResult<AzureAccount> checked_account(AzureAccount account) {
   if (account.sas.starts_with('?')) account.sas.erase(0, 1);
   const auto is_forbidden = [](unsigned char c) { return c <= ' ' || c >= 0x7f || c == '#' || c == '\\'; };
   if (!account.sas.empty() && (!account.sas.contains("sig=") || std::ranges::any_of(account.sas, is_forbidden)))
-    return failed("a SAS token is the query of a URL, with the parameter sig");
+    return failed("a SAS token must be a URL query string with the parameter sig");
   if (account.key.empty() && account.sas.empty()) HW_TRY(check_private(account.url, "the address of Azure"));
   return account;
 }

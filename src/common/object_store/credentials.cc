@@ -180,7 +180,8 @@ class Search {
   }
 
   Found from_profile(const std::string& name, int depth) {
-    if (depth > source_profiles_max) return failed("the AWS profiles name each other in source_profile");
+    if (depth > source_profiles_max)
+      return failed("the source_profile entries of the AWS profiles form a cycle or are nested too deeply");
     Profile& profile = profiles_[name];
     const Credentials keys{profile["aws_access_key_id"], profile["aws_secret_access_key"],
                            profile[profile["aws_session_token"].empty() ? "aws_security_token" : "aws_session_token"]};

@@ -133,7 +133,7 @@ TEST_CASE_FIXTURE(Host, "a profile assumes its role with its source's keys, in f
   variables["AWS_PROFILE"] = "base";
   CHECK(find_credentials(options, context()).value().secret == "a#b=");
   variables["AWS_PROFILE"] = "loop";
-  CHECK(found().contains("name each other"));
+  CHECK(found().contains("form a cycle"));
 }
 
 TEST_CASE_FIXTURE(Host, "a profile's command gives credentials, also for a role") {

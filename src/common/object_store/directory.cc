@@ -256,7 +256,8 @@ class Directory final : public Store {
 
   // Also fails if the directory is gone, so that its objects are not reported as absent.
   StoreResult<fs::path> path_of(const std::string& key) const {
-    if (!is_plain(key)) return failed(fmt::format("a key is a plain relative path of at most {} bytes", key_bytes_max));
+    if (!is_plain(key))
+      return failed(fmt::format("a key must be a plain relative path of at most {} bytes", key_bytes_max));
     if (::access(uploads_.c_str(), F_OK) != 0) return file_error(uploads_);
     return root_ / key;
   }
@@ -301,7 +302,8 @@ class Directory final : public Store {
       HW_TRY(write_all(file, *bytes, part));
       done += bytes->size();
       if (bytes->size() == step) continue;
-      return std::to_string(done) == receipt ? StoreResult<>() : failed(part.string() + " differs from its receipt");
+      return std::to_string(done) == receipt ? StoreResult<>()
+                                             : failed(part.string() + " differs from the part that was uploaded");
     }
   }
 

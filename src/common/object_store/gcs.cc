@@ -35,7 +35,7 @@ StoreResult<> check_stored(const std::string& key, const http::Response& respons
                            const std::string& crc) {
   const Json object = json_of(response);
   if (object["name"].text() != key)
-    return about(key, {.text = fmt::format("the response {} does not name the object", response.status)});
+    return about(key, {.text = fmt::format("the response with status {} does not name the object", response.status)});
   if (whole_number<std::uint64_t>(object["size"].text()).value_or(0) == size &&
       (crc.empty() || object["crc32c"].text() == crc))
     return {};

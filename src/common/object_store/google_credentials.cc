@@ -54,7 +54,7 @@ StoreResult<Json> load(const GoogleCredentialOptions& options) {
   } else if (type == "external_account") {
     if (!options.allows_external_account)
       return bad_credentials(
-          "credentials of the type external_account are taken only from GOOGLE_APPLICATION_CREDENTIALS");
+          "credentials of the type external_account are accepted only from GOOGLE_APPLICATION_CREDENTIALS");
     const Json& source = (*json)["credential_source"];
     if (source.contains("environment_id") || (!source.contains("file") && !source.contains("url")))
       return bad_credentials("credential_source in the Google credentials must be a file or a url with a token");

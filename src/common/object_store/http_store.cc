@@ -117,7 +117,9 @@ StoreResult<std::optional<std::string>> HttpStore::get(const std::string& key, s
   }
   HW_ASSIGN(http::Response response, send(download(key)));
   if (response.status == 200) return std::move(response.body);
-  if (response.ok()) return about(key, {.text = fmt::format("the response {} is not the object", response.status)});
+  if (response.ok())
+    return about(key,
+                 {.text = fmt::format("the response with status {} does not contain the object", response.status)});
   HW_TRY(check_absent(key, response));
   return std::nullopt;
 }
@@ -129,7 +131,8 @@ StoreResult<std::optional<Slice>> HttpStore::read(const std::string& key, Range 
   HW_ASSIGN(const http::Response response, send(request, {.sink = &sink}));
   if (response.ok() && !sink.has_range(response)) {
     return about(key, {.kind = Error::Kind::transient,
-                       .text = fmt::format("the response {} is not the requested range", response.status)});
+                       .text = fmt::format("the response with status {} does not contain the requested range",
+                                           response.status)});
   }
   if (response.ok() || response.status == 416) return sink.take();
   HW_TRY(check_absent(key, response));

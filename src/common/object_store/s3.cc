@@ -139,7 +139,8 @@ class Bucket final : public HttpStore {
     if (!response.ok()) return refusal(response, key, "s3:PutObject");
     // A proxy or another server may answer everything with a page of its own.
     if (response.header("ETag")) return {};
-    return about(key, {.text = fmt::format("the response {} has no ETag, so it is not from S3", response.status)});
+    return about(
+        key, {.text = fmt::format("the response with status {} has no ETag, so it is not from S3", response.status)});
   }
 
   // A bucket with Object Lock refuses objects and parts without a checksum.

@@ -97,7 +97,7 @@ Result<void> add_renewed_tokens(Properties& bearer, const Properties& kafka, htt
     const auto token = cache->token(cancelled);
     if (token) return "Bearer " + *token;
     return std::unexpected(http::ClientError{token.error().retriable ? Kind::unreachable : Kind::no_credentials,
-                                             "the OAuth provider gave no token: " + token.error().text,
+                                             "the OAuth provider returned no token: " + token.error().text,
                                              http::ClientError::Cause::token_provider});
   };
   return {};

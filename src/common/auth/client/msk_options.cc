@@ -35,7 +35,7 @@ Result<void> check_msk_option(const std::string& name, const sasl::LoginModule& 
     NearestWord nearest(name);
     for (const std::string_view known : msk_option_names) nearest.offer(known);
     // A misplaced quote can turn a part of a secret into a name.
-    return failure(nearest.found().empty() ? "it has an option that the login with IAM does not know"
+    return failure(nearest.found().empty() ? "it has an option that IAM authentication does not support"
                                            : fmt::format("an option is unknown; did you mean {}?", nearest.found()));
   }
   if (name.starts_with("awsRole") && entry.option("awsRoleArn").empty()) return failure(name + " needs awsRoleArn");
@@ -68,7 +68,7 @@ Result<MskOptions> MskOptions::read(const sasl::LoginModule& entry) {
   options.credentials.keys = {entry.option("awsRoleAccessKeyId"), entry.option("awsRoleSecretAccessKey"),
                               entry.option("awsRoleSessionToken")};
   if (options.credentials.keys.key_id.empty() != options.credentials.keys.secret.empty())
-    return failure("awsRoleAccessKeyId and awsRoleSecretAccessKey go together");
+    return failure("awsRoleAccessKeyId and awsRoleSecretAccessKey must be set together");
   if (!options.may_use_chain && options.profile.empty() && !options.credentials.role)
     return failure("awsAddDefaultProviders=false needs awsProfileName or awsRoleArn");
   return options;

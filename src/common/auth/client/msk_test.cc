@@ -66,9 +66,9 @@ Result<MskOptions> msk_options_of(const std::string& text) {
 TEST_CASE("options that would select another identity than the intended one are refused") {
   const std::map<std::string, std::string> cases = {
       {R"(awsRoleARN="r")", "did you mean awsRoleArn"},
-      {R"(username="u" password="hunter2")", "does not know"},
+      {R"(username="u" password="hunter2")", "does not support"},
       {R"(awsRoleExternalId="hunter2")", "needs awsRoleArn"},
-      {R"(awsRoleArn="r" awsRoleSecretAccessKey="hunter2")", "go together"},
+      {R"(awsRoleArn="r" awsRoleSecretAccessKey="hunter2")", "must be set together"},
       {R"(awsRoleArn="r" awsStsRegion="example.com/")", "is not a region"},
       {R"(awsAddDefaultProviders="false")", "needs awsProfileName"},
       {R"(awsMskRegionProvider="a.B")", "set awsRegion"}};

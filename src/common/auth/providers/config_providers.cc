@@ -109,7 +109,7 @@ Result<void> ConfigProviders::declare(const std::string& name, const Properties&
   if (found == built_in.end()) {
     if (!class_name) return {};  // Kafka starts too, so only a reference to it fails
     return failure(
-        fmt::format("{}: Highwater cannot run the Java class {}; built in are Kafka's FileConfigProvider, "
+        fmt::format("{}: Highwater cannot run the Java class {}; the built-in classes are Kafka's FileConfigProvider, "
                     "DirectoryConfigProvider and EnvVarConfigProvider",
                     class_key_of(name), sasl::excerpt(*class_name)));
   }

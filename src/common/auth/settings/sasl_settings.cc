@@ -169,7 +169,7 @@ Result<void> SaslSettings::check_values() const {
     }
     if (name.starts_with(security_package) && std::ranges::count(split_list(known), simple_class_name(key)) > 0)
       continue;
-    return failure(fmt::format("{}: Highwater cannot run the Java class {}; built in are Kafka's {}", key,
+    return failure(fmt::format("{}: Highwater cannot run the Java class {}; the built-in classes are Kafka's {}", key,
                                sasl::excerpt(name), known));
   }
   return {};

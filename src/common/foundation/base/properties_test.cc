@@ -54,7 +54,7 @@ TEST_CASE("properties that an editor saved with a mark or as utf-16 are those of
                "1\0\n\0b\0=\0\xE9\0"sv) == clean);
   CHECK(parsed("\0a\0=\0"
                "1\0\n\0b\0=\0\xE9"sv) == clean);
-  CHECK(parse_properties("a=1\nb=\0"sv).error().text.starts_with("line 2: a zero byte"));
+  CHECK(parse_properties("a=1\nb=\0"sv).error().text.starts_with("line 2: unexpected zero byte"));
   CHECK(parsed("a=\\u0000") == Properties{{"a", "\0"s}});
 }
 

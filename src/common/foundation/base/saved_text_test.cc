@@ -36,13 +36,13 @@ TEST_CASE("without a mark utf-16 is known by its zero bytes, and other text stay
 TEST_CASE("text that is not what its mark says is refused") {
   CHECK(text_of("\xEF\xBB\xBF"
                 "a=\xE9"sv)
-            .starts_with("its mark says UTF-8"));
+            .starts_with("it has a UTF-8 byte-order mark"));
   for (const auto broken : {"\xFF\xFE"
                             "a\0="sv,
                             "\xFF\xFE\x00\xDC"sv, "\xFF\xFE\x00\xD8"sv,
                             "\xFF\xFE\x00\xD8"
                             "a\0"sv})
-    CHECK(text_of(broken).starts_with("its text is broken UTF-16"));
+    CHECK(text_of(broken).starts_with("its text is invalid UTF-16"));
 }
 
 }  // namespace highwater

@@ -26,7 +26,8 @@ std::size_t user_share(std::size_t limit, std::size_t percent) {
 Rejection server_overloaded() { return {503, "The server is overloaded. Try again later."}; }
 
 Rejection user_overloaded() {
-  return {429, "This user's other requests take up its share of the server (highwater.http.max.user.percent)."};
+  return {429,
+          "This user's other requests have used up the user's share of the server (highwater.http.max.user.percent)."};
 }
 
 void MemoryBudget::adjust(std::size_t& share, std::size_t bytes) {

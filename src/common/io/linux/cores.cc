@@ -24,7 +24,7 @@ Result<std::unique_ptr<Cores>> Cores::start(std::size_t count, const LinuxOption
     cores->further_.push_back(ReactorThread::start(std::move(*reactor), "hw-core"));
     if (cores->further_.back() == nullptr)
       return failure(
-          fmt::format("there is no thread for core {} of {}: raise the limit of processes (ulimit -u, or pids of the "
+          fmt::format("cannot create a thread for core {} of {}: raise the process limit (ulimit -u, or pids of the "
                       "container), or set highwater.cores",
                       i + 1, count));
   }

@@ -29,7 +29,7 @@ std::string acl_warning(std::string_view principal, std::string_view host, api::
     return "it matches nobody, because a host is *, a range such as 10.0.0.0/8, or one full address, such as 10.0.0.7 "
            "or 0:0:0:0:0:0:0:1";
   if (is_range && ranges == RangeUse::none)
-    return "it matches nobody, because this cluster's release knows no address ranges";
+    return "it matches nobody, because this cluster's release does not support address ranges";
   if (is_range && ranges == RangeUse::denials && permission == api::AclPermission::allow)
     return "it grants nothing until metadata.version is 4.4-IV1, because its host is an address range";
   if (!is_group) return {};

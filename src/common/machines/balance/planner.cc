@@ -17,14 +17,13 @@ namespace {
 bool is_awaited(const Node& node) { return !node.broker.is_up && !node.broker.is_leaving && !node.held.empty(); }
 
 std::string note_on_room(const Broker& broker, std::int32_t percent_max) {
-  if (broker.is_avoided)
-    return fmt::format("Broker {} gets no replicas for now: moves onto it have failed.", broker.id);
+  if (broker.is_avoided) return fmt::format("Broker {} gets no replicas for now: moves to it have failed.", broker.id);
   const auto is_full = [&](const Disk& disk) { return !disk.is_cordoned && disk.room(percent_max) < disk.reserve(); };
   const auto is_usable = [&](const Disk& disk) { return !disk.is_cordoned && !is_full(disk); };
   const auto full = std::ranges::find_if(broker.disks, is_full);
   if (full == broker.disks.end()) return {};
   const double free = static_cast<double>(full->usable_bytes) / static_cast<double>(full->total_bytes);
-  return fmt::format("Broker {} has no room: the disk of {} is {:.0f}% full.{}", broker.id, full->path,
+  return fmt::format("Broker {} has no space: the disk of {} is {:.0f}% full.{}", broker.id, full->path,
                      100 * (1 - free),
                      std::ranges::any_of(broker.disks, is_usable)
                          ? " To use its other disks, add that directory to its cordoned.log.dirs."
@@ -36,7 +35,7 @@ std::vector<std::string> notes_on_brokers(Layout& layout, std::int32_t percent_m
   for (const Node& node : layout.nodes()) {
     const Broker& broker = node.broker;
     if (is_awaited(node)) {
-      notes.push_back(fmt::format("Broker {} is down; nothing is evened out until it is back or drained.", broker.id));
+      notes.push_back(fmt::format("Broker {} is down; nothing is rebalanced until it is back or drained.", broker.id));
     } else if (broker.is_up && broker.is_cordoned && !broker.is_leaving) {
       notes.push_back(fmt::format("Broker {} gets no replicas: its log directories are cordoned.", broker.id));
     } else if (std::string note = note_on_room(broker, percent_max); node.is_open && !note.empty()) {
@@ -57,7 +56,8 @@ void add_notes_on_partitions(const Cluster& cluster, std::vector<std::string>& n
     notes.push_back(fmt::format("Offline replicas on broker {} that {}: {}.", key.first,
                                 key.second ? "need replacing" : "may return", count));
   if (cluster.hidden_topics > 0)
-    notes.push_back(fmt::format("Topics that you may not describe stay where they are: {}.", cluster.hidden_topics));
+    notes.push_back(fmt::format("Topics that are not moved because you are not authorized to describe them: {}.",
+                                cluster.hidden_topics));
   if (const auto moving = std::ranges::count(cluster.partitions, Mobility::moving, &Partition::mobility); moving > 0)
     notes.push_back(fmt::format("Reassignments in progress, which are shown as finished: {}.", moving));
 }

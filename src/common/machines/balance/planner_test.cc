@@ -283,7 +283,7 @@ TEST_CASE("a broker with one full disk gets no replicas until that directory is 
   cluster.brokers[3].disks = {disk_of(1000, 1000), disk_of(1000, 80)};
   const Plan refused = make_plan(cluster).value();
   CHECK(refused.moves.empty());
-  CHECK(has_note(refused, "Broker 4 has no room: the disk of /data is 92% full. To use its other disks"));
+  CHECK(has_note(refused, "Broker 4 has no space: the disk of /data is 92% full. To use its other disks"));
   cluster.brokers[3].disks[1].is_cordoned = true;
   CHECK(make_plan(cluster)->brokers[3].after.replicas == 12);
 }

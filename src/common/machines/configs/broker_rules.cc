@@ -74,8 +74,8 @@ Result<void> check_advertised(const BrokerSettings& settings) {
           "advertised.listeners cannot use the nonroutable meta-address 0.0.0.0. Use a routable IP address.");
     if (!has_listener(settings.listeners, endpoint.name))
       return failure(
-          fmt::format("advertised.listeners listener names must be equal to or a subset of the ones defined "
-                      "in listeners, but {} is not there",
+          fmt::format("advertised.listeners listener names must be equal to or a subset of the ones defined in "
+                      "listeners, but {} is not in listeners",
                       endpoint.name));
     broker_listener = broker_listener || !settings.is_controller_listener(endpoint.name);
   }
@@ -199,12 +199,13 @@ struct Refused {
 };
 
 constexpr Refused refused_classes[] = {
-    {"authorizer.class.name", "has only org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-     "without it everybody who can connect could do everything, whatever ACLs say"},
-    {"create.topic.policy.class.name", "loads no policies", "every topic that it forbids could be created"},
-    {"alter.config.policy.class.name", "loads no policies", "every change that it forbids could be made"},
-    {"client.quota.callback.class", "loads no callbacks", "its quotas would hold nobody back"},
-    {"principal.builder.class", "loads no classes of Java", "users would have other names than it gives them"},
+    {"authorizer.class.name", "supports only org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+     "without it, every client would have full access regardless of ACLs"},
+    {"create.topic.policy.class.name", "cannot load policy classes", "topics that the policy forbids could be created"},
+    {"alter.config.policy.class.name", "cannot load policy classes", "changes that the policy forbids could be made"},
+    {"client.quota.callback.class", "cannot load callback classes", "its quotas would not be enforced"},
+    {"principal.builder.class", "cannot load Java classes",
+     "users would get different principal names than the class assigns"},
 };
 
 Result<void, KeyFailure> check_unbuilt(const ConfigReader& config) {
@@ -223,7 +224,7 @@ Result<void> check_class(std::string_view key, std::string_view name) {
     return {};
   if (key == "authorizer.class.name" && name == standard_authorizer) return {};
   return failure(
-      fmt::format("{} asks for {}, but this version of Highwater {}: {}. Take the key out to run the node so", key,
+      fmt::format("{} is set to {}, but this version of Highwater {}: {}. To run the node anyway, remove the key", key,
                   name, refused->missing, refused->danger));
 }
 

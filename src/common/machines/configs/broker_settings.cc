@@ -31,17 +31,16 @@ Result<void> check_required(const ConfigMap& text) {
     std::string_view way_out;
   };
   constexpr Required required[] = {
-      {"process.roles", "set it to broker,controller for a node that is a cluster by itself"},
+      {"process.roles", "set it to broker,controller for a single-node cluster"},
       {"node.id", "set it to a number that no other node of the cluster has"},
       {"controller.listener.names", "set it to the name of the controllers' listener, for example CONTROLLER"},
   };
   const auto zookeeper = text.lower_bound("zookeeper.");
   if (!text.contains("process.roles") && zookeeper != text.end() && zookeeper->first.starts_with("zookeeper."))
-    return failure(
-        fmt::format("Missing required configuration \"process.roles\" which has no default value: {} says that this is "
-                    "a broker in ZooKeeper mode, which Kafka has no more since 4.0. Migrate the cluster to KRaft with "
-                    "Apache Kafka 3.9 first",
-                    zookeeper->first));
+    return failure(fmt::format(
+        "Missing required configuration \"process.roles\" which has no default value: {} indicates a broker in "
+        "ZooKeeper mode, which was removed in Kafka 4.0. Migrate the cluster to KRaft with Apache Kafka 3.9 first",
+        zookeeper->first));
   for (const auto& [key, way_out] : required) {
     if (text.contains(key) || (key == "node.id" && text.contains("broker.id"))) continue;
     return failure(fmt::format("Missing required configuration \"{}\" which has no default value: {}", key, way_out));

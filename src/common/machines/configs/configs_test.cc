@@ -206,7 +206,7 @@ TEST_CASE("what is missing or contradictory is one sentence with the key") {
           .value()
           .listeners.front()
           .protocol == SecurityProtocol::ssl);
-  CHECK(sentence(single_node_with("authorizer.class.name", "a.B")).starts_with("authorizer.class.name asks for a.B"));
+  CHECK(sentence(single_node_with("authorizer.class.name", "a.B")).starts_with("authorizer.class.name is set to a.B"));
   CHECK(sentence(single_node_with("log.retention.ms", "-5")).empty());
   CHECK(sentence(single_node_with("log.retention.ms", "0")).starts_with("log.retention.ms must be unlimited"));
   CHECK(sentence(single_node_with("broker.id", "2")) ==
@@ -230,7 +230,7 @@ TEST_CASE("names of listeners and protocols are one in any case") {
   CHECK(sentence(lower).empty());
   lower["listeners"] = "plaintext://:9092,controller://:9093";
   CHECK(sentence(lower).empty());
-  CHECK(sentence(single_node_with(key, "A:PLAINTEXT,a:SSL")).find("listener A is there twice") != std::string::npos);
+  CHECK(sentence(single_node_with(key, "A:PLAINTEXT,a:SSL")).find("listener A appears twice") != std::string::npos);
 }
 
 TEST_CASE("brokers find each other by a listener or by a protocol, not by both") {
@@ -243,7 +243,7 @@ TEST_CASE("brokers find each other by a listener or by a protocol, not by both")
 TEST_CASE("what would silently not protect is refused") {
   for (const std::string key :
        {"create.topic.policy.class.name", "alter.config.policy.class.name", "client.quota.callback.class"}) {
-    CHECK(sentence(single_node_with(key, "a.B")).starts_with(key + " asks for a.B, but this version"));
+    CHECK(sentence(single_node_with(key, "a.B")).starts_with(key + " is set to a.B, but this version"));
     CHECK(sentence(single_node_with(key, "")).empty());
   }
   CHECK(sentence(single_node_with("remote.log.storage.system.enable", "true"))

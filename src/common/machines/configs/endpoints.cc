@@ -58,10 +58,9 @@ Result<void> check_distinct(std::string_view key, const std::vector<Endpoint>& e
     for (std::size_t j = 0; j < i; ++j) {
       const Endpoint &a = endpoints[i], &b = endpoints[j];
       if (a.name == b.name)
-        return failure(
-            fmt::format("Invalid value for configuration {}: each listener must have a different name, but "
-                        "{} is there twice",
-                        key, a.name));
+        return failure(fmt::format(
+            "Invalid value for configuration {}: each listener must have a different name, but {} appears twice", key,
+            a.name));
       const bool families_differ = (is_v4(a.host) && is_v6(b.host)) || (is_v6(a.host) && is_v4(b.host));
       if (same_ports == SamePorts::refused && a.port == b.port && a.port != 0 && !families_differ)
         return failure(
@@ -118,7 +117,7 @@ Result<ProtocolMap> security_protocols(const ConfigReader& config) {
     // Written alike, the last one holds; written in two ways, Kafka does not know which is meant.
     if (written.try_emplace(name, as_written).first->second != as_written)
       return failure(
-          fmt::format("Invalid value for configuration {}: listener {} is there twice, take one out", key, name));
+          fmt::format("Invalid value for configuration {}: listener {} appears twice; remove one", key, name));
     protocols.insert_or_assign(std::move(name), *protocol);
   }
   if (config.is_set(key)) return protocols;

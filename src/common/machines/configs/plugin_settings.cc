@@ -179,8 +179,8 @@ void read_location(PluginKeys& keys, TieringSettings& settings) {
     store.root = keys.required("storage.root");
     store.location_key = keys.name("storage.root");
   } else {
-    keys.refuse("storage.backend.class",
-                fmt::format("Highwater has only {}, {}, {} and {}", aiven_s3, aiven_gcs, aiven_azure, aiven_directory));
+    keys.refuse("storage.backend.class", fmt::format("Highwater supports only {}, {}, {} and {}", aiven_s3, aiven_gcs,
+                                                     aiven_azure, aiven_directory));
   }
 }
 
@@ -325,7 +325,7 @@ bool is_plain_prefix(std::string_view prefix) {
 void read_format(PluginKeys& keys, TieringSettings& settings) {
   ObjectFormatSettings& format = settings.format;
   if (const std::string name = keys.text("segment.format"); !name.empty() && name != "kafka" && name != "KAFKA")
-    keys.refuse("segment.format", "Highwater has only the format kafka");
+    keys.refuse("segment.format", "Highwater supports only the format kafka");
   if (format.key_prefix.empty()) format.key_prefix = keys.text("key.prefix");
   if (settings.store.backend == Backend::directory && !is_plain_prefix(format.key_prefix))
     keys.refuse("key.prefix", "in a directory it must be a relative path without . or ..");
@@ -391,12 +391,12 @@ Result<void, KeyFailure> check_classes(const ConfigReader& config) {
                                remote_url_key, storage_key, aiven_manager));
   if (!storage.empty() && storage != aiven_manager)
     return key_failure(
-        storage_key, {fmt::format("{} asks for {}, but Highwater reads and writes only the objects of {}", storage_key,
+        storage_key, {fmt::format("{} is set to {}, but Highwater reads and writes only the objects of {}", storage_key,
                                   storage, aiven_manager)});
   if (config.text(metadata_key) != find_config(Scope::broker, metadata_key)->default_text)
-    return key_failure(metadata_key,
-                       {fmt::format("{} asks for {}, but Highwater keeps remote segments only in __remote_log_metadata",
-                                    metadata_key, config.text(metadata_key))});
+    return key_failure(
+        metadata_key, {fmt::format("{} is set to {}, but Highwater keeps remote segments only in __remote_log_metadata",
+                                   metadata_key, config.text(metadata_key))});
   return {};
 }
 
@@ -479,7 +479,7 @@ std::optional<std::string> why_plugin_key_is_unused(std::string_view name, const
   if (!has_tiered_storage(broker)) return std::string(not_enabled);
   const auto resolved = resolve_tiering_settings(broker);
   if (!resolved) return std::nullopt;
-  if (!resolved->is_enabled) return "this node is no broker";
+  if (!resolved->is_enabled) return "this node is not a broker";
   TieringSettings settings;
   Names used;
   if (!read_all(broker, settings, used) || used.contains(name)) return std::nullopt;

@@ -13,11 +13,11 @@ using enum Visibility;
 
 constexpr ConfigKey rate_rows[] = {
     {"follower.replication.throttled.rate", int64, nullptr, "0..", medium, cluster_wide, built,
-     "Bytes per second that followers take of throttled replicas.", internal},
+     "Follower-side rate limit for throttled replicas, in bytes per second.", internal},
     {"leader.replication.throttled.rate", int64, nullptr, "0..", medium, cluster_wide, built,
-     "Bytes per second that leaders give of throttled replicas.", internal},
+     "Leader-side rate limit for throttled replicas, in bytes per second.", internal},
     {"replica.alter.log.dirs.io.max.bytes.per.second", int64, nullptr, "0..", medium, cluster_wide, built,
-     "Bytes per second that moves between log directories may take.", internal},
+     "Rate limit for moving replicas between log directories, in bytes per second.", internal},
 };
 
 }  // namespace

@@ -14,7 +14,7 @@ std::vector<std::uint8_t> bytes_of(const wire::Blob& blob) {
 }
 
 Result<void> misplaced(std::string_view name) {
-  return failure(fmt::format("{} stands where no metadata transaction can begin or end", name));
+  return failure(fmt::format("{} is at a position where no metadata transaction can begin or end", name));
 }
 
 }  // namespace

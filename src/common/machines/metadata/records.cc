@@ -23,8 +23,8 @@ template <class Message>
 Result<MetadataRecord> decode_as(const FrameHead& head, wire::Reader& reader) {
   if (head.version > static_cast<std::uint32_t>(Message::highest_version) ||
       static_cast<std::int32_t>(head.version) < Message::lowest_version) {
-    return failure(fmt::format("{} has version {}, this release knows {} to {}", Message::message_name, head.version,
-                               Message::lowest_version, Message::highest_version));
+    return failure(fmt::format("{} has version {}, but this release supports {} to {}", Message::message_name,
+                               head.version, Message::lowest_version, Message::highest_version));
   }
   Message message;
   const auto version = static_cast<std::int16_t>(head.version);
@@ -32,8 +32,8 @@ Result<MetadataRecord> decode_as(const FrameHead& head, wire::Reader& reader) {
     return failure(fmt::format("{} version {} cannot be read: {}", Message::message_name, version, reader.error()));
   }
   if (reader.remaining() != 0) {
-    return failure(fmt::format("{} version {} is followed by {} bytes that belong to nothing", Message::message_name,
-                               version, reader.remaining()));
+    return failure(fmt::format("{} version {} is followed by {} unexpected bytes", Message::message_name, version,
+                               reader.remaining()));
   }
   return MetadataRecord{std::move(message), version};
 }
@@ -55,7 +55,7 @@ Result<MetadataRecord> decode_record(ByteView frame) {
   wire::Reader reader(frame);
   const std::uint32_t found = reader.uvarint();
   const FrameHead head{reader.uvarint(), reader.uvarint()};
-  if (!reader.ok()) return failure(fmt::format("a metadata record {}", reader.error()));
+  if (!reader.ok()) return failure(fmt::format("invalid metadata record: {}", reader.error()));
   if (found != frame_version) return failure(fmt::format("a metadata record has frame version {}, not 1", found));
   return decode_by_key(head, reader);
 }

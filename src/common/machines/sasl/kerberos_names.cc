@@ -90,7 +90,7 @@ Result<std::string> KerberosNames::user_of(std::string_view principal) const {
     if (!user) return std::unexpected(user.error());
     if (!*user) continue;
     if ((*user)->empty() || (*user)->find_first_of("/@") != std::string::npos)
-      return failure("a rule maps " + excerpt(principal) + " to " + excerpt(**user) + ", which is no simple name");
+      return failure("a rule maps " + excerpt(principal) + " to " + excerpt(**user) + ", which is not a simple name");
     return std::move(**user);
   }
   return failure("none of sasl.kerberos.principal.to.local.rules applies to " + excerpt(principal));

@@ -183,7 +183,7 @@ Result<std::vector<LdapServer>> parse_servers(const Properties& values) {
   HW_ASSIGN(const bool always_tls, is_other(values, protocol_key, "plaintext", "ssl"));
   HW_ASSIGN(const bool starts_tls, is_other(values, start_tls_key, "false", "true"));
   if (always_tls && starts_tls)
-    return failure(fmt::format("{}=SSL and {} exclude each other", protocol_key, start_tls_key));
+    return failure(fmt::format("{}=SSL and {} are mutually exclusive", protocol_key, start_tls_key));
   const auto expected = failure(
       fmt::format("{} must have 1 to {} URLs such as ldaps://host:636, separated by spaces", url_key, servers_max));
   std::vector<LdapServer> servers;

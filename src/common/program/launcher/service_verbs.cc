@@ -25,8 +25,8 @@ std::span<const ServiceVerb> service_verbs() {
       {"connector", "List, create, pause and delete connectors"},
       {"mirror", "Copy topics from any Kafka cluster, with the same offsets"},
       {"sql", "Run SQL statements, in a shell or from a file"},
-      {"apply", "Make topics, rights, schemas and connectors match a YAML file"},
-      {"export", "Print topics, rights, schemas and connectors as a YAML file"},
+      {"apply", "Make topics, ACLs, schemas and connectors match a YAML file"},
+      {"export", "Print topics, ACLs, schemas and connectors as a YAML file"},
   };
   return verbs;
 }

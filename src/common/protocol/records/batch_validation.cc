@@ -104,8 +104,9 @@ std::size_t BatchValidation::checksum_some(std::size_t work_bytes) {
 void BatchValidation::check_header() {
   const BatchView view(batch_);
   if (checksum_ != view.crc()) {
-    return refuse(RejectReason::corrupt_crc,
-                  fmt::format("the batch says its checksum is {}, its bytes give {}", view.crc(), checksum_));
+    return refuse(
+        RejectReason::corrupt_crc,
+        fmt::format("the batch's stored checksum is {}, but its computed checksum is {}", view.crc(), checksum_));
   }
   if (!view.has_known_codec()) return refuse(RejectReason::unknown_codec);
   if (terms_.origin == AppendOrigin::client) {

@@ -69,15 +69,15 @@ api::ErrorCode kafka_error(RejectReason reason) {
 std::string_view explain(RejectReason reason) {
   switch (reason) {
     case RejectReason::no_batch:
-      return "the request holds no whole record batch for this partition";
+      return "the request has no complete record batch for this partition";
     case RejectReason::several_batches:
       return "the request holds more than one record batch for this partition";
     case RejectReason::old_magic:
       return "record batches must have magic 2";
     case RejectReason::unknown_magic:
-      return "the batch has a magic byte that no format has";
+      return "the batch has an unknown magic byte";
     case RejectReason::corrupt_length:
-      return "the length of the batch is smaller than that of any batch";
+      return "the length of the batch is below the minimum batch size";
     case RejectReason::no_header:
       return "the length of the batch is smaller than its header";
     case RejectReason::corrupt_crc:
@@ -87,7 +87,7 @@ std::string_view explain(RejectReason reason) {
     case RejectReason::inflates_too_large:
       return "the batch decompresses to more than is allowed";
     case RejectReason::window_too_large:
-      return "the batch needs more than 128 MiB of history to be decompressed";
+      return "the batch needs a window of more than 128 MiB to be decompressed";
     case RejectReason::base_offset_not_zero:
       return "the base offset of a produced batch must be 0";
     case RejectReason::bad_offset_range:
@@ -101,15 +101,15 @@ std::string_view explain(RejectReason reason) {
     case RejectReason::bad_sequence:
       return "a batch with a producer id needs a sequence number";
     case RejectReason::length_overflow:
-      return "the length of the batch is larger than any batch can be";
+      return "the length of the batch exceeds the maximum batch size";
     case RejectReason::inner_offsets_not_dense:
-      return "the offsets inside a compressed batch must rise by one";
+      return "the offsets inside a compressed batch must be consecutive";
     case RejectReason::no_producer_epoch:
-      return "a batch with a producer id needs a producer epoch to be compressed anew";
+      return "a batch with a producer id needs a producer epoch to be recompressed";
     case RejectReason::negative_timestamp:
-      return "a record with a negative timestamp cannot be compressed anew";
+      return "a record with a negative timestamp cannot be recompressed";
     case RejectReason::unknown_codec:
-      return "the batch names a codec that does not exist";
+      return "the batch has an unknown compression codec";
     case RejectReason::codec_not_allowed:
       return "zstd needs Produce version 7 or later";
     case RejectReason::undecodable:
@@ -123,7 +123,7 @@ std::string_view explain(RejectReason reason) {
     case RejectReason::invalid_record:
       return "records of the batch were refused";
     case RejectReason::invalid_timestamp:
-      return "records of the batch have timestamps that this topic does not take";
+      return "records of the batch have timestamps that this topic does not accept";
   }
   HW_CHECK(false);
 }

@@ -57,7 +57,7 @@ Result<void> BlockingStream::connect(const Address& address) {
 }
 
 Result<std::size_t> BlockingStream::receive(MutableBytes buffer) {
-  if (receivable_ == 0) return failure("the server sends too much");
+  if (receivable_ == 0) return failure("the server sent too much data");
   for (;;) {
     HW_TRY(wait_for(POLLIN, deadline_));
     const ssize_t count = recv(socket_.get(), buffer.data(), std::min(buffer.size(), receivable_), 0);
